@@ -65,7 +65,7 @@ fn generate(site: &Site, args: &CreateProject) -> Result<GeneratedProject, Error
     };
     project_gen::create(&wanted).map_err(|error| {
         let hint = match error {
-            aiex_analysis::Error::BadModuleName { .. } if args.module.is_none() => {
+            aiex_analysis::GenerationError::NewModule(_) if args.module.is_none() => {
                 "choose another directory, or name the module: --module MyShop"
             }
             _ => error.hint(),

@@ -2,11 +2,11 @@
 //!
 //! Not: types and specifications, aliases that nothing reads, and quoted code, which belongs to whoever uses the macro.
 
-use crate::graph::{CodeGraph, Resolution};
-use crate::module::{FileAnalysis, ModuleForm};
-use crate::refactor::{Names, Role};
-use crate::sources::SourceText;
-use crate::syntax::{call_name, kinds, operand, operator, parse_tree, walk};
+use aiex_graph::{CodeGraph, Resolution};
+use aiex_reading::module::{FileAnalysis, ModuleForm};
+use aiex_refactorings::{Names, Role};
+use aiex_syntax::sources::SourceText;
+use aiex_syntax::{call_name, kinds, operand, operator, parse_tree, walk};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use tree_sitter::Node;

@@ -4,7 +4,8 @@
 //! statistics of ranking (document counts, lengths) are exact sums.
 
 use crate::terms::{Term, for_each_term};
-use aiex_analysis::{Chunk, ChunkKind, Doc, FileAnalysis};
+use aiex_reading::module::FileAnalysis;
+use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
 use std::collections::HashMap;
 
 const WEIGHT_NAME: f32 = 3.0;

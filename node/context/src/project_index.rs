@@ -5,9 +5,9 @@ use crate::contents::{ContentHash, hex};
 use crate::metrics::SEARCH_SECONDS;
 use crate::ranking::{Chunks, Features, Question, RankedFile, measured, rank};
 use crate::texts::{TextRead, Texts};
-use aiex_analysis::{
-    Chunk, ChunkKind, CodeGraph, FileAnalysis, Span, TRACED_CALLS_PATH, TracedCalls,
-};
+use aiex_graph::{CodeGraph, TRACED_CALLS_PATH, TracedCalls};
+use aiex_reading::module::FileAnalysis;
+use aiex_syntax::chunk::{Chunk, ChunkKind, Span};
 use metrics::histogram;
 use serde::Serialize;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Names of modules and functions in a question, so that they are found by name and not by words.
 
-use aiex_analysis::{Chunk, ChunkKind};
+use aiex_syntax::chunk::{Chunk, ChunkKind};
 
 const MENTIONS_MAX: usize = 32;
 

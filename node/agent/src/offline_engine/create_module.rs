@@ -87,7 +87,7 @@ pub(super) fn next(
     ))
 }
 
-fn refused(error: aiex_analysis::Error) -> Refusal {
+fn refused(error: aiex_analysis::GenerationError) -> Refusal {
     Refusal::new(error.to_string(), error.hint())
 }
 

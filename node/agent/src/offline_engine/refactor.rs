@@ -179,7 +179,7 @@ fn files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Refusa
     Ok(files)
 }
 
-fn refused(error: aiex_analysis::Error) -> Refusal {
+fn refused(error: aiex_analysis::refactor::Error) -> Refusal {
     Refusal::new(error.to_string(), error.hint())
 }
 

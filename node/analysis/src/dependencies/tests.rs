@@ -1,8 +1,8 @@
 //! What counts as a dependency, and what does not.
 
 use super::between_modules;
-use crate::analyze::analyze_file;
-use crate::graph::CodeGraph;
+use aiex_graph::CodeGraph;
+use aiex_reading::analyze_file;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,7 +1,9 @@
 //! All chunks of a project under one number each, in the order of paths and places.
 
 use super::{RankedFile, is_test};
-use aiex_analysis::{Chunk, CodeGraph, FileAnalysis};
+use aiex_graph::CodeGraph;
+use aiex_reading::module::FileAnalysis;
+use aiex_syntax::chunk::Chunk;
 
 pub(crate) struct Chunks<'a> {
     pub(super) files: &'a [RankedFile<'a>],

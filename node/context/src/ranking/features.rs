@@ -9,7 +9,8 @@ use super::matches::Matches;
 use super::query_kind::QueryKind;
 use super::trigrams::Trigrams;
 use crate::terms::{Term, parts};
-use aiex_analysis::{Chunk, CodeGraph, Doc};
+use aiex_graph::CodeGraph;
+use aiex_syntax::chunk::{Chunk, Doc};
 use std::collections::HashMap;
 
 /// How many figures the forest gets.

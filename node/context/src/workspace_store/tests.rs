@@ -465,7 +465,7 @@ fn calls_that_the_compiler_saw_hold_for_the_text_it_compiled() {
     let traced = format!(r#"{{"lib/cart.ex":{{"hash":"{hash}","calls":[{call}]}}}}"#);
     let callers = |cart: &str| {
         let files = [
-            (aiex_analysis::TRACED_CALLS_PATH, traced.as_str()),
+            (aiex_graph::TRACED_CALLS_PATH, traced.as_str()),
             ("lib/cart.ex", cart),
             ("lib/tax.ex", TAX),
         ];

@@ -1,0 +1,7 @@
+//! Refactorings of Elixir code, planned as splices. Nothing is written here.
+
+mod error;
+mod refactor;
+
+pub use error::Error;
+pub use refactor::*;

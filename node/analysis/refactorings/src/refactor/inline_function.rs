@@ -1,0 +1,381 @@
+//! Puts the body of a private function where it is called, and removes the function.
+
+mod calls;
+
+use super::draft::{Draft, Piece};
+use super::evaluation::is_sequence;
+use super::extract_variable::shown;
+use super::layout::whole_lines;
+use super::opened::{Opened, Refusal};
+use super::operand::needs_parentheses;
+use super::request::Selection;
+use super::sites::{self, Subject};
+use super::standing::{Grade, Origin, Risk, may_swap, means_the_same, runs_later};
+use aiex_reading::module::FileAnalysis;
+use aiex_reading::{analyze_file, parse_head};
+use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
+use aiex_syntax::{
+    argument_nodes, call_name, do_block, keyword_value, named_children, operator, right,
+};
+use calls::Site;
+use tree_sitter::Node;
+
+const HINT: &str = "only a private function of one clause and plain parameters can be inlined";
+
+/// What is put in place of a call.
+struct Template<'t> {
+    /// The statements before the last, which go before the statement of the call.
+    before: Vec<Node<'t>>,
+    body: Node<'t>,
+    /// For each parameter the places that read it, in the order of the text.
+    reads: Vec<Vec<Node<'t>>>,
+}
+
+impl Template<'_> {
+    fn range(&self) -> (usize, usize) {
+        let first = self.before.first().unwrap_or(&self.body);
+        (first.start_byte(), self.body.end_byte())
+    }
+}
+
+pub(super) fn inline_function<'a>(
+    file: &'a Opened<'a>,
+    place: Selection,
+) -> Result<Draft<'a>, Refusal> {
+    let analysis = analyze_file(file.path, file.text);
+    let chunk = chosen(file, &analysis, place)?;
+    let name = format!("{}/{}", chunk.name, chunk.arity.1);
+    let about = |refusal: Refusal| refusal.about(&name);
+    let definition = definition(file, chunk).map_err(about)?;
+    let template = template(file, definition).map_err(about)?;
+    if let Some(at) = listed(file, &analysis, chunk) {
+        let hint = "take it out of the list first";
+        let refusal = Refusal::new(at, "it is listed here by name and arity", hint);
+        return Err(refusal.about(&name));
+    }
+    let sites = calls::sites(file, &analysis, chunk).map_err(about)?;
+    let mut draft = Draft::new(file);
+    draft.subject = Some(name);
+    for site in &sites {
+        means_the_same(file, template.range(), site.node.start_byte())?;
+        check_arguments(file, &template, site)?;
+        let is_nested = sites
+            .iter()
+            .any(|outer| outer != site && outer.contains(site));
+        if !template.before.is_empty() {
+            let statement = room(file, site).filter(|_| !is_nested);
+            let statement = statement.ok_or_else(|| no_room(site.node))?;
+            let (at, indent) = (statement.start_byte(), file.indent(statement.start_byte()));
+            let mut pieces = Vec::new();
+            for node in &template.before {
+                pieces.extend(filled(file, &template, *node, (site, &sites)));
+                pieces.push(Piece::Text(format!("\n{indent}")));
+            }
+            draft.replace(at, at, pieces);
+        }
+        if !is_nested {
+            draft.replace(
+                site.node.start_byte(),
+                site.node.end_byte(),
+                expanded(file, &template, site, &sites),
+            );
+        }
+    }
+    let span = chunk
+        .spans
+        .first()
+        .ok_or_else(|| refuse(definition, "it has no text"))?;
+    let (start, end) = whole_lines(file.text, span.start_byte as usize, span.end_byte as usize);
+    draft.replace(start, end, Vec::new());
+    Ok(draft)
+}
+
+/// The function that is called under a point, else the one that is defined there.
+fn chosen<'c>(
+    file: &Opened<'_>,
+    analysis: &'c FileAnalysis,
+    place: Selection,
+) -> Result<&'c Chunk, Refusal> {
+    let call = analysis
+        .call_at(file.text, place.start)
+        .filter(|_| place.start == place.end);
+    if let Some(call) = call {
+        let module = call.module.as_ref().unwrap_or(&call.from_module);
+        let called = analysis.chunks.iter().find(|chunk| {
+            let arities = chunk.arity.0..=chunk.arity.1;
+            let is_function = matches!(chunk.kind, ChunkKind::Function { .. });
+            is_function
+                && chunk.module == *module
+                && chunk.name == call.function
+                && arities.contains(&call.arity)
+        });
+        return called.ok_or_else(|| {
+            let (name, arity) = (&call.function, call.arity);
+            let reason =
+                format!("{name}/{arity} is called here, which is no function of this module");
+            Refusal::new(call.name_start_byte as usize, reason, HINT)
+        });
+    }
+    let at = place.start as u32;
+    let mut chunks = analysis.chunks.iter();
+    let around = chunks.find(|chunk| {
+        let mut spans = chunk.spans.iter();
+        matches!(chunk.kind, ChunkKind::Function { .. })
+            && spans.any(|span| (span.start_byte..span.end_byte).contains(&at))
+    });
+    around.ok_or_else(|| {
+        Refusal::new(
+            place.start,
+            "there is no function here",
+            "name it: Shop.Cart.sum/1",
+        )
+    })
+}
+
+/// Where an attribute lists the function: `@compile {:inline, name: 2}`.
+fn listed(file: &Opened<'_>, analysis: &FileAnalysis, chunk: &Chunk) -> Option<usize> {
+    let subject = Subject {
+        module: chunk.module.clone(),
+        name: chunk.name.clone(),
+        arity: chunk.arity,
+    };
+    let all = sites::sites(file.root(), file.text, analysis, &subject);
+    all.into_iter().find_map(|site| match site {
+        sites::Site::Listed { start, .. } => Some(start),
+        _ => None,
+    })
+}
+
+/// The statement that is nothing but the call, or binds its value.
+fn room<'t>(file: &Opened<'_>, site: &Site<'t>) -> Option<Node<'t>> {
+    let around = site.node.parent()?;
+    let binds = operator(around, file.text) == "=" && right(around) == Some(site.node);
+    let statement = if binds { around } else { site.node };
+    statement.parent().filter(|block| is_sequence(*block))?;
+    Some(statement)
+}
+
+fn no_room(call: Node<'_>) -> Refusal {
+    Refusal::new(
+        call.start_byte(),
+        "the function has several statements, and this call is no statement of its own",
+        "give the call a name first: aiex refactor code extract-variable",
+    )
+}
+
+fn refuse(node: Node<'_>, reason: &str) -> Refusal {
+    Refusal::new(node.start_byte(), reason, HINT)
+}
+
+/// The one clause of a private function.
+fn definition<'t>(file: &'t Opened<'_>, chunk: &Chunk) -> Result<Node<'t>, Refusal> {
+    let span = chunk.spans.first();
+    let start = span.map_or(0, |span| span.start_byte as usize);
+    let node = span.and_then(|span| {
+        let inside = file
+            .root()
+            .named_descendant_for_byte_range(span.end_byte as usize - 1, span.end_byte as usize)?;
+        let mut around = std::iter::successors(Some(inside), Node::parent);
+        around.find(|node| {
+            call_name(*node, file.text)
+                .and_then(FunctionKind::from_keyword)
+                .is_some()
+        })
+    });
+    let private = chunk.kind
+        == ChunkKind::Function {
+            function: FunctionKind::Defp,
+        };
+    let reason = match node {
+        Some(node) if private && chunk.clauses == 1 && chunk.arity.0 == chunk.arity.1 => {
+            return Ok(node);
+        }
+        _ if !private => "it is not private: other modules may call it",
+        _ if chunk.clauses > 1 => "it has several clauses",
+        _ => "it has default arguments",
+    };
+    Err(Refusal::new(start, reason, HINT))
+}
+
+fn template<'t>(file: &Opened<'_>, definition: Node<'t>) -> Result<Template<'t>, Refusal> {
+    if let Some(directive) = file.own_directive(definition) {
+        return Err(refuse(directive, "it has an alias or import of its own"));
+    }
+    let first = argument_nodes(definition)
+        .into_iter()
+        .next()
+        .ok_or_else(|| refuse(definition, "it has no head"))?;
+    if aiex_syntax::operator(first, file.text) == "when" {
+        return Err(refuse(first, "it has a guard"));
+    }
+    let head = parse_head(first, file.text).ok_or_else(|| refuse(first, "its name is computed"))?;
+    let mut before = do_block(definition).map(named_children).unwrap_or_default();
+    if before.iter().any(|part| part.kind().ends_with("_block")) {
+        return Err(refuse(definition, "it has a rescue or after of its own"));
+    }
+    let body = before
+        .pop()
+        .or_else(|| keyword_value(definition, "do", file.text));
+    let body = body.ok_or_else(|| refuse(definition, "it has no body"))?;
+    let range = definition.byte_range();
+    let mut hidden = file.scopes.hidden.iter();
+    if let Some(hidden) = hidden.find(|it| it.by_name && range.contains(&it.start)) {
+        return Err(Refusal::new(hidden.start, hidden.reason, HINT));
+    }
+    let mut reads = Vec::new();
+    for parameter in argument_nodes(head.call) {
+        let variable = file
+            .scopes
+            .starting_at(parameter.start_byte())
+            .filter(|_| parameter.kind() == "identifier");
+        let is_blank = file.slice(parameter) == "_";
+        if variable.is_none() && !is_blank {
+            return Err(refuse(parameter, "a parameter is a pattern"));
+        }
+        let places = variable
+            .and_then(|o| o.variable)
+            .map(|v| file.scopes.all(v).filter(|o| !o.binds).collect::<Vec<_>>());
+        let nodes = places.unwrap_or_default().into_iter();
+        reads.push(
+            nodes
+                .filter_map(|o| file_node(definition, o.start, o.end))
+                .collect(),
+        );
+    }
+    Ok(Template {
+        before,
+        body,
+        reads,
+    })
+}
+
+fn file_node(root: Node<'_>, start: usize, end: usize) -> Option<Node<'_>> {
+    root.named_descendant_for_byte_range(start, end)
+}
+
+/// Arguments are computed before the body; in it, they must give the same.
+fn check_arguments(
+    file: &Opened<'_>,
+    template: &Template<'_>,
+    site: &Site<'_>,
+) -> Result<(), Refusal> {
+    if site.arguments.len() != template.reads.len() {
+        return Err(refuse(
+            site.node,
+            "this call is written in a way that cannot be followed",
+        ));
+    }
+    let hint = "give that argument a name first: aiex refactor code extract-variable";
+    let origin = Origin {
+        block: template.body.parent().unwrap_or(template.body),
+        after: None,
+    };
+    let mut earlier: Vec<(usize, Risk<'_>)> = Vec::new();
+    for (argument, reads) in site.arguments.iter().zip(&template.reads) {
+        let risk = Risk::of(file, *argument);
+        let Some(first) = reads.first().map(Node::start_byte) else {
+            if risk.grade > Grade::Process {
+                let call = shown(file.slice(risk.at));
+                let reason = format!("`{call}` {} and would not run any more", risk.grade.deed());
+                return Err(Refusal::new(risk.at.start_byte(), reason, hint));
+            }
+            continue;
+        };
+        runs_later(file, *argument, origin, reads)
+            .map_err(|refusal| Refusal { hint, ..refusal })?;
+        let swapped = earlier
+            .iter()
+            .find(|(at, other)| first < *at && !may_swap(other.grade, risk.grade));
+        if let Some((_, other)) = swapped {
+            let reason = format!(
+                "`{}` {} and would run after `{}`",
+                shown(file.slice(other.at)),
+                other.grade.deed(),
+                shown(file.slice(risk.at))
+            );
+            return Err(Refusal::new(other.at.start_byte(), reason, hint));
+        }
+        earlier.push((first, risk));
+    }
+    Ok(())
+}
+
+/// The body with the arguments in it, wrapped where the call was an operand.
+fn expanded(
+    file: &Opened<'_>,
+    template: &Template<'_>,
+    site: &Site<'_>,
+    sites: &[Site<'_>],
+) -> Vec<Piece> {
+    let mut pieces = Vec::new();
+    let wrapped = needs_parentheses(file, template.body, site.node);
+    pieces.extend(wrapped.then(|| Piece::from("(")));
+    pieces.extend(filled(file, template, template.body, (site, sites)));
+    pieces.extend(wrapped.then(|| Piece::from(")")));
+    pieces
+}
+
+/// A part of the function with the arguments of a call in it.
+fn filled(
+    file: &Opened<'_>,
+    template: &Template<'_>,
+    part: Node<'_>,
+    (site, sites): (&Site<'_>, &[Site<'_>]),
+) -> Vec<Piece> {
+    let mut places: Vec<(Node<'_>, Node<'_>)> = Vec::new();
+    for (argument, reads) in site.arguments.iter().zip(&template.reads) {
+        let inside = reads
+            .iter()
+            .filter(|read| part.byte_range().contains(&read.start_byte()));
+        places.extend(inside.map(|read| (*read, *argument)));
+    }
+    places.sort_by_key(|(read, _)| read.start_byte());
+    let mut pieces = Vec::new();
+    let mut from = part.start_byte();
+    for (read, argument) in places {
+        pieces.push(Piece::Copy(from, read.start_byte()));
+        // Another call of the function comes as its body, too.
+        let inner = sites
+            .iter()
+            .find(|inner| inner.node.byte_range() == argument.byte_range());
+        let value = inner.map_or(argument, |_| template.body);
+        let wrapped = needs_parentheses(file, value, read);
+        pieces.extend(wrapped.then(|| Piece::from("(")));
+        pieces.extend(match inner {
+            Some(inner) => filled(file, template, template.body, (inner, sites)),
+            None => copied(file, template, argument, sites),
+        });
+        pieces.extend(wrapped.then(|| Piece::from(")")));
+        from = read.end_byte();
+    }
+    pieces.push(Piece::Copy(from, part.end_byte()));
+    pieces
+}
+
+/// An argument, in which other calls of the function are expanded, too.
+fn copied(
+    file: &Opened<'_>,
+    template: &Template<'_>,
+    argument: Node<'_>,
+    sites: &[Site<'_>],
+) -> Vec<Piece> {
+    let (start, end) = (argument.start_byte(), argument.end_byte());
+    let inside: Vec<&Site<'_>> = sites
+        .iter()
+        .filter(|site| start <= site.node.start_byte() && site.node.end_byte() <= end)
+        .collect();
+    let outermost = inside.iter().filter(|site| {
+        !inside
+            .iter()
+            .any(|outer| outer != *site && outer.contains(site))
+    });
+    let mut pieces = Vec::new();
+    let mut from = start;
+    for site in outermost {
+        pieces.push(Piece::Copy(from, site.node.start_byte()));
+        pieces.extend(expanded(file, template, site, sites));
+        from = site.node.end_byte();
+    }
+    pieces.push(Piece::Copy(from, end));
+    pieces
+}

@@ -1,0 +1,94 @@
+//! The places that call a function of the same module.
+
+use super::refuse;
+use crate::refactor::opened::{Opened, Refusal};
+use aiex_reading::module::{CallForm, FileAnalysis};
+use aiex_syntax::chunk::Chunk;
+use aiex_syntax::{argument_nodes, left, operator, right, target};
+use tree_sitter::Node;
+
+/// One call: the expression that is replaced, and the arguments with a piped one in front.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Site<'t> {
+    pub(super) node: Node<'t>,
+    pub(super) arguments: Vec<Node<'t>>,
+}
+
+impl Site<'_> {
+    pub(super) fn contains(&self, other: &Self) -> bool {
+        self.node.start_byte() <= other.node.start_byte()
+            && other.node.end_byte() <= self.node.end_byte()
+    }
+}
+
+/// All calls of a private function.
+///
+/// # Errors
+/// When there are none, when the function calls itself, or is only named (`&name/1`).
+pub(super) fn sites<'t>(
+    file: &'t Opened<'_>,
+    analysis: &FileAnalysis,
+    chunk: &Chunk,
+) -> Result<Vec<Site<'t>>, Refusal> {
+    let mut sites = Vec::new();
+    let calls = analysis.calls.iter().filter(|call| {
+        call.from_module == chunk.module
+            && call
+                .module
+                .as_ref()
+                .is_none_or(|module| *module == chunk.module)
+            && call.function == chunk.name
+            && call.arity == chunk.arity.1
+    });
+    for call in calls {
+        let (start, end) = (call.name_start_byte as usize, call.name_end_byte as usize);
+        let name = file
+            .root()
+            .named_descendant_for_byte_range(start, end)
+            .unwrap_or_else(|| file.root());
+        if !matches!(call.form, CallForm::Plain | CallForm::Piped) {
+            return Err(refuse(name, "it is named here without being called"));
+        }
+        if call.from_chunk == chunk.id {
+            return Err(refuse(name, "it calls itself"));
+        }
+        file.outside_quote(name)?;
+        sites.push(site(file, name));
+    }
+    let start = chunk
+        .spans
+        .first()
+        .map_or(0, |span| span.start_byte as usize);
+    if sites.is_empty() {
+        return Err(Refusal::new(
+            start,
+            "nothing calls it",
+            "remove it by hand if it is not needed",
+        ));
+    }
+    Ok(sites)
+}
+
+fn site<'t>(file: &Opened<'_>, name: Node<'t>) -> Site<'t> {
+    let dot = name.parent().filter(|dot| dot.kind() == "dot");
+    let callee = dot.unwrap_or(name);
+    let call = callee
+        .parent()
+        .filter(|call| call.kind() == "call" && target(*call) == Some(callee))
+        .unwrap_or(name);
+    let mut arguments = argument_nodes(call);
+    let pipe = call
+        .parent()
+        .filter(|pipe| operator(*pipe, file.text) == "|>" && right(*pipe) == Some(call));
+    if let Some((pipe, piped)) = pipe.and_then(|pipe| Some((pipe, left(pipe)?))) {
+        arguments.insert(0, piped);
+        return Site {
+            node: pipe,
+            arguments,
+        };
+    }
+    Site {
+        node: call,
+        arguments,
+    }
+}

@@ -1,0 +1,493 @@
+//! Renaming a function across a project.
+
+mod bare_atoms;
+mod choice;
+mod conventions;
+mod paths;
+mod sigils;
+mod texts;
+
+use super::checks;
+use super::documentation::mentions;
+use super::given_away;
+use super::sites::{Site, Subject, enclosing_module, sites};
+use super::ties::is_declared;
+use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
+use crate::error::Error;
+use aiex_graph::{CodeGraph, Resolution, Target, accepts};
+use aiex_reading::module::FileAnalysis;
+use aiex_syntax::sources::SourceText;
+use aiex_syntax::{argument_nodes, call_name, keyword_value, parse_tree, slice};
+use bare_atoms::Atom;
+use choice::{Choice, choice};
+use sigils::SIGIL;
+use std::collections::{BTreeMap, BTreeSet};
+use tree_sitter::Node;
+
+/// Plans the rename of a function: definitions, specs, calls, captures, imports, delegates, documentation, doctests, tests.
+///
+/// All arities of one group (default arguments) go together. A callback of a behaviour in the project goes with all its
+/// implementations. What cannot be decided from text is a warning with its line; nothing else in the files changes.
+///
+/// # Errors
+/// [`Error::BadReference`], [`Error::UnknownFunction`], [`Error::BadFunctionName`], [`Error::NameTaken`],
+/// [`Error::RenameRefused`], [`Error::BrokenFile`], [`Error::MissingSource`].
+pub fn rename_function(
+    graph: &CodeGraph,
+    sources: &dyn SourceText,
+    reference: &str,
+    new_name: &str,
+) -> Result<Plan, Error> {
+    rename(graph, sources, (reference, new_name), false)
+}
+
+/// The same, with comments and Markdown if `in_texts`.
+pub(super) fn rename(
+    graph: &CodeGraph,
+    sources: &dyn SourceText,
+    (reference, new_name): (&str, &str),
+    in_texts: bool,
+) -> Result<Plan, Error> {
+    checks::new_name(new_name)?;
+    let (module, name, arity) = resolve(graph, reference)?;
+    let unknown = || Error::UnknownFunction {
+        reference: reference.to_owned(),
+        candidates: Vec::new(),
+    };
+    let chunk = graph
+        .function(&module, &name, arity)
+        .filter(|c| checks::is_function(c))
+        .ok_or_else(unknown)?;
+    let (info, file) = graph.module(&module).ok_or_else(unknown)?;
+    if name == new_name {
+        return Err(Error::RenameRefused {
+            reference: reference.to_owned(),
+            reason: "it has this name already".to_owned(),
+            place: checks::place(file, chunk),
+        });
+    }
+    let family = checks::family(graph, info, file, chunk)?;
+    for subject in &family {
+        checks::collisions(graph, subject, new_name)?;
+        conventions::refuse_asked(graph, sources, subject)?;
+        conventions::refuse_overriding(graph, sources, subject, &family)?;
+    }
+    let mut rename = Rename {
+        graph,
+        new_name,
+        family: &family,
+        choice: choice(graph, &family),
+        edits: BTreeMap::new(),
+        warnings: family
+            .iter()
+            .filter_map(|subject| conventions::of_libraries(graph, subject))
+            .collect(),
+        atoms: Vec::new(),
+    };
+    for file in graph.files() {
+        rename.file(file, sources, &family)?;
+    }
+    rename.follow_atoms(&family)?;
+    if let [subject] = family.as_slice() {
+        let users = given_away::users(graph, sources, subject)?;
+        rename.warnings.extend(users);
+    }
+    let mut plan = rename.plan(sources, &family)?;
+    texts::follow(&mut plan, (graph, sources), &family, (new_name, in_texts));
+    Ok(plan)
+}
+
+fn resolve(graph: &CodeGraph, reference: &str) -> Result<(String, String, u8), Error> {
+    match graph.resolve(reference) {
+        Ok(Target::Function {
+            module,
+            name,
+            arity,
+        }) => Ok((module, name, arity)),
+        Ok(_) => Err(Error::BadReference {
+            text: reference.to_owned(),
+        }),
+        Err(unresolved) => Err(Error::UnknownFunction {
+            reference: reference.to_owned(),
+            candidates: unresolved.candidates,
+        }),
+    }
+}
+
+struct Rename<'a> {
+    graph: &'a CodeGraph,
+    new_name: &'a str,
+    family: &'a [Subject],
+    choice: Choice,
+    edits: BTreeMap<String, BTreeSet<Splice>>,
+    warnings: BTreeSet<Warning>,
+    atoms: Vec<Atom>,
+}
+
+impl Rename<'_> {
+    fn file(
+        &mut self,
+        file: &FileAnalysis,
+        sources: &dyn SourceText,
+        family: &[Subject],
+    ) -> Result<(), Error> {
+        let Some(first) = family.first() else {
+            return Ok(());
+        };
+        let text = text_of(sources, &file.path)?;
+        if !text.contains(&first.name) && !first.name.starts_with(SIGIL) {
+            return Ok(());
+        }
+        if file.is_template() {
+            return self.template(file, &text, family);
+        }
+        if file.has_error {
+            return Err(Error::BrokenFile {
+                path: file.path.clone(),
+            });
+        }
+        let tree = parse_tree(&text).ok_or_else(|| Error::BrokenFile {
+            path: file.path.clone(),
+        })?;
+        for subject in family {
+            self.calls(file, &text, Some(tree.root_node()), subject)?;
+            for site in sites(tree.root_node(), &text, file, subject) {
+                self.site(file, &text, subject, site)?;
+            }
+            let alone = texts::is_alone(self.graph, subject);
+            for (start, end) in mentions(tree.root_node(), &text, file, subject, alone) {
+                self.splice(&file.path, start, end, self.new_name.to_owned());
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the module around a byte asks others for a callback of this name.
+    fn declares(&self, file: &FileAnalysis, byte: usize, subject: &Subject) -> bool {
+        let module = enclosing_module(file, byte).and_then(|name| self.graph.module(name));
+        module.is_some_and(|(module, _)| {
+            let mut callbacks = module.callbacks.iter();
+            callbacks.any(|it| it.name == subject.name && subject.accepts(it.arity.into()))
+        })
+    }
+
+    /// What a template calls follows; what only looks like a call of the subject is left for a person.
+    fn template(
+        &mut self,
+        file: &FileAnalysis,
+        text: &str,
+        family: &[Subject],
+    ) -> Result<(), Error> {
+        for subject in family {
+            self.calls(file, text, None, subject)?;
+            let unclear = file.calls.iter().filter(|call| {
+                call.module.is_none()
+                    && call.function == subject.name
+                    && subject.accepts(usize::from(call.arity))
+                    && self.graph.leads_nowhere(file, call)
+            });
+            for line in unclear.map(|call| call.line).collect::<Vec<_>>() {
+                let message = format!("this template may call {}", subject.reference());
+                self.warn(file, line, message);
+            }
+        }
+        Ok(())
+    }
+
+    /// Calls, captures, `apply` and delegates that the graph resolves to the subject. A template has no tree.
+    fn calls(
+        &mut self,
+        file: &FileAnalysis,
+        text: &str,
+        root: Option<Node<'_>>,
+        subject: &Subject,
+    ) -> Result<(), Error> {
+        let Some(chunk) = self
+            .graph
+            .function(&subject.module, &subject.name, subject.arity.1)
+        else {
+            return Ok(());
+        };
+        for edge in self.graph.callers_of_chunk(&chunk.id) {
+            let (start, end) = (
+                edge.call.name_start_byte as usize,
+                edge.call.name_end_byte as usize,
+            );
+            if edge.path != file.path || !accepts(chunk, &edge.call.function, edge.call.arity) {
+                continue;
+            }
+            // Not written here: `use`, `raise`.
+            if start == end {
+                continue;
+            }
+            conventions::refuse_quoted(self.graph, subject, self.new_name, &edge)?;
+            let written = text.get(start..end).unwrap_or_default();
+            if let Some(root) = root.filter(|_| edge.resolution == Resolution::Delegate) {
+                self.delegate(file, text, root, start, subject);
+            } else if written == subject.name {
+                self.splice(&file.path, start, end, self.new_name.to_owned());
+            } else if subject.name.strip_prefix(SIGIL) == Some(written) {
+                let new = sigils::letters(
+                    self.new_name,
+                    subject,
+                    &format!("{}:{}", file.path, edge.call.line),
+                )?;
+                self.splice(&file.path, start, end, new);
+            } else if written.strip_prefix(':') == Some(subject.name.as_str()) {
+                self.splice(&file.path, start, end, format!(":{}", self.new_name));
+            } else {
+                return Err(Error::RenameRefused {
+                    reference: subject.reference(),
+                    reason: format!("a call is written as {written:?}"),
+                    place: format!("{}:{}", file.path, edge.call.line),
+                });
+            }
+        }
+        for tag in self.graph.closing_tags(file, &chunk.id) {
+            let (start, end) = (tag.name_start_byte, tag.name_end_byte);
+            let new = self.new_name.to_owned();
+            self.splice(&file.path, start as usize, end as usize, new);
+        }
+        Ok(())
+    }
+
+    /// `defdelegate f(x), to: Subject`: its own name stays, `as:` follows the target.
+    fn delegate(
+        &mut self,
+        file: &FileAnalysis,
+        text: &str,
+        root: Node<'_>,
+        at: usize,
+        subject: &Subject,
+    ) {
+        let Some(definition) = enclosing_delegate(root, text, at) else {
+            return;
+        };
+        match keyword_value(definition, "as", text) {
+            Some(target) if slice(target, text).trim_start_matches(':') == subject.name => {
+                self.splice(
+                    &file.path,
+                    target.start_byte(),
+                    target.end_byte(),
+                    format!(":{}", self.new_name),
+                );
+            }
+            Some(_) => {}
+            None => {
+                if let Some(last) = argument_nodes(definition).into_iter().next_back() {
+                    self.splice(
+                        &file.path,
+                        last.end_byte(),
+                        last.end_byte(),
+                        format!(", as: :{}", self.new_name),
+                    );
+                }
+            }
+        }
+    }
+
+    fn site(
+        &mut self,
+        file: &FileAnalysis,
+        text: &str,
+        subject: &Subject,
+        site: Site<'_>,
+    ) -> Result<(), Error> {
+        match site {
+            Site::Name { start, end } | Site::Listed { start, end, .. } => {
+                self.splice(&file.path, start, end, self.new_name.to_owned());
+            }
+            Site::DelegateHead { definition, name } => {
+                let (start, end) = (name.start_byte(), name.end_byte());
+                self.splice(&file.path, start, end, self.new_name.to_owned());
+                let last = argument_nodes(definition).into_iter().next_back();
+                if let Some(last) = last.filter(|_| keyword_value(definition, "as", text).is_none())
+                {
+                    let target = format!(", as: :{}", subject.name);
+                    self.splice(&file.path, last.end_byte(), last.end_byte(), target);
+                }
+            }
+            // The default of a callback goes with it.
+            Site::Quoted { start, end, .. } if self.declares(file, start, subject) => {
+                self.splice(&file.path, start, end, self.new_name.to_owned());
+            }
+            Site::Quoted { line, .. } => {
+                let message = format!(
+                    "a function {} is defined inside quote for other modules and keeps its name",
+                    subject.name
+                );
+                self.warn(file, line, message);
+            }
+            Site::QuotedImport { line } => {
+                checks::hidden_imports(self.graph, subject, &format!("{}:{line}", file.path))?;
+                let message = format!(
+                    "a macro imports {}; modules that use it may call the old name",
+                    subject.module
+                );
+                self.warn(file, line, message);
+            }
+            // The call behind it is known, and followed if it leads to the subject.
+            Site::Atom { start, .. } if is_declared(self.graph, file, start) => {}
+            Site::Atom {
+                start,
+                end,
+                behind_module,
+                given_to,
+                ..
+            } if behind_module && texts::is_alone(self.graph, subject)
+                || given_to.is_some_and(|it| paths::leads_to(self.graph, text, it, subject)) =>
+            {
+                self.splice(&file.path, start + 1, end, self.new_name.to_owned());
+            }
+            Site::Atom {
+                start,
+                end,
+                line,
+                given_to,
+                ..
+            } => self.atoms.push(Atom {
+                path: file.path.clone(),
+                start,
+                end,
+                line,
+                given_to: given_to
+                    .and_then(|call| call_name(call, text))
+                    .map(str::to_owned),
+            }),
+            Site::Text { line } => {
+                let message = format!("code in a text here seems to call {}", subject.name);
+                self.warn(file, line, message);
+            }
+            Site::Dynamic { start, end, line } => {
+                self.dynamic(file, subject, (start, end), line)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A call of a module that is known only at run time.
+    fn dynamic(
+        &mut self,
+        file: &FileAnalysis,
+        subject: &Subject,
+        (start, end): (usize, usize),
+        line: u32,
+    ) -> Result<(), Error> {
+        // A behaviour calls those who implement it.
+        let declares = self.declares(file, start, subject);
+        let around = enclosing_module(file, start);
+        if declares && self.family.iter().any(|it| around == Some(&it.module)) {
+            self.splice(&file.path, start, end, self.new_name.to_owned());
+            return Ok(());
+        }
+        if self.choice == Choice::Divided && !declares {
+            return Err(Error::RenameRefused {
+                reference: subject.reference(),
+                reason: "a module that is known only at run time gets such a call, and others have such a function, too".to_owned(),
+                place: format!("{}:{line}", file.path),
+            });
+        }
+        let mut message = format!("the receiver of .{} is not known here", subject.name);
+        if self.choice == Choice::Renamed && !declares {
+            self.splice(&file.path, start, end, self.new_name.to_owned());
+            message.push_str("; the call got the new name, as all modules of the project did");
+        }
+        self.warn(file, line, message);
+        Ok(())
+    }
+
+    /// Renames the atoms by which a macro knows the function.
+    fn follow_atoms(&mut self, family: &[Subject]) -> Result<(), Error> {
+        let atoms = std::mem::take(&mut self.atoms);
+        for subject in family {
+            if bare_atoms::is_called_by_name(self.graph, subject) {
+                for atom in bare_atoms::naming(self.graph, subject, &atoms)? {
+                    let new = self.new_name.to_owned();
+                    self.splice(&atom.path, atom.start + 1, atom.end, new);
+                }
+            }
+        }
+        self.atoms = atoms;
+        Ok(())
+    }
+
+    fn warn(&mut self, file: &FileAnalysis, line: u32, message: String) {
+        self.warnings.insert(Warning {
+            weight: Weight::Code,
+            path: file.path.clone(),
+            line,
+            message,
+        });
+    }
+
+    fn splice(&mut self, path: &str, start: usize, end: usize, text: String) {
+        let (Ok(start), Ok(end)) = (u32::try_from(start), u32::try_from(end)) else {
+            return;
+        };
+        self.edits
+            .entry(path.to_owned())
+            .or_default()
+            .insert(Splice { start, end, text });
+    }
+
+    /// Whether an atom stands in a module of the family, or in a file that calls one.
+    fn is_near(&self, atom: &Atom, family: &[Subject]) -> bool {
+        let Some(file) = self.graph.file(&atom.path) else {
+            return false;
+        };
+        let around = enclosing_module(file, atom.start);
+        family.iter().any(|subject| {
+            let module = Some(subject.module.as_str());
+            let mut calls = file.calls.iter();
+            around == module || calls.any(|call| call.module.as_deref() == module)
+        })
+    }
+
+    fn plan(mut self, sources: &dyn SourceText, family: &[Subject]) -> Result<Plan, Error> {
+        let mut edits = Vec::with_capacity(self.edits.len());
+        let mut warnings = std::mem::take(&mut self.warnings);
+        for atom in std::mem::take(&mut self.atoms) {
+            // One that was renamed as part of a call needs no look.
+            let inside = |s: &Splice| s.start as usize >= atom.start && s.end as usize <= atom.end;
+            if !self
+                .edits
+                .get(&atom.path)
+                .is_some_and(|splices| splices.iter().any(inside))
+            {
+                let message = format!(
+                    "the atom may name {}",
+                    family.first().map_or_else(String::new, Subject::reference)
+                );
+                let is_near = self.is_near(&atom, family);
+                warnings.insert(Warning {
+                    weight: if is_near {
+                        Weight::Code
+                    } else {
+                        Weight::Chance
+                    },
+                    path: atom.path,
+                    line: atom.line,
+                    message,
+                });
+            }
+        }
+        for (path, splices) in self.edits {
+            let text = text_of(sources, &path)?;
+            edits.push(FileEdit::new(&path, &text, splices.into_iter().collect()));
+        }
+        let renamed: Vec<String> = family.iter().map(Subject::reference).collect();
+        Ok(Plan {
+            title: format!("rename {} to {}", renamed.join(", "), self.new_name),
+            edits,
+            warnings: warnings.into_iter().collect(),
+        })
+    }
+}
+
+fn enclosing_delegate<'t>(root: Node<'t>, text: &str, at: usize) -> Option<Node<'t>> {
+    let mut node = root.descendant_for_byte_range(at, at + 1)?;
+    while call_name(node, text) != Some("defdelegate") {
+        node = node.parent()?;
+    }
+    Some(node)
+}

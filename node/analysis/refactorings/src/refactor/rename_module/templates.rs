@@ -1,0 +1,162 @@
+//! Template files of a renamed module: names in them follow the aliases of the module that renders them, and files that are
+//! found by its name move with it.
+
+use super::rewrite::Rewrite;
+use super::{Renames, WHAT, leaf, renamed};
+use crate::error::Error;
+use crate::refactor::names::{last, names_in, names_in_template};
+use crate::refactor::request::position;
+use crate::refactor::{Warning, Weight, text_of};
+use aiex_graph::{CodeGraph, module_aliases, resolve_alias};
+use aiex_reading::analyze_file;
+use aiex_reading::module::{Alias, FileAnalysis, ModuleInfo};
+use aiex_syntax::chunk::ChunkKind;
+use aiex_syntax::names::underscore;
+use aiex_syntax::sources::SourceText;
+use aiex_syntax::splice::{Splice, apply};
+
+/// The splices of one template, and the mentions left alone.
+pub(super) fn rewrite(
+    graph: &CodeGraph,
+    sources: &dyn SourceText,
+    file: &FileAnalysis,
+    renames: &Renames,
+    in_texts: bool,
+) -> Result<(Vec<Splice>, Vec<Warning>), Error> {
+    let text = text_of(sources, &file.path)?;
+    let (before, after) = match owner(graph, file) {
+        Some(owner) => aliases(sources, owner, renames)?,
+        None => (Vec::new(), Vec::new()),
+    };
+    let mut splices = Vec::new();
+    let mut warnings = Vec::new();
+    let code = names_in_template(&text);
+    for range in &code {
+        let written = text.get(range.clone()).unwrap_or_default();
+        let full = resolve_alias(&before, written);
+        let new = renamed(renames, &full);
+        if resolve_alias(&after, written) == new {
+            continue;
+        }
+        let short = after.iter().rev().find_map(|alias| {
+            let rest = new.strip_prefix(&alias.full)?;
+            (rest.is_empty() || rest.starts_with('.')).then(|| format!("{}{rest}", alias.short))
+        });
+        let ways = [short.filter(|_| written != full), Some(new.to_owned())];
+        let way = ways
+            .into_iter()
+            .flatten()
+            .find(|way| resolve_alias(&after, way) == new);
+        let way = way.ok_or_else(|| {
+            let place = format!("{}:{}", file.path, position(&text, range.start));
+            refuse(
+                "another module has the new short name in this template",
+                place,
+            )
+        })?;
+        splices.push(Splice::new(range.start, range.end, way));
+    }
+    let in_code = |at: usize| code.iter().any(|range| range.contains(&at));
+    for (at, name) in names_in(&text).filter(|(at, _)| !in_code(*at)) {
+        let Some(new) = renames.get(name) else {
+            continue;
+        };
+        if in_texts {
+            splices.push(Splice::new(at, at + name.len(), new));
+        } else {
+            warnings.push(Warning {
+                weight: Weight::Text,
+                path: file.path.clone(),
+                line: text[..at].matches('\n').count() as u32 + 1,
+                message: format!("a text mentions {name}; --mentions changes it, too"),
+            });
+        }
+    }
+    splices.sort();
+    Ok((splices, warnings))
+}
+
+/// The module that renders a template.
+fn owner<'g>(
+    graph: &'g CodeGraph,
+    file: &FileAnalysis,
+) -> Option<(&'g ModuleInfo, &'g FileAnalysis)> {
+    graph.module(&file.chunks.first()?.module)
+}
+
+/// The aliases of a module before and after the rename.
+fn aliases(
+    sources: &dyn SourceText,
+    (module, file): (&ModuleInfo, &FileAnalysis),
+    renames: &Renames,
+) -> Result<(Vec<Alias>, Vec<Alias>), Error> {
+    let before = module_aliases(file, module);
+    let text = text_of(sources, &file.path)?;
+    let splices = Rewrite::new(file, &text, renames)?.splices()?;
+    let text = apply(&text, &splices).unwrap_or_default();
+    let changed = analyze_file(&file.path, &text);
+    let name = renamed(renames, &module.name);
+    let after = changed.modules.iter().find(|module| module.name == name);
+    let after = after.map(|module| module_aliases(&changed, module));
+    Ok((before, after.unwrap_or_default()))
+}
+
+/// Whether templates are found from where a file stands.
+pub(super) fn embeds(file: &FileAnalysis) -> bool {
+    let is_embedding =
+        |kind: &ChunkKind| matches!(kind, ChunkKind::Data { call } if call == "embed_templates");
+    file.chunks.iter().any(|chunk| is_embedding(&chunk.kind))
+}
+
+/// Where a template belongs afterwards, when it is found by the name of its module.
+pub(super) fn new_path(
+    graph: &CodeGraph,
+    template: &FileAnalysis,
+    renames: &Renames,
+) -> Result<Option<String>, Error> {
+    let Some((module, file)) = owner(graph, template).filter(|(_, file)| !embeds(file)) else {
+        return Ok(None);
+    };
+    let Some(new) = renames.get(&module.name) else {
+        return Ok(None);
+    };
+    let path = template.path.as_str();
+    let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
+    let ending = name.split_once('.').map_or("", |(_, ending)| ending);
+    let moved = match folder.rsplit_once("/templates/") {
+        Some((root, below)) => {
+            let old_name = underscore(&module.name);
+            let above = old_name.strip_suffix(&format!("{below}_view"));
+            let new_name = underscore(new);
+            let new_below = above
+                .and_then(|above| new_name.strip_prefix(above))
+                .and_then(|name| name.strip_suffix("_view"));
+            let new_below = new_below.ok_or_else(|| {
+                refuse(
+                    "this template is found by the name of its view",
+                    path.to_owned(),
+                )
+            })?;
+            format!("{root}/templates/{new_below}/{name}")
+        }
+        None => {
+            let home = super::new_path(graph, &file.path, renames);
+            let home = home.as_deref().unwrap_or(&file.path);
+            let stem = underscore(last(new));
+            format!(
+                "{}{stem}.{ending}",
+                home.strip_suffix(leaf(home)).unwrap_or_default()
+            )
+        }
+    };
+    Ok((moved != path).then_some(moved))
+}
+
+fn refuse(reason: &str, place: String) -> Error {
+    Error::Refused {
+        what: WHAT,
+        reason: reason.to_owned(),
+        place,
+        hint: "choose another name, or change that place first",
+    }
+}

@@ -1,0 +1,177 @@
+//! The test file that measures.
+
+use super::{Function, MUTANTS_MAX, Subject, application, test_files};
+use crate::mutation::{Mutant, mutants, spread};
+use aiex_graph::CodeGraph;
+use aiex_syntax::literal::quote;
+use aiex_syntax::sources::SourceText;
+
+/// Written for Elixir 1.14 and later, with nothing but what ships with it.
+const SCRIPT: &str = concat!(
+    include_str!("wanted.exs"),
+    "\n",
+    include_str!("json.exs"),
+    "\n",
+    include_str!("suite.exs"),
+    "\n",
+    include_str!("cover.exs"),
+    "\n",
+    include_str!("coverage.exs"),
+    "\n",
+    include_str!("exchange.exs"),
+    "\n",
+    include_str!("mutants.exs"),
+    "\n",
+    include_str!("measure.exs"),
+);
+
+/// What one run is to find out.
+#[derive(Debug, Clone, Default)]
+pub struct Wanted {
+    /// Files of one application.
+    pub subjects: Vec<Subject>,
+    /// In the order they are tried; at most [`MUTANTS_MAX`] are. Empty: only coverage is measured.
+    pub mutants: Vec<Mutant>,
+    /// Test files of the project, by their path in it; all of the subjects' application.
+    pub files: Vec<String>,
+    /// Text of a test file that is not there yet and whose tests are judged one by one.
+    pub candidates: Option<String>,
+    /// When to stop trying mutants.
+    pub budget_ms: u64,
+    /// Time to find out what the tests reach, beside `budget_ms`; within it if absent.
+    pub coverage_ms: Option<u64>,
+}
+
+impl Wanted {
+    /// One module with at most so many of its mutants, and the tests that reach it. `None` when it has no functions to run.
+    pub fn of_module(
+        graph: &CodeGraph,
+        sources: &dyn SourceText,
+        module: &str,
+        mutants_max: usize,
+    ) -> Option<Self> {
+        let (_, file) = graph.module(module)?;
+        let text = sources.text(&file.path)?;
+        let mut mutants = spread(mutants(file, &text, module));
+        mutants.truncate(mutants_max.min(MUTANTS_MAX));
+        Some(Self {
+            subjects: vec![Subject::new(file, &text, Some(module))?],
+            mutants,
+            files: test_files(graph, module),
+            ..Self::default()
+        })
+    }
+
+    /// Many files of one application with a sample of their mutants, and all its tests. `None` without functions to run.
+    pub fn of_files(
+        graph: &CodeGraph,
+        sources: &dyn SourceText,
+        paths: &[&str],
+        mutants_max: usize,
+    ) -> Option<Self> {
+        let mut wanted = Self::default();
+        for path in paths {
+            let (Some(file), Some(text)) = (graph.file(path), sources.text(path)) else {
+                continue;
+            };
+            let Some(subject) = Subject::new(file, &text, None) else {
+                continue;
+            };
+            for module in &file.modules {
+                wanted.mutants.extend(mutants(file, &text, &module.name));
+            }
+            wanted.subjects.push(subject);
+        }
+        wanted.mutants = spread(wanted.mutants);
+        wanted.mutants.truncate(mutants_max.min(MUTANTS_MAX));
+        let own = application(&wanted.subjects.first()?.path).to_owned();
+        let tests = graph.files().map(|file| file.path.as_str());
+        wanted.files = tests
+            .filter(|path| path.ends_with("_test.exs") && application(path) == own)
+            .map(ToOwned::to_owned)
+            .collect();
+        Some(wanted)
+    }
+}
+
+/// Gives the source of the measuring test file. It changes files and modules: it is for a copy of the project only.
+pub fn script(wanted: &Wanted) -> String {
+    let rows = |rows: Vec<String>| rows.join(",\n");
+    let mutants = wanted.mutants.iter().enumerate().take(MUTANTS_MAX);
+    let files: Vec<String> = wanted
+        .files
+        .iter()
+        .map(|path| quote(inside(path)))
+        .collect();
+    let coverage_ms = wanted.coverage_ms;
+    let coverage_ms = coverage_ms.map_or_else(|| "nil".to_owned(), |time| time.to_string());
+    SCRIPT
+        .replace("<budget_ms>", &wanted.budget_ms.to_string())
+        .replace("<coverage_ms>", &coverage_ms)
+        .replace(
+            "<subjects>",
+            &rows(wanted.subjects.iter().map(subject).collect()),
+        )
+        .replace(
+            "<mutants>",
+            &rows(
+                mutants
+                    .filter_map(|(id, it)| mutant(wanted, id, it))
+                    .collect(),
+            ),
+        )
+        .replace("<files>", &files.join(", "))
+        .replace(
+            "<candidates>",
+            &wanted
+                .candidates
+                .as_deref()
+                .map_or_else(|| "nil".to_owned(), quote),
+        )
+}
+
+fn subject(subject: &Subject) -> String {
+    let functions: Vec<String> = subject.functions.iter().map(function).collect();
+    format!(
+        "      {{{}, {}, {}, [{}]}}",
+        quote(inside(&subject.path)),
+        subject.size_bytes,
+        subject.checksum,
+        functions.join(", "),
+    )
+}
+
+fn function(function: &Function) -> String {
+    let places = function.places.iter().map(|span| {
+        format!(
+            "{{{}, {}, {}, {}}}",
+            span.start_line, span.end_line, span.start_byte, span.end_byte
+        )
+    });
+    format!(
+        "{{{}, {}, {}, {}, [{}]}}",
+        quote(&function.module),
+        quote(&function.name),
+        function.arity.0,
+        function.arity.1,
+        places.collect::<Vec<_>>().join(", ")
+    )
+}
+
+fn mutant(wanted: &Wanted, id: usize, mutant: &Mutant) -> Option<String> {
+    let places = wanted.subjects.iter().enumerate();
+    let (subject, function) = places
+        .filter_map(|(place, subject)| Some((place, subject.position(mutant)?)))
+        .next()?;
+    Some(format!(
+        "      {{{id}, {subject}, {function}, {}, {}, {}}}",
+        mutant.start,
+        mutant.end,
+        quote(&mutant.replacement)
+    ))
+}
+
+/// The path as the application sees it, whose directory the run stands in: `apps/shop/lib/a.ex` → `lib/a.ex`.
+fn inside(path: &str) -> &str {
+    &path[application(path).len()..]
+}
