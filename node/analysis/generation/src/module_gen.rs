@@ -148,11 +148,11 @@ fn text(
     place: &str,
 ) -> Result<Text, Error> {
     Ok(match wanted.kind {
-        ModuleKind::Plain => templates::PLAIN,
-        ModuleKind::GenServer => templates::GENSERVER,
-        ModuleKind::Supervisor => templates::SUPERVISOR,
-        ModuleKind::Behaviour => templates::BEHAVIOUR,
-        ModuleKind::Struct if wanted.fields.is_empty() => templates::STRUCT,
+        ModuleKind::Plain => templates::PLAIN.text(),
+        ModuleKind::GenServer => templates::GENSERVER.text(),
+        ModuleKind::Supervisor => templates::SUPERVISOR.text(),
+        ModuleKind::Behaviour => templates::BEHAVIOUR.text(),
+        ModuleKind::Struct if wanted.fields.is_empty() => templates::STRUCT.text(),
         ModuleKind::Struct => record::text(wanted.fields),
         ModuleKind::Schema => {
             let idiom = surroundings.schema_idiom(place).ok_or(Error::NoEcto)?;

@@ -65,9 +65,10 @@ pub fn create(wanted: &Wanted<'_>) -> Result<GeneratedProject, Error> {
         .map_or_else(|| camelize(wanted.app), str::to_owned);
     check_name(&module)?;
     let fill = |template: &str| {
+        // the module last: its name may hold `my_app`, while that of an application has no capitals
         template
-            .replace("<app>", wanted.app)
-            .replace("<Module>", &module)
+            .replace("my_app", wanted.app)
+            .replace("MyApp", &module)
     };
     let path = underscore(&module);
     let files = match wanted.shape {

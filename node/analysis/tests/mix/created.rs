@@ -98,6 +98,23 @@ fn every_kind_of_module_compiles_is_formatted_and_passes() {
 const ECTO_FORMATTER: &str = "[\n  inputs: [\"lib/**/*.ex\", \"test/**/*.exs\"],\n  locals_without_parens: [field: 2, field: 3, timestamps: 1]\n]\n";
 
 #[test]
+fn the_templates_are_mix_projects_that_pass_as_they_are() {
+    let copy = tempfile::tempdir().expect("a directory");
+    let templates = concat!(env!("CARGO_MANIFEST_DIR"), "/generation/templates/.");
+    let copied = std::process::Command::new("cp")
+        .args(["-r", templates])
+        .arg(copy.path())
+        .status();
+    assert!(copied.expect("cp").success());
+    let (app, umbrella) = (copy.path().join("app"), copy.path().join("umbrella"));
+    project::mix_in(&umbrella, &["format", "--check-formatted"]);
+    project::mix_in(&app, &["format", "--check-formatted"]);
+    project::mix_in(&app, &["compile", "--warnings-as-errors"]);
+    let tested = project::mix_in(&app, &["test", "--warnings-as-errors"]);
+    assert!(tested.contains("11 tests, 0 failures"), "{tested}");
+}
+
+#[test]
 fn schemas_are_formatted() {
     let project = Project::new("shop");
     project.write(".formatter.exs", ECTO_FORMATTER);

@@ -1,0 +1,4 @@
+# Read by `mix format`
+[
+  inputs: ["{mix,.formatter}.exs", "{config,lib,test}/**/*.{ex,exs}"]
+]

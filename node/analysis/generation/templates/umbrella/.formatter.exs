@@ -1,0 +1,5 @@
+# Read by `mix format`
+[
+  inputs: ["mix.exs", "config/*.exs"],
+  subdirectories: ["apps/*"]
+]
