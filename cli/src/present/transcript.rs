@@ -103,11 +103,9 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
         }
         Event::TurnFinished { end, .. } => match end {
             TurnEnd::Completed => None,
-            TurnEnd::Failed { code, message, .. } => Some(theme.bad(&format!(
-                "failed [{}]: {}",
-                printable(code),
-                printable(message)
-            ))),
+            TurnEnd::Failed { code, message, .. } => {
+                Some(theme.bad(&format!("failed [{}]: {}", code, printable(message))))
+            }
             TurnEnd::Cancelled { reason } => {
                 Some(theme.warning(&format!("cancelled: {}", printable(reason))))
             }

@@ -151,7 +151,7 @@ impl Progress {
     /// True when the turn failed for no other reason than the refusals of a dry run.
     pub(crate) fn ended_as_dry_run(&self) -> bool {
         let refused = matches!(&self.end, Some(TurnEnd::Failed { code, .. })
-            if ErrorCode::parse(code) == Some(ErrorCode::ApprovalDenied));
+            if *code == ErrorCode::ApprovalDenied);
         self.only_shown && refused
     }
 
@@ -177,9 +177,7 @@ impl Progress {
             Some(TurnEnd::Completed) if !verified => Exit::VerificationFailed,
             Some(TurnEnd::Completed) => Exit::Done,
             Some(TurnEnd::Failed { .. }) if self.ended_as_dry_run() => Exit::Done,
-            Some(TurnEnd::Failed { code, .. }) => {
-                ErrorCode::parse(code).map_or(Exit::Failed, Exit::from)
-            }
+            Some(TurnEnd::Failed { code, .. }) => Exit::from(*code),
             Some(TurnEnd::Cancelled { .. }) => Exit::Interrupted,
             Some(TurnEnd::LimitReached { .. }) => Exit::LimitReached,
             None => Exit::Failed,

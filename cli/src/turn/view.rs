@@ -253,7 +253,7 @@ impl<'a> View<'a> {
                 code,
                 message,
                 hint,
-            } => self.output.failure(code, message, hint),
+            } => self.output.failure(code.as_str(), message, hint),
             TurnEnd::Cancelled { reason } => {
                 self.remark(&format!("cancelled: {}", printable(reason)));
             }

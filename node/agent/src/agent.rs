@@ -14,7 +14,8 @@ use aiex_context::WorkspaceStore;
 use aiex_llm::{Gateway, OFFLINE, Templates};
 use aiex_security::{Marker, Permit, SessionArchive, SessionCreate, SessionWrite};
 use aiex_session::{
-    Actor, Append, Command, EventStore, ExpectedSeq, Seq, SessionId, State, Task, UNCLAIMED,
+    Actor, Append, Command, ErrorCode, EventStore, ExpectedSeq, Seq, SessionId, State, Task,
+    UNCLAIMED,
 };
 use std::collections::BTreeMap;
 use std::collections::VecDeque;
@@ -99,7 +100,7 @@ impl Dependencies {
         }
         let known: Vec<&str> = models.iter().map(|route| route.model.as_str()).collect();
         Err(Error::Rejected {
-            code: "not_found".to_owned(),
+            code: ErrorCode::NotFound,
             message: format!("there is no model {wanted:?}"),
             hint: format!("models of this cluster: {}", known.join(", ")),
         })
@@ -163,7 +164,7 @@ impl Agent {
         let events =
             aiex_session::decide(&State::default(), command, &actor).map_err(|refused| {
                 Error::Rejected {
-                    code: refused.code.to_owned(),
+                    code: refused.code,
                     message: refused.message,
                     hint: refused.hint,
                 }

@@ -13,7 +13,8 @@ use crate::shown::HOW_TO_CHANGE;
 use crate::turn::call_id;
 use aiex_llm::OFFLINE;
 use aiex_session::{
-    Command, ContentBlock, Message, SessionId, StopReason, Task, ToolCallIntent, Turn, TurnEnd,
+    Command, ContentBlock, ErrorCode, Message, SessionId, StopReason, Task, ToolCallIntent, Turn,
+    TurnEnd,
 };
 use serde_json::json;
 
@@ -289,7 +290,7 @@ fn own_call(call_id: String, name: &str, names: &[String], answer: String) -> Ve
 fn fail(message: String) -> Command {
     Command::FinishTurn {
         end: TurnEnd::Failed {
-            code: "provider_failed".to_owned(),
+            code: ErrorCode::ProviderFailed,
             message,
             hint: "what was changed before stands; ask again, or another model with --model"
                 .to_owned(),

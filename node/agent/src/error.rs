@@ -1,16 +1,16 @@
 //! Why the agent did not do it, with what the person can do about it.
 
-use aiex_session::{SessionId, StoreError};
+use aiex_session::{ErrorCode, SessionId, StoreError};
 
 /// The agent's refusals and failures.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     #[error("there is no session {0}")]
     SessionNotFound(SessionId),
-    /// The aggregate refused the command; `code` is one of the contract's codes.
+    /// The aggregate refused the command.
     #[error("{message}")]
     Rejected {
-        code: String,
+        code: ErrorCode,
         message: String,
         hint: String,
     },
@@ -43,13 +43,13 @@ impl From<StoreError> for Error {
             },
             StoreError::SeqConflict { .. } | StoreError::IdempotencyConflict { .. } => {
                 Self::Rejected {
-                    code: "conflict".to_owned(),
+                    code: ErrorCode::Conflict,
                     message: error.to_string(),
                     hint: "the id was used before for something else; choose a new one".to_owned(),
                 }
             }
             StoreError::Invalid(_) => Self::Rejected {
-                code: "internal".to_owned(),
+                code: ErrorCode::Internal,
                 message: error.to_string(),
                 hint: "this is a defect; report it with the node's log".to_owned(),
             },

@@ -1,6 +1,6 @@
 //! What flows between an attached client and its session, in no wire's terms.
 
-use aiex_session::{Recorded, Seq, Task};
+use aiex_session::{ErrorCode, Recorded, Seq, Task};
 
 /// Names one attachment while it lasts.
 pub type AttachmentId = u64;
@@ -35,7 +35,7 @@ pub enum Outgoing {
     AnswerRestarted { turn: u32 },
     /// A request of this client was refused; the session is whole.
     Refused {
-        code: String,
+        code: ErrorCode,
         message: String,
         hint: String,
         retryable: bool,

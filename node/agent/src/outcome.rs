@@ -1,7 +1,7 @@
 //! An executor's answer, in the session's own terms.
 
 use crate::error::Error;
-use aiex_session::{Content, FileChange, ToolCallOutcome};
+use aiex_session::{Content, ErrorCode, FileChange, ToolCallOutcome};
 use aiex_tools::ToolOutcome;
 
 /// Most bytes of one outcome as it arrives.
@@ -14,7 +14,7 @@ pub(crate) const OUTCOME_BYTES_MAX: usize = 24 << 20;
 pub(crate) fn to_session_outcome(json: &str) -> Result<ToolCallOutcome, Error> {
     if json.len() > OUTCOME_BYTES_MAX {
         return Err(Error::Rejected {
-            code: "limit_reached".to_owned(),
+            code: ErrorCode::LimitReached,
             message: format!(
                 "the outcome has {} bytes, over the limit of {OUTCOME_BYTES_MAX}",
                 json.len()
@@ -23,7 +23,7 @@ pub(crate) fn to_session_outcome(json: &str) -> Result<ToolCallOutcome, Error> {
         });
     }
     let outcome: ToolOutcome = serde_json::from_str(json).map_err(|error| Error::Rejected {
-        code: "invalid_argument".to_owned(),
+        code: ErrorCode::InvalidArgument,
         message: format!("the outcome of the tool cannot be read: {error}"),
         hint: "the executor and the node may be of different versions".to_owned(),
     })?;

@@ -5,7 +5,8 @@
 
 use crate::prompt::may_use;
 use aiex_session::{
-    ContentBlock, FinishedToolCall, Message, Role, StopReason, ToolCallIntent, Turn, TurnEnd,
+    ContentBlock, ErrorCode, FinishedToolCall, Message, Role, StopReason, ToolCallIntent, Turn,
+    TurnEnd,
 };
 use aiex_tools::Effect;
 
@@ -59,7 +60,7 @@ pub(crate) fn given_up(turn: &Turn, messages: &[Message], sorted: &Sorted) -> Op
     }
     let why = why.trim_start_matches(NOT_DONE).lines().next();
     Some(TurnEnd::Failed {
-        code: "provider_failed".to_owned(),
+        code: ErrorCode::ProviderFailed,
         message: format!(
             "`{}` asks for the same thing again and again: {}",
             turn.model,

@@ -11,7 +11,7 @@ use crate::shown::{LookUp, Seen, ShownWith, take_standing};
 use crate::written_calls::as_written;
 use aiex_context::{AssembleInput, Assembled, Budget, ProjectIndex, Rules, Tokenizer, assemble};
 use aiex_llm::{ModelRequest, OFFLINE, Payer, ToolSpec};
-use aiex_session::{Message, Shown, State, Task};
+use aiex_session::{ErrorCode, Message, Shown, State, Task};
 use std::sync::Arc;
 
 /// A request ready to be sent, with what is recorded about it.
@@ -276,7 +276,7 @@ fn digest(request: &ModelRequest) -> String {
 
 pub(crate) fn template_failure(error: aiex_llm::Error) -> ModelFailure {
     ModelFailure {
-        code: "internal".to_owned(),
+        code: ErrorCode::Internal,
         message: error.message,
         hint: error.hint,
         retryable: false,
@@ -285,7 +285,7 @@ pub(crate) fn template_failure(error: aiex_llm::Error) -> ModelFailure {
 
 pub(crate) fn refused(message: String, hint: String) -> ModelFailure {
     ModelFailure {
-        code: "invalid_argument".to_owned(),
+        code: ErrorCode::InvalidArgument,
         message,
         hint,
         retryable: false,
@@ -295,18 +295,18 @@ pub(crate) fn refused(message: String, hint: String) -> ModelFailure {
 fn context_failure(error: aiex_context::Error) -> ModelFailure {
     use aiex_context::Error as E;
     let code = match &error {
-        E::UnknownWorkspace { .. } => "not_found",
+        E::UnknownWorkspace { .. } => ErrorCode::NotFound,
         E::BudgetTooSmall { .. }
         | E::ContentTooLarge { .. }
         | E::TooManyFiles { .. }
-        | E::Full { .. } => "limit_reached",
+        | E::Full { .. } => ErrorCode::LimitReached,
         E::ContentMissing { .. } | E::HashMismatch | E::PathRefused { .. } | E::NoPrompt { .. } => {
-            "invalid_argument"
+            ErrorCode::InvalidArgument
         }
-        E::Tokenizer | E::File { .. } | E::Indexing { .. } => "internal",
+        E::Tokenizer | E::File { .. } | E::Indexing { .. } => ErrorCode::Internal,
     };
     ModelFailure {
-        code: code.to_owned(),
+        code,
         message: error.to_string(),
         hint: error.hint().to_owned(),
         retryable: false,

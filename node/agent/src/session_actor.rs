@@ -20,7 +20,9 @@ use crate::metrics::{self, Counted};
 use crate::prompt::Prepared;
 use crate::sessions::read_all;
 use aiex_llm::{Reply, StreamEvent};
-use aiex_session::{Actor, Command, OwnerEpoch, Seq, SessionId, State, Status, Task, TurnEnd};
+use aiex_session::{
+    Actor, Command, ErrorCode, OwnerEpoch, Seq, SessionId, State, Status, Task, TurnEnd,
+};
 pub use clients::ATTACHMENTS_PER_SESSION_MAX;
 use clients::Client;
 use model_calls::ModelCall;
@@ -92,7 +94,7 @@ pub(crate) enum Message {
 /// A model call that came to nothing, in the contract's terms.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ModelFailure {
-    pub(crate) code: String,
+    pub(crate) code: ErrorCode,
     pub(crate) message: String,
     pub(crate) hint: String,
     pub(crate) retryable: bool,

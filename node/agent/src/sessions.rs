@@ -9,7 +9,7 @@ use aiex_security::{
     Marker, Permit, SessionExport, SessionFork, SessionImport, SessionList, SessionRead,
 };
 use aiex_session::{
-    At, ContentBlock, EventStore, FileChanges, Message, Recorded, Recorder, Role, Seq,
+    At, ContentBlock, ErrorCode, EventStore, FileChanges, Message, Recorded, Recorder, Role, Seq,
     SessionDocument, SessionId, SessionSummary, State, Task, TokenUsage, Transcript, appends_of,
     events_until, project,
 };
@@ -238,7 +238,7 @@ impl Agent {
 fn brought_in(document: &[u8], user: &str, recorder: &Recorder) -> Result<Vec<Recorded>, Error> {
     let document: SessionDocument =
         aiex_session::import(document).map_err(|error| Error::Rejected {
-            code: "invalid_argument".to_owned(),
+            code: ErrorCode::InvalidArgument,
             message: format!("the file is not a session: {error}"),
             hint: error.hint,
         })?;
@@ -326,7 +326,7 @@ fn context_call(state: &State, wanted: ContextQuestion) -> Call {
 
 pub(crate) fn denied(denied: aiex_security::Denied) -> Error {
     Error::Rejected {
-        code: "permission_denied".to_owned(),
+        code: ErrorCode::PermissionDenied,
         message: denied.message,
         hint: denied.hint,
     }
@@ -334,7 +334,7 @@ pub(crate) fn denied(denied: aiex_security::Denied) -> Error {
 
 fn wrong_point(error: aiex_session::Error) -> Error {
     Error::Rejected {
-        code: "invalid_argument".to_owned(),
+        code: ErrorCode::InvalidArgument,
         message: error.to_string(),
         hint: "`aiex show session` lists the events with their numbers".to_owned(),
     }

@@ -7,6 +7,7 @@ use crate::grounding::{Doubts, Reading};
 use crate::prompt::{Call, prepare};
 use crate::session_actor::{ActorParts, Message, ModelFailure, SessionActor};
 use aiex_llm::{ErrorKind, ModelRequest, Reply, StreamEvent};
+use aiex_session::ErrorCode;
 use futures_util::{FutureExt, StreamExt};
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -148,7 +149,7 @@ pub(crate) fn model_call(
 
 fn defect(reason: &str) -> ModelFailure {
     ModelFailure {
-        code: "internal".to_owned(),
+        code: ErrorCode::Internal,
         message: format!("the model was not asked to the end: {reason}"),
         hint: "see the log of the node".to_owned(),
         retryable: false,
@@ -194,7 +195,7 @@ async fn read_answer(
         }
     }
     Err(ModelFailure {
-        code: "provider_failed".to_owned(),
+        code: ErrorCode::ProviderFailed,
         message: "the answer ended before it was whole".to_owned(),
         hint: "try again".to_owned(),
         retryable: true,
@@ -244,17 +245,17 @@ async fn read_through(
 
 fn model_failure(error: aiex_llm::Error) -> ModelFailure {
     let code = match &error.kind {
-        ErrorKind::UnknownModel => "not_found",
+        ErrorKind::UnknownModel => ErrorCode::NotFound,
         ErrorKind::Offline | ErrorKind::ContextTooLong { .. } | ErrorKind::Unsupported => {
-            "invalid_argument"
+            ErrorCode::InvalidArgument
         }
-        ErrorKind::Quota | ErrorKind::Budget { .. } => "budget_reached",
-        ErrorKind::Limit { .. } => "limit_reached",
-        ErrorKind::Config { .. } | ErrorKind::Template => "internal",
-        _ => "provider_failed",
+        ErrorKind::Quota | ErrorKind::Budget { .. } => ErrorCode::BudgetReached,
+        ErrorKind::Limit { .. } => ErrorCode::LimitReached,
+        ErrorKind::Config { .. } | ErrorKind::Template => ErrorCode::Internal,
+        _ => ErrorCode::ProviderFailed,
     };
     ModelFailure {
-        code: code.to_owned(),
+        code,
         retryable: error.retryable(),
         message: error.message,
         hint: error.hint,

@@ -10,8 +10,8 @@ use crate::proposed_tests;
 use crate::undo::UndoPlan;
 use aiex_llm::OFFLINE;
 use aiex_session::{
-    ContentBlock, OpenToolCall, Role, SessionId, State, Task, ToolCallIntent, Turn, TurnEnd,
-    TurnNumber,
+    ContentBlock, ErrorCode, OpenToolCall, Role, SessionId, State, Task, ToolCallIntent, Turn,
+    TurnEnd, TurnNumber,
 };
 use aiex_tools::needs_approval;
 
@@ -179,12 +179,12 @@ fn undo_step(turn: &Turn, session: SessionId, undo: Option<&UndoPlan>) -> Step {
         return Step::Finish(match done.status.as_str() {
             "ok" => TurnEnd::Completed,
             "denied" => TurnEnd::Failed {
-                code: "approval_denied".to_owned(),
+                code: ErrorCode::ApprovalDenied,
                 message: "the files were not put back: the change was refused there".to_owned(),
                 hint: "the tool's answer above says why".to_owned(),
             },
             _ => TurnEnd::Failed {
-                code: "conflict".to_owned(),
+                code: ErrorCode::Conflict,
                 message: "the files were not put back".to_owned(),
                 hint: "they changed since that turn; the tool's answer above names them".to_owned(),
             },
@@ -198,7 +198,7 @@ fn undo_step(turn: &Turn, session: SessionId, undo: Option<&UndoPlan>) -> Step {
             arguments: arguments.clone(),
         }]),
         Some(UndoPlan::Impossible { message, hint }) => Step::Finish(TurnEnd::Failed {
-            code: "conflict".to_owned(),
+            code: ErrorCode::Conflict,
             message: message.clone(),
             hint: hint.clone(),
         }),

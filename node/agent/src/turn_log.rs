@@ -35,7 +35,7 @@ const fn name(task: &Task) -> &'static str {
 fn ending(end: &TurnEnd) -> (&'static str, &str) {
     match end {
         TurnEnd::Completed => ("completed", ""),
-        TurnEnd::Failed { code, .. } => ("failed", code),
+        TurnEnd::Failed { code, .. } => ("failed", code.as_str()),
         TurnEnd::Cancelled { .. } => ("cancelled", ""),
         TurnEnd::LimitReached { limit } => ("limit_reached", limit),
     }

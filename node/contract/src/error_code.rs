@@ -1,5 +1,8 @@
 //! The dozen error codes a client may see, and what each means for a script.
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::fmt;
+
 /// What went wrong, in the caller's terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ErrorCode {
@@ -86,6 +89,25 @@ impl ErrorCode {
     }
 }
 
+impl fmt::Display for ErrorCode {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.as_str())
+    }
+}
+
+impl Serialize for ErrorCode {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
+}
+
+/// A code of a later version reads as [`ErrorCode::Internal`], so that its message and hint are not lost.
+impl<'de> Deserialize<'de> for ErrorCode {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self::parse(&String::deserialize(deserializer)?).unwrap_or(Self::Internal))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::ErrorCode;
@@ -96,5 +118,7 @@ mod tests {
             assert_eq!(ErrorCode::parse(code.as_str()), Some(code));
         }
         assert_eq!(ErrorCode::parse("from_the_future"), None);
+        let later: ErrorCode = serde_json::from_str(r#""from_the_future""#).unwrap();
+        assert_eq!(later, ErrorCode::Internal);
     }
 }

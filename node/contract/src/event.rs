@@ -1,5 +1,6 @@
 //! The facts of a session. An event is past tense, never changed, and carries all that a replay needs.
 
+use crate::error_code::ErrorCode;
 use crate::ids::{Seq, SessionId, TurnNumber};
 use crate::message::{ContentBlock, StopReason, Usage};
 use crate::task::Task;
@@ -121,9 +122,8 @@ pub struct Shown {
 #[serde(tag = "end", rename_all = "snake_case")]
 pub enum TurnEnd {
     Completed,
-    /// `code` is one of the client contract's error codes.
     Failed {
-        code: String,
+        code: ErrorCode,
         message: String,
         hint: String,
     },
@@ -187,7 +187,7 @@ pub enum Event {
     ModelCallFailed {
         turn: TurnNumber,
         call_id: String,
-        code: String,
+        code: ErrorCode,
         message: String,
         retryable: bool,
     },

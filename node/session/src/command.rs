@@ -3,8 +3,8 @@
 //! A command is a wish in the imperative; [`crate::decide`] turns it into events or a [`Rejection`].
 
 use aiex_contract::{
-    Content, ContentBlock, FileAccess, FileChange, ForkPoint, Shown, StopReason, Task, TurnEnd,
-    Usage, Verdict,
+    Content, ContentBlock, ErrorCode, FileAccess, FileChange, ForkPoint, Shown, StopReason, Task,
+    TurnEnd, Usage, Verdict,
 };
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -54,7 +54,7 @@ pub enum Command {
     },
     RecordModelFailure {
         call_id: String,
-        code: String,
+        code: ErrorCode,
         message: String,
         retryable: bool,
     },
@@ -155,16 +155,14 @@ impl FromStr for Actor {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct Rejection {
-    /// One of the client contract's codes: "invalid_argument", "not_found", "conflict",
-    /// "permission_denied", "limit_reached".
-    pub code: &'static str,
+    pub code: ErrorCode,
     pub message: String,
     pub hint: String,
 }
 
 impl Rejection {
     pub(crate) fn new(
-        code: &'static str,
+        code: ErrorCode,
         message: impl Into<String>,
         hint: impl Into<String>,
     ) -> Self {
@@ -176,10 +174,10 @@ impl Rejection {
     }
 
     pub(crate) fn invalid(message: impl Into<String>, hint: impl Into<String>) -> Self {
-        Self::new("invalid_argument", message, hint)
+        Self::new(ErrorCode::InvalidArgument, message, hint)
     }
 
     pub(crate) fn conflict(message: impl Into<String>, hint: impl Into<String>) -> Self {
-        Self::new("conflict", message, hint)
+        Self::new(ErrorCode::Conflict, message, hint)
     }
 }

@@ -7,7 +7,7 @@ pub use note_rules::NOTE_BYTES_MAX;
 
 use crate::command::{Actor, Command, Rejection};
 use crate::state::{State, Status, Turn};
-use aiex_contract::{Content, Event};
+use aiex_contract::{Content, ErrorCode, Event};
 
 /// Longest title, in characters.
 pub const TITLE_CHARS_MAX: usize = 200;
@@ -129,7 +129,7 @@ fn archive(state: &State) -> Result<Vec<Event>, Rejection> {
 fn check_open(state: &State) -> Result<(), Rejection> {
     match state.status {
         Status::Absent => Err(Rejection::new(
-            "not_found",
+            ErrorCode::NotFound,
             "no such session",
             "list the sessions to see their ids",
         )),
@@ -152,7 +152,7 @@ fn need_node(actor: &Actor) -> Result<(), Rejection> {
     match actor {
         Actor::Node => Ok(()),
         Actor::User(name) => Err(Rejection::new(
-            "permission_denied",
+            ErrorCode::PermissionDenied,
             format!("user {name} may not write the turn's own steps"),
             "only the node that runs the turn records its calls",
         )),
@@ -163,7 +163,7 @@ fn need_user(actor: &Actor, what: &str) -> Result<(), Rejection> {
     match actor {
         Actor::User(_) => Ok(()),
         Actor::Node => Err(Rejection::new(
-            "permission_denied",
+            ErrorCode::PermissionDenied,
             format!("a node may not {what}"),
             "this needs a person",
         )),
@@ -174,7 +174,7 @@ fn check_title(title: &str) -> Result<(), Rejection> {
     let chars = title.chars().count();
     if chars > TITLE_CHARS_MAX {
         return Err(Rejection::new(
-            "limit_reached",
+            ErrorCode::LimitReached,
             format!("the title has {chars} characters, over the limit of {TITLE_CHARS_MAX}"),
             "shorten the title",
         ));
@@ -189,7 +189,7 @@ fn check_title(title: &str) -> Result<(), Rejection> {
 fn check_name(what: &str, name: &str) -> Result<(), Rejection> {
     if name.len() > NAME_BYTES_MAX {
         return Err(Rejection::new(
-            "limit_reached",
+            ErrorCode::LimitReached,
             format!(
                 "the {what} has {} bytes, over the limit of {NAME_BYTES_MAX}",
                 name.len()

@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::frame_queue::{FrameSender, NotTaken};
 use crate::frames::{AttachmentId, DeltaKind, ExecutorInfo, Outgoing};
 use crate::metrics::{self, Counted};
-use aiex_session::Seq;
+use aiex_session::{ErrorCode, Seq};
 use tokio::sync::oneshot;
 
 /// Most clients of one session at a time.
@@ -129,7 +129,7 @@ impl SessionActor {
                 hint,
             }) => (code, message, hint),
             Err(error @ Error::LimitReached { .. }) => (
-                "limit_reached".to_owned(),
+                ErrorCode::LimitReached,
                 error.to_string(),
                 "ask for less at once".to_owned(),
             ),
@@ -147,7 +147,7 @@ impl SessionActor {
 
     pub(super) fn refuse_all(&mut self, error: &Error) {
         let frame = Outgoing::Refused {
-            code: "unavailable".to_owned(),
+            code: ErrorCode::Unavailable,
             message: error.to_string(),
             hint: "attach again; nothing that was shown as done is lost".to_owned(),
             retryable: true,

@@ -109,7 +109,7 @@ fn failed(error: StoreError) -> Error {
 
 pub(super) fn rejected(rejection: Rejection) -> Error {
     Error::Rejected {
-        code: rejection.code.to_owned(),
+        code: rejection.code,
         message: rejection.message,
         hint: rejection.hint,
     }

@@ -217,7 +217,7 @@ impl SessionActor {
         if self.is_intended(call_id) {
             commands.push(Command::RecordModelFailure {
                 call_id: call_id.to_owned(),
-                code: failure.code.clone(),
+                code: failure.code,
                 message: failure.message.clone(),
                 retryable: failure.retryable,
             });

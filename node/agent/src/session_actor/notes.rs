@@ -7,7 +7,7 @@ use super::{Message, SessionActor};
 use crate::error::Error;
 use crate::sessions::denied;
 use aiex_security::{Permit, SessionWrite};
-use aiex_session::{Actor, Command, Event, Seq, decide};
+use aiex_session::{Actor, Command, ErrorCode, Event, Seq, decide};
 use std::collections::BTreeSet;
 use tokio::sync::oneshot;
 
@@ -148,7 +148,7 @@ impl SessionActor {
             ));
         }
         Err(Error::Rejected {
-            code: "conflict".to_owned(),
+            code: ErrorCode::Conflict,
             message: format!("the session ends at event {head}, not at {expected}"),
             hint: "look at what was added since, then try again with the new number".to_owned(),
         })

@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::frames::Outgoing;
 use crate::turn::{Step, next_step};
 use crate::undo::{self, UndoPlan};
-use aiex_session::{Actor, Command, Content, Recorded, Task, ToolCallOutcome, TurnEnd};
+use aiex_session::{Actor, Command, Content, ErrorCode, Recorded, Task, ToolCallOutcome, TurnEnd};
 
 /// Steps taken without waiting; more means the decision goes in circles.
 const STEPS_IN_A_ROW_MAX: usize = 64;
@@ -29,7 +29,7 @@ impl SessionActor {
             }
         }
         self.end_impossible(Error::Rejected {
-            code: "internal".to_owned(),
+            code: ErrorCode::Internal,
             message: "the turn takes steps without an end".to_owned(),
             hint: "this is a defect; report it with the node's log".to_owned(),
         })
@@ -46,7 +46,7 @@ impl SessionActor {
             } => (code, message, hint),
             Error::LimitReached { .. } => {
                 let hint = "ask for less in one step".to_owned();
-                ("limit_reached".to_owned(), error.to_string(), hint)
+                (ErrorCode::LimitReached, error.to_string(), hint)
             }
             other => return Err(other),
         };
@@ -126,7 +126,7 @@ impl SessionActor {
             .collect();
         commands.push(Command::FinishTurn {
             end: TurnEnd::Failed {
-                code: "approval_denied".to_owned(),
+                code: ErrorCode::ApprovalDenied,
                 message: "a call of this turn was denied".to_owned(),
                 hint: "ask again, or pass --yes to approve file changes in advance".to_owned(),
             },

@@ -2,7 +2,7 @@
 
 use super::world::{Client, Ledger, Line, World, says};
 use crate::Outgoing;
-use aiex_session::{Event, TurnEnd};
+use aiex_session::{ErrorCode, Event, TurnEnd};
 
 fn writing() -> World {
     World::new(vec![
@@ -48,7 +48,7 @@ async fn a_denied_call_never_runs_and_ends_the_turn() {
     let mut ledger = Ledger::default();
     let end = client.serve(&mut ledger).await.unwrap();
     assert!(
-        matches!(&end, TurnEnd::Failed { code, .. } if code == "approval_denied"),
+        matches!(&end, TurnEnd::Failed { code, .. } if *code == ErrorCode::ApprovalDenied),
         "{end:?}"
     );
     assert!(ledger.asked.is_empty());
@@ -73,7 +73,7 @@ async fn the_first_of_two_answers_stands() {
         here.answer(&call, !first_grants).await;
         assert_eq!(until_decided(&mut there).await, first_grants);
         let (code, retryable) = here.refusal().await;
-        assert_eq!((code.as_str(), retryable), ("conflict", false));
+        assert_eq!((code, retryable), (ErrorCode::Conflict, false));
         let decided = world
             .types()
             .await

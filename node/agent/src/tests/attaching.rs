@@ -3,7 +3,7 @@
 use super::world::{Client, Ledger, Line, World, outcome, permit, says};
 use crate::{Error, Incoming, Outgoing};
 use aiex_security::{SessionArchive, SessionWrite};
-use aiex_session::{Append, Event, EventStore, ExpectedSeq, TurnEnd, UNCLAIMED};
+use aiex_session::{Append, ErrorCode, Event, EventStore, ExpectedSeq, TurnEnd, UNCLAIMED};
 
 fn reading() -> World {
     World::new(vec![
@@ -101,7 +101,7 @@ async fn a_repeated_result_is_recorded_once() {
     client.result(&call, outcome("text")).await;
     client.result(&call, outcome("other text")).await;
     // the repeats were silent; only the contradiction is refused
-    assert_eq!(client.refusal().await, ("conflict".to_owned(), false));
+    assert_eq!(client.refusal().await, (ErrorCode::Conflict, false));
     let finished = world
         .types()
         .await
@@ -259,11 +259,15 @@ async fn nobody_enters_another_ones_session() {
     let attach = agent
         .attach(&permit("bob", SessionWrite), world.session, 0, None)
         .await;
-    assert!(matches!(&attach, Err(Error::Rejected { code, .. }) if code == "permission_denied"));
+    assert!(
+        matches!(&attach, Err(Error::Rejected { code, .. }) if *code == ErrorCode::PermissionDenied)
+    );
     let archive = agent
         .archive(&permit("bob", SessionArchive), world.session)
         .await;
-    assert!(matches!(&archive, Err(Error::Rejected { code, .. }) if code == "permission_denied"));
+    assert!(
+        matches!(&archive, Err(Error::Rejected { code, .. }) if *code == ErrorCode::PermissionDenied)
+    );
     assert_eq!(world.types().await, ["session_created"]);
 }
 

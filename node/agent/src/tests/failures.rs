@@ -2,7 +2,7 @@
 
 use super::world::{Client, Fault, Ledger, Line, World, outcome, says};
 use crate::{Error, Outgoing};
-use aiex_session::{Task, TurnEnd};
+use aiex_session::{ErrorCode, Task, TurnEnd};
 use aiex_tools::{FileAccess, ToolOutcome};
 
 #[tokio::test(start_paused = true)]
@@ -37,7 +37,7 @@ async fn a_shard_without_leader_for_long_is_told_and_the_session_goes_on_after_i
                 Some(Outgoing::Refused {
                     code, retryable, ..
                 }) => {
-                    assert_eq!((code.as_str(), retryable), ("unavailable", true));
+                    assert_eq!((code, retryable), (ErrorCode::Unavailable, true));
                 }
                 Some(Outgoing::ToolCall { call_id, name, .. }) => {
                     let outcome = ledger.run(&call_id, &name);
@@ -76,7 +76,7 @@ async fn a_prompt_too_large_to_record_is_refused_to_its_sender_alone() {
     let mut other = world.watch(&agent, 0).await;
     let text = "why? ".repeat(1 << 19);
     client.prompt("r1", Task::Ask { text }).await;
-    assert_eq!(client.refusal().await, ("limit_reached".to_owned(), false));
+    assert_eq!(client.refusal().await, (ErrorCode::LimitReached, false));
     other.ask("r2").await;
     assert_eq!(other.turn_end().await, TurnEnd::Completed);
     assert_eq!(client.turn_end().await, TurnEnd::Completed);
@@ -123,10 +123,7 @@ async fn an_unreadable_outcome_is_refused_and_the_call_stays_open() {
     client.ask("r1").await;
     let (call, _) = client.tool_call().await;
     client.result(&call, "{".to_owned()).await;
-    assert_eq!(
-        client.refusal().await,
-        ("invalid_argument".to_owned(), false)
-    );
+    assert_eq!(client.refusal().await, (ErrorCode::InvalidArgument, false));
     client.result(&call, outcome("text")).await;
     assert_eq!(client.turn_end().await, TurnEnd::Completed);
 }

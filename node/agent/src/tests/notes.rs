@@ -3,7 +3,7 @@
 use super::world::{Fault, Line, World, permit, says};
 use crate::{Agent, Error, Note, NoteAdded, Outgoing};
 use aiex_security::{SessionArchive, SessionWrite};
-use aiex_session::{Event, Seq, SessionId, TurnEnd};
+use aiex_session::{ErrorCode, Event, Seq, SessionId, TurnEnd};
 use futures_util::future::join_all;
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ const fn added(seq: Seq, repeated: bool) -> NoteAdded {
 fn is_conflict(answer: Result<NoteAdded, Error>, part_of_message: &str) {
     match answer {
         Err(Error::Rejected { code, message, .. }) => {
-            assert_eq!(code, "conflict", "{message}");
+            assert_eq!(code, ErrorCode::Conflict, "{message}");
             assert!(message.contains(part_of_message), "{message}");
         }
         other => panic!("{other:?}"),
@@ -168,7 +168,7 @@ async fn who_may_not_write_leaves_no_note() {
         .add_note(&stranger, world.session, note("n", "x"))
         .await;
     assert!(
-        matches!(&refused, Err(Error::Rejected { code, .. }) if code == "permission_denied"),
+        matches!(&refused, Err(Error::Rejected { code, .. }) if *code == ErrorCode::PermissionDenied),
         "{refused:?}"
     );
     let missing = SessionId::from_bytes([9; 16]);

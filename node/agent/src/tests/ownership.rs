@@ -2,7 +2,7 @@
 
 use super::world::{Client, Ledger, Line, World, outcome, says};
 use crate::{Error, Outgoing};
-use aiex_session::{Recorded, TurnEnd};
+use aiex_session::{ErrorCode, Recorded, TurnEnd};
 
 const NEXT: u64 = 2;
 
@@ -16,7 +16,7 @@ fn writing() -> World {
 /// Reads what is left; the client must be told to attach again, and why.
 async fn is_let_go(client: &mut Client) {
     let (code, retryable) = client.refusal().await;
-    assert_eq!((code.as_str(), retryable), ("unavailable", true));
+    assert_eq!((code, retryable), (ErrorCode::Unavailable, true));
     assert_eq!(client.next().await, None);
 }
 

@@ -4,7 +4,7 @@ use super::world::{Ledger, Line, World, permit, says};
 use crate::{Error, Incoming};
 use aiex_llm::ErrorKind;
 use aiex_security::SessionArchive;
-use aiex_session::{Status, TurnEnd};
+use aiex_session::{ErrorCode, Status, TurnEnd};
 
 #[tokio::test(start_paused = true)]
 async fn a_prompt_becomes_deltas_and_then_a_reply() {
@@ -76,7 +76,7 @@ async fn a_cancelled_model_is_silent_from_then_on() {
     assert_eq!(client.turn_end().await, TurnEnd::Cancelled { reason });
     world.model.go_on();
     client.send(cancel).await;
-    assert_eq!(client.refusal().await, ("conflict".to_owned(), false));
+    assert_eq!(client.refusal().await, (ErrorCode::Conflict, false));
     assert_eq!(client.shown, "one");
     assert!(!world.types().await.contains(&"model_replied"));
     // the session goes on
@@ -100,8 +100,8 @@ async fn a_failing_model_ends_the_turn_with_code_and_hint() {
         panic!("it did not fail")
     };
     assert_eq!(
-        (code.as_str(), message.as_str()),
-        ("provider_failed", "the provider is on fire")
+        (code, message.as_str()),
+        (ErrorCode::ProviderFailed, "the provider is on fire")
     );
     assert!(!hint.is_empty());
     assert_eq!(world.state().await.status, Status::Idle);
@@ -115,7 +115,7 @@ async fn a_panicking_provider_ends_the_turn_not_the_session() {
     client.ask("r1").await;
     let end = client.turn_end().await;
     assert!(
-        matches!(&end, TurnEnd::Failed { code, .. } if code == "internal"),
+        matches!(&end, TurnEnd::Failed { code, .. } if *code == ErrorCode::Internal),
         "{end:?}"
     );
 }
@@ -135,7 +135,7 @@ async fn an_unknown_model_is_refused_with_those_there_are() {
             workspace_id: String::new(),
         }))
         .await;
-    assert_eq!(client.refusal().await, ("not_found".to_owned(), false));
+    assert_eq!(client.refusal().await, (ErrorCode::NotFound, false));
 }
 
 #[tokio::test(start_paused = true)]
@@ -150,7 +150,7 @@ async fn archive_waits_for_the_turn_and_may_be_repeated() {
     let archive = permit("ana", SessionArchive);
     let refused = agent.archive(&archive, world.session).await.unwrap_err();
     assert!(
-        matches!(&refused, Error::Rejected { code, .. } if code == "conflict"),
+        matches!(&refused, Error::Rejected { code, .. } if *code == ErrorCode::Conflict),
         "{refused:?}"
     );
     world.model.go_on();
@@ -160,7 +160,7 @@ async fn archive_waits_for_the_turn_and_may_be_repeated() {
     agent.archive(&archive, world.session).await.unwrap();
     assert_eq!(world.types().await.last(), Some(&"session_archived"));
     client.ask("r2").await;
-    assert_eq!(client.refusal().await.0, "conflict");
+    assert_eq!(client.refusal().await.0, ErrorCode::Conflict);
 }
 
 #[tokio::test(start_paused = true)]
@@ -181,7 +181,7 @@ async fn create_may_be_repeated_but_not_for_something_else() {
         )
         .await;
     assert!(
-        matches!(&other, Err(Error::Rejected { code, .. }) if code == "conflict"),
+        matches!(&other, Err(Error::Rejected { code, .. }) if *code == ErrorCode::Conflict),
         "{other:?}"
     );
 }

@@ -3,7 +3,9 @@
 mod mending;
 
 use super::*;
-use aiex_session::{Actor, Command, Content, Recorded, StopReason, ToolCallOutcome, Usage, decide};
+use aiex_session::{
+    Actor, Command, Content, ErrorCode, Recorded, StopReason, ToolCallOutcome, Usage, decide,
+};
 
 const NOW: i64 = 1_000_000;
 
@@ -347,10 +349,10 @@ fn undo_is_one_call_and_asks_no_model() {
     };
     assert_eq!(done("ok"), Some(Step::Finish(TurnEnd::Completed)));
     assert!(
-        matches!(done("failed"), Some(Step::Finish(TurnEnd::Failed { code, .. })) if code == "conflict")
+        matches!(done("failed"), Some(Step::Finish(TurnEnd::Failed { code, .. })) if code == ErrorCode::Conflict)
     );
     assert!(
-        matches!(done("denied"), Some(Step::Finish(TurnEnd::Failed { code, .. })) if code == "approval_denied")
+        matches!(done("denied"), Some(Step::Finish(TurnEnd::Failed { code, .. })) if code == ErrorCode::ApprovalDenied)
     );
 }
 

@@ -86,11 +86,7 @@ impl From<aiex_agent::Error> for Refusal {
                 message,
                 "list the sessions with: aiex list sessions",
             ),
-            E::Rejected { code, hint, .. } => Self::new(
-                ErrorCode::parse(&code).unwrap_or(ErrorCode::Internal),
-                message,
-                hint,
-            ),
+            E::Rejected { code, hint, .. } => Self::new(code, message, hint),
             E::Unavailable(_) | E::Elsewhere { .. } | E::ShuttingDown => Self::new(
                 ErrorCode::Unavailable,
                 message,

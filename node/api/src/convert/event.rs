@@ -67,7 +67,7 @@ pub(crate) fn outgoing_to_wire(outgoing: Outgoing) -> Result<v1::ServerFrame, Re
             hint,
             retryable,
         } => Frame::Error(v1::StreamError {
-            code,
+            code: code.to_string(),
             message,
             hint,
             retryable,

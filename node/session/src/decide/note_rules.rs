@@ -3,7 +3,7 @@
 use super::{check_id, need_user};
 use crate::command::{Actor, Rejection};
 use crate::state::{State, text_digest};
-use aiex_contract::Event;
+use aiex_contract::{ErrorCode, Event};
 
 /// Longest note, in bytes.
 pub const NOTE_BYTES_MAX: usize = 8 << 10;
@@ -28,7 +28,7 @@ pub(super) fn add_note(
     }
     if text.len() > NOTE_BYTES_MAX {
         return Err(Rejection::new(
-            "limit_reached",
+            ErrorCode::LimitReached,
             format!(
                 "the note has {} bytes, over the limit of {NOTE_BYTES_MAX}",
                 text.len()

@@ -3,7 +3,7 @@
 use super::{TOOL_CALLS_PER_REPLY_MAX, check_id, check_name, need_user, outcome_digest};
 use crate::command::{Actor, Command, Rejection, ToolCallIntent, ToolCallOutcome};
 use crate::state::{State, Turn};
-use aiex_contract::{Event, Role, Task, TurnEnd, TurnNumber};
+use aiex_contract::{ErrorCode, Event, Role, Task, TurnEnd, TurnNumber};
 use std::collections::BTreeSet;
 
 pub(super) fn start_turn(
@@ -36,7 +36,7 @@ pub(super) fn start_turn(
     }
     let Some(turn) = state.turns.checked_add(1) else {
         return Err(Rejection::new(
-            "limit_reached",
+            ErrorCode::LimitReached,
             "the session has no turn number left",
             "fork it to go on",
         ));
@@ -123,7 +123,7 @@ fn intend_tool_calls(
 ) -> Result<Vec<Event>, Rejection> {
     if calls.is_empty() || calls.len() > TOOL_CALLS_PER_REPLY_MAX {
         return Err(Rejection::new(
-            "limit_reached",
+            ErrorCode::LimitReached,
             format!(
                 "{} tool calls at once, not 1 to {TOOL_CALLS_PER_REPLY_MAX}",
                 calls.len()
@@ -304,7 +304,7 @@ fn need_open_model_call(turn: &Turn, call_id: &str) -> Result<(), Rejection> {
 
 fn unknown_call(call_id: &str) -> Rejection {
     Rejection::new(
-        "not_found",
+        ErrorCode::NotFound,
         format!("tool call {call_id} was not intended or is not open"),
         "intend the call before its outcome",
     )

@@ -3,8 +3,8 @@
 use super::Projection;
 use crate::state::Approval;
 use aiex_contract::{
-    Content, ContentBlock, Event, FileAccess, Recorded, Seq, StopReason, Task, TurnEnd, TurnNumber,
-    Usage, Verdict,
+    Content, ContentBlock, ErrorCode, Event, FileAccess, Recorded, Seq, StopReason, Task, TurnEnd,
+    TurnNumber, Usage, Verdict,
 };
 use serde::{Deserialize, Serialize};
 
@@ -61,7 +61,7 @@ pub enum Step {
     ModelFailure {
         seq: Seq,
         call_id: String,
-        code: String,
+        code: ErrorCode,
         message: String,
         retryable: bool,
     },

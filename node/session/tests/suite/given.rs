@@ -1,6 +1,6 @@
 //! "Given events, when command, then events", as a small language for the tests.
 
-use aiex_session::{Actor, Command, Event, Recorded, Rejection, State, decide};
+use aiex_session::{Actor, Command, ErrorCode, Event, Recorded, Rejection, State, decide};
 
 /// A session with a past.
 #[derive(Default)]
@@ -55,7 +55,7 @@ impl Then {
         assert_eq!(self.result.as_deref(), Ok(wanted));
     }
 
-    pub(crate) fn refused(self, code: &str, part_of_message: &str) {
+    pub(crate) fn refused(self, code: ErrorCode, part_of_message: &str) {
         let rejection = self.result.unwrap_err();
         assert_eq!(rejection.code, code, "{}", rejection.message);
         assert!(

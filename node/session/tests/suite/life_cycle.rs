@@ -2,7 +2,9 @@
 
 use crate::given::{Given, ana};
 use crate::samples::*;
-use aiex_session::{Actor, Command, Event, NAME_BYTES_MAX, Status, TITLE_CHARS_MAX, Task, TurnEnd};
+use aiex_session::{
+    Actor, Command, ErrorCode, Event, NAME_BYTES_MAX, Status, TITLE_CHARS_MAX, Task, TurnEnd,
+};
 
 fn retitle(title: &str) -> Command {
     Command::Retitle { title: text(title) }
@@ -13,7 +15,7 @@ fn a_session_is_created_once() {
     Given::default().when(&ana(), create()).then(&[created()]);
     Given::events([created()])
         .when(&ana(), create())
-        .refused("conflict", "exists");
+        .refused(ErrorCode::Conflict, "exists");
 }
 
 #[test]
@@ -26,7 +28,7 @@ fn nothing_but_creation_happens_to_an_absent_session() {
     ] {
         Given::default()
             .when(&ana(), command)
-            .refused("not_found", "no such session");
+            .refused(ErrorCode::NotFound, "no such session");
     }
 }
 
@@ -41,10 +43,10 @@ fn titles_have_limits() {
         }]);
     given
         .when(&ana(), retitle(&format!("{longest}x")))
-        .refused("limit_reached", "201 characters");
+        .refused(ErrorCode::LimitReached, "201 characters");
     given
         .when(&ana(), retitle("a\u{1b}[2J"))
-        .refused("invalid_argument", "control");
+        .refused(ErrorCode::InvalidArgument, "control");
     given.when(&ana(), retitle("Cart totals")).then(&[]);
 }
 
@@ -53,7 +55,7 @@ fn archiving_is_for_good_and_not_while_a_turn_runs() {
     let running = Given::events([created(), started(1, "p1", ask("?"))]);
     running
         .when(&ana(), Command::Archive)
-        .refused("conflict", "turn 1 still runs");
+        .refused(ErrorCode::Conflict, "turn 1 still runs");
     let archived = running
         .and(&ana(), end(cancelled()))
         .and(&ana(), Command::Archive);
@@ -66,7 +68,7 @@ fn archiving_is_for_good_and_not_while_a_turn_runs() {
     ] {
         archived
             .when(&ana(), command)
-            .refused("conflict", "archived");
+            .refused(ErrorCode::Conflict, "archived");
     }
 }
 
@@ -76,17 +78,17 @@ fn a_turn_starts_when_none_runs_and_only_by_a_person() {
     idle.when(&ana(), start("p1", ask("?")))
         .then(&[started(1, "p1", ask("?"))]);
     idle.when(&Actor::Node, start("p1", ask("?")))
-        .refused("permission_denied", "start a turn");
+        .refused(ErrorCode::PermissionDenied, "start a turn");
     idle.when(&ana(), start("", ask("?")))
-        .refused("invalid_argument", "request id is empty");
+        .refused(ErrorCode::InvalidArgument, "request id is empty");
     let long = "r".repeat(NAME_BYTES_MAX + 1);
     idle.when(&ana(), start(&long, ask("?")))
-        .refused("limit_reached", "request id");
+        .refused(ErrorCode::LimitReached, "request id");
 
     let running = idle.and(&ana(), start("p1", ask("?")));
     running
         .when(&ana(), start("p2", ask("?")))
-        .refused("conflict", "turn 1 still runs");
+        .refused(ErrorCode::Conflict, "turn 1 still runs");
     let turn = running.state.turn.as_ref().unwrap();
     assert_eq!((turn.number, turn.started_at_unix_ms), (1, 10));
     let next = running.and(&ana(), end(cancelled()));
@@ -102,7 +104,7 @@ fn a_repeated_prompt_starts_no_second_turn() {
     let other = start("p1", Task::Explain { target: text("A") });
     running
         .when(&ana(), other)
-        .refused("conflict", "another task");
+        .refused(ErrorCode::Conflict, "another task");
     let idle = running.and(&ana(), end(cancelled()));
     idle.when(&ana(), start("p1", ask("?"))).then(&[]);
 }
@@ -117,7 +119,7 @@ fn the_steps_of_a_turn_are_the_nodes_to_write() {
     ] {
         running
             .when(&ana(), command)
-            .refused("permission_denied", "user ana");
+            .refused(ErrorCode::PermissionDenied, "user ana");
     }
     let idle = Given::events([created()]);
     for command in [
@@ -126,7 +128,7 @@ fn the_steps_of_a_turn_are_the_nodes_to_write() {
         end(TurnEnd::Completed),
     ] {
         idle.when(&Actor::Node, command)
-            .refused("conflict", "no turn runs");
+            .refused(ErrorCode::Conflict, "no turn runs");
     }
 }
 
@@ -136,23 +138,23 @@ fn one_model_call_is_open_at_a_time() {
     let given = Given::events([created(), started(1, "p1", ask("?"))]);
     given
         .when(&node, reply("m1", vec![]))
-        .refused("conflict", "m1 is not open");
+        .refused(ErrorCode::Conflict, "m1 is not open");
     let given = given.and(&node, intend_model("m1"));
     given
         .when(&node, intend_model("m2"))
-        .refused("conflict", "call m1 has no outcome");
+        .refused(ErrorCode::Conflict, "call m1 has no outcome");
     given
         .when(&node, reply("m2", vec![]))
-        .refused("conflict", "the open model call is m1");
+        .refused(ErrorCode::Conflict, "the open model call is m1");
     given
         .when(&node, intend_tools(&["c1"]))
-        .refused("conflict", "not answered yet");
+        .refused(ErrorCode::Conflict, "not answered yet");
     given
         .when(&node, end(TurnEnd::Completed))
-        .refused("conflict", "call m1 has no outcome");
+        .refused(ErrorCode::Conflict, "call m1 has no outcome");
     let failure = Command::RecordModelFailure {
         call_id: text("m1"),
-        code: text("unavailable"),
+        code: ErrorCode::Unavailable,
         message: text("the node went away"),
         retryable: true,
     };

@@ -3,7 +3,8 @@
 use crate::given::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
-    Actor, Command, ContentBlock, Message, NOTE_BYTES_MAX, NOTE_REQUESTS_MAX, Transcript, project,
+    Actor, Command, ContentBlock, ErrorCode, Message, NOTE_BYTES_MAX, NOTE_REQUESTS_MAX,
+    Transcript, project,
 };
 
 fn ci() -> Actor {
@@ -32,7 +33,7 @@ fn a_note_is_left_once_per_request_whether_or_not_a_turn_runs() {
         given.when(&ci(), note("n1", "red")).then(&[]);
         given
             .when(&ci(), note("n1", "green"))
-            .refused("conflict", "another note");
+            .refused(ErrorCode::Conflict, "another note");
         let known = given.state.notes.of_request("n1").unwrap();
         assert_eq!(known.seq, given.state.head);
     }
@@ -43,23 +44,23 @@ fn what_is_no_note_is_refused() {
     let given = Given::events([created()]);
     given
         .when(&ci(), note("", "red"))
-        .refused("invalid_argument", "request id");
+        .refused(ErrorCode::InvalidArgument, "request id");
     given
         .when(&ci(), note("n1", " \n"))
-        .refused("invalid_argument", "empty");
+        .refused(ErrorCode::InvalidArgument, "empty");
     given
         .when(&ci(), note("n1", &"x".repeat(NOTE_BYTES_MAX + 1)))
-        .refused("limit_reached", "8193 bytes");
+        .refused(ErrorCode::LimitReached, "8193 bytes");
     given
         .when(&Actor::Node, note("n1", "red"))
-        .refused("permission_denied", "node");
+        .refused(ErrorCode::PermissionDenied, "node");
     let archived = given
         .and(&ci(), note("n1", "red"))
         .and(&ana(), Command::Archive);
     archived.when(&ci(), note("n1", "red")).then(&[]);
     archived
         .when(&ci(), note("n2", "red"))
-        .refused("conflict", "archived");
+        .refused(ErrorCode::Conflict, "archived");
 }
 
 #[test]

@@ -3,15 +3,15 @@
 use crate::given::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
-    Actor, ChangeKind, Command, FileChanges, SessionSummary, Step, TokenUsage, Transcript, TurnEnd,
-    project,
+    Actor, ChangeKind, Command, ErrorCode, FileChanges, SessionSummary, Step, TokenUsage,
+    Transcript, TurnEnd, project,
 };
 
 /// A turn with a failed model call, a reply that asks for a call, a change, and an answer.
 fn worked() -> Given {
     let failure = Command::RecordModelFailure {
         call_id: text("m1"),
-        code: text("unavailable"),
+        code: ErrorCode::Unavailable,
         message: text("gone"),
         retryable: true,
     };

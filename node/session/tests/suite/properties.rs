@@ -3,9 +3,9 @@
 use crate::given::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
-    Actor, Command, Content, ContentBlock, EVENT_TYPES, Recorded, Recorder, SNAPSHOT_SCHEMA,
-    SessionId, State, Status, StopReason, Task, ToolCallOutcome, TurnEnd, appends_of, decode,
-    encode, export, fork, import, restore_snapshot, take_snapshot,
+    Actor, Command, Content, ContentBlock, EVENT_TYPES, ErrorCode, Recorded, Recorder,
+    SNAPSHOT_SCHEMA, SessionId, State, Status, StopReason, Task, ToolCallOutcome, TurnEnd,
+    appends_of, decode, encode, export, fork, import, restore_snapshot, take_snapshot,
 };
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -95,7 +95,7 @@ fn command() -> impl Strategy<Value = Command> {
                 call_id, provider: "p".to_owned(), content, stop, usage: usage(3, 2),
             }),
         2 => (model_call(), any::<bool>()).prop_map(|(call_id, retryable)| {
-            Command::RecordModelFailure { call_id, code: String::new(), message: String::new(), retryable }
+            Command::RecordModelFailure { call_id, code: ErrorCode::Internal, message: String::new(), retryable }
         }),
         8 => proptest::collection::vec((tool_call(), proptest::option::of(tool_call())), 1..3).prop_map(
             |calls| Command::IntendToolCalls {

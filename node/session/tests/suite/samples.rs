@@ -1,8 +1,8 @@
 //! One or more samples of every event and the commands that lead to them.
 
 use aiex_session::{
-    Command, Content, ContentBlock, Event, FileAccess, FileChange, ForkPoint, SessionId, Shown,
-    StopReason, Task, ToolCallIntent, ToolCallOutcome, TurnEnd, Usage, Verdict, VerdictStep,
+    Command, Content, ContentBlock, ErrorCode, Event, FileAccess, FileChange, ForkPoint, SessionId,
+    Shown, StopReason, Task, ToolCallIntent, ToolCallOutcome, TurnEnd, Usage, Verdict, VerdictStep,
 };
 
 pub(crate) fn text(text: &str) -> String {
@@ -315,7 +315,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
     let failed = Event::ModelCallFailed {
         turn,
         call_id,
-        code: text("provider_failed"),
+        code: ErrorCode::ProviderFailed,
         message: text("429"),
         retryable: true,
     };
@@ -387,7 +387,7 @@ fn tool_events() -> Vec<(&'static str, Event)> {
 
 fn ends() -> Vec<(&'static str, Event)> {
     let failed = TurnEnd::Failed {
-        code: text("provider_failed"),
+        code: ErrorCode::ProviderFailed,
         message: text("no answer"),
         hint: text("try again"),
     };

@@ -3,7 +3,8 @@
 use crate::given::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
-    Actor, Command, Content, ContentBlock, Event, Message, TOOL_CALLS_PER_REPLY_MAX, TurnEnd,
+    Actor, Command, Content, ContentBlock, ErrorCode, Event, Message, TOOL_CALLS_PER_REPLY_MAX,
+    TurnEnd,
 };
 
 /// A turn in which the model asked for two calls.
@@ -35,11 +36,11 @@ fn results(message: &Message) -> Vec<(&str, &str, bool)> {
 fn an_outcome_needs_an_intent() {
     asked()
         .when(&Actor::Node, finish("a", "x"))
-        .refused("not_found", "tool call a");
+        .refused(ErrorCode::NotFound, "tool call a");
     let given = asked().and(&Actor::Node, intend_tools(&["a", "b"]));
     given
         .when(&Actor::Node, finish("c", "x"))
-        .refused("not_found", "tool call c");
+        .refused(ErrorCode::NotFound, "tool call c");
     let open: Vec<_> = given
         .state
         .turn
@@ -60,7 +61,7 @@ fn a_repeated_outcome_gives_nothing_and_another_is_refused() {
     given.when(&ana(), finish("a", "x")).then(&[]);
     given
         .when(&ana(), finish("a", "y"))
-        .refused("conflict", "another outcome");
+        .refused(ErrorCode::Conflict, "another outcome");
     let moved_out = Command::FinishToolCall {
         call_id: text("a"),
         outcome: aiex_session::ToolCallOutcome {
@@ -82,7 +83,7 @@ fn a_repeated_outcome_gives_nothing_and_another_is_refused() {
     };
     later
         .when(&ana(), status)
-        .refused("invalid_argument", "\"fine\"");
+        .refused(ErrorCode::InvalidArgument, "\"fine\"");
 }
 
 #[test]
@@ -91,21 +92,21 @@ fn call_ids_are_never_used_again() {
     let given = asked();
     given
         .when(&node, intend_tools(&["a", "a"]))
-        .refused("conflict", "a was intended before");
+        .refused(ErrorCode::Conflict, "a was intended before");
     given
         .when(&node, intend_tools(&[]))
-        .refused("limit_reached", "0 tool calls");
+        .refused(ErrorCode::LimitReached, "0 tool calls");
     let many: Vec<String> = (0..=TOOL_CALLS_PER_REPLY_MAX)
         .map(|n| n.to_string())
         .collect();
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     given
         .when(&node, intend_tools(&many))
-        .refused("limit_reached", "129 tool calls");
+        .refused(ErrorCode::LimitReached, "129 tool calls");
     let given = given.and(&node, intend_tools(&["a", "b"]));
     given
         .when(&node, intend_tools(&["b"]))
-        .refused("conflict", "b was intended before");
+        .refused(ErrorCode::Conflict, "b was intended before");
     let given = given
         .and(&node, finish("a", "x"))
         .and(&node, end(cancelled()));
@@ -113,7 +114,7 @@ fn call_ids_are_never_used_again() {
     for id in ["a", "b"] {
         given
             .when(&node, intend_tools(&[id]))
-            .refused("conflict", "was intended before");
+            .refused(ErrorCode::Conflict, "was intended before");
     }
 }
 
@@ -196,17 +197,17 @@ fn one_open_call_answers_one_tool_use() {
     let node = Actor::Node;
     asked()
         .when(&node, calls(&[("x", "a"), ("y", "a")]))
-        .refused("conflict", "tool use a");
+        .refused(ErrorCode::Conflict, "tool use a");
     let given = asked().and(&node, calls(&[("x", "a")]));
     given
         .when(&node, calls(&[("y", "a")]))
-        .refused("conflict", "tool use a");
+        .refused(ErrorCode::Conflict, "tool use a");
     let given = given
         .and(&node, calls(&[("y", "b")]))
         .and(&node, finish("x", "done"));
     given
         .when(&node, calls(&[("z", "own")]))
-        .refused("conflict", "did not ask for own");
+        .refused(ErrorCode::Conflict, "did not ask for own");
     let given = given.and(&node, finish("y", "done"));
     assert!(given.when(&node, calls(&[("z", "own")])).result.is_ok());
 }
@@ -227,7 +228,7 @@ fn an_outcome_after_the_end_of_its_turn_still_counts() {
     let given = asked().and(&node, intend_tools(&["a", "b"]));
     given
         .when(&node, end(TurnEnd::Completed))
-        .refused("conflict", "call a has no outcome");
+        .refused(ErrorCode::Conflict, "call a has no outcome");
     let given = given.and(&ana(), end(cancelled()));
     let stand_in = given.state.messages.last().unwrap();
     assert_eq!(results(stand_in).len(), 2);
@@ -264,11 +265,11 @@ fn approvals_are_given_once_and_by_people() {
     };
     asked()
         .when(&ana(), decide(true))
-        .refused("not_found", "tool call a");
+        .refused(ErrorCode::NotFound, "tool call a");
     let given = asked().and(&Actor::Node, intend_tools(&["a", "b"]));
     given
         .when(&Actor::Node, decide(true))
-        .refused("permission_denied", "grant");
+        .refused(ErrorCode::PermissionDenied, "grant");
     assert!(given.when(&Actor::Node, decide(false)).result.is_ok());
     let given = given.and(&ana(), decide(true));
     let approval = given.state.turn.as_ref().unwrap().open_tool_calls[0]
@@ -280,5 +281,5 @@ fn approvals_are_given_once_and_by_people() {
     let bo = Actor::User(text("bo"));
     given
         .when(&bo, decide(false))
-        .refused("conflict", "user:ana decided");
+        .refused(ErrorCode::Conflict, "user:ana decided");
 }

@@ -3,7 +3,7 @@
 use super::{end_of, permit};
 use crate::{Agent, Attachment, Error, ExecutorInfo, Incoming, Outgoing, Prompt};
 use aiex_security::SessionWrite;
-use aiex_session::{Recorded, Seq, SessionId, Task};
+use aiex_session::{ErrorCode, Recorded, Seq, SessionId, Task};
 use aiex_tools::{ToolOutcome, ToolStatus};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -177,11 +177,11 @@ impl Client {
     }
 
     /// Code and whether the same frame may work later.
-    pub(in crate::tests) async fn refusal(&mut self) -> (String, bool) {
+    pub(in crate::tests) async fn refusal(&mut self) -> (ErrorCode, bool) {
         self.until(|frame| match frame {
             Outgoing::Refused {
                 code, retryable, ..
-            } => Some((code.clone(), *retryable)),
+            } => Some((*code, *retryable)),
             _ => None,
         })
         .await

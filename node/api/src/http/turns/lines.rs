@@ -125,10 +125,7 @@ impl Answer {
                 code,
                 message,
                 hint,
-            } => {
-                let code = ErrorCode::parse(code).unwrap_or(ErrorCode::Internal);
-                Refusal::new(code, message, hint)
-            }
+            } => Refusal::new(*code, message, hint),
             TurnEnd::Cancelled { reason } => Refusal::new(
                 ErrorCode::Conflict,
                 format!("the turn was cancelled: {reason}"),
