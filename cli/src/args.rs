@@ -24,10 +24,7 @@ pub(crate) use nouns::{
     ListWhat, Local, Man, Revoke, RevokeWhat, Serve, Set, SetCluster, SetWhat, Show, ShowContext,
     ShowWhat, Switch,
 };
-pub(crate) use refactor::{
-    AliasStyle, AtPlace, OnTarget, PlaceAndName, Refactor, RefactorHow, RefactorWhat,
-    RenameFunction,
-};
+pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
 pub(crate) use session::{
     Archive, ArchiveWhat, Export, ExportSession, ExportWhat, Fork, ForkSession, ForkWhat, Import,
     ImportSession, ImportWhat, ListSessions, Resume, ResumeSession, ResumeWhat, SessionId,

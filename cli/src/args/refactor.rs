@@ -1,7 +1,9 @@
-//! `aiex refactor code …`: one verb for each refactoring.
+//! `aiex refactor code …`: one command for each refactoring, made from its description in the contract.
 
 use super::{ChangeOptions, TurnOptions};
-use clap::{Args, Subcommand, ValueEnum, ValueHint};
+use aiex_contract::{Operands, Refactoring};
+use clap::error::ErrorKind;
+use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand, ValueEnum, ValueHint};
 
 /// Change code without changing what it does
 #[derive(Debug, Args)]
@@ -30,109 +32,103 @@ pub(crate) struct RefactorCode {
     pub(crate) how: RefactorHow,
 }
 
-#[derive(Debug, Subcommand)]
-pub(crate) enum RefactorHow {
-    RenameFunction(RenameFunction),
-    RenameModule(RenameModule),
-    /// Rename a variable where it is bound and everywhere it is read
-    ///
-    /// A variable of the same name that is bound anew keeps its name. A line is enough when it binds one variable only.
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code rename-variable lib/shop/cart.ex:12 total --dry-run
-  aiex refactor code rename-variable lib/shop/cart.ex:12:9 total --yes")]
-    RenameVariable(PlaceAndName),
-    /// Make a private function of an expression or of whole statements
-    ///
-    /// What the selection reads becomes parameters; what is read after it comes back as the result. The function stands
-    /// below the one it came from.
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code extract-function lib/shop/cart.ex:10-18 discount --dry-run
-  aiex refactor code extract-function lib/shop/cart.ex:12:9-12:31 discount --yes")]
-    ExtractFunction(PlaceAndName),
-    /// Give an expression a name before the statement it stands in
-    ///
-    /// A PLACE means the largest expression that begins there.
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code extract-variable lib/shop/cart.ex:12:9-12:31 discount --yes")]
-    ExtractVariable(PlaceAndName),
-    /// Give a module that is written in full an alias, and use it in the module around
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code extract-alias lib/shop/cart.ex:12:9 --yes")]
-    ExtractAlias(AtPlace),
-    /// Put the body of a private function where it is called, and remove the function
-    ///
-    /// The function has one clause and plain parameters. Several statements go where the call is a statement of its own. No
-    /// call with an effect runs twice or in another order.
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code inline-function Shop.Cart.discount/1 --dry-run")]
-    InlineFunction(OnTarget),
-    /// Put the value of a variable where it is read, and remove its binding
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code inline-variable lib/shop/cart.ex:12 --yes")]
-    InlineVariable(AtPlace),
-    /// Write a module in full wherever an alias stood for it, and remove the alias
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code inline-alias lib/shop/cart.ex:3 --yes")]
-    InlineAlias(AtPlace),
-    /// Write nested calls as a pipe: f(g(x), y) becomes x |> g() |> f(y)
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code to-pipe lib/shop/cart.ex:12:5 --yes")]
-    ToPipe(AtPlace),
-    /// Write a pipe as nested calls
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code from-pipe lib/shop/cart.ex:12 --yes")]
-    FromPipe(AtPlace),
-    /// Write an if or unless as a case
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code if-to-case lib/shop/cart.ex:12 --yes")]
-    IfToCase(AtPlace),
-    /// Write a case over true and false as an if
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code case-to-if lib/shop/cart.ex:12 --yes")]
-    CaseToIf(AtPlace),
-    /// Put an underscore in front of variables that are never read
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code underscore-unused lib/shop/cart.ex --dry-run
-  aiex refactor code underscore-unused Shop.Cart.total/1 --yes")]
-    UnderscoreUnused(OnTarget),
-    OrganizeAliases(OrganizeAliases),
-    /// Add @impl true to the callbacks that lack it
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code add-impl Shop.Stock --yes")]
-    AddImpl(OnTarget),
-    /// Add a @spec to public functions that lack one
-    ///
-    /// Types come from patterns, guards and evident results; what the code does not show is term.
-    #[command(after_long_help = "\
-Examples:
-  aiex refactor code add-spec Shop.Cart.total/1 --dry-run")]
-    AddSpec(OnTarget),
-    MoveFunction(MoveFunction),
-    SplitModule(SplitModule),
+/// The refactoring that was named, with its arguments.
+#[derive(Debug)]
+pub(crate) struct RefactorHow {
+    pub(crate) refactoring: Refactoring,
+    pub(crate) arguments: RefactorArguments,
 }
 
-/// Rename a function and every call of it
-///
-/// The diff is shown before anything changes; afterwards the project is compiled and the affected tests run.
+/// The arguments for each kind of [`Operands`].
+#[derive(Debug)]
+pub(crate) enum RefactorArguments {
+    FunctionAndName(FunctionAndName),
+    ModuleAndName(ModuleAndName),
+    FunctionAndModule(FunctionAndModule),
+    ModuleAndFunctions(ModuleAndFunctions),
+    TargetAndStyle(TargetAndStyle),
+    PlaceAndName(PlaceAndName),
+    Place(AtPlace),
+    Target(OnTarget),
+}
+
+impl Subcommand for RefactorHow {
+    fn augment_subcommands(parent: Command) -> Command {
+        parent.subcommands(Refactoring::ALL.map(command))
+    }
+
+    fn augment_subcommands_for_update(parent: Command) -> Command {
+        Self::augment_subcommands(parent)
+    }
+
+    fn has_subcommand(name: &str) -> bool {
+        named(name).is_some()
+    }
+}
+
+impl FromArgMatches for RefactorHow {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        use RefactorArguments as With;
+        let missing = || clap::Error::new(ErrorKind::MissingSubcommand);
+        let (name, matches) = matches.subcommand().ok_or_else(missing)?;
+        let refactoring = named(name).ok_or_else(missing)?;
+        let arguments = match refactoring.description().operands {
+            Operands::FunctionAndName => With::FunctionAndName(read(matches)?),
+            Operands::ModuleAndName => With::ModuleAndName(read(matches)?),
+            Operands::FunctionAndModule => With::FunctionAndModule(read(matches)?),
+            Operands::ModuleAndFunctions => With::ModuleAndFunctions(read(matches)?),
+            Operands::TargetAndStyle => With::TargetAndStyle(read(matches)?),
+            Operands::PlaceAndName => With::PlaceAndName(read(matches)?),
+            Operands::Place => With::Place(read(matches)?),
+            Operands::Target => With::Target(read(matches)?),
+        };
+        Ok(Self {
+            refactoring,
+            arguments,
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = read(matches)?;
+        Ok(())
+    }
+}
+
+fn read<T: FromArgMatches>(matches: &ArgMatches) -> Result<T, clap::Error> {
+    T::from_arg_matches(matches)
+}
+
+fn named(command: &str) -> Option<Refactoring> {
+    Refactoring::ALL
+        .into_iter()
+        .find(|it| it.command() == command)
+}
+
+fn command(refactoring: Refactoring) -> Command {
+    let (name, description) = (refactoring.command(), refactoring.description());
+    let with_arguments = match description.operands {
+        Operands::FunctionAndName => FunctionAndName::augment_args,
+        Operands::ModuleAndName => ModuleAndName::augment_args,
+        Operands::FunctionAndModule => FunctionAndModule::augment_args,
+        Operands::ModuleAndFunctions => ModuleAndFunctions::augment_args,
+        Operands::TargetAndStyle => TargetAndStyle::augment_args,
+        Operands::PlaceAndName => PlaceAndName::augment_args,
+        Operands::Place => AtPlace::augment_args,
+        Operands::Target => OnTarget::augment_args,
+    };
+    let example = |arguments| format!("\n  aiex refactor code {name} {arguments}");
+    let examples: String = description.examples.iter().map(example).collect();
+    let command = with_arguments(Command::new(name))
+        .about(description.summary)
+        .after_long_help(format!("Examples:{examples}"));
+    match description.details {
+        "" => command,
+        details => command.long_about(format!("{}\n\n{details}", description.summary)),
+    }
+}
+
 #[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex refactor code rename-function Shop.Cart.sum/1 total --dry-run
-  aiex refactor code rename-function lib/shop/cart.ex:12:9 total --yes")]
-pub(crate) struct RenameFunction {
+pub(crate) struct FunctionAndName {
     /// Function with its module and arity, or where it is called: path:LINE:COLUMN
     #[arg(value_name = "MODULE.OLD/ARITY")]
     pub(crate) target: String,
@@ -148,15 +144,8 @@ pub(crate) struct RenameFunction {
     pub(crate) change: ChangeOptions,
 }
 
-/// Rename a module, everything that names it, its test and their files
-///
-/// Aliases, structs, configuration and documented examples follow. Other texts that mention the module are listed.
 #[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex refactor code rename-module Shop.Cart Shop.Basket --dry-run
-  aiex refactor code rename-module Shop.Cart Shop.Basket --mentions --yes")]
-pub(crate) struct RenameModule {
+pub(crate) struct ModuleAndName {
     /// Module as it is called now
     #[arg(value_name = "OLD")]
     pub(crate) target: String,
@@ -170,14 +159,8 @@ pub(crate) struct RenameModule {
     pub(crate) change: ChangeOptions,
 }
 
-/// Move a public function to another module; its callers follow
-///
-/// Documentation and specs go along. What the function needs from its old module must be public.
 #[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex refactor code move-function Shop.Cart.discount/1 Shop.Price --dry-run")]
-pub(crate) struct MoveFunction {
+pub(crate) struct FunctionAndModule {
     /// Function with its module and arity
     #[arg(value_name = "MODULE.FUNCTION/ARITY")]
     pub(crate) target: String,
@@ -188,15 +171,8 @@ pub(crate) struct MoveFunction {
     pub(crate) change: ChangeOptions,
 }
 
-/// Take functions out of a module into a new one; their callers follow
-///
-/// Private functions, attributes, aliases and imports that only they need go along. The new module gets the file where its
-/// name belongs.
 #[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex refactor code split-module Shop.Cart Shop.Price --functions discount/1,total/2 --dry-run")]
-pub(crate) struct SplitModule {
+pub(crate) struct ModuleAndFunctions {
     /// Module that is split
     #[arg(value_name = "MODULE")]
     pub(crate) target: String,
@@ -215,15 +191,8 @@ pub(crate) struct SplitModule {
     pub(crate) change: ChangeOptions,
 }
 
-/// Sort the aliases of each module and remove those never used
-///
-/// A comment or an empty line ends a group; groups stay apart.
 #[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex refactor code organize-aliases lib/shop/cart.ex --dry-run
-  aiex refactor code organize-aliases Shop.Cart --style split --yes")]
-pub(crate) struct OrganizeAliases {
+pub(crate) struct TargetAndStyle {
     /// File, module or place
     #[arg(value_name = "TARGET", value_hint = ValueHint::FilePath)]
     pub(crate) target: String,
@@ -273,4 +242,51 @@ pub(crate) struct OnTarget {
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) change: ChangeOptions,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_example_is_understood() {
+        for refactoring in Refactoring::ALL {
+            for example in refactoring.description().examples {
+                let line = format!("code {} {example}", refactoring.command());
+                let code = RefactorHow::augment_subcommands(Command::new("code"));
+                let matches = code.try_get_matches_from(line.split(' ')).expect(&line);
+                assert_eq!(
+                    read::<RefactorHow>(&matches).unwrap().refactoring,
+                    refactoring
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn the_manual_has_the_table_of_the_descriptions() {
+        let row = |refactoring: Refactoring| {
+            let command = command(refactoring);
+            let mut usage = refactoring.command();
+            for argument in command.get_arguments() {
+                let value = argument.get_value_names().map_or("", |names| &names[0]);
+                usage += &match argument.get_long() {
+                    None => format!(" {value}"),
+                    Some("dry-run" | "yes" | "model") => continue,
+                    Some(long) if argument.is_required_set() => format!(" --{long} {value}"),
+                    Some(long) if argument.get_action().takes_values() => {
+                        format!(" [--{long} {value}]")
+                    }
+                    Some(long) => format!(" [--{long}]"),
+                };
+            }
+            let summary = refactoring.description().summary.replace('|', "\\|");
+            format!("| `{usage}` | {summary} |\n")
+        };
+        let table = Refactoring::ALL.map(row).concat();
+        assert!(
+            include_str!("../../../docs/cli.md").contains(&table),
+            "docs/cli.md should have:\n{table}"
+        );
+    }
 }

@@ -1,8 +1,6 @@
 //! `aiex refactor code …`
 
-use crate::args::{
-    AliasStyle, AtPlace, ChangeOptions, OnTarget, PlaceAndName, RefactorHow, RenameFunction,
-};
+use crate::args::{AliasStyle, RefactorArguments, RefactorHow};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -10,140 +8,95 @@ use crate::project::{Project, neighbours};
 use crate::target;
 use crate::turn::{self, Order};
 use aiex_analysis::refactor::unfit_name;
-use aiex_contract::Task;
-
-/// Refactorings after which callers elsewhere may call what is gone.
-const FELT_OUTSIDE: [&str; 3] = ["rename_module", "move_function", "split_module"];
-
-/// A refactoring before its target is looked up.
-struct Wanted {
-    operation: &'static str,
-    target: Target,
-    name: String,
-    mentions: bool,
-    change: ChangeOptions,
-}
-
-/// What a refactoring works on, as it was typed.
-enum Target {
-    /// A module or a function.
-    Name(String),
-    Place(String),
-    /// A file, a module, a function or a place.
-    Any(String),
-}
+use aiex_contract::{Operation, Refactoring, Task};
 
 pub(super) fn run(invocation: &Invocation, how: RefactorHow) -> Result<Exit, Error> {
-    let wanted = match how {
-        RefactorHow::RenameFunction(args) => return rename_function(invocation, args),
-        RefactorHow::RenameModule(args) => Wanted {
-            operation: "rename_module",
-            target: Target::Name(args.target),
-            name: args.new_name,
-            mentions: args.mentions,
-            change: args.change,
-        },
-        RefactorHow::RenameVariable(args) => named("rename_variable", args),
-        RefactorHow::ExtractFunction(args) => named("extract_function", args),
-        RefactorHow::ExtractVariable(args) => named("extract_variable", args),
-        RefactorHow::ExtractAlias(args) => placed("extract_alias", args),
-        RefactorHow::InlineVariable(args) => placed("inline_variable", args),
-        RefactorHow::InlineAlias(args) => placed("inline_alias", args),
-        RefactorHow::ToPipe(args) => placed("to_pipe", args),
-        RefactorHow::FromPipe(args) => placed("from_pipe", args),
-        RefactorHow::IfToCase(args) => placed("if_to_case", args),
-        RefactorHow::CaseToIf(args) => placed("case_to_if", args),
-        RefactorHow::InlineFunction(args) => aimed("inline_function", args),
-        RefactorHow::UnderscoreUnused(args) => aimed("underscore_unused", args),
-        RefactorHow::AddImpl(args) => aimed("add_impl", args),
-        RefactorHow::AddSpec(args) => aimed("add_spec", args),
-        RefactorHow::MoveFunction(args) => {
-            let target = Target::Name(function_target(invocation, args.target)?);
-            wish("move_function", target, args.destination, args.change)
+    use RefactorArguments as With;
+    let (mut mentions, mut model) = (false, None);
+    let (target, name, change) = match how.arguments {
+        With::Place(args) => (place(invocation, &args.place)?, String::new(), args.change),
+        With::PlaceAndName(args) => (place(invocation, &args.place)?, args.name, args.change),
+        With::Target(args) => (
+            any_target(invocation, &args.target)?,
+            String::new(),
+            args.change,
+        ),
+        With::TargetAndStyle(args) => (
+            any_target(invocation, &args.target)?,
+            style_name(args.style).to_owned(),
+            args.change,
+        ),
+        With::FunctionAndName(args) => {
+            let target = function_target(invocation, args.target)?;
+            check_function_name(&args.new_name)?;
+            (mentions, model) = (args.mentions, args.turn.model);
+            (target, args.new_name, args.change)
         }
-        RefactorHow::SplitModule(args) => {
+        With::FunctionAndModule(args) => (
+            function_target(invocation, args.target)?,
+            args.destination,
+            args.change,
+        ),
+        With::ModuleAndName(args) => {
+            mentions = args.mentions;
+            (args.target, args.new_name, args.change)
+        }
+        With::ModuleAndFunctions(args) => {
             for function in &args.functions {
                 check_target(&format!("{}.{}", args.target, function.trim()))?;
             }
             let target = format!("{}.{{{}}}", args.target, args.functions.join(", "));
-            wish(
-                "split_module",
-                Target::Name(target),
-                args.new_name,
-                args.change,
-            )
-        }
-        RefactorHow::OrganizeAliases(args) => {
-            let style = match args.style {
-                AliasStyle::Keep => "keep",
-                AliasStyle::Merge => "merge",
-                AliasStyle::Split => "split",
-            };
-            let target = Target::Any(args.target);
-            wish("organize_aliases", target, style.to_owned(), args.change)
+            (target, args.new_name, args.change)
         }
     };
-    if FELT_OUTSIDE.contains(&wanted.operation) {
+    if how.refactoring.description().operands.reach_callers() {
         warn_of_dependents(invocation)?;
     }
-    let order = Order {
-        task: Task::Refactor {
-            operation: wanted.operation.to_owned(),
-            target: resolved(invocation, wanted.target)?,
-            name: wanted.name,
-            mentions: wanted.mentions,
-            dry_run: wanted.change.dry_run,
+    let dry_run = change.dry_run;
+    let task = match how.refactoring {
+        // the task that released programs read in `--json` and in exports
+        Refactoring::RenameFunction if !mentions => Task::RenameFunction {
+            target,
+            new_name: name,
+            dry_run,
         },
+        other => Task::Refactor {
+            operation: Operation::Refactoring(other),
+            target,
+            name,
+            mentions,
+            dry_run,
+        },
+    };
+    let order = Order {
+        task,
         place: invocation.place()?,
-        model: None,
-        change: wanted.change,
+        model,
+        change,
     };
     turn::run(invocation, order)
 }
 
-fn wish(operation: &'static str, target: Target, name: String, change: ChangeOptions) -> Wanted {
-    Wanted {
-        operation,
-        target,
-        name,
-        mentions: false,
-        change,
+const fn style_name(style: AliasStyle) -> &'static str {
+    match style {
+        AliasStyle::Keep => "keep",
+        AliasStyle::Merge => "merge",
+        AliasStyle::Split => "split",
     }
 }
 
-fn named(operation: &'static str, args: PlaceAndName) -> Wanted {
-    wish(operation, Target::Place(args.place), args.name, args.change)
-}
-
-fn placed(operation: &'static str, args: AtPlace) -> Wanted {
-    wish(
-        operation,
-        Target::Place(args.place),
-        String::new(),
-        args.change,
-    )
-}
-
-fn aimed(operation: &'static str, args: OnTarget) -> Wanted {
-    wish(
-        operation,
-        Target::Any(args.target),
-        String::new(),
-        args.change,
-    )
-}
-
-fn resolved(invocation: &Invocation, target: Target) -> Result<String, Error> {
+fn place(invocation: &Invocation, typed: &str) -> Result<String, Error> {
     let environment = &invocation.environment;
-    let root = || Project::find(environment).map(|project| project.root);
-    match target {
-        Target::Name(name) => Ok(name),
-        Target::Place(place) => target::resolve_place(&place, &environment.cwd, &root()?),
-        Target::Any(any) if target::is_place(&any) => {
-            target::resolve_place(&any, &environment.cwd, &root()?)
-        }
-        Target::Any(any) => target::resolve(&any, &environment.cwd, &root()?),
+    target::resolve_place(typed, &environment.cwd, &Project::find(environment)?.root)
+}
+
+/// A file, a module, a function or a place.
+fn any_target(invocation: &Invocation, typed: &str) -> Result<String, Error> {
+    if target::is_place(typed) {
+        return place(invocation, typed);
     }
+    let environment = &invocation.environment;
+    target::resolve(typed, &environment.cwd, &Project::find(environment)?.root)
 }
 
 fn warn_of_dependents(invocation: &Invocation) -> Result<(), Error> {
@@ -153,40 +106,10 @@ fn warn_of_dependents(invocation: &Invocation) -> Result<(), Error> {
     Ok(())
 }
 
-/// `refactor code rename-function Mod.old/2 new`
-fn rename_function(invocation: &Invocation, args: RenameFunction) -> Result<Exit, Error> {
-    let target = function_target(invocation, args.target)?;
-    check_function_name(&args.new_name)?;
-    warn_of_dependents(invocation)?;
-    let dry_run = args.change.dry_run;
-    let task = if args.mentions {
-        Task::Refactor {
-            operation: "rename_function".to_owned(),
-            target,
-            name: args.new_name,
-            mentions: true,
-            dry_run,
-        }
-    } else {
-        Task::RenameFunction {
-            target,
-            new_name: args.new_name,
-            dry_run,
-        }
-    };
-    let order = Order {
-        task,
-        place: invocation.place()?,
-        model: args.turn.model,
-        change: args.change,
-    };
-    turn::run(invocation, order)
-}
-
 /// `Mod.old/arity`, or a place where it is called or defined.
 fn function_target(invocation: &Invocation, typed: String) -> Result<String, Error> {
     if target::is_place(&typed) {
-        return resolved(invocation, Target::Place(typed));
+        return place(invocation, &typed);
     }
     check_target(&typed)?;
     Ok(typed)

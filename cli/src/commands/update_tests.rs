@@ -7,7 +7,7 @@ use crate::invocation::Invocation;
 use crate::project::Project;
 use crate::target;
 use crate::turn::{self, Order};
-use aiex_contract::Task;
+use aiex_contract::{Operation, Task};
 
 pub(super) fn run(invocation: &Invocation, args: UpdateTests) -> Result<Exit, Error> {
     let project = Project::find(&invocation.environment)?;
@@ -15,7 +15,7 @@ pub(super) fn run(invocation: &Invocation, args: UpdateTests) -> Result<Exit, Er
     let target = target::resolve(&args.target, &invocation.environment.cwd, &project.root)?;
     let order = Order {
         task: Task::Refactor {
-            operation: "update_tests".to_owned(),
+            operation: Operation::UpdateTests,
             target,
             name: if args.all { "all" } else { "" }.to_owned(),
             mentions: false,

@@ -17,10 +17,11 @@ mod update_tests;
 pub(crate) use create_tests::module_of;
 pub(crate) use explain::resolve;
 
+use aiex_analysis::refactor::Request;
 use aiex_analysis::{SourceText, is_document};
 use aiex_context::{ProjectIndex, WorkspaceStore};
 use aiex_llm::{Error, ErrorKind, ModelRequest, OFFLINE, OfflineEngine, Reply};
-use aiex_session::{ContentBlock, StopReason, Task, Usage};
+use aiex_session::{ContentBlock, Operation, StopReason, Task, Usage};
 use aiex_tools::PutBack;
 use serde_json::Value;
 use std::borrow::Cow;
@@ -156,21 +157,24 @@ fn next(task: &Task, index: &ProjectIndex, results: &ToolResults) -> Result<Next
             operation,
             target,
             name,
-            dry_run,
-            ..
-        } if operation == update_tests::OPERATION => {
-            update_tests::next(index, target, name, *dry_run, results)
-        }
-        Task::Refactor {
-            operation,
-            target,
-            name,
             mentions,
             dry_run,
-        } => {
-            let request = refactor::request(operation, target, name, *mentions)?;
-            refactor::next(index, &request, *dry_run, results)
-        }
+        } => match operation {
+            Operation::UpdateTests => update_tests::next(index, target, name, *dry_run, results),
+            Operation::Refactoring(refactoring) => {
+                let request = Request {
+                    operation: *refactoring,
+                    target: target.clone(),
+                    name: name.clone(),
+                    mentions: *mentions,
+                };
+                refactor::next(index, &request, *dry_run, results)
+            }
+            Operation::Unknown(name) => Err(Refusal::new(
+                format!("this node knows no refactoring {name:?}"),
+                "the node may be older than this program; see: aiex refactor code --help",
+            )),
+        },
         Task::Undo { .. } => Err(Refusal::new(
             "undo needs no engine",
             "this is a defect: the turn plans an undo itself",

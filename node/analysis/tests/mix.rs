@@ -343,7 +343,7 @@ fn templates_follow_and_split_modules_compile() {
         mentions: false,
     };
     let rename = request(
-        refactor::Operation::RenameFunction,
+        refactor::Refactoring::RenameFunction,
         "Shop.Ui.price/1",
         "cost",
     );
@@ -354,7 +354,7 @@ fn templates_follow_and_split_modules_compile() {
             .replace("U.price", "U.cost")
             .replace("price()", "cost()")
     );
-    let rename = request(refactor::Operation::RenameModule, "Shop.Ui", "Shop.Money");
+    let rename = request(refactor::Refactoring::RenameModule, "Shop.Ui", "Shop.Money");
     let written = refactored(&project, &paths, rename);
     assert!(
         written.contains(&"lib/shop/money.ex".to_owned()),
@@ -368,7 +368,7 @@ fn templates_follow_and_split_modules_compile() {
         }
     });
     let split = request(
-        refactor::Operation::SplitModule,
+        refactor::Refactoring::SplitModule,
         "Shop.Money.{log/1}",
         "Shop.Journal",
     );

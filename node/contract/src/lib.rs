@@ -9,6 +9,7 @@ mod event_types;
 mod ids;
 mod message;
 mod received;
+mod refactoring;
 mod task;
 mod tool_outcome;
 
@@ -20,5 +21,6 @@ pub use event::{
 pub use event_types::{EVENT_TYPES, known_schema_version, schema_version};
 pub use ids::{Seq, SessionId, TurnNumber};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
-pub use task::Task;
+pub use refactoring::{Operands, Refactoring, RefactoringDescription};
+pub use task::{Operation, Task};
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus};

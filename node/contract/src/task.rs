@@ -1,5 +1,6 @@
 //! What a person asks of a turn. Travels as JSON in `Prompt.task_json`.
 
+use crate::refactoring::Refactoring;
 use serde::{Deserialize, Serialize};
 
 /// The kinds of work a turn can be.
@@ -38,9 +39,9 @@ pub enum Task {
         #[serde(default)]
         dry_run: bool,
     },
-    /// Change code without changing what it does. `operation` is a name the offline engine knows, such as `rename_variable`.
+    /// Change code without changing what it does.
     Refactor {
-        operation: String,
+        operation: Operation,
         /// `Mod`, `Mod.fun/2`, `path:LINE[:COLUMN]` or a range of such places.
         target: String,
         /// The new name, where one is needed.
@@ -57,6 +58,30 @@ pub enum Task {
         #[serde(default)]
         turn: u32,
     },
+}
+
+/// What a [`Task::Refactor`] does; one word in JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Operation {
+    /// Gives recorded tests the values of today. It travels as a refactoring, because released nodes know it as one.
+    UpdateTests,
+    #[serde(untagged)]
+    Refactoring(Refactoring),
+    /// One of a later version: recorded as it was asked, and then refused.
+    #[serde(untagged)]
+    Unknown(String),
+}
+
+impl Operation {
+    /// Returns the word that stands for it in JSON.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::UpdateTests => "update_tests",
+            Self::Refactoring(refactoring) => refactoring.description().name,
+            Self::Unknown(name) => name,
+        }
+    }
 }
 
 impl Task {
@@ -141,8 +166,8 @@ impl Task {
 }
 
 /// `rename variable lib/a.ex:3:5, total`.
-fn refactoring(operation: &str, target: &str, name: &str) -> String {
-    let words = operation.replace('_', " ");
+fn refactoring(operation: &Operation, target: &str, name: &str) -> String {
+    let words = operation.name().replace('_', " ");
     if name.is_empty() {
         format!("{words} {target}")
     } else {
@@ -165,4 +190,23 @@ fn first_line(text: &str, chars_max: usize) -> String {
     }
     let cut: String = line.chars().take(chars_max.saturating_sub(1)).collect();
     format!("{}…", cut.trim_end())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_operation_is_one_word_also_when_it_is_unknown() {
+        let others = [Operation::UpdateTests, Operation::Unknown("later".into())];
+        for operation in Refactoring::ALL
+            .map(Operation::Refactoring)
+            .into_iter()
+            .chain(others)
+        {
+            let json = serde_json::to_value(&operation).unwrap();
+            assert_eq!(json, operation.name());
+            assert_eq!(Operation::deserialize(json).unwrap(), operation);
+        }
+    }
 }

@@ -23,8 +23,8 @@ mod unified_diff;
 
 pub use aiex_contract::{
     Content, ContentBlock, EVENT_TYPES, ErrorCode, Event, FileAccess, FileChange, ForkPoint,
-    INLINE_BYTES_MAX, Message, Recorded, Role, Seq, SessionId, Shown, StopReason, Task, TurnEnd,
-    TurnNumber, Usage, Verdict, VerdictStep, schema_version,
+    INLINE_BYTES_MAX, Message, Operation, Recorded, Refactoring, Role, Seq, SessionId, Shown,
+    StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict, VerdictStep, schema_version,
 };
 pub use append_rules::{appends_of, check_append, request_digest};
 pub use codec::{decode, encode};

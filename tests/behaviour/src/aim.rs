@@ -4,7 +4,7 @@ use crate::Sources;
 use crate::draw::Draw;
 use crate::force::function_around;
 use crate::program::ENTRY;
-use aiex_analysis::refactor::{Operation, Request};
+use aiex_analysis::refactor::{Refactoring, Request};
 use aiex_analysis::{ChunkKind, CodeGraph, FunctionKind};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
@@ -60,12 +60,12 @@ impl Aim {
             if request.target.ends_with("{}") {
                 return None;
             }
-            request.mentions = operation == Operation::RenameModule && self.random.random();
+            request.mentions = operation == Refactoring::RenameModule && self.random.random();
             if self.random.random_ratio(1, 4) {
                 let known = self.known_name(operation, graph, sources);
                 request.name = known.unwrap_or(request.name);
             }
-            let idle = operation == Operation::MoveFunction
+            let idle = operation == Refactoring::MoveFunction
                 && request.target.starts_with(&format!("{}.", request.name));
             (!idle && !request.name.starts_with("Entry")).then_some(request)
         })
@@ -74,27 +74,27 @@ impl Aim {
     /// A name that means something already, here or elsewhere.
     fn known_name(
         &mut self,
-        operation: Operation,
+        operation: Refactoring,
         graph: &CodeGraph,
         sources: &Sources,
     ) -> Option<String> {
         let mut drawn = |operation| Some(self.draw.request(operation, graph, sources)?.target);
         match operation {
-            Operation::RenameFunction | Operation::ExtractFunction => {
-                let function = drawn(Operation::RenameFunction)?;
+            Refactoring::RenameFunction | Refactoring::ExtractFunction => {
+                let function = drawn(Refactoring::RenameFunction)?;
                 let (name, _arity) = function.rsplit_once('/')?;
                 let name = name.rsplit('.').next()?;
                 // Nobody may give those of the compiler, and no operator.
                 let is_plain = name.starts_with(char::is_alphabetic);
                 is_plain.then(|| name.to_owned())
             }
-            Operation::RenameModule => {
+            Refactoring::RenameModule => {
                 let [place, name] = [drawn(operation)?, drawn(operation)?];
                 let (place, name) = (place.split('.').next()?, name.rsplit('.').next()?);
                 Some(format!("{place}.{name}"))
             }
-            Operation::RenameVariable | Operation::ExtractVariable => {
-                let place = self.place(Operation::RenameVariable, graph, sources)?;
+            Refactoring::RenameVariable | Refactoring::ExtractVariable => {
+                let place = self.place(Refactoring::RenameVariable, graph, sources)?;
                 word_at(sources, &place)
             }
             _ => None,
@@ -113,12 +113,12 @@ impl Aim {
 
     fn place(
         &mut self,
-        operation: Operation,
+        operation: Refactoring,
         graph: &CodeGraph,
         sources: &Sources,
     ) -> Option<String> {
         let files = sources.iter().filter(|(path, _)| *path != ENTRY);
-        if operation == Operation::InlineFunction && self.random.random() {
+        if operation == Refactoring::InlineFunction && self.random.random() {
             return self.private_function(graph);
         }
         let (path, text) = files.choose(&mut self.random)?;
@@ -130,12 +130,12 @@ impl Aim {
         let start = format!("{path}:{}:{}", word.line, word.column);
         let ranges = matches!(
             operation,
-            Operation::ExtractVariable | Operation::ExtractFunction
+            Refactoring::ExtractVariable | Refactoring::ExtractFunction
         );
         let length = call_length(word).filter(|_| ranges && self.random.random());
         Some(match length {
             Some(length) => format!("{start}-{}:{}", word.line, word.column + length),
-            None if operation == Operation::ExtractFunction && self.random.random_ratio(1, 3) => {
+            None if operation == Refactoring::ExtractFunction && self.random.random_ratio(1, 3) => {
                 let last = word.line + self.random.random_range(0..3);
                 format!("{path}:{}-{last}", word.line)
             }
@@ -145,22 +145,22 @@ impl Aim {
 }
 
 /// Whether what it works on is a place in a file.
-const fn takes_a_place(operation: Operation) -> bool {
+const fn takes_a_place(operation: Refactoring) -> bool {
     !matches!(
         operation,
-        Operation::RenameFunction
-            | Operation::RenameModule
-            | Operation::MoveFunction
-            | Operation::SplitModule
-            | Operation::UnderscoreUnused
-            | Operation::OrganizeAliases
-            | Operation::AddImpl
-            | Operation::AddSpec
+        Refactoring::RenameFunction
+            | Refactoring::RenameModule
+            | Refactoring::MoveFunction
+            | Refactoring::SplitModule
+            | Refactoring::UnderscoreUnused
+            | Refactoring::OrganizeAliases
+            | Refactoring::AddImpl
+            | Refactoring::AddSpec
     )
 }
 
 /// Whether the operation may have something to do at the word.
-fn fits(operation: Operation, word: &Word<'_>) -> bool {
+fn fits(operation: Refactoring, word: &Word<'_>) -> bool {
     let Word {
         before,
         text,
@@ -172,15 +172,15 @@ fn fits(operation: Operation, word: &Word<'_>) -> bool {
     }
     let is_upper = text.starts_with(char::is_uppercase);
     match operation {
-        Operation::InlineAlias => return before.trim() == "alias" && is_upper,
-        Operation::ExtractAlias => {
+        Refactoring::InlineAlias => return before.trim() == "alias" && is_upper,
+        Refactoring::ExtractAlias => {
             let next = after.strip_prefix('.').and_then(|it| it.chars().next());
             return is_upper && next.is_some_and(char::is_uppercase) && !before.contains("def");
         }
         _ => {}
     }
     let in_head = before.trim_start().starts_with("def") && !before.contains("do: ");
-    if !word.in_function || in_head && operation != Operation::RenameVariable {
+    if !word.in_function || in_head && operation != Refactoring::RenameVariable {
         return false;
     }
     let is_name = !is_upper && !KEYWORDS.contains(text) && !text.starts_with(char::is_numeric);
@@ -192,14 +192,14 @@ fn fits(operation: Operation, word: &Word<'_>) -> bool {
         && !before.trim_end().ends_with("defp");
     let is_call = is_name && after.starts_with('(') && !in_head;
     match operation {
-        Operation::IfToCase => *text == "if",
-        Operation::CaseToIf => *text == "case",
-        Operation::ToPipe => is_call && !after.starts_with("()"),
-        Operation::FromPipe => before.ends_with("|> "),
-        Operation::InlineVariable => is_variable && after.starts_with(" = "),
-        Operation::RenameVariable => is_variable,
-        Operation::InlineFunction => is_call && !before.ends_with('.'),
-        Operation::ExtractVariable => is_call,
+        Refactoring::IfToCase => *text == "if",
+        Refactoring::CaseToIf => *text == "case",
+        Refactoring::ToPipe => is_call && !after.starts_with("()"),
+        Refactoring::FromPipe => before.ends_with("|> "),
+        Refactoring::InlineVariable => is_variable && after.starts_with(" = "),
+        Refactoring::RenameVariable => is_variable,
+        Refactoring::InlineFunction => is_call && !before.ends_with('.'),
+        Refactoring::ExtractVariable => is_call,
         _ => is_call || is_variable,
     }
 }
@@ -268,10 +268,10 @@ mod tests {
     fn operations_aim_at_what_they_can_change() {
         let text = "def f(x) do\n  n = g(x, 1)\n  n |> h()\nend # if\n";
         for (operation, expected) in [
-            (Operation::InlineVariable, "2:3"),
-            (Operation::ToPipe, "2:7"),
-            (Operation::FromPipe, "3:8"),
-            (Operation::IfToCase, ""),
+            (Refactoring::InlineVariable, "2:3"),
+            (Refactoring::ToPipe, "2:7"),
+            (Refactoring::FromPipe, "3:8"),
+            (Refactoring::IfToCase, ""),
         ] {
             let found: Vec<String> = words("a.ex", text)
                 .iter()

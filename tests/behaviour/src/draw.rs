@@ -1,7 +1,7 @@
 //! Random requests: every operation as often as the others, at places that its kind can mean.
 
 use crate::Sources;
-use aiex_analysis::refactor::{Operation, Request};
+use aiex_analysis::refactor::{Refactoring, Request};
 use aiex_analysis::{ChunkKind, CodeGraph};
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom as _;
@@ -22,14 +22,14 @@ impl Draw {
         }
     }
 
-    pub fn operation(&mut self) -> Option<Operation> {
-        Operation::ALL.into_iter().choose(&mut self.random)
+    pub fn operation(&mut self) -> Option<Refactoring> {
+        Refactoring::ALL.into_iter().choose(&mut self.random)
     }
 
     /// `None` when the project has nothing of the kind that the operation wants.
     pub fn request(
         &mut self,
-        operation: Operation,
+        operation: Refactoring,
         graph: &CodeGraph,
         sources: &Sources,
     ) -> Option<Request> {
@@ -37,19 +37,19 @@ impl Draw {
         let number = self.names;
         let mut name = String::new();
         let target = match operation {
-            Operation::RenameFunction => {
+            Refactoring::RenameFunction => {
                 name = format!("drawn_{number}");
                 self.function(graph)?
             }
-            Operation::MoveFunction => {
+            Refactoring::MoveFunction => {
                 name = self.module(graph)?;
                 self.function(graph)?
             }
-            Operation::RenameModule => {
+            Refactoring::RenameModule => {
                 name = format!("Drawn{number}");
                 self.module(graph)?
             }
-            Operation::SplitModule => {
+            Refactoring::SplitModule => {
                 let module = self.module(graph)?;
                 name = format!("{module}.Drawn{number}");
                 let functions = graph.functions_of(&module);
@@ -60,20 +60,20 @@ impl Draw {
                     .collect();
                 format!("{module}.{{{}}}", some.join(", "))
             }
-            Operation::UnderscoreUnused
-            | Operation::OrganizeAliases
-            | Operation::AddImpl
-            | Operation::AddSpec => self.file(sources)?.0.to_owned(),
+            Refactoring::UnderscoreUnused
+            | Refactoring::OrganizeAliases
+            | Refactoring::AddImpl
+            | Refactoring::AddSpec => self.file(sources)?.0.to_owned(),
             _ => {
                 if matches!(
                     operation,
-                    Operation::RenameVariable
-                        | Operation::ExtractVariable
-                        | Operation::ExtractFunction
+                    Refactoring::RenameVariable
+                        | Refactoring::ExtractVariable
+                        | Refactoring::ExtractFunction
                 ) {
                     name = format!("drawn_{number}");
                 }
-                let lines = operation == Operation::ExtractFunction && self.random.random();
+                let lines = operation == Refactoring::ExtractFunction && self.random.random();
                 self.place(sources, lines)?
             }
         };
@@ -82,7 +82,7 @@ impl Draw {
             target,
             name,
             // Tests compare texts in which modules are named.
-            mentions: operation == Operation::RenameModule,
+            mentions: operation == Refactoring::RenameModule,
         })
     }
 

@@ -6,7 +6,7 @@
 use crate::Sources;
 use crate::aim::{Word, call_length, words};
 use crate::verdict::replace_word;
-use aiex_analysis::refactor::{Operation, Request};
+use aiex_analysis::refactor::{Refactoring, Request};
 
 /// The changed program; `None` where replacing text cannot do it.
 pub(crate) fn force(request: &Request, sources: &Sources) -> Option<Sources> {
@@ -17,17 +17,17 @@ pub(crate) fn force(request: &Request, sources: &Sources) -> Option<Sources> {
 fn by_text(request: &Request, sources: &Sources) -> Option<Sources> {
     let name = &request.name;
     match request.operation {
-        Operation::RenameFunction => {
+        Refactoring::RenameFunction => {
             let old = request.target.rsplit_once('/')?.0.rsplit('.').next()?;
             let renamed = sources
                 .iter()
                 .map(|(path, text)| (path.clone(), replace_word(text, old, name)));
             Some(renamed.collect())
         }
-        Operation::RenameVariable => in_function(request, sources, |function, word| {
+        Refactoring::RenameVariable => in_function(request, sources, |function, word| {
             Some(replace_word(function, word.text, name))
         }),
-        Operation::InlineVariable => in_function(request, sources, |function, word| {
+        Refactoring::InlineVariable => in_function(request, sources, |function, word| {
             let line = format!("{}{}{}", word.before, word.text, word.after);
             let value = word.after.strip_prefix(" = ")?.trim_end();
             let (before, after) = function.split_once(&line)?;
@@ -42,7 +42,7 @@ fn by_text(request: &Request, sources: &Sources) -> Option<Sources> {
             (whole && !again && is_read)
                 .then(|| format!("{before}{}", inlined.trim_start_matches(['\r', '\n'])))
         }),
-        Operation::ExtractVariable => in_function(request, sources, |function, word| {
+        Refactoring::ExtractVariable => in_function(request, sources, |function, word| {
             let length = call_length(word)?;
             let value: String = format!("{}{}", word.text, word.after)
                 .chars()
@@ -58,7 +58,7 @@ fn by_text(request: &Request, sources: &Sources) -> Option<Sources> {
             );
             Some(function.replacen(&line, &extracted, 1))
         }),
-        Operation::ToPipe => in_function(request, sources, |function, word| {
+        Refactoring::ToPipe => in_function(request, sources, |function, word| {
             let length = call_length(word)?;
             let call: String = format!("{}{}", word.text, word.after)
                 .chars()
@@ -148,26 +148,31 @@ mod tests {
         const TEXT: &str = "defmodule A do\n  def f(x) do\n    n = g(x, 1)\n    n + n\n  end\n\n  def h(n), do: n\nend\n";
         for (operation, target, name, expected) in [
             (
-                Operation::RenameVariable,
+                Refactoring::RenameVariable,
                 "a.ex:3:5",
                 "m",
                 "    m = g(x, 1)\n    m + m\n",
             ),
             (
-                Operation::InlineVariable,
+                Refactoring::InlineVariable,
                 "a.ex:3:5",
                 "",
                 "  def f(x) do\n    (g(x, 1)) + (g(x, 1))\n",
             ),
             (
-                Operation::ExtractVariable,
+                Refactoring::ExtractVariable,
                 "a.ex:3:9",
                 "m",
                 "    m = g(x, 1)\n    n = m\n",
             ),
-            (Operation::ToPipe, "a.ex:3:9", "", "    n = ((x) |> g(1))\n"),
             (
-                Operation::RenameFunction,
+                Refactoring::ToPipe,
+                "a.ex:3:9",
+                "",
+                "    n = ((x) |> g(1))\n",
+            ),
+            (
+                Refactoring::RenameFunction,
                 "A.h/1",
                 "i",
                 "  def i(n), do: n\n",
@@ -185,7 +190,7 @@ mod tests {
             assert!(forced["a.ex"].contains(expected), "{}", forced["a.ex"]);
             assert_eq!(
                 forced["a.ex"].contains("def h(n), do: n"),
-                operation != Operation::RenameFunction
+                operation != Refactoring::RenameFunction
             );
         }
     }

@@ -6,7 +6,7 @@ use crate::part::Part;
 use crate::vm::{Outcome, Vm};
 use crate::{Sources, carry_out};
 use aiex_analysis::CodeGraph;
-use aiex_analysis::refactor::{Operation, Request, plan};
+use aiex_analysis::refactor::{Refactoring, Request, plan};
 
 /// What the compiler says of calls that fail when they run, and of callbacks that are missing. Aiex puts a change back
 /// that brings one; see `node/tools/src/ladder/warnings.rs`.
@@ -205,21 +205,21 @@ impl Names {
         let new = request.name.clone();
         let function = |text: &str| text.split('/').next().unwrap_or_default().to_owned();
         let pairs = match request.operation {
-            Operation::RenameFunction => {
+            Refactoring::RenameFunction => {
                 let named = function(&target);
                 let old = named.rsplit('.').next().unwrap_or_default();
                 vec![(new, old.to_owned())]
             }
-            Operation::RenameModule => vec![(new, target)],
-            Operation::RenameVariable => {
+            Refactoring::RenameModule => vec![(new, target)],
+            Refactoring::RenameVariable => {
                 vec![(new, word_at(sources, &target).unwrap_or_default())]
             }
-            Operation::MoveFunction => {
+            Refactoring::MoveFunction => {
                 let old = function(&target);
                 let name = old.rsplit('.').next().unwrap_or_default();
                 vec![(format!("{new}.{name}"), old.clone())]
             }
-            Operation::SplitModule => {
+            Refactoring::SplitModule => {
                 let module = target.split(".{").next().unwrap_or_default();
                 vec![(new, module.to_owned())]
             }

@@ -7,7 +7,7 @@ use super::tool_results::ToolResults;
 use super::unique_edits::unique_edits;
 use super::{IndexedSources, Next, Refusal, counted, settle};
 use aiex_analysis::SourceText;
-use aiex_analysis::refactor::{FileEdit, Operation, Plan, Request, Warning, Weight, apply, plan};
+use aiex_analysis::refactor::{FileEdit, Plan, Refactoring, Request, Warning, Weight, apply, plan};
 use aiex_context::ProjectIndex;
 use aiex_session::line_diff;
 use aiex_tools::PutBack;
@@ -24,31 +24,11 @@ const ALIKE_SHOWN_MAX: usize = 10;
 /// The request behind the older task for functions.
 pub(super) fn rename_function(target: &str, new_name: &str) -> Request {
     Request {
-        operation: Operation::RenameFunction,
+        operation: Refactoring::RenameFunction,
         target: target.to_owned(),
         name: new_name.to_owned(),
         mentions: false,
     }
-}
-
-pub(super) fn request(
-    operation: &str,
-    target: &str,
-    name: &str,
-    mentions: bool,
-) -> Result<Request, Refusal> {
-    let operation = serde_json::from_value(json!(operation)).map_err(|_| {
-        Refusal::new(
-            format!("this node knows no refactoring {operation:?}"),
-            "the node may be older than this program; see: aiex refactor code --help",
-        )
-    })?;
-    Ok(Request {
-        operation,
-        target: target.to_owned(),
-        name: name.to_owned(),
-        mentions,
-    })
 }
 
 pub(super) fn next(
@@ -110,7 +90,7 @@ pub(super) fn next(
         )),
         Some(edited) => {
             let mut done = format!("Done: {title}.\n\n{}", describe(&plan));
-            if request.operation == Operation::UnderscoreUnused && !request.name.is_empty() {
+            if request.operation == Refactoring::UnderscoreUnused && !request.name.is_empty() {
                 let kept = request.name.replace(',', "`, `");
                 let _ = writeln!(done, "- kept `{kept}`, which a macro reads by name");
             }
@@ -131,7 +111,7 @@ fn without_read_variables(
     plan: &Plan,
     results: &ToolResults,
 ) -> Option<(Request, usize)> {
-    let is_first = request.operation == Operation::UnderscoreUnused && request.name.is_empty();
+    let is_first = request.operation == Refactoring::UnderscoreUnused && request.name.is_empty();
     let tried = results.nth("edit_files", 0)?;
     let calls = match (tried.put_back(), results.nth("edit_files", 1)) {
         (Some(PutBack::Done(_)), _) => 1,

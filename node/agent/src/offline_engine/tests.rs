@@ -4,7 +4,7 @@ mod created_tests;
 
 use super::*;
 use aiex_context::{Config, ManifestEntry};
-use aiex_session::{Message, Role};
+use aiex_session::{Message, Operation, Refactoring, Role};
 use serde_json::json;
 
 const CART: &str = r#"defmodule Shop.Cart do
@@ -273,7 +273,7 @@ fn a_refused_rename_ends_the_turn_with_the_reason() {
 #[test]
 fn an_unused_variable_that_a_macro_reads_keeps_its_name() {
     let task = Task::Refactor {
-        operation: "underscore_unused".to_owned(),
+        operation: Operation::Refactoring(Refactoring::UnderscoreUnused),
         target: "lib/shop/shown.ex".to_owned(),
         name: String::new(),
         mentions: false,
@@ -297,7 +297,7 @@ fn an_unused_variable_that_a_macro_reads_keeps_its_name() {
 #[test]
 fn a_new_file_has_the_line_ends_of_the_one_it_is_made_from() {
     let task = Task::Refactor {
-        operation: "split_module".to_owned(),
+        operation: Operation::Refactoring(Refactoring::SplitModule),
         target: "Shop.Windows.{two/0}".to_owned(),
         name: "Shop.Two".to_owned(),
         mentions: false,

@@ -15,8 +15,6 @@ use aiex_session::line_diff;
 use serde_json::json;
 use std::fmt::Write as _;
 
-/// The name of this work among the refactorings.
-pub(super) const OPERATION: &str = "update_tests";
 /// The name that asks for all values.
 const ALL: &str = "all";
 /// Name of the probing file in the copy of the project.

@@ -63,7 +63,7 @@ pub(super) fn target(task: &Task) -> (String, String) {
             target,
             name,
             ..
-        } => (target.clone(), format!("{operation} {name}")),
+        } => (target.clone(), format!("{} {name}", operation.name())),
         Task::CreateModule {
             name,
             kind,

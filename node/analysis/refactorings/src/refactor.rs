@@ -44,15 +44,17 @@ mod ties;
 mod underscore_unused;
 mod views;
 
+pub use aiex_contract::Refactoring;
 pub use aiex_syntax::splice::{Splice, apply};
 pub use called::target_at;
 pub use identifier::unfit as unfit_name;
 pub use idle_aliases::remove as remove_idle_aliases;
 pub use names::{Names, Role};
 pub use rename_function::rename_function;
-pub use request::{Operation, Request};
+pub use request::Request;
 
 use crate::error::Error;
+use aiex_contract::Operands;
 use aiex_graph::{CodeGraph, Target};
 use aiex_syntax::chunk::Span;
 use aiex_syntax::parse_tree;
@@ -179,43 +181,43 @@ fn planned(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> Re
     let (target, name) = (request.target.as_str(), request.name.as_str());
     let at = Located::find(graph, sources, request);
     match request.operation {
-        Operation::RenameFunction => {
+        Refactoring::RenameFunction => {
             let target = called::named(graph, sources, target);
             rename_function::rename(graph, sources, (&target, name), request.mentions)
         }
-        Operation::RenameModule => {
+        Refactoring::RenameModule => {
             rename_module::rename_module(graph, sources, target, name, request.mentions)
         }
-        Operation::RenameVariable => {
+        Refactoring::RenameVariable => {
             at?.plan(|file, place| rename_variable::rename_variable(file, place, name))
         }
-        Operation::ExtractFunction => {
+        Refactoring::ExtractFunction => {
             at?.plan(|file, place| extract_function::extract_function(file, place, name))
         }
-        Operation::ExtractVariable => {
+        Refactoring::ExtractVariable => {
             at?.plan(|file, place| extract_variable::extract_variable(file, place, name))
         }
-        Operation::ExtractAlias => at?.plan(extract_alias::extract_alias),
-        Operation::InlineFunction => at?.plan(inline_function::inline_function),
-        Operation::InlineVariable => at?.plan(inline_variable::inline_variable),
-        Operation::InlineAlias => at?.plan(inline_alias::inline_alias),
-        Operation::ToPipe => at?.plan(pipes::to_pipe),
-        Operation::FromPipe => at?.plan(pipes::from_pipe),
-        Operation::IfToCase => at?.plan(branches::if_to_case),
-        Operation::CaseToIf => at?.plan(branches::case_to_if),
-        Operation::UnderscoreUnused => {
+        Refactoring::ExtractAlias => at?.plan(extract_alias::extract_alias),
+        Refactoring::InlineFunction => at?.plan(inline_function::inline_function),
+        Refactoring::InlineVariable => at?.plan(inline_variable::inline_variable),
+        Refactoring::InlineAlias => at?.plan(inline_alias::inline_alias),
+        Refactoring::ToPipe => at?.plan(pipes::to_pipe),
+        Refactoring::FromPipe => at?.plan(pipes::from_pipe),
+        Refactoring::IfToCase => at?.plan(branches::if_to_case),
+        Refactoring::CaseToIf => at?.plan(branches::case_to_if),
+        Refactoring::UnderscoreUnused => {
             at?.plan(|file, place| underscore_unused::underscore_unused(file, place, name))
         }
-        Operation::OrganizeAliases => {
+        Refactoring::OrganizeAliases => {
             at?.plan(|file, place| organize_aliases::organize_aliases(file, place, name))
         }
-        Operation::AddImpl => at?.plan(|file, place| annotations::add_impl(file, place, graph)),
-        Operation::AddSpec => at?.plan(annotations::add_spec),
-        Operation::MoveFunction => {
+        Refactoring::AddImpl => at?.plan(|file, place| annotations::add_impl(file, place, graph)),
+        Refactoring::AddSpec => at?.plan(annotations::add_spec),
+        Refactoring::MoveFunction => {
             let target = called::named(graph, sources, target);
             move_function::move_function(graph, sources, &target, name)
         }
-        Operation::SplitModule => split_module::split_module(graph, sources, target, name),
+        Refactoring::SplitModule => split_module::split_module(graph, sources, target, name),
     }
 }
 
@@ -234,8 +236,9 @@ impl<'a> Located<'a> {
         sources: &'a dyn SourceText,
         request: &'a Request,
     ) -> Result<Self, Error> {
+        let operands = request.operation.description().operands;
         let place = match Place::parse(&request.target) {
-            Err(_) if request.operation.takes_names() => {
+            Err(_) if matches!(operands, Operands::Target | Operands::TargetAndStyle) => {
                 return Self::named(graph, sources, request);
             }
             place => place?,

@@ -3,7 +3,7 @@
 //! The seed is printed. `AIEX_REFACTORINGS` sets how many are tried, `AIEX_SEED` where the draw begins.
 
 use super::sources;
-use aiex_analysis::refactor::{Operation, Plan, Request, apply, plan};
+use aiex_analysis::refactor::{Plan, Refactoring, Request, apply, plan};
 use aiex_analysis::{CodeGraph, analyze_file, syntax_errors};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -74,7 +74,7 @@ fn word(text: &str, from: usize) -> usize {
     starts.unwrap_or(0)
 }
 
-fn request(operation: Operation, target: String, name: &str) -> Request {
+fn request(operation: Refactoring, target: String, name: &str) -> Request {
     Request {
         operation,
         target,
@@ -83,22 +83,22 @@ fn request(operation: Operation, target: String, name: &str) -> Request {
     }
 }
 
-fn drawn(draw: &mut Draw, operation: Operation, text: &str) -> Request {
+fn drawn(draw: &mut Draw, operation: Refactoring, text: &str) -> Request {
     let at = word(text, draw.below(text.len()));
     let place = match operation {
-        Operation::ExtractFunction if draw.below(2) == 0 => {
+        Refactoring::ExtractFunction if draw.below(2) == 0 => {
             let line = text[..at].matches('\n').count() + 1;
             format!("{line}-{}", line + draw.below(4))
         }
-        Operation::UnderscoreUnused
-        | Operation::OrganizeAliases
-        | Operation::AddImpl
-        | Operation::AddSpec => return request(operation, "a.ex".to_owned(), ""),
+        Refactoring::UnderscoreUnused
+        | Refactoring::OrganizeAliases
+        | Refactoring::AddImpl
+        | Refactoring::AddSpec => return request(operation, "a.ex".to_owned(), ""),
         _ => point(text, at),
     };
     let takes_name = matches!(
         operation,
-        Operation::RenameVariable | Operation::ExtractVariable | Operation::ExtractFunction
+        Refactoring::RenameVariable | Refactoring::ExtractVariable | Refactoring::ExtractFunction
     );
     request(
         operation,
@@ -121,29 +121,29 @@ fn changed(text: &str, plan: &Plan) -> String {
 }
 
 /// The request that takes the change back, where there is one.
-fn inverse(operation: Operation, before: &str, plan: &Plan, after: &str) -> Option<Request> {
+fn inverse(operation: Refactoring, before: &str, plan: &Plan, after: &str) -> Option<Request> {
     let first = plan.edits.first()?.splices.first()?;
     let (start, end) = (first.start as usize, first.end as usize);
     let at = |byte: usize| format!("a.ex:{}", point(after, byte));
     let splices = plan.edits.first()?.splices.len();
     let written = &before[start..end];
     Some(match operation {
-        Operation::RenameVariable => request(operation, at(start), written),
+        Refactoring::RenameVariable => request(operation, at(start), written),
         // A body after `do:` became a block and stays one.
-        Operation::ExtractVariable if splices < 3 => {
-            request(Operation::InlineVariable, at(after.find(NEW_NAME)?), "")
+        Refactoring::ExtractVariable if splices < 3 => {
+            request(Refactoring::InlineVariable, at(after.find(NEW_NAME)?), "")
         }
         // A pipe around or inside would be written as calls, too; parentheses hide the pipe.
-        Operation::ToPipe
+        Refactoring::ToPipe
             if !written.contains("|>")
                 && !before[end..].trim_start().starts_with("|>")
                 && !first.text.starts_with('(') =>
         {
             let whole = format!("{}-{}", at(start), point(after, start + first.text.len()));
-            request(Operation::FromPipe, whole, "")
+            request(Refactoring::FromPipe, whole, "")
         }
-        Operation::ExtractAlias => request(
-            Operation::InlineAlias,
+        Refactoring::ExtractAlias => request(
+            Refactoring::InlineAlias,
             at(start + first.text.find("alias")?),
             "",
         ),
@@ -187,7 +187,7 @@ fn judge(path: &str, before: &str, asked: &Request, tally: &mut Tally) {
         );
     } else {
         assert!(
-            asked.operation != Operation::RenameVariable,
+            asked.operation != Refactoring::RenameVariable,
             "{path}: {asked:?} cannot be taken back"
         );
     }
@@ -204,15 +204,15 @@ fn random_refactorings_parse_and_can_be_taken_back() {
         setting("AIEX_SEED", SEED),
     );
     println!("seed {seed}, {tries} tries in {} files", sources.len());
-    let operations: Vec<Operation> = Operation::ALL
+    let operations: Vec<Refactoring> = Refactoring::ALL
         .into_iter()
         .filter(|operation| {
             !matches!(
                 operation,
-                Operation::RenameFunction
-                    | Operation::RenameModule
-                    | Operation::MoveFunction
-                    | Operation::SplitModule
+                Refactoring::RenameFunction
+                    | Refactoring::RenameModule
+                    | Refactoring::MoveFunction
+                    | Refactoring::SplitModule
             )
         })
         .collect();
@@ -242,16 +242,16 @@ const COMPILED: [&str; 3] = ["lib/eex/lib/", "lib/ex_unit/lib/", "lib/mix/lib/"]
 const PAIRS: u64 = 12;
 
 /// Refactorings after which the compiler must give the very same instructions.
-fn keeps_instructions(operation: Operation) -> bool {
+fn keeps_instructions(operation: Refactoring) -> bool {
     matches!(
         operation,
-        Operation::RenameVariable
-            | Operation::ToPipe
-            | Operation::FromPipe
-            | Operation::ExtractAlias
-            | Operation::InlineAlias
-            | Operation::OrganizeAliases
-            | Operation::UnderscoreUnused
+        Refactoring::RenameVariable
+            | Refactoring::ToPipe
+            | Refactoring::FromPipe
+            | Refactoring::ExtractAlias
+            | Refactoring::InlineAlias
+            | Refactoring::OrganizeAliases
+            | Refactoring::UnderscoreUnused
     )
 }
 
@@ -267,9 +267,9 @@ fn refactored_code_compiles_to_the_same() {
     println!("seed {seed}, {wanted} changes in {} files", sources.len());
     let mut draw = Draw(seed.max(1));
     // A module cannot be split by chance: it takes the names of functions.
-    let drawn_from: Vec<Operation> = Operation::ALL
+    let drawn_from: Vec<Refactoring> = Refactoring::ALL
         .into_iter()
-        .filter(|operation| *operation != Operation::SplitModule)
+        .filter(|operation| *operation != Refactoring::SplitModule)
         .collect();
     let directory = tempfile::tempdir().expect("a directory");
     let mut asked = Vec::new();

@@ -1,8 +1,9 @@
 //! One or more samples of every event and the commands that lead to them.
 
 use aiex_session::{
-    Command, Content, ContentBlock, ErrorCode, Event, FileAccess, FileChange, ForkPoint, SessionId,
-    Shown, StopReason, Task, ToolCallIntent, ToolCallOutcome, TurnEnd, Usage, Verdict, VerdictStep,
+    Command, Content, ContentBlock, ErrorCode, Event, FileAccess, FileChange, ForkPoint, Operation,
+    Refactoring, SessionId, Shown, StopReason, Task, ToolCallIntent, ToolCallOutcome, TurnEnd,
+    Usage, Verdict, VerdictStep,
 };
 
 pub(crate) fn text(text: &str) -> String {
@@ -241,7 +242,7 @@ fn tasks() -> Vec<(&'static str, Event)> {
         (
             "turn_started.refactor",
             Task::Refactor {
-                operation: text("rename_variable"),
+                operation: Operation::Refactoring(Refactoring::RenameVariable),
                 target: text("lib/shop/cart.ex:12:5"),
                 name: text("sum"),
                 mentions: false,

@@ -1,7 +1,7 @@
 //! A refactoring as somebody types it.
 
 use crate::terminal::Terminal;
-use aiex_analysis::refactor::{Operation, Request};
+use aiex_analysis::refactor::{Refactoring, Request};
 use anyhow::Context as _;
 use std::path::Path;
 
@@ -34,7 +34,7 @@ fn words(request: &Request) -> anyhow::Result<Vec<String>> {
     ];
     let (target, functions) = match request.operation {
         // `Module.{name/1, other/2}`
-        Operation::SplitModule => {
+        Refactoring::SplitModule => {
             let (module, functions) = request.target.split_once(".{").context("no functions")?;
             (
                 module,
@@ -73,7 +73,7 @@ mod tests {
         };
         assert_eq!(
             typed(
-                Operation::SplitModule,
+                Refactoring::SplitModule,
                 "Shop.{total/1, tax/2}",
                 "Shop.Price",
                 false
@@ -81,11 +81,11 @@ mod tests {
             "refactor code split-module Shop Shop.Price --functions total/1,tax/2 --yes"
         );
         assert_eq!(
-            typed(Operation::RenameModule, "Shop", "Store", true),
+            typed(Refactoring::RenameModule, "Shop", "Store", true),
             "refactor code rename-module Shop Store --mentions --yes"
         );
         assert_eq!(
-            typed(Operation::ToPipe, "lib/shop.ex:3:5", "", false),
+            typed(Refactoring::ToPipe, "lib/shop.ex:3:5", "", false),
             "refactor code to-pipe lib/shop.ex:3:5 --yes"
         );
     }

@@ -1,7 +1,7 @@
 //! Code that reads which functions a module has, while it compiles or later: it sees that one came, went or was renamed.
 
 use super::names::Names;
-use super::{Operation, Plan, Warning, Weight, text_of};
+use super::{Plan, Refactoring, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_reading::module::{FileAnalysis, ModuleInfo};
@@ -28,16 +28,16 @@ const HOOKS: [&str; 4] = [
 pub(super) fn of_plan(
     graph: &CodeGraph,
     sources: &dyn SourceText,
-    operation: Operation,
+    operation: Refactoring,
     plan: &Plan,
 ) -> Result<Vec<Warning>, Error> {
     let defines = matches!(
         operation,
-        Operation::RenameFunction
-            | Operation::MoveFunction
-            | Operation::SplitModule
-            | Operation::ExtractFunction
-            | Operation::InlineFunction
+        Refactoring::RenameFunction
+            | Refactoring::MoveFunction
+            | Refactoring::SplitModule
+            | Refactoring::ExtractFunction
+            | Refactoring::InlineFunction
     );
     let mut warnings = Vec::new();
     if !defines {

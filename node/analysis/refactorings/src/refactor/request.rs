@@ -1,99 +1,13 @@
 //! What is asked for: which refactoring, of what, with which name. And places as people write them: `lib/a.ex:12:5`.
 
 use crate::error::Error;
+use aiex_contract::Refactoring;
 use serde::{Deserialize, Serialize};
-
-/// The refactorings, by the names they have in requests.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Operation {
-    RenameFunction,
-    RenameModule,
-    RenameVariable,
-    ExtractFunction,
-    ExtractVariable,
-    ExtractAlias,
-    InlineFunction,
-    InlineVariable,
-    InlineAlias,
-    ToPipe,
-    FromPipe,
-    IfToCase,
-    CaseToIf,
-    UnderscoreUnused,
-    OrganizeAliases,
-    AddImpl,
-    AddSpec,
-    MoveFunction,
-    SplitModule,
-}
-
-impl Operation {
-    /// Every refactoring, in the order they are offered.
-    pub const ALL: [Self; 19] = [
-        Self::RenameFunction,
-        Self::RenameModule,
-        Self::RenameVariable,
-        Self::ExtractFunction,
-        Self::ExtractVariable,
-        Self::ExtractAlias,
-        Self::InlineFunction,
-        Self::InlineVariable,
-        Self::InlineAlias,
-        Self::ToPipe,
-        Self::FromPipe,
-        Self::IfToCase,
-        Self::CaseToIf,
-        Self::UnderscoreUnused,
-        Self::OrganizeAliases,
-        Self::AddImpl,
-        Self::AddSpec,
-        Self::MoveFunction,
-        Self::SplitModule,
-    ];
-
-    /// What it does, to follow "cannot" or "would".
-    pub const fn phrase(self) -> &'static str {
-        match self {
-            Self::RenameFunction => "rename the function",
-            Self::RenameModule => "rename the module",
-            Self::RenameVariable => "rename the variable",
-            Self::ExtractFunction => "extract a function",
-            Self::ExtractVariable => "extract a variable",
-            Self::ExtractAlias => "extract an alias",
-            Self::InlineFunction => "inline the function",
-            Self::InlineVariable => "inline the variable",
-            Self::InlineAlias => "inline the alias",
-            Self::ToPipe => "write the calls as a pipe",
-            Self::FromPipe => "write the pipe as calls",
-            Self::IfToCase => "write the if as a case",
-            Self::CaseToIf => "write the case as an if",
-            Self::UnderscoreUnused => "underscore unused variables",
-            Self::OrganizeAliases => "organize the aliases",
-            Self::AddImpl => "add @impl",
-            Self::AddSpec => "add a @spec",
-            Self::MoveFunction => "move the function",
-            Self::SplitModule => "split the module",
-        }
-    }
-
-    /// Whether it works on all of a file, a module or a function, not only at a place.
-    pub(super) const fn takes_names(self) -> bool {
-        matches!(
-            self,
-            Self::InlineFunction
-                | Self::UnderscoreUnused
-                | Self::OrganizeAliases
-                | Self::AddImpl
-                | Self::AddSpec
-        )
-    }
-}
 
 /// One refactoring to plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    pub operation: Operation,
+    pub operation: Refactoring,
     /// `Mod`, `Mod.fun/2`, `Mod.{a/1, b/2}`, `path`, `path:LINE[:COLUMN]` or `path:LINE[:COLUMN]-LINE[:COLUMN]`, as the operation takes it.
     pub target: String,
     /// The new name, the style of aliases, or the unused variables that keep their names, separated by commas; else empty.

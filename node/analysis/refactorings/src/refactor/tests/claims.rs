@@ -3,7 +3,7 @@
 use super::*;
 
 /// The claim of a refactoring, its lines joined.
-fn claim(files: &[(&str, &str)], operation: Operation, target: &str, name: &str) -> String {
+fn claim(files: &[(&str, &str)], operation: Refactoring, target: &str, name: &str) -> String {
     let before = sources(files);
     let request = Request {
         operation,
@@ -31,37 +31,37 @@ fn a_claim_names_what_goes_and_what_comes() {
     ];
     for (operation, target, name, expected) in [
         (
-            Operation::RenameFunction,
+            Refactoring::RenameFunction,
             "Shop.Cart.total/2",
             "sum",
             "-def Shop.Cart.total/1\n-def Shop.Cart.total/2\n+def Shop.Cart.sum/1\n+def Shop.Cart.sum/2",
         ),
         (
-            Operation::RenameFunction,
+            Refactoring::RenameFunction,
             "Shop.Cart.twice/1",
             "double",
             "-defp Shop.Cart.twice/1\n+defp Shop.Cart.double/1",
         ),
         (
-            Operation::RenameModule,
+            Refactoring::RenameModule,
             "Shop.Cart",
             "Shop.Basket",
             "-defmodule Shop.Cart\n+defmodule Shop.Basket",
         ),
         (
-            Operation::MoveFunction,
+            Refactoring::MoveFunction,
             "Shop.Use.run/1",
             "Shop.Till",
             "-def Shop.Use.run/1\n+def Shop.Till.run/1",
         ),
         (
-            Operation::ExtractFunction,
+            Refactoring::ExtractFunction,
             "lib/cart.ex:3:22-3:27",
             "sum",
             "+defp Shop.Cart.sum/1",
         ),
         (
-            Operation::ExtractVariable,
+            Refactoring::ExtractVariable,
             "lib/cart.ex:3:22-3:27",
             "sum",
             "",
@@ -83,7 +83,7 @@ fn a_callback_that_goes_with_its_behaviour_comes_without_a_claim() {
             "defmodule Mail do\n  @behaviour Job\n  def work(x), do: x\nend\n",
         ),
     ];
-    let claimed = claim(&files, Operation::RenameFunction, "Mail.work/1", "toil");
+    let claimed = claim(&files, Refactoring::RenameFunction, "Mail.work/1", "toil");
     assert_eq!(claimed, "-def Mail.work/1");
 }
 

@@ -191,7 +191,7 @@ fn functions_made_by_code_are_told_as_such() {
         ),
     ] {
         let request = Request {
-            operation: Operation::RenameFunction,
+            operation: Refactoring::RenameFunction,
             target: target.to_owned(),
             name: "other".to_owned(),
             mentions: false,
@@ -391,7 +391,7 @@ fn quoted_code_calls_what_its_user_has() {
     renamed(&sources(&files), "Kit.help/1", "other").expect("nobody else has one");
     let files = sources(&[files[0], files[1], ("lib/o.ex", "defmodule O do\nend\n")]);
     let request = Request {
-        operation: Operation::MoveFunction,
+        operation: Refactoring::MoveFunction,
         target: "Kit.help/1".to_owned(),
         name: "O".to_owned(),
         mentions: false,

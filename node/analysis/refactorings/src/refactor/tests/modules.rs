@@ -10,7 +10,7 @@ pub(super) fn moved(
     mentions: bool,
 ) -> Result<(Sources, Plan), Error> {
     let request = Request {
-        operation: Operation::RenameModule,
+        operation: Refactoring::RenameModule,
         target: old.to_owned(),
         name: new.to_owned(),
         mentions,

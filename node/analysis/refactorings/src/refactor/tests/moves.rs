@@ -5,7 +5,7 @@ use super::*;
 fn moved(files: &[(&str, &str)], target: &str, destination: &str) -> Result<Sources, Error> {
     let before = sources(files);
     let request = Request {
-        operation: Operation::MoveFunction,
+        operation: Refactoring::MoveFunction,
         target: target.to_owned(),
         name: destination.to_owned(),
         mentions: false,
@@ -331,9 +331,9 @@ fn atoms_that_may_name_what_moves_are_places_to_look_at() {
         ),
     ]);
     for (operation, target, name, at) in [
-        (Operation::MoveFunction, "Bag.f/1", "Use", Some(3)),
-        (Operation::MoveFunction, "Bag.g/1", "Use", None),
-        (Operation::SplitModule, "Bag.{f/1}", "Bag.Part", Some(3)),
+        (Refactoring::MoveFunction, "Bag.f/1", "Use", Some(3)),
+        (Refactoring::MoveFunction, "Bag.g/1", "Use", None),
+        (Refactoring::SplitModule, "Bag.{f/1}", "Bag.Part", Some(3)),
     ] {
         let (target, name) = (target.to_owned(), name.to_owned());
         let request = Request {
@@ -360,7 +360,7 @@ fn a_name_known_only_at_run_time_is_a_place_to_look_at() {
     for (name, at) in [("String.to_existing_atom(event)", Some(2)), (":on", None)] {
         let before = sources(&[("lib/hub.ex", call(name).as_str())]);
         let request = Request {
-            operation: Operation::SplitModule,
+            operation: Refactoring::SplitModule,
             target: "Hub.{joined/1}".to_owned(),
             name: "Hub.Part".to_owned(),
             mentions: false,

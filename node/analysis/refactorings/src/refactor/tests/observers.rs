@@ -3,7 +3,7 @@
 use super::*;
 
 /// The warnings of a request for `lib/item.ex`, which uses `Base`.
-fn told(base: &str, operation: Operation, target: &str, name: &str) -> Vec<String> {
+fn told(base: &str, operation: Refactoring, target: &str, name: &str) -> Vec<String> {
     let base = format!("defmodule Base do\n{base}\nend\n");
     let item =
         "defmodule Item do\n  use Base\n  def f(a), do: a + 1\n  def g(a), do: f(a) * 2\nend\n";
@@ -38,12 +38,12 @@ const COUNTING: &str = "  defmacro __using__(_), do: quote(do: @before_compile B
 fn whoever_counts_the_functions_is_told() {
     let seen = ["lib/base.ex:4: this reads which functions Item has"];
     for (operation, target, name) in [
-        (Operation::MoveFunction, "Item.g/1", "Other"),
-        (Operation::MoveFunction, "Other.h/1", "Item"),
-        (Operation::SplitModule, "Item.{f/1}", "Kit"),
-        (Operation::RenameFunction, "Item.f/1", "one_more"),
+        (Refactoring::MoveFunction, "Item.g/1", "Other"),
+        (Refactoring::MoveFunction, "Other.h/1", "Item"),
+        (Refactoring::SplitModule, "Item.{f/1}", "Kit"),
+        (Refactoring::RenameFunction, "Item.f/1", "one_more"),
         (
-            Operation::ExtractFunction,
+            Refactoring::ExtractFunction,
             "lib/item.ex:3:17-3:22",
             "one_more",
         ),
@@ -56,7 +56,7 @@ fn whoever_counts_the_functions_is_told() {
     }
     let nothing: [&str; 0] = [];
     assert_eq!(
-        told(COUNTING, Operation::RenameFunction, "Other.h/1", "i"),
+        told(COUNTING, Refactoring::RenameFunction, "Other.h/1", "i"),
         nothing
     );
 }
@@ -64,7 +64,7 @@ fn whoever_counts_the_functions_is_told() {
 #[test]
 fn whoever_hears_of_each_function_is_told() {
     let base = "  defmacro __using__(_), do: quote(do: @on_definition Watch)";
-    let told = |target| told(base, Operation::MoveFunction, target, "Other");
+    let told = |target| told(base, Refactoring::MoveFunction, target, "Other");
     assert_eq!(
         told("Item.g/1"),
         ["lib/watch.ex:2: this reads which functions Item has"]
@@ -74,7 +74,7 @@ fn whoever_hears_of_each_function_is_told() {
 #[test]
 fn lists_of_functions_that_are_read_at_run_time_are_told() {
     let base = "  defmacro __using__(_), do: nil\n  def all, do: Item.__info__(:functions)\n  def own, do: __MODULE__.module_info(:exports)";
-    let told = |target| told(base, Operation::MoveFunction, target, "Other");
+    let told = |target| told(base, Refactoring::MoveFunction, target, "Other");
     assert_eq!(
         told("Item.g/1"),
         ["lib/base.ex:3: this reads which functions Item has"]

@@ -29,7 +29,11 @@ pub(super) fn placed(marked: &str) -> (String, String) {
     (text, format!("lib/a.ex:{place}"))
 }
 
-pub(super) fn refactored(operation: Operation, name: &str, marked: &str) -> Result<String, Error> {
+pub(super) fn refactored(
+    operation: Refactoring,
+    name: &str,
+    marked: &str,
+) -> Result<String, Error> {
     let (text, target) = placed(marked);
     let before = sources(&[("lib/a.ex", &text)]);
     let request = Request {
@@ -44,14 +48,14 @@ pub(super) fn refactored(operation: Operation, name: &str, marked: &str) -> Resu
     }))
 }
 
-pub(super) fn check(operation: Operation, name: &str, marked: &str, after: &str) {
+pub(super) fn check(operation: Refactoring, name: &str, marked: &str, after: &str) {
     match refactored(operation, name, marked) {
         Ok(result) => assert_eq!(result, after, "{operation:?} of {marked}"),
         Err(error) => panic!("{operation:?} of {marked}: {error}"),
     }
 }
 
-pub(super) fn check_refused(operation: Operation, name: &str, marked: &str, reason: &str) {
+pub(super) fn check_refused(operation: Refactoring, name: &str, marked: &str, reason: &str) {
     match refactored(operation, name, marked) {
         Ok(result) => panic!("{operation:?} of {marked} gave {result}"),
         Err(error) => {
@@ -91,7 +95,7 @@ fn a_variable_is_renamed_where_it_is_the_same() {
         ),
         ("‸é = 1\né + é", "new = 1\nnew + new"),
     ] {
-        check(Operation::RenameVariable, "new", marked, after);
+        check(Refactoring::RenameVariable, "new", marked, after);
     }
 }
 
@@ -128,7 +132,7 @@ fn a_rename_that_would_change_a_meaning_is_refused() {
         ("new", "‸x = 1\n~H\"{x}\"", "the template here may use it"),
         ("new", "quote do\n  ‸x = 1\nend", "it is quoted code"),
     ] {
-        check_refused(Operation::RenameVariable, name, marked, reason);
+        check_refused(Refactoring::RenameVariable, name, marked, reason);
     }
 }
 
@@ -143,7 +147,7 @@ fn places_and_files_that_are_not_there() {
         ("lib/b.ex:1", "does not parse"),
     ] {
         let request = Request {
-            operation: Operation::RenameVariable,
+            operation: Refactoring::RenameVariable,
             target: target.to_owned(),
             name: "new".to_owned(),
             mentions: false,
@@ -185,7 +189,7 @@ fn an_expression_gets_a_name() {
             "if a do\n  new = f(1)\n  new\nelse\n  2\nend",
         ),
     ] {
-        check(Operation::ExtractVariable, "new", marked, after);
+        check(Refactoring::ExtractVariable, "new", marked, after);
     }
     for (marked, reason) in [
         (
@@ -218,7 +222,7 @@ fn an_expression_gets_a_name() {
         ("«f»(1)", "the name of a function"),
         ("«A.B».f(1)", "the name of a module"),
     ] {
-        check_refused(Operation::ExtractVariable, "new", marked, reason);
+        check_refused(Refactoring::ExtractVariable, "new", marked, reason);
     }
 }
 
@@ -240,7 +244,7 @@ fn a_value_takes_the_place_of_its_name() {
         ("→x = a |> b()\nx |> c()", "a |> b() |> c()"),
         ("→x = 1\nif a, do: x", "if a, do: 1"),
     ] {
-        check(Operation::InlineVariable, "", marked, after);
+        check(Refactoring::InlineVariable, "", marked, after);
     }
     for (marked, reason) in [
         (
@@ -259,7 +263,7 @@ fn a_value_takes_the_place_of_its_name() {
         ("→x = &(&1 + 1)\n&x.(&1)", "cannot stand inside another"),
         ("→x = 1\nbinding()\nx", "by their names"),
     ] {
-        check_refused(Operation::InlineVariable, "", marked, reason);
+        check_refused(Refactoring::InlineVariable, "", marked, reason);
     }
 }
 
@@ -292,7 +296,7 @@ fn statements_become_a_function() {
         ),
     ] {
         check(
-            Operation::ExtractFunction,
+            Refactoring::ExtractFunction,
             "new",
             &module(body),
             &module(after),
@@ -334,10 +338,10 @@ fn code_that_belongs_to_its_function_stays() {
             "no whole expression",
         ),
     ] {
-        check_refused(Operation::ExtractFunction, "new", &module(body), reason);
+        check_refused(Refactoring::ExtractFunction, "new", &module(body), reason);
     }
     check_refused(
-        Operation::ExtractFunction,
+        Refactoring::ExtractFunction,
         "if",
         &module("  def f, do: «g()»"),
         "every module imports",
@@ -364,7 +368,12 @@ fn a_private_function_moves_into_its_callers() {
             "  def f(a) do\n    y = h(a)\n    b = y * a\n    y = h(b)\n    y * b\n  end",
         ),
     ] {
-        check(Operation::InlineFunction, "", &module(body), &module(after));
+        check(
+            Refactoring::InlineFunction,
+            "",
+            &module(body),
+            &module(after),
+        );
     }
 }
 
@@ -434,6 +443,6 @@ fn what_would_mean_something_else_in_its_callers_stays() {
         ),
         ("  →@x 1", "there is no function here"),
     ] {
-        check_refused(Operation::InlineFunction, "", &module(body), reason);
+        check_refused(Refactoring::InlineFunction, "", &module(body), reason);
     }
 }

@@ -44,13 +44,13 @@ fn a_place_on_a_call_means_what_is_called() {
 fn a_function_is_changed_where_it_is_called() {
     let called = "  def price(x), do: 2 * ‸plus(x)\n  defp plus(x), do: x + 1";
     check(
-        Operation::InlineFunction,
+        Refactoring::InlineFunction,
         "",
         &module(called),
         &module("  def price(x), do: 2 * (x + 1)"),
     );
     check(
-        Operation::RenameFunction,
+        Refactoring::RenameFunction,
         "add",
         &module(called),
         &module("  def price(x), do: 2 * add(x)\n  defp add(x), do: x + 1"),
@@ -65,7 +65,7 @@ fn a_function_is_changed_where_it_is_called() {
             "sum/1 is called here, which is no function of this module",
         ),
     ] {
-        check_refused(Operation::InlineFunction, "", &module(body), reason);
+        check_refused(Refactoring::InlineFunction, "", &module(body), reason);
     }
 }
 
@@ -73,12 +73,12 @@ fn a_function_is_changed_where_it_is_called() {
 fn the_title_names_what_a_place_means() {
     for (operation, marked, title) in [
         (
-            Operation::InlineFunction,
+            Refactoring::InlineFunction,
             "  def price(x), do: 2 * ‸plus(x)\n  defp plus(x), do: x + 1",
             "inline the function plus/1 at lib/a.ex:2:25",
         ),
         (
-            Operation::InlineVariable,
+            Refactoring::InlineVariable,
             "  def price(x) do\n    ‸y = x\n    y\n  end",
             "inline the variable y at lib/a.ex:3:5",
         ),

@@ -25,7 +25,7 @@ fn aliases_come_and_go() {
             "  alias Shop.Cart\n\n  def f, do: Cart.new()",
         ),
     ] {
-        check(Operation::ExtractAlias, "", &module(body), &module(after));
+        check(Refactoring::ExtractAlias, "", &module(body), &module(after));
     }
     for (body, reason) in [
         (
@@ -39,7 +39,7 @@ fn aliases_come_and_go() {
         ("  def f, do: ‸Cart.new()", "no module written in full"),
         ("  use ‸Shop.Cart", "for `use` alone"),
     ] {
-        check_refused(Operation::ExtractAlias, "", &module(body), reason);
+        check_refused(Refactoring::ExtractAlias, "", &module(body), reason);
     }
 }
 
@@ -67,7 +67,7 @@ fn an_alias_is_written_in_full() {
             "  alias Shop.{A, B}\n  def f, do: {A, B, Shop.C}",
         ),
     ] {
-        check(Operation::InlineAlias, "", &module(body), &module(after));
+        check(Refactoring::InlineAlias, "", &module(body), &module(after));
     }
     for (body, reason) in [
         (
@@ -85,7 +85,7 @@ fn an_alias_is_written_in_full() {
             "something that does not show",
         ),
     ] {
-        check_refused(Operation::InlineAlias, "", &module(body), reason);
+        check_refused(Refactoring::InlineAlias, "", &module(body), reason);
     }
 }
 
@@ -107,9 +107,14 @@ fn aliases_are_put_in_order() {
         ),
     ] {
         let after = module(&format!("{after}  def f, do: {{Pear, Cart, Apple, O}}"));
-        check(Operation::OrganizeAliases, style, &module(unsorted), &after);
+        check(
+            Refactoring::OrganizeAliases,
+            style,
+            &module(unsorted),
+            &after,
+        );
         let again = after.replacen("alias", "→alias", 1);
-        check(Operation::OrganizeAliases, style, &again, &after);
+        check(Refactoring::OrganizeAliases, style, &again, &after);
     }
     for (body, after) in [
         ("  →alias Shop.Pear\n\n  def f, do: 1", "\n  def f, do: 1"),
@@ -119,14 +124,14 @@ fn aliases_are_put_in_order() {
         ),
     ] {
         check(
-            Operation::OrganizeAliases,
+            Refactoring::OrganizeAliases,
             "",
             &module(body),
             &module(after),
         );
     }
     check_refused(
-        Operation::OrganizeAliases,
+        Refactoring::OrganizeAliases,
         "x",
         &module("  →alias A.B"),
         "no style",
@@ -146,7 +151,7 @@ fn pipes_and_calls_say_the_same() {
         ("z = ‸f(x, a: 1)", "z = x |> f(a: 1)"),
         ("‸f.(x)", "x |> f.()"),
     ] {
-        check(Operation::ToPipe, "", calls, pipe);
+        check(Refactoring::ToPipe, "", calls, pipe);
         let pointed = pipe.replacen("|>", "‸|>", 1);
         let back = calls.replace('‸', "");
         let back = if calls.starts_with("1 +") {
@@ -154,7 +159,7 @@ fn pipes_and_calls_say_the_same() {
         } else {
             back
         };
-        check(Operation::FromPipe, "", &pointed, &back);
+        check(Refactoring::FromPipe, "", &pointed, &back);
     }
     for (marked, after) in [
         (
@@ -167,31 +172,31 @@ fn pipes_and_calls_say_the_same() {
         ("&‸f(&1, 3)", "&(&1 |> f(3))"),
         ("‸f(x) + 1", "(x |> f()) + 1"),
     ] {
-        check(Operation::ToPipe, "", marked, after);
+        check(Refactoring::ToPipe, "", marked, after);
     }
     check(
-        Operation::FromPipe,
+        Refactoring::FromPipe,
         "",
         "x\n‸|> String.trim\n|> f(1)",
         "f(String.trim(x), 1)",
     );
     for (operation, marked, reason) in [
-        (Operation::ToPipe, "‸f()", "no call whose first argument"),
+        (Refactoring::ToPipe, "‸f()", "no call whose first argument"),
         (
-            Operation::ToPipe,
+            Refactoring::ToPipe,
             "‸f(a: 1)",
             "no call whose first argument",
         ),
-        (Operation::ToPipe, "x |> ‸f(g(1))", "a step of a pipe"),
-        (Operation::ToPipe, "‸x |> f()", "it is a pipe already"),
-        (Operation::FromPipe, "‸f(x)", "there is no pipe here"),
+        (Refactoring::ToPipe, "x |> ‸f(g(1))", "a step of a pipe"),
+        (Refactoring::ToPipe, "‸x |> f()", "it is a pipe already"),
+        (Refactoring::FromPipe, "‸f(x)", "there is no pipe here"),
         (
-            Operation::FromPipe,
+            Refactoring::FromPipe,
             "x ‸|> case do\n  1 -> 1\nend",
             "has a block",
         ),
         (
-            Operation::FromPipe,
+            Refactoring::FromPipe,
             "x\n# why\n‸|> f()",
             "a comment between the steps",
         ),
@@ -212,48 +217,48 @@ fn if_and_case_say_the_same() {
             "  case a do\n    falsy when falsy in [false, nil] -> nil\n    _ ->\n      # one\n      f(a)\n  end",
         ),
     ] {
-        check(Operation::IfToCase, "", branching, case);
+        check(Refactoring::IfToCase, "", branching, case);
         let first = case.find("case").expect("a case");
         let marked = format!("{}→{}", &case[..first], &case[first..]);
         check(
-            Operation::CaseToIf,
+            Refactoring::CaseToIf,
             "",
             &marked,
             &branching.replace('→', ""),
         );
     }
     check(
-        Operation::IfToCase,
+        Refactoring::IfToCase,
         "",
         "x = →if(is_nil(a), do: 1, else: 2)",
         "x = case is_nil(a) do\n  true -> 1\n  false -> 2\nend",
     );
     check(
-        Operation::IfToCase,
+        Refactoring::IfToCase,
         "",
         "→if a != b do\n  # nothing to do yet\nelse\n  :same\nend",
         "case a != b do\n  true ->\n    # nothing to do yet\n    nil\n  false -> :same\nend",
     );
     check(
-        Operation::IfToCase,
+        Refactoring::IfToCase,
         "",
         "→unless not a, do: 1",
         "case not a do\n  true -> nil\n  false -> 1\nend",
     );
     for (operation, marked, reason) in [
         (
-            Operation::CaseToIf,
+            Refactoring::CaseToIf,
             "→case a do\n  true -> 1\n  false -> 2\nend",
             "something else than true or false",
         ),
         (
-            Operation::CaseToIf,
+            Refactoring::CaseToIf,
             "→case a do\n  1 -> 1\n  _ -> 2\nend",
             "not true and false",
         ),
-        (Operation::IfToCase, "→f(1)", "there is no `if` here"),
+        (Refactoring::IfToCase, "→f(1)", "there is no `if` here"),
         (
-            Operation::IfToCase,
+            Refactoring::IfToCase,
             "def f(a), do: →if(a, do: 1)",
             "belong to the call around it",
         ),
@@ -277,12 +282,12 @@ fn unused_variables_get_an_underscore() {
             "def f(assigns), do: ~H\"a\"",
         ),
     ] {
-        check(Operation::UnderscoreUnused, "", marked, after);
+        check(Refactoring::UnderscoreUnused, "", marked, after);
     }
     // Those that the compiler is known to miss keep their names.
     let marked = "→def f(a, b, c), do: show()";
     check(
-        Operation::UnderscoreUnused,
+        Refactoring::UnderscoreUnused,
         "a,c",
         marked,
         "def f(a, _b, c), do: show()",
@@ -305,7 +310,7 @@ fn functions_get_their_attributes() {
             "  use GenServer\n\n  @impl GenServer\n  def init(a), do: a",
         ),
     ] {
-        check(Operation::AddImpl, "", &module(body), &module(after));
+        check(Refactoring::AddImpl, "", &module(body), &module(after));
     }
     for (body, after) in [
         (
@@ -322,6 +327,6 @@ fn functions_get_their_attributes() {
         ),
         ("  →defp f, do: 1", "  defp f, do: 1"),
     ] {
-        check(Operation::AddSpec, "", &module(body), &module(after));
+        check(Refactoring::AddSpec, "", &module(body), &module(after));
     }
 }

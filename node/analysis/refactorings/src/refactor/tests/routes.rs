@@ -67,7 +67,7 @@ fn the_view_of_a_controller_goes_with_it() {
     sources.insert("lib/w/page_html.ex".to_owned(), view.to_owned());
     let plan = |new: &str| {
         let request = Request {
-            operation: Operation::RenameModule,
+            operation: Refactoring::RenameModule,
             target: "W.PageController".to_owned(),
             name: new.to_owned(),
             mentions: false,
@@ -94,7 +94,7 @@ fn the_view_of_a_controller_goes_with_it() {
 fn routes_follow_a_renamed_controller() {
     let moved = |new: &str| {
         let request = Request {
-            operation: Operation::RenameModule,
+            operation: Refactoring::RenameModule,
             target: "W.PageController".to_owned(),
             name: new.to_owned(),
             mentions: false,

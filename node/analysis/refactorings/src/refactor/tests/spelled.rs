@@ -123,7 +123,7 @@ fn an_alias_that_is_there_on_purpose_stays() {
     ] {
         let before = sources(&[("lib/a.ex", &module(alias))]);
         let request = Request {
-            operation: Operation::OrganizeAliases,
+            operation: Refactoring::OrganizeAliases,
             target: "lib/a.ex".to_owned(),
             name: String::new(),
             mentions: false,

@@ -5,7 +5,7 @@ use super::*;
 fn split(files: &[(&str, &str)], target: &str, new: &str) -> Result<Sources, Error> {
     let before = sources(files);
     let request = Request {
-        operation: Operation::SplitModule,
+        operation: Refactoring::SplitModule,
         target: target.to_owned(),
         name: new.to_owned(),
         mentions: false,

@@ -62,7 +62,7 @@ fn a_value_moves_to_where_it_is_the_same() {
         ),
     ] {
         check(
-            Operation::InlineVariable,
+            Refactoring::InlineVariable,
             "",
             &within(marked),
             &within(after),
@@ -73,7 +73,7 @@ fn a_value_moves_to_where_it_is_the_same() {
 #[test]
 fn a_spec_says_what_fits() {
     check(
-        Operation::InlineVariable,
+        Refactoring::InlineVariable,
         "",
         &module(
             "  @spec f(integer, list) :: list\n  def f(a, b) do\n    →x = a * 2\n    for c <- b, do: {x, c}\n  end",
@@ -134,7 +134,7 @@ fn what_may_fail_or_act_runs_next_or_stays() {
             "the template here may use it",
         ),
     ] {
-        check_refused(Operation::InlineVariable, "", &within(marked), reason);
+        check_refused(Refactoring::InlineVariable, "", &within(marked), reason);
     }
 }
 
@@ -150,7 +150,7 @@ fn an_expression_gets_its_name_before_nothing_that_acts() {
         ),
     ] {
         check(
-            Operation::ExtractVariable,
+            Refactoring::ExtractVariable,
             "new",
             &within(marked),
             &within(after),
@@ -166,7 +166,7 @@ fn an_expression_gets_its_name_before_nothing_that_acts() {
         ("&f(&1, «{&1}»)", "a capture around it"),
         ("Logger.debug(«g(1)»)", "when nobody wants the message"),
     ] {
-        check_refused(Operation::ExtractVariable, "new", &within(marked), reason);
+        check_refused(Refactoring::ExtractVariable, "new", &within(marked), reason);
     }
 }
 
@@ -203,12 +203,12 @@ fn what_a_macro_reads_as_code_stays_in_its_arguments() {
             "it is a pattern",
         ),
     ] {
-        for operation in [Operation::ExtractVariable, Operation::ExtractFunction] {
+        for operation in [Refactoring::ExtractVariable, Refactoring::ExtractFunction] {
             check_refused(operation, "new", &module(&body), reason);
         }
     }
     check(
-        Operation::ExtractVariable,
+        Refactoring::ExtractVariable,
         "new",
         &module("  def f(a) do\n    assert g(«a + 1») == 2\n  end"),
         &module("  def f(a) do\n    new = a + 1\n    assert g(new) == 2\n  end"),
@@ -219,16 +219,16 @@ fn what_a_macro_reads_as_code_stays_in_its_arguments() {
 fn code_is_written_in_another_way_where_no_macro_sees_it() {
     let show = "  defmacro show(code), do: Macro.to_string(code)\n";
     for (operation, body) in [
-        (Operation::FromPipe, "show(a ‸|> g())"),
-        (Operation::FromPipe, "show(fn -> a ‸|> g() end)"),
-        (Operation::ToPipe, "show(fn -> ‸g(a) end)"),
-        (Operation::IfToCase, "show(‸if(a, do: 1))"),
+        (Refactoring::FromPipe, "show(a ‸|> g())"),
+        (Refactoring::FromPipe, "show(fn -> a ‸|> g() end)"),
+        (Refactoring::ToPipe, "show(fn -> ‸g(a) end)"),
+        (Refactoring::IfToCase, "show(‸if(a, do: 1))"),
     ] {
         let text = module(&format!("{show}  def f(a), do: {body}"));
         check_refused(operation, "", &text, "the macro `show` may read it as code");
     }
     let text = |body: &str| module(&format!("  test \"a\" do\n    {body}\n  end"));
-    check(Operation::FromPipe, "", &text("a ‸|> g()"), &text("g(a)"));
+    check(Refactoring::FromPipe, "", &text("a ‸|> g()"), &text("g(a)"));
 }
 
 #[test]
@@ -244,7 +244,7 @@ fn quoted_code_takes_a_value_where_it_is_unquoted() {
             "    quote location: :keep do\n      if unquote(b), do: unquote(g(a))\n    end",
         ),
     ] {
-        check(Operation::InlineVariable, "", &text(before), &text(after));
+        check(Refactoring::InlineVariable, "", &text(before), &text(after));
     }
     for (body, reason) in [
         (
@@ -260,14 +260,19 @@ fn quoted_code_takes_a_value_where_it_is_unquoted() {
             "it is never read",
         ),
     ] {
-        check_refused(Operation::InlineVariable, "", &text(body), reason);
+        check_refused(Refactoring::InlineVariable, "", &text(body), reason);
     }
 }
 
 #[test]
 fn a_function_moves_into_callers_where_it_means_the_same() {
     let check_inlined = |body: &str, after: &str| {
-        check(Operation::InlineFunction, "", &module(body), &module(after));
+        check(
+            Refactoring::InlineFunction,
+            "",
+            &module(body),
+            &module(after),
+        );
     };
     check_inlined(
         "  def f(a, b), do: {minus(a, minus(a, b)), a |> minus(1) |> minus(b)}\n  →defp minus(a, b), do: a - b",
@@ -319,7 +324,7 @@ fn a_function_moves_into_callers_where_it_means_the_same() {
             "by their names",
         ),
     ] {
-        check_refused(Operation::InlineFunction, "", &module(body), reason);
+        check_refused(Refactoring::InlineFunction, "", &module(body), reason);
     }
 }
 
@@ -339,10 +344,10 @@ fn code_becomes_a_function_where_it_means_the_same() {
             "it reads @a, which is set between the two places",
         ),
     ] {
-        check_refused(Operation::ExtractFunction, "new", &module(body), reason);
+        check_refused(Refactoring::ExtractFunction, "new", &module(body), reason);
     }
     check(
-        Operation::ExtractFunction,
+        Refactoring::ExtractFunction,
         "new",
         &module("  @a 1\n  def f(x), do: «{@a, x}»\n  @a 2"),
         &module("  @a 1\n  def f(x), do: new(x)\n\n  defp new(x) do\n    {@a, x}\n  end\n  @a 2"),
@@ -353,5 +358,10 @@ fn code_becomes_a_function_where_it_means_the_same() {
 fn blank_lines_of_windows_files_go_with_what_they_surround() {
     let body = "  def f(x), do: g(x)\r\n\r\n  →defp g(x), do: {x}\r\n\r\n  def h, do: 1";
     let after = "  def f(x), do: {x}\r\n\r\n  def h, do: 1";
-    check(Operation::InlineFunction, "", &module(body), &module(after));
+    check(
+        Refactoring::InlineFunction,
+        "",
+        &module(body),
+        &module(after),
+    );
 }

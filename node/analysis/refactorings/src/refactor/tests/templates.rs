@@ -44,7 +44,7 @@ fn functions_are_renamed_in_template_files() {
 fn moved(files: &[(&str, &str)], old: &str, new: &str) -> Result<Sources, Error> {
     let before = sources(files);
     let request = Request {
-        operation: Operation::RenameModule,
+        operation: Refactoring::RenameModule,
         target: old.to_owned(),
         name: new.to_owned(),
         mentions: false,

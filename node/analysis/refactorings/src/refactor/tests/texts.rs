@@ -16,7 +16,7 @@ fn documented() -> Sources {
     ])
 }
 
-fn request(operation: Operation, target: &str, name: &str, mentions: bool) -> Request {
+fn request(operation: Refactoring, target: &str, name: &str, mentions: bool) -> Request {
     Request {
         operation,
         target: target.to_owned(),
@@ -42,7 +42,7 @@ fn markdown_follows_where_it_is_code_and_else_when_asked() {
     };
     let function = |mentions| {
         changed(
-            Operation::RenameFunction,
+            Refactoring::RenameFunction,
             "Shop.Cart.old/1",
             "new",
             mentions,
@@ -61,7 +61,7 @@ fn markdown_follows_where_it_is_code_and_else_when_asked() {
     assert_eq!(function(true), (all, vec![]));
     let module = |mentions| {
         changed(
-            Operation::RenameModule,
+            Refactoring::RenameModule,
             "Shop.Cart",
             "Shop.Basket",
             mentions,
