@@ -10,7 +10,7 @@ mod explain;
 mod large_edits;
 mod outside;
 mod refactor;
-mod tool_results;
+mod replay;
 mod unique_edits;
 mod update_tests;
 
@@ -23,10 +23,10 @@ use aiex_context::{ProjectIndex, WorkspaceStore};
 use aiex_llm::{Error, ErrorKind, ModelRequest, OFFLINE, OfflineEngine, Reply};
 use aiex_session::{ContentBlock, Operation, StopReason, Task, Usage};
 use aiex_tools::PutBack;
+use replay::{Halt, Replay, ToolRequest, ToolResult};
 use serde_json::Value;
 use std::borrow::Cow;
 use std::sync::Arc;
-use tool_results::{ToolResult, ToolResults};
 
 /// Answers from the workspaces this node knows.
 pub struct AnalysisEngine {
@@ -37,33 +37,6 @@ impl AnalysisEngine {
     /// An engine over the node's workspaces.
     pub const fn new(workspaces: Arc<WorkspaceStore>) -> Self {
         Self { workspaces }
-    }
-}
-
-/// The argument of `run_tests` that executors of the first release refuse.
-const ELSEWHERE: &str = "elsewhere";
-
-/// What the engine does next.
-enum Next {
-    /// Says `text` and asks for one tool.
-    Call {
-        text: String,
-        tool: &'static str,
-        arguments: Value,
-    },
-    /// Says `text` and is done.
-    Answer(String),
-}
-
-impl Next {
-    /// The same call without an argument.
-    fn without(mut self, argument: &str) -> Self {
-        if let Self::Call { arguments, .. } = &mut self
-            && let Some(arguments) = arguments.as_object_mut()
-        {
-            arguments.remove(argument);
-        }
-        self
     }
 }
 
@@ -109,26 +82,39 @@ impl OfflineEngine for AnalysisEngine {
             .workspaces
             .index(&request.workspace_id)
             .map_err(|error| refused(Refusal::new(error.to_string(), error.hint())))?;
-        let results = ToolResults::of_turn(&request.messages);
-        let (results, is_older) = results.without_unknown(ELSEWHERE);
-        let next = next(&request.task, &index, &results).map_err(refused)?;
-        Ok(reply(if is_older {
-            next.without(ELSEWHERE)
-        } else {
-            next
-        }))
+        let mut replay = Replay::of_turn(&request.messages);
+        let (content, stop) = match run(&request.task, &index, &mut replay) {
+            Ok(text) => (vec![ContentBlock::Text { text }], StopReason::EndTurn),
+            Err(Halt::Call(tool, ToolRequest { text, arguments })) => {
+                let call = ContentBlock::ToolUse {
+                    id: "next".to_owned(),
+                    name: tool.to_owned(),
+                    arguments: arguments.to_string(),
+                };
+                (vec![ContentBlock::Text { text }, call], StopReason::ToolUse)
+            }
+            Err(Halt::Refused(refusal)) => return Err(refused(refusal)),
+        };
+        Ok(Reply {
+            provider: OFFLINE.to_owned(),
+            model: OFFLINE.to_owned(),
+            content,
+            stop,
+            usage: Usage::default(),
+        })
     }
 }
 
-fn next(task: &Task, index: &ProjectIndex, results: &ToolResults) -> Result<Next, Refusal> {
+/// Runs a task to its answer.
+fn run(task: &Task, index: &ProjectIndex, replay: &mut Replay) -> Result<String, Halt> {
     match task {
-        Task::Ask { text } => Ok(answer::next(index, text)),
-        Task::Explain { target } => explain::next(index, target),
+        Task::Ask { text } => Ok(answer::run(index, text)),
+        Task::Explain { target } => Ok(explain::run(index, target)?),
         Task::CreateTests {
             target,
             dry_run,
             proposed,
-        } => create_tests::next(index, target, proposed, *dry_run, results),
+        } => create_tests::run(index, target, proposed, *dry_run, replay),
         Task::CreateModule {
             name,
             kind,
@@ -143,7 +129,7 @@ fn next(task: &Task, index: &ProjectIndex, results: &ToolResults) -> Result<Next
                 fields,
                 dry_run: *dry_run,
             };
-            create_module::next(index, &wanted, results)
+            create_module::run(index, &wanted, replay)
         }
         Task::RenameFunction {
             target,
@@ -151,7 +137,7 @@ fn next(task: &Task, index: &ProjectIndex, results: &ToolResults) -> Result<Next
             dry_run,
         } => {
             let request = refactor::rename_function(target, new_name);
-            refactor::next(index, &request, *dry_run, results)
+            refactor::run(index, &request, *dry_run, replay)
         }
         Task::Refactor {
             operation,
@@ -160,7 +146,7 @@ fn next(task: &Task, index: &ProjectIndex, results: &ToolResults) -> Result<Next
             mentions,
             dry_run,
         } => match operation {
-            Operation::UpdateTests => update_tests::next(index, target, name, *dry_run, results),
+            Operation::UpdateTests => update_tests::run(index, target, name, *dry_run, replay),
             Operation::Refactoring(refactoring) => {
                 let request = Request {
                     operation: *refactoring,
@@ -168,90 +154,77 @@ fn next(task: &Task, index: &ProjectIndex, results: &ToolResults) -> Result<Next
                     name: name.clone(),
                     mentions: *mentions,
                 };
-                refactor::next(index, &request, *dry_run, results)
+                refactor::run(index, &request, *dry_run, replay)
             }
             Operation::Unknown(name) => Err(Refusal::new(
                 format!("this node knows no refactoring {name:?}"),
                 "the node may be older than this program; see: aiex refactor code --help",
-            )),
+            )
+            .into()),
         },
         Task::Undo { .. } => Err(Refusal::new(
             "undo needs no engine",
             "this is a defect: the turn plans an undo itself",
-        )),
+        )
+        .into()),
     }
 }
 
-/// After a change: done, or put back because the verification failed. Executors that do not put files back by themselves
-/// get `put_back`, the files of an `edit_files` call.
-fn settle(
+/// What became of a change that did not verify.
+struct Rollback {
+    /// Every file is as it was.
+    is_complete: bool,
+    answer: String,
+}
+
+/// Sees to it that a change which did not verify is put back; `None` for one that holds. Executors that do not put files
+/// back by themselves get `originals`, the files of an `edit_files` call.
+fn roll_back_if_failed(
     change: &ToolResult,
-    undone: Option<&ToolResult>,
-    put_back: Vec<Value>,
-    done: String,
-) -> Next {
-    match change.put_back() {
-        Some(PutBack::Done(reason)) => {
-            return Next::Answer(format!(
-                "Nothing was changed: {reason}\nEvery file is as it was.\n"
-            ));
-        }
-        Some(PutBack::Failed(reason)) => {
-            return Next::Answer(format!(
+    originals: &[Value],
+    replay: &mut Replay,
+) -> Result<Option<Rollback>, Halt> {
+    let (is_complete, answer) = match (change.put_back(), change.failed_rung()) {
+        (None, None) => return Ok(None),
+        (Some(PutBack::Done(reason)), _) => (
+            true,
+            format!("Nothing was changed: {reason}\nEvery file is as it was.\n"),
+        ),
+        (Some(PutBack::Failed(reason)), _) => (
+            false,
+            format!(
                 "The change did not verify, and its files could not be put back by themselves: {reason}\n`aiex undo` does it.\n"
-            ));
+            ),
+        ),
+        (None, Some(rung)) => {
+            let undone = replay.call("edit_files", || ToolRequest {
+                text: format!("The verification failed at {rung}: putting every file back.\n"),
+                arguments: serde_json::json!({ "files": originals, "verify": false }),
+            })?;
+            let answer = if undone.is_error {
+                format!(
+                    "The verification failed at {rung}, and the files could not be put back by themselves: {}\n`aiex undo` does it.\n",
+                    undone.output.lines().next().unwrap_or_default()
+                )
+            } else {
+                format!(
+                    "Nothing was changed: the verification failed at {rung}, and every file is as it was.\n\
+                     If it also fails without the change, mend that first.\n"
+                )
+            };
+            (!undone.is_error, answer)
         }
-        None => {}
-    }
-    let Some(rung) = change.failed_rung() else {
-        return Next::Answer(done);
     };
-    match undone {
-        None => Next::Call {
-            text: format!("The verification failed at {rung}: putting every file back.\n"),
-            tool: "edit_files",
-            arguments: serde_json::json!({ "files": put_back, "verify": false }),
-        },
-        Some(undone) if undone.is_error => Next::Answer(format!(
-            "The verification failed at {rung}, and the files could not be put back by themselves: {}\n`aiex undo` does it.\n",
-            undone.output.lines().next().unwrap_or_default()
-        )),
-        Some(_) => Next::Answer(format!(
-            "Nothing was changed: the verification failed at {rung}, and every file is as it was.\n\
-             If it also fails without the change, mend that first.\n"
-        )),
-    }
+    Ok(Some(Rollback {
+        is_complete,
+        answer,
+    }))
 }
 
 /// `1 test`, `2 tests`.
 fn counted(count: usize, noun: &str) -> String {
     let ending = if count == 1 { "" } else { "s" };
     format!("{count} {noun}{ending}")
-}
-
-fn reply(next: Next) -> Reply {
-    let (content, stop) = match next {
-        Next::Answer(text) => (vec![ContentBlock::Text { text }], StopReason::EndTurn),
-        Next::Call {
-            text,
-            tool,
-            arguments,
-        } => {
-            let call = ContentBlock::ToolUse {
-                id: "next".to_owned(),
-                name: tool.to_owned(),
-                arguments: arguments.to_string(),
-            };
-            (vec![ContentBlock::Text { text }, call], StopReason::ToolUse)
-        }
-    };
-    Reply {
-        provider: OFFLINE.to_owned(),
-        model: OFFLINE.to_owned(),
-        content,
-        stop,
-        usage: Usage::default(),
-    }
 }
 
 fn refused(refusal: Refusal) -> Error {

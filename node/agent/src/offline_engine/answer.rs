@@ -1,13 +1,13 @@
 //! A question without a model: what the code itself says about it.
 
-use super::{IndexedSources, Next};
+use super::IndexedSources;
 use aiex_analysis::{Chunk, offline_answer};
 use aiex_context::ProjectIndex;
 
 /// Pieces of code an answer is made from.
 const HITS_MAX: usize = 12;
 
-pub(super) fn next(index: &ProjectIndex, question: &str) -> Next {
+pub(super) fn run(index: &ProjectIndex, question: &str) -> String {
     let hits: Vec<(Chunk, f32)> = index
         .search(question, HITS_MAX)
         .into_iter()
@@ -17,10 +17,5 @@ pub(super) fn next(index: &ProjectIndex, question: &str) -> Next {
                 .map(|(chunk, _)| (chunk.clone(), hit.score))
         })
         .collect();
-    Next::Answer(offline_answer(
-        index.graph(),
-        &IndexedSources(index),
-        &hits,
-        question,
-    ))
+    offline_answer(index.graph(), &IndexedSources(index), &hits, question)
 }

@@ -1,7 +1,7 @@
 //! A new module and its first test, from templates in the project's own layout.
 
-use super::tool_results::ToolResults;
-use super::{IndexedSources, Next, Refusal, settle};
+use super::replay::{Halt, Replay, ToolRequest};
+use super::{IndexedSources, Refusal, roll_back_if_failed};
 use aiex_analysis::module_gen::{Field, GeneratedModule, ModuleKind, Surroundings, Wanted, create};
 use aiex_context::ProjectIndex;
 use serde_json::json;
@@ -15,11 +15,11 @@ pub(super) struct Order<'a> {
     pub(super) dry_run: bool,
 }
 
-pub(super) fn next(
+pub(super) fn run(
     index: &ProjectIndex,
     order: &Order<'_>,
-    results: &ToolResults,
-) -> Result<Next, Refusal> {
+    replay: &mut Replay,
+) -> Result<String, Halt> {
     let kind = ModuleKind::parse(order.kind).ok_or_else(|| {
         let known: Vec<&str> = ModuleKind::ALL.iter().map(|kind| kind.name()).collect();
         Refusal::new(
@@ -39,21 +39,18 @@ pub(super) fn next(
     let surroundings = Surroundings::read(index.graph(), &IndexedSources(index));
     let generated = create(&wanted, &surroundings).map_err(refused)?;
     if order.dry_run {
-        return Ok(Next::Answer(preview(&generated)));
+        return Ok(preview(&generated));
     }
-    let Some(written) = results.nth("edit_files", 0) else {
-        return Ok(Next::Call {
-            text: format!("Writing {} and {}.\n", generated.path, generated.test_path),
-            tool: "edit_files",
-            arguments: json!({
-                "files": [
-                    { "path": generated.path, "content": generated.source },
-                    { "path": generated.test_path, "content": generated.test_source },
-                ],
-                "put_back": true,
-            }),
-        });
-    };
+    let written = replay.call("edit_files", || ToolRequest {
+        text: format!("Writing {} and {}.\n", generated.path, generated.test_path),
+        arguments: json!({
+            "files": [
+                { "path": generated.path, "content": generated.source },
+                { "path": generated.test_path, "content": generated.test_source },
+            ],
+            "put_back": true,
+        }),
+    })?;
     if written.was_refused() {
         return Err(Refusal::new(
             format!(
@@ -61,12 +58,16 @@ pub(super) fn next(
                 first_line(&written.output)
             ),
             "choose another name, or remove what is in the way",
-        ));
+        )
+        .into());
     }
-    let put_back = vec![
+    let originals = [
         json!({ "path": generated.path, "delete": true }),
         json!({ "path": generated.test_path, "delete": true }),
     ];
+    if let Some(rollback) = roll_back_if_failed(&written, &originals, replay)? {
+        return Ok(rollback.answer);
+    }
     let mut done = format!(
         "Created `{}` ({}) in {} with a test in {}. No model was used: the module comes from a template.\n",
         generated.module,
@@ -79,12 +80,7 @@ pub(super) fn next(
             "Its table needs a migration, which begins with: mix ecto.gen.migration create_{table}\n"
         ));
     }
-    Ok(settle(
-        written,
-        results.nth("edit_files", 1),
-        put_back,
-        done,
-    ))
+    Ok(done)
 }
 
 fn refused(error: aiex_analysis::GenerationError) -> Refusal {

@@ -1,21 +1,24 @@
 //! Tests for a module: propose, probe what calls give, try every test three times, measure what those that always pass
 //! prove, keep those that add something.
 //!
-//! A function from the turn's transcript to its next step: the proposal is made again each time, and is equal each time.
+//! The proposal is made again for every reply, and is equal each time.
+
+mod report;
 
 use super::create_module::first_line;
 use super::outside::or_outside;
-use super::tool_results::{ToolResult, ToolResults};
-use super::{IndexedSources, Next, Refusal, counted, settle};
+use super::replay::{Halt, Replay, ToolRequest, ToolResult};
+use super::{IndexedSources, Refusal, counted, roll_back_if_failed};
 use aiex_analysis::measurement::{self, Measurement, Wanted};
 use aiex_analysis::test_gen::{
-    Filtered, Origin, Score, TestProposal, TestResult, filter, judge, probe_script, propose,
+    Filtered, Score, TestProposal, TestResult, filter, judge, probe_script, propose,
     read_observations, render, trim, with_observations, written,
 };
 use aiex_analysis::{Target, Unresolved};
 use aiex_context::ProjectIndex;
 use aiex_tools::TestReport;
 use aiex_tools::edit::with_ends_of;
+use report::{left_open, nothing_kept, summary};
 use serde_json::json;
 use std::fmt::Write as _;
 
@@ -28,130 +31,72 @@ const MUTANTS_MAX: usize = 80;
 const MEASURING_BUDGET_MS: u64 = 18_000;
 /// The measuring run ends by itself; this is for a machine on which even its first part does not.
 const MEASURING_LIMIT_MS: u64 = 180_000;
-/// Dropped tests that the report names; more are counted.
-const DROPPED_SHOWN_MAX: usize = 12;
 
-pub(super) fn next(
+pub(super) fn run(
     index: &ProjectIndex,
     target: &str,
     proposed: &str,
     dry_run: bool,
-    results: &ToolResults,
-) -> Result<Next, Refusal> {
+    replay: &mut Replay,
+) -> Result<String, Halt> {
     let module = module_of(index, target)?;
-    let of_model = match proposed {
-        "" => None,
-        text => Some(usable(index, &module, text, results)),
-    };
-    let (remark, runs) = match of_model {
-        Some(Ok(proposal)) => return judged(index, proposal, dry_run, results),
-        Some(Err(LeftOut { reason, runs })) => {
-            let remark = format!("The tests that the model proposed were left out: {reason}\n\n");
-            (remark, runs)
-        }
-        None => (String::new(), 0),
-    };
-    let own = propose(index.graph(), &IndexedSources(index), &module)
+    let mut remark = String::new();
+    if !proposed.is_empty() {
+        let reason = match written(index.graph(), &module, proposed) {
+            Err(error) => error.to_string(),
+            Ok(proposal) if proposal.tests.is_empty() => return Ok(nothing_kept(&proposal, None)),
+            Ok(proposal) => {
+                let trial = parsed_report(&replay.call("run_tests", || try_all(&proposal))?)?;
+                if !trial.did_not_compile() {
+                    return keep_the_best(index, &proposal, &trial, dry_run, replay);
+                }
+                format!("they do not compile: {}", first_line(&trial.diagnostics))
+            }
+        };
+        remark = format!("The tests that the model proposed were left out: {reason}\n\n");
+    }
+    let mut proposal = propose(index.graph(), &IndexedSources(index), &module)
         .map_err(|error| Refusal::new(error.to_string(), "name a module with public functions"))?;
-    let next = judged(
-        index,
-        own,
-        dry_run,
-        &results.without_first("run_tests", runs),
-    )?;
-    Ok(match next {
-        Next::Answer(text) => Next::Answer(remark + &text),
-        call => call,
-    })
-}
-
-/// Why a model's tests are of no use, and how many runs it took to find out.
-struct LeftOut {
-    reason: String,
-    runs: usize,
-}
-
-/// Reads the tests of a model; the engine's own take their place when they cannot even be compiled.
-fn usable(
-    index: &ProjectIndex,
-    module: &str,
-    text: &str,
-    results: &ToolResults,
-) -> Result<TestProposal, LeftOut> {
-    let proposal = written(index.graph(), module, text).map_err(|error| LeftOut {
-        reason: error.to_string(),
-        runs: 0,
-    })?;
-    let trial = results.nth("run_tests", 0);
-    let report = trial.and_then(|trial| serde_json::from_str::<TestReport>(&trial.output).ok());
-    match report.filter(TestReport::did_not_compile) {
-        Some(report) => Err(LeftOut {
-            reason: format!("they do not compile: {}", first_line(&report.diagnostics)),
-            runs: 1,
-        }),
-        None => Ok(proposal),
+    if !(proposal.calls.is_empty() && proposal.searched.is_empty()) {
+        let probed = report_of(&replay.call("run_tests", || probe(&proposal))?)?;
+        proposal = with_observations(proposal, &read_observations(&probed.printed));
     }
-}
-
-/// Tries the tests of a proposal, measures what they prove, and writes those that stay.
-fn judged(
-    index: &ProjectIndex,
-    proposal: TestProposal,
-    dry_run: bool,
-    results: &ToolResults,
-) -> Result<Next, Refusal> {
-    let probed = !(proposal.calls.is_empty() && proposal.searched.is_empty());
-    let proposal = match (probed, results.nth("run_tests", 0)) {
-        (false, _) => proposal,
-        (true, None) => return Ok(probe(&proposal)),
-        (true, Some(result)) => {
-            let printed = report_of(result)?.printed;
-            with_observations(proposal, &read_observations(&printed))
-        }
-    };
     if proposal.tests.is_empty() {
-        return Ok(Next::Answer(nothing_kept(&proposal, None)));
+        return Ok(remark + &nothing_kept(&proposal, None));
     }
-    let Some(trial) = results.nth("run_tests", usize::from(probed)) else {
-        return Ok(try_all(&proposal));
-    };
-    let report = report_of(trial)?;
-    let filtered = filter(&proposal, &flat(&report), TRIAL_SEEDS.len() as u32);
-    let next = if filtered.kept.is_empty() {
-        Next::Answer(nothing_kept(&proposal, Some((&filtered, &report))))
-    } else {
-        let later = results.without_first("run_tests", usize::from(probed) + 1);
-        measured(index, &proposal, (filtered, &report), dry_run, &later)?
-    };
-    Ok(match (next, &report.nowhere_else) {
-        (Next::Answer(text), Some(reason)) => Next::Answer(format!(
-            "{text}\nThey ran on this machine alone, so some may hold a path or a time of it: elsewhere nothing ran ({reason}).\n"
-        )),
-        (next, _) => next,
-    })
+    let trial = report_of(&replay.call("run_tests", || try_all(&proposal))?)?;
+    Ok(remark + &keep_the_best(index, &proposal, &trial, dry_run, replay)?)
 }
 
-/// Measures what the tests prove that passed, and writes those that add something.
-fn measured(
+/// Measures what the tests prove that passed their trial, and writes those that add something.
+fn keep_the_best(
     index: &ProjectIndex,
     proposal: &TestProposal,
-    (filtered, report): (Filtered, &TestReport),
+    trial: &TestReport,
     dry_run: bool,
-    results: &ToolResults,
-) -> Result<Next, Refusal> {
-    let wanted = wanted(index, proposal, &filtered);
-    let Some(run) = results.nth("run_tests", 0) else {
-        return Ok(measure(proposal, &filtered, &wanted));
+    replay: &mut Replay,
+) -> Result<String, Halt> {
+    let caveat = match &trial.nowhere_else {
+        Some(reason) => format!(
+            "\nThey ran on this machine alone, so some may hold a path or a time of it: elsewhere nothing ran ({reason}).\n"
+        ),
+        None => String::new(),
     };
-    let worth = Worth::of(proposal, filtered, &measured_by(&wanted, run));
+    let passed = filter(proposal, &flat(trial), TRIAL_SEEDS.len() as u32);
+    if passed.kept.is_empty() {
+        return Ok(nothing_kept(proposal, Some((&passed, trial))) + &caveat);
+    }
+    let wanted = wanted(index, proposal, &passed);
+    let measured = replay.call("run_tests", || measure(proposal, &passed, &wanted))?;
+    let worth = Worth::of(proposal, passed, &measured_by(&wanted, &measured));
     if worth.filtered.kept.is_empty() {
-        let mut text = nothing_kept(proposal, Some((&worth.filtered, report)));
+        let mut text = nothing_kept(proposal, Some((&worth.filtered, trial)));
         if let Ok(score) = &worth.score {
             let _ = writeln!(text, "\n{}", left_open(score));
         }
-        return Ok(Next::Answer(text));
+        return Ok(text + &caveat);
     }
-    write(index, proposal, &worth, dry_run, results)
+    Ok(write(index, proposal, &worth, dry_run, replay)? + &caveat)
 }
 
 fn write(
@@ -159,8 +104,8 @@ fn write(
     proposal: &TestProposal,
     worth: &Worth,
     dry_run: bool,
-    results: &ToolResults,
-) -> Result<Next, Refusal> {
+    replay: &mut Replay,
+) -> Result<String, Halt> {
     let content = render(proposal, &worth.filtered.kept);
     let tested = index.graph().module(&proposal.module);
     let source = tested.and_then(|(_, file)| index.source(&file.path));
@@ -171,36 +116,29 @@ fn write(
             summary(proposal, worth),
             proposal.path
         );
-        return Ok(Next::Answer(text));
+        return Ok(text);
     }
-    match results.nth("write_file", 0) {
-        None => Ok(Next::Call {
-            text: format!(
-                "Writing {} to {}.\n",
-                counted(worth.filtered.kept.len(), "test"),
-                proposal.path
-            ),
-            tool: "write_file",
-            arguments: json!({ "path": proposal.path, "content": content, "put_back": true }),
-        }),
-        Some(written) if written.was_refused() => Err(Refusal::new(
+    let written = replay.call("write_file", || ToolRequest {
+        text: format!(
+            "Writing {} to {}.\n",
+            counted(worth.filtered.kept.len(), "test"),
+            proposal.path
+        ),
+        arguments: json!({ "path": proposal.path, "content": content, "put_back": true }),
+    })?;
+    if written.was_refused() {
+        return Err(Refusal::new(
             format!(
                 "the tests were not written: {}",
                 first_line(&written.output)
             ),
             "nothing was changed; mend what the message names and run it again",
-        )),
-        Some(written) => {
-            let put_back = vec![json!({ "path": proposal.path, "delete": true })];
-            let done = summary(proposal, worth);
-            Ok(settle(
-                written,
-                results.nth("edit_files", 0),
-                put_back,
-                done,
-            ))
-        }
+        )
+        .into());
     }
+    let originals = [json!({ "path": proposal.path, "delete": true })];
+    let rollback = roll_back_if_failed(&written, &originals, replay)?;
+    Ok(rollback.map_or_else(|| summary(proposal, worth), |rollback| rollback.answer))
 }
 
 /// The one module a target means.
@@ -249,26 +187,24 @@ pub(crate) fn module_of(index: &ProjectIndex, target: &str) -> Result<String, Re
     }
 }
 
-fn probe(proposal: &TestProposal) -> Next {
-    Next::Call {
+fn probe(proposal: &TestProposal) -> ToolRequest {
+    ToolRequest {
         text: format!(
             "Calling the functions of `{}` in a copy of the project, with many arguments, to see what they give.\n",
             proposal.module
         ),
-        tool: "run_tests",
         arguments: json!({ "path": proposal.path, "content": probe_script(proposal), "seeds": [PROBE_SEED], "elsewhere": true }),
     }
 }
 
-fn try_all(proposal: &TestProposal) -> Next {
+fn try_all(proposal: &TestProposal) -> ToolRequest {
     let all: Vec<String> = proposal.tests.iter().map(|test| test.id.clone()).collect();
-    Next::Call {
+    ToolRequest {
         text: format!(
             "Running {} with {} seeds, here and as on another machine in another year.\n",
             counted(all.len(), "proposed test"),
             TRIAL_SEEDS.len()
         ),
-        tool: "run_tests",
         arguments: json!({ "path": proposal.path, "content": render(proposal, &all), "seeds": TRIAL_SEEDS, "elsewhere": true }),
     }
 }
@@ -284,15 +220,14 @@ fn wanted(index: &ProjectIndex, proposal: &TestProposal, passed: &Filtered) -> W
     }
 }
 
-fn measure(proposal: &TestProposal, passed: &Filtered, wanted: &Wanted) -> Next {
-    Next::Call {
+fn measure(proposal: &TestProposal, passed: &Filtered, wanted: &Wanted) -> ToolRequest {
+    ToolRequest {
         text: format!(
             "Measuring {}: the lines reached, and which of {} of `{}` are noticed.\n",
             counted(passed.kept.len(), "passing test"),
             counted(wanted.mutants.len(), "mutant"),
             proposal.module
         ),
-        tool: "run_tests",
         arguments: json!({
             "path": proposal.path, "content": measurement::script(wanted), "seeds": [PROBE_SEED],
             "timeout_ms": MEASURING_LIMIT_MS,
@@ -336,14 +271,19 @@ impl Worth {
     }
 }
 
-pub(super) fn report_of(result: &ToolResult) -> Result<TestReport, Refusal> {
+fn parsed_report(result: &ToolResult) -> Result<TestReport, Refusal> {
     // a run with failing tests is an error for a model, and a report for us
-    let report: TestReport = serde_json::from_str(&result.output).map_err(|_| {
+    serde_json::from_str(&result.output).map_err(|_| {
         Refusal::new(
             format!("the tests could not be run: {}", first_line(&result.output)),
             "aiex doctor shows whether Elixir and a sandbox are at hand",
         )
-    })?;
+    })
+}
+
+/// The report of a run whose tests compiled.
+pub(super) fn report_of(result: &ToolResult) -> Result<TestReport, Refusal> {
+    let report = parsed_report(result)?;
     if report.did_not_compile() {
         return Err(Refusal::new(
             format!(
@@ -378,120 +318,4 @@ fn flat(report: &TestReport) -> Vec<TestResult> {
         }
     }
     flat
-}
-
-fn summary(proposal: &TestProposal, worth: &Worth) -> String {
-    let filtered = &worth.filtered;
-    let adds = if worth.score.is_ok() {
-        " and adds something"
-    } else {
-        ""
-    };
-    let origin = match proposal.written {
-        Some(_) => "A model proposed them.",
-        None => "No model wrote them.",
-    };
-    let mut text = format!(
-        "Kept {} of {} tests for `{}`: each passed {} times with different seeds{adds}. {origin}\n",
-        filtered.kept.len(),
-        proposal.tests.len(),
-        proposal.module,
-        TRIAL_SEEDS.len()
-    );
-    for (origin, words) in [
-        (Origin::Doctest, "from doctests"),
-        (Origin::Relation, "from relations between functions"),
-        (Origin::Spec, "from typespecs"),
-        (Origin::Literal, "from calls with literal arguments"),
-        (
-            Origin::Characterisation,
-            "that record what the code does today",
-        ),
-        (Origin::Written, "as a model wrote them"),
-    ] {
-        let kept = proposal
-            .tests
-            .iter()
-            .filter(|test| test.origin == origin && filtered.kept.contains(&test.id));
-        let count = kept.count();
-        if count > 0 {
-            let _ = writeln!(text, "- {count} {words}");
-        }
-    }
-    match &worth.score {
-        Ok(score) => {
-            let _ = writeln!(text, "\nScore {score}.");
-        }
-        Err(reason) => {
-            let _ = writeln!(text, "\nWhat they prove was not measured: {reason}");
-        }
-    }
-    push_dropped(&mut text, proposal, filtered);
-    text
-}
-
-fn push_dropped(text: &mut String, proposal: &TestProposal, filtered: &Filtered) {
-    let bound = filtered.dropped.iter().filter(|it| it.is_bound()).count();
-    if bound > 0 {
-        let _ = writeln!(
-            text,
-            "\nLeft out {}, as they hold something of this machine or this moment: a path, a time, a version, a setting.",
-            counted(bound, "test")
-        );
-    }
-    if !filtered.dropped.is_empty() {
-        let _ = writeln!(text, "\nDropped {}:", filtered.dropped.len());
-        for dropped in filtered.dropped.iter().take(DROPPED_SHOWN_MAX) {
-            let _ = writeln!(text, "- {}: {}", dropped.name, dropped.reason);
-        }
-    }
-    if !proposal.skipped.is_empty() {
-        let _ = writeln!(text, "\nWithout a test:");
-        for skipped in proposal.skipped.iter().take(DROPPED_SHOWN_MAX) {
-            let _ = writeln!(text, "- `{}`: {}", skipped.function, skipped.reason);
-        }
-        let more = proposal.skipped.len().saturating_sub(DROPPED_SHOWN_MAX);
-        if more > 0 {
-            let _ = writeln!(text, "- and {more} more");
-        }
-    }
-}
-
-/// What the tests that are there already do not prove, and nothing that was tried does.
-fn left_open(score: &Score) -> String {
-    let (lines, mutants) = (score.lines.all, score.mutants.all);
-    let open = [
-        (lines > 0).then(|| counted(lines, "line") + " unreached"),
-        (mutants > 0).then(|| counted(mutants, "mutant") + " unnoticed"),
-    ];
-    let open: Vec<String> = open.into_iter().flatten().collect();
-    if open.is_empty() {
-        return "The tests that are there reach every line of it, and notice every mutant that was tried."
-            .into();
-    }
-    format!("The tests that are there leave {}.", open.join(" and "))
-}
-
-fn nothing_kept(proposal: &TestProposal, tried: Option<(&Filtered, &TestReport)>) -> String {
-    let mut text = format!(
-        "No test for `{}` is worth keeping; nothing was written.\n",
-        proposal.module
-    );
-    match tried {
-        Some((filtered, report)) => {
-            if !report.diagnostics.is_empty() {
-                let _ = writeln!(text, "\n```\n{}\n```", report.diagnostics.trim_end());
-            }
-            push_dropped(&mut text, proposal, filtered);
-        }
-        None => push_dropped(
-            &mut text,
-            proposal,
-            &Filtered {
-                kept: Vec::new(),
-                dropped: Vec::new(),
-            },
-        ),
-    }
-    text
 }

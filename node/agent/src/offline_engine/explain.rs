@@ -1,15 +1,15 @@
 //! Explains a file, a module or a function from the syntax tree.
 
 use super::outside::or_outside;
-use super::{IndexedSources, Next, Refusal};
+use super::{IndexedSources, Refusal};
 use aiex_analysis::refactor::target_at;
 use aiex_analysis::{Target, explain, render_markdown};
 use aiex_context::ProjectIndex;
 
-pub(super) fn next(index: &ProjectIndex, target: &str) -> Result<Next, Refusal> {
+pub(super) fn run(index: &ProjectIndex, target: &str) -> Result<String, Refusal> {
     let resolved = resolve(index, target)?;
     let explanation = explain(index.graph(), &IndexedSources(index), &resolved);
-    Ok(Next::Answer(render_markdown(&explanation)))
+    Ok(render_markdown(&explanation))
 }
 
 /// What a target names in the project.

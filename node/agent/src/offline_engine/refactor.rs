@@ -3,14 +3,13 @@
 use super::create_module::first_line;
 use super::large_edits;
 use super::outside::or_outside;
-use super::tool_results::ToolResults;
+use super::replay::{Halt, Replay, ToolRequest, ToolResult};
 use super::unique_edits::unique_edits;
-use super::{IndexedSources, Next, Refusal, counted, settle};
+use super::{IndexedSources, Refusal, counted, roll_back_if_failed};
 use aiex_analysis::SourceText;
 use aiex_analysis::refactor::{FileEdit, Plan, Refactoring, Request, Warning, Weight, apply, plan};
 use aiex_context::ProjectIndex;
 use aiex_session::line_diff;
-use aiex_tools::PutBack;
 use aiex_tools::edit::with_ends_of;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -31,12 +30,12 @@ pub(super) fn rename_function(target: &str, new_name: &str) -> Request {
     }
 }
 
-pub(super) fn next(
+pub(super) fn run(
     index: &ProjectIndex,
     request: &Request,
     dry_run: bool,
-    results: &ToolResults,
-) -> Result<Next, Refusal> {
+    replay: &mut Replay,
+) -> Result<String, Halt> {
     let sources = IndexedSources(index);
     let mut plan = plan(index.graph(), &sources, request).map_err(|error| {
         let hint = if error.names_nothing() {
@@ -46,78 +45,65 @@ pub(super) fn next(
         };
         Refusal::new(error.to_string(), hint)
     })?;
-    if let Some((request, tries)) = without_read_variables(request, &plan, results) {
-        let results = results.without_first("edit_files", tries);
-        return next(index, &request, dry_run, &results);
-    }
-    let edited = results.nth("edit_files", 0);
-    let nobody_asks_modules = edited.is_some_and(|edited| edited.was_skipped("compile"));
-    if dry_run || nobody_asks_modules {
-        let unproved = plan.unproved(index.graph(), &sources).map_err(refused)?;
-        plan.warnings.extend(unproved);
+    let unproved = |plan: &Plan| plan.unproved(index.graph(), &sources).map_err(refused);
+    if dry_run {
+        plan.warnings.extend(unproved(&plan)?);
     }
     let title = &plan.title;
     if plan.edits.is_empty() {
-        return Ok(Next::Answer(format!(
+        return Ok(format!(
             "Nothing to change: {title}.\n\n{}",
             describe(&plan)
-        )));
+        ));
     }
     if dry_run {
-        return Ok(Next::Answer(format!(
+        return Ok(format!(
             "Would {title}:\n\n{}\n```diff\n{}```\n",
             describe(&plan),
             diff(&plan, &sources)?
-        )));
+        ));
     }
-    match edited {
-        None => Ok(Next::Call {
-            text: format!(
-                "To {title}: {} in {}.\n",
-                counted(plan.places(), "place"),
-                counted(plan.edits.len(), "file")
-            ),
-            tool: "edit_files",
-            arguments: json!({
-                "files": recorded_files(&plan, &sources)?,
-                "claim": plan.claim(&sources).map_err(refused)?,
-                "put_back": true,
-            }),
-        }),
-        Some(edited) if edited.was_refused() => Err(Refusal::new(
-            format!("nothing was changed: {}", first_line(&edited.output)),
-            "the files may have changed since; run it again",
-        )),
-        Some(edited) => {
-            let mut done = format!("Done: {title}.\n\n{}", describe(&plan));
-            if request.operation == Refactoring::UnderscoreUnused && !request.name.is_empty() {
-                let kept = request.name.replace(',', "`, `");
-                let _ = writeln!(done, "- kept `{kept}`, which a macro reads by name");
-            }
-            Ok(settle(
-                edited,
-                results.nth("edit_files", 1),
-                originals(&plan, &sources),
-                done,
-            ))
-        }
+    let edited = replay.try_call("edit_files", || edit_request(&plan, &sources))?;
+    if edited.was_refused() {
+        let message = format!("nothing was changed: {}", first_line(&edited.output));
+        return Err(Refusal::new(message, "the files may have changed since; run it again").into());
     }
+    if let Some(rollback) = roll_back_if_failed(&edited, &originals(&plan, &sources), replay)? {
+        return match without_read_variables(request, &plan, &edited) {
+            Some(rest) if rollback.is_complete => run(index, &rest, dry_run, replay),
+            _ => Ok(rollback.answer),
+        };
+    }
+    if edited.was_skipped("compile") {
+        plan.warnings.extend(unproved(&plan)?);
+    }
+    let mut done = format!("Done: {title}.\n\n{}", describe(&plan));
+    if request.operation == Refactoring::UnderscoreUnused && !request.name.is_empty() {
+        let kept = request.name.replace(',', "`, `");
+        let _ = writeln!(done, "- kept `{kept}`, which a macro reads by name");
+    }
+    Ok(done)
 }
 
-/// After a change that was put back: the same without the variables that the compiler missed, for a macro reads them; and
-/// the number of calls that it took.
-fn without_read_variables(
-    request: &Request,
-    plan: &Plan,
-    results: &ToolResults,
-) -> Option<(Request, usize)> {
+fn edit_request(plan: &Plan, sources: &IndexedSources<'_>) -> Result<ToolRequest, Refusal> {
+    Ok(ToolRequest {
+        text: format!(
+            "To {}: {} in {}.\n",
+            plan.title,
+            counted(plan.places(), "place"),
+            counted(plan.edits.len(), "file")
+        ),
+        arguments: json!({
+            "files": recorded_files(plan, sources)?,
+            "claim": plan.claim(sources).map_err(refused)?,
+            "put_back": true,
+        }),
+    })
+}
+
+/// After a change that was put back: the same without the variables that the compiler missed, for a macro reads them.
+fn without_read_variables(request: &Request, plan: &Plan, tried: &ToolResult) -> Option<Request> {
     let is_first = request.operation == Refactoring::UnderscoreUnused && request.name.is_empty();
-    let tried = results.nth("edit_files", 0)?;
-    let calls = match (tried.put_back(), results.nth("edit_files", 1)) {
-        (Some(PutBack::Done(_)), _) => 1,
-        (None, Some(undone)) if !undone.is_error => 2,
-        _ => return None,
-    };
     if !is_first || tried.failed_rung() != Some("compile") {
         return None;
     }
@@ -135,7 +121,7 @@ fn without_read_variables(
         name,
         ..request.clone()
     };
-    (!rest.name.is_empty()).then_some((rest, calls))
+    (!rest.name.is_empty()).then_some(rest)
 }
 
 fn files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Refusal> {

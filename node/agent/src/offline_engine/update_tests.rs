@@ -3,8 +3,8 @@
 
 use super::create_module::first_line;
 use super::create_tests::{module_of, report_of};
-use super::tool_results::ToolResults;
-use super::{IndexedSources, Next, Refusal};
+use super::replay::{Halt, Replay, ToolRequest};
+use super::{IndexedSources, Refusal, counted};
 use aiex_analysis::measurement::application;
 use aiex_analysis::refactor::apply;
 use aiex_analysis::test_gen::{
@@ -22,51 +22,43 @@ const PROBE_FILE: &str = "test/aiex_recorded_test.exs";
 /// Values that the report shows of each kind; more are counted.
 const SHOWN_MAX: usize = 20;
 
-pub(super) fn next(
+pub(super) fn run(
     index: &ProjectIndex,
     target: &str,
     extent: &str,
     dry_run: bool,
-    results: &ToolResults,
-) -> Result<Next, Refusal> {
+    replay: &mut Replay,
+) -> Result<String, Halt> {
     let (graph, sources) = (index.graph(), IndexedSources(index));
     let module = module_of(index, target)?;
     let recorded = recorded(graph, &sources, &module);
     let Some(first) = recorded.first() else {
-        return Ok(Next::Answer(format!(
+        return Ok(format!(
             "No test has recorded a value of `{module}`; nothing to update.\n`aiex create tests {module}` writes tests that do.\n"
-        )));
+        ));
     };
     let path = format!("{}{PROBE_FILE}", application(&first.path));
-    let Some(probed) = results.nth("run_tests", 0) else {
-        let content = probe_script(&trial(&module, &path, &recorded));
-        return Ok(Next::Call {
-            text: format!(
-                "Making {} recorded calls of `{module}` again, in a copy of the project.\n",
-                recorded.len()
-            ),
-            tool: "run_tests",
-            arguments: json!({ "path": path, "content": content, "seeds": [0] }),
-        });
-    };
-    let mut seen = read_observations(&report_of(probed)?.printed);
+    let script = || probe_script(&trial(&module, &path, &recorded));
+    let probed = replay.call("run_tests", || ToolRequest {
+        text: format!(
+            "Making {} recorded calls of `{module}` again, in a copy of the project.\n",
+            recorded.len()
+        ),
+        arguments: json!({ "path": path, "content": script(), "seeds": [0] }),
+    })?;
+    let mut seen = read_observations(&report_of(&probed)?.printed);
     let all = extent == ALL;
     let compared = compare(graph, &module, recorded.clone(), &seen);
     if compared
         .iter()
         .any(|it| it.today == Today::Changed || (all && it.today == Today::Disturbed))
     {
-        let Some(probed) = results.nth("run_tests", 1) else {
-            let content = probe_script(&trial(&module, &path, &recorded));
-            return Ok(Next::Call {
-                text: "Making them as on another machine in another year, too.\n".to_owned(),
-                tool: "run_tests",
-                arguments: json!({ "path": path, "content": content, "seeds": [0, 0], "elsewhere": true }),
-            });
-        };
+        let probed = replay.call("run_tests", || ToolRequest {
+            text: "Making them as on another machine in another year, too.\n".to_owned(),
+                arguments: json!({ "path": path, "content": script(), "seeds": [0, 0], "elsewhere": true }), })?;
         seen = agreed(
             seen,
-            &read_observations(&report_of(probed)?.printed_elsewhere),
+            &read_observations(&report_of(&probed)?.printed_elsewhere),
         );
     }
     let compared = compare(graph, &module, recorded, &seen);
@@ -81,24 +73,27 @@ pub(super) fn next(
         files.push(json!({ "path": path, "content": after }));
     }
     if files.is_empty() {
-        return Ok(Next::Answer(report));
+        return Ok(report);
     }
     if dry_run {
-        return Ok(Next::Answer(format!("{report}\n```diff\n{diff}```\n")));
+        return Ok(format!("{report}\n```diff\n{diff}```\n"));
     }
-    match results.nth("edit_files", 0) {
-        None => Ok(Next::Call {
-            text: format!("Writing the values of today to {} files.\n", files.len()),
-            tool: "edit_files",
-            // what is written was just seen, and tests that are left for a person still fail
-            arguments: json!({ "files": files, "verify": false }),
-        }),
-        Some(edited) if edited.is_error => Err(Refusal::new(
+    let edited = replay.call("edit_files", || ToolRequest {
+        text: format!(
+            "Writing the values of today to {}.\n",
+            counted(files.len(), "file")
+        ),
+        // what is written was just seen, and tests that are left for a person still fail
+        arguments: json!({ "files": files, "verify": false }),
+    })?;
+    if edited.is_error {
+        return Err(Refusal::new(
             format!("nothing was changed: {}", first_line(&edited.output)),
             "the files may have changed since; run it again",
-        )),
-        Some(_) => Ok(Next::Answer(report)),
+        )
+        .into());
     }
+    Ok(report)
 }
 
 fn report(module: &str, compared: &[Comparison], all: bool, dry_run: bool) -> String {

@@ -1,7 +1,10 @@
-//! The tool results of the running turn, in the order of their calls.
+//! Lets a task be written as a procedure although the engine remembers nothing (ADR 0005): it runs from its beginning for
+//! every reply, gets the recorded result of each call that it made before, and stops at the first new one.
 
+use super::Refusal;
 use aiex_session::{ContentBlock, Message, Role};
 use aiex_tools::PutBack;
+use serde_json::Value;
 
 /// One call of this turn with its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,11 +47,35 @@ impl ToolResult {
     }
 }
 
-/// Results since the turn's prompt.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct ToolResults(Vec<ToolResult>);
+/// The argument of `run_tests` that executors of the first release refuse.
+const ELSEWHERE: &str = "elsewhere";
 
-impl ToolResults {
+/// What the engine says with a call, and the call's arguments.
+pub(super) struct ToolRequest {
+    pub(super) text: String,
+    pub(super) arguments: Value,
+}
+
+/// Why a procedure did not get to its answer.
+pub(super) enum Halt {
+    /// It needs the result of this tool first.
+    Call(&'static str, ToolRequest),
+    Refused(Refusal),
+}
+
+impl From<Refusal> for Halt {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused(refusal)
+    }
+}
+
+/// The results since the turn's prompt that the procedure has not taken yet.
+pub(super) struct Replay {
+    results: Vec<ToolResult>,
+    is_older_executor: bool,
+}
+
+impl Replay {
     /// Reads the messages after the last prompt.
     pub(super) fn of_turn(messages: &[Message]) -> Self {
         let is_prompt = |message: &Message| {
@@ -85,31 +112,38 @@ impl ToolResults {
                 });
             }
         }
-        Self(results)
+        let (all, unknown) = (results.len(), format!("unknown field `{ELSEWHERE}`"));
+        results.retain(|result| !(result.is_error && result.output.contains(&unknown)));
+        Self {
+            is_older_executor: results.len() < all,
+            results,
+        }
     }
 
-    /// The same without the first results of a tool.
-    pub(super) fn without_first(&self, tool: &str, mut count: usize) -> Self {
-        let mut left = self.0.clone();
-        left.retain(|result| {
-            let is_left_out = result.tool == tool && count > 0;
-            count -= usize::from(is_left_out);
-            !is_left_out
-        });
-        Self(left)
+    /// Takes the next recorded result of a tool, or halts the procedure with the call that `request` makes.
+    pub(super) fn call(
+        &mut self,
+        tool: &'static str,
+        request: impl FnOnce() -> ToolRequest,
+    ) -> Result<ToolResult, Halt> {
+        self.try_call(tool, || Ok(request()))
     }
 
-    /// The same without calls that an older executor refused for an argument it does not know; and whether there were any.
-    pub(super) fn without_unknown(&self, argument: &str) -> (Self, bool) {
-        let unknown = format!("unknown field `{argument}`");
-        let mut left = self.0.clone();
-        left.retain(|result| !(result.is_error && result.output.contains(&unknown)));
-        let refused = left.len() < self.0.len();
-        (Self(left), refused)
-    }
-
-    /// The n-th result of a tool, from 0.
-    pub(super) fn nth(&self, tool: &str, n: usize) -> Option<&ToolResult> {
-        self.0.iter().filter(|result| result.tool == tool).nth(n)
+    /// As [`Self::call`], where the call may be impossible to make.
+    pub(super) fn try_call(
+        &mut self,
+        tool: &'static str,
+        request: impl FnOnce() -> Result<ToolRequest, Refusal>,
+    ) -> Result<ToolResult, Halt> {
+        if let Some(at) = self.results.iter().position(|result| result.tool == tool) {
+            return Ok(self.results.remove(at));
+        }
+        let mut request = request()?;
+        if self.is_older_executor
+            && let Some(arguments) = request.arguments.as_object_mut()
+        {
+            arguments.remove(ELSEWHERE);
+        }
+        Err(Halt::Call(tool, request))
     }
 }
