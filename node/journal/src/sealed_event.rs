@@ -5,8 +5,9 @@
 
 use crate::error::Error;
 use crate::session_keys::SessionKeys;
-use aiex_session::{Content, Event, Recorded, Seq, SessionId, decode, encode};
+use aiex_session::{Content, Event, Recorded, Seq, SessionId, decode};
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 
 /// Payloads below this gain less from compression than a compressor costs.
 const COMPRESS_BYTES_MIN: usize = 512;
@@ -52,9 +53,11 @@ pub(crate) struct Opened {
     pub(crate) blobs: Vec<Moved>,
 }
 
-/// An event on its way in, its large contents moved out already.
+/// An event that is ready to be sealed.
 pub(crate) struct Outgoing<'a> {
     pub(crate) event: &'a Event,
+    /// Its JSON, large contents moved out.
+    pub(crate) payload: Cow<'a, [u8]>,
     pub(crate) blobs: Vec<Moved>,
     pub(crate) at_unix_ms: i64,
     pub(crate) actor: &'a str,
@@ -63,9 +66,9 @@ pub(crate) struct Outgoing<'a> {
 /// Seals an event to its number.
 pub(crate) fn seal(keys: &SessionKeys, seq: Seq, out: &Outgoing<'_>) -> Result<Vec<u8>, Error> {
     let failed = |error: &dyn std::fmt::Display| Error::Seal(error.to_string());
-    let plain = encode(out.event).map_err(|e| failed(&e))?;
+    let plain = out.payload.as_ref();
     let packed = match plain.len() >= COMPRESS_BYTES_MIN {
-        true => Some(zstd::bulk::compress(&plain, ZSTD_LEVEL).map_err(|e| failed(&e))?),
+        true => Some(zstd::bulk::compress(plain, ZSTD_LEVEL).map_err(|e| failed(&e))?),
         false => None,
     };
     let smaller = packed.filter(|packed| packed.len() < plain.len());
@@ -75,7 +78,7 @@ pub(crate) fn seal(keys: &SessionKeys, seq: Seq, out: &Outgoing<'_>) -> Result<V
         event_type: out.event.event_type(),
         schema_version: out.event.schema_version(),
         compressed: smaller.is_some(),
-        payload: smaller.as_deref().unwrap_or(&plain),
+        payload: smaller.as_deref().unwrap_or(plain),
         blobs: out.blobs.clone(),
     };
     let bytes = postcard::to_allocvec(&sealed).map_err(|e| failed(&e))?;

@@ -134,9 +134,9 @@ impl SessionKeys {
     }
 
     /// Digest that recognises a repeat, and tells nothing to who lacks the key.
-    pub(crate) fn digest(&self, events: &[Event]) -> Result<[u8; 32], StoreError> {
-        let plain = request_digest(events)?;
-        Ok(*blake3::keyed_hash(&self.digest_key, &plain).as_bytes())
+    pub(crate) fn digest(&self, payloads: &[Vec<u8>]) -> [u8; 32] {
+        let plain = request_digest(payloads);
+        *blake3::keyed_hash(&self.digest_key, &plain).as_bytes()
     }
 }
 

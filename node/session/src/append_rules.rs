@@ -8,12 +8,14 @@ use aiex_contract::{Content, Event, Recorded, SessionId};
 /// Bytes that the name of a blob takes in an event, at most.
 const BLOB_NAME_BYTES: usize = 128;
 
+/// Encodes the events, once for their size, their digest and their seal.
+///
 /// Checks the limits: 1 to [`APPEND_EVENTS_MAX`] events of [`APPEND_BYTES_MAX`] together, contents
 /// that go to the blob store not counted.
 ///
 /// # Errors
 /// [`StoreError::Invalid`] or [`StoreError::TooLarge`].
-pub fn check_append(append: &Append) -> Result<(), StoreError> {
+pub fn encode_append(append: &Append) -> Result<Vec<Vec<u8>>, StoreError> {
     if append.events.is_empty() {
         return Err(StoreError::Invalid("it has no events".to_owned()));
     }
@@ -23,24 +25,28 @@ pub fn check_append(append: &Append) -> Result<(), StoreError> {
     }
     check_limit(append.events.len(), APPEND_EVENTS_MAX, "events")?;
     let mut bytes = 0;
+    let mut payloads = Vec::with_capacity(append.events.len());
     for event in &append.events {
-        bytes += inline_bytes(event)?;
+        let payload = encoded(event)?;
+        bytes += if event.has_large_content() {
+            inline_bytes(event)?
+        } else {
+            payload.len()
+        };
+        payloads.push(payload);
     }
-    check_limit(bytes, APPEND_BYTES_MAX, "bytes")
+    check_limit(bytes, APPEND_BYTES_MAX, "bytes")?;
+    Ok(payloads)
 }
 
-/// Digest of what a request appends: the events alone, so that a retry at another time is the same request.
-///
-/// # Errors
-/// [`StoreError::Invalid`] when an event has no encoding.
-pub fn request_digest(events: &[Event]) -> Result<[u8; 32], StoreError> {
+/// Digest of what a request appends: the encoded events alone, so that a retry at another time is the same request.
+pub fn request_digest(payloads: &[Vec<u8>]) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new();
-    for event in events {
-        let bytes = encoded(event)?;
-        hasher.update(&(bytes.len() as u64).to_le_bytes());
-        hasher.update(&bytes);
+    for payload in payloads {
+        hasher.update(&(payload.len() as u64).to_le_bytes());
+        hasher.update(payload);
     }
-    Ok(*hasher.finalize().as_bytes())
+    *hasher.finalize().as_bytes()
 }
 
 /// Cuts recorded events into appends that keep each event's time and author, for forks and imports.

@@ -26,7 +26,7 @@ pub use aiex_contract::{
     INLINE_BYTES_MAX, Message, Operation, Recorded, Refactoring, Role, Seq, SessionId, Shown,
     StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict, VerdictStep, schema_version,
 };
-pub use append_rules::{appends_of, check_append, request_digest};
+pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};
 pub use command::{Actor, Command, Rejection, ToolCallIntent, ToolCallOutcome};
 pub use decide::{

@@ -1,7 +1,7 @@
 //! An event store in memory, for tests of whatever stands on the port. Nothing survives the process.
 
 use crate::DEDUPE_REQUESTS_MAX;
-use crate::append_rules::{check_append, request_digest};
+use crate::append_rules::{encode_append, request_digest};
 use crate::event_store::{
     Append, Appended, EventStore, ExpectedSeq, LostFuture, OwnerEpoch, StoreError, StoreFuture,
     UNCLAIMED,
@@ -63,8 +63,7 @@ impl MemoryStore {
     }
 
     fn append_now(&self, append: Append) -> Result<Appended, StoreError> {
-        check_append(&append)?;
-        let digest = request_digest(&append.events)?;
+        let digest = request_digest(&encode_append(&append)?);
         let mut shared = self.lock();
         let known = shared.sessions.get(&append.session);
         let head = known.map_or(0, Session::head);

@@ -52,10 +52,10 @@ impl SessionActor {
             request_id: uuid::Uuid::now_v7().to_string(),
             actor: actor.to_string(),
             at_unix_ms: now,
-            events: events.clone(),
+            events,
         };
-        let appended = self.append_with_retry(append).await?;
-        for (seq, event) in (appended.first_seq..).zip(events) {
+        let appended = self.append_with_retry(&append).await?;
+        for (seq, event) in (appended.first_seq..).zip(append.events) {
             let recorded = Recorded {
                 seq,
                 at_unix_ms: now,
@@ -84,7 +84,7 @@ impl SessionActor {
     }
 
     /// Repeats an append under its own id while the shard has no leader, for a bounded time.
-    async fn append_with_retry(&self, append: Append) -> Result<Appended, Error> {
+    async fn append_with_retry(&self, append: &Append) -> Result<Appended, Error> {
         const ATTEMPTS: u32 = 6;
         let mut pause = Duration::from_millis(50);
         for _ in 1..ATTEMPTS {
@@ -94,7 +94,7 @@ impl SessionActor {
             }
             pause *= 2;
         }
-        let last = self.dependencies.store.append(append).await;
+        let last = self.dependencies.store.append(append.clone()).await;
         last.map_err(failed)
     }
 }

@@ -9,8 +9,11 @@ use crate::sealed_blob::put_sealed;
 use crate::sealed_event::{Moved, Outgoing, Record, hex, seal};
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{MAX_ENTRY_BYTES, StateReader};
-use aiex_session::{Append, Appended, Content, Event, ExpectedSeq, Seq, StoreError, check_append};
+use aiex_session::{
+    Append, Appended, Content, Event, ExpectedSeq, Seq, StoreError, encode, encode_append,
+};
 use bytes::Bytes;
+use std::borrow::Cow;
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -33,12 +36,6 @@ struct Standing {
     head: Seq,
 }
 
-/// Events on their way in, large contents moved out.
-struct Prepared {
-    events: Vec<(Event, Vec<Moved>)>,
-    digest: [u8; 32],
-}
-
 impl SessionStore {
     pub(super) async fn append_timed(&self, append: Append) -> Result<Appended, StoreError> {
         let started = Instant::now();
@@ -54,7 +51,7 @@ impl SessionStore {
     }
 
     async fn append_checked(&self, append: &Append) -> Result<Appended, StoreError> {
-        check_append(append)?;
+        let payloads = encode_append(append)?;
         let _turn = match append.expected {
             ExpectedSeq::Exact(_) => None,
             ExpectedSeq::Any => Some(self.turnstile(append).lock().await),
@@ -68,7 +65,7 @@ impl SessionStore {
                 ExpectedSeq::Exact(seq) => seq,
                 ExpectedSeq::Any => standing.head,
             };
-            let reply = self.attempt(append, &standing, expected).await?;
+            let reply = self.attempt(append, &payloads, &standing, expected).await?;
             let raced = matches!(
                 reply,
                 Reply::SeqConflict { .. } | Reply::IdempotencyConflict
@@ -96,16 +93,17 @@ impl SessionStore {
     async fn attempt(
         &self,
         append: &Append,
+        payloads: &[Vec<u8>],
         standing: &Standing,
         expected: Seq,
     ) -> Result<Reply, StoreError> {
         let keys = &standing.keys;
-        let digest = keys.digest(&append.events)?;
+        let digest = keys.digest(payloads);
         if let Some(reply) = self.known(append, digest).await.map_err(refused)? {
             return Ok(reply);
         }
         let proposed = async {
-            let prepared = self.prepare(append, keys, digest).await?;
+            let prepared = self.prepare(append, payloads, keys).await?;
             let records = self.seal_events(append, keys, expected, &prepared).await?;
             let summary = self.summary_after(append, keys, expected).await;
             let sealed = match &summary {
@@ -119,7 +117,7 @@ impl SessionStore {
                 expected_seq: expected,
                 owner_epoch: append.owner_epoch,
                 request_id: &append.request_id,
-                digest: prepared.digest,
+                digest,
                 key: standing.new_key.as_deref(),
                 events: records.iter().map(Vec::as_slice).collect(),
                 summary: sealed.as_deref(),
@@ -198,34 +196,54 @@ impl SessionStore {
     }
 
     /// Moves large contents to the blob store.
-    async fn prepare(
+    async fn prepare<'a>(
         &self,
-        append: &Append,
+        append: &'a Append,
+        payloads: &'a [Vec<u8>],
         keys: &Arc<SessionKeys>,
-        digest: [u8; 32],
-    ) -> Result<Prepared, Error> {
-        let mut events = Vec::with_capacity(append.events.len());
-        for event in &append.events {
-            let mut event = event.clone();
-            let mut blobs: Vec<Moved> = Vec::new();
-            for content in event.contents_mut() {
-                let Some(text) = content.text().filter(|_| content.is_large()) else {
-                    continue;
-                };
-                let size_bytes = text.len() as u64;
-                let moved = self
-                    .blobs
-                    .put_text(&self.handle, keys, text.to_owned())
-                    .await?;
-                let hash = hex(&moved.plain);
-                *content = Content::Blob { hash, size_bytes };
-                if !blobs.contains(&moved) {
-                    blobs.push(moved);
-                }
-            }
-            events.push((event, blobs));
+    ) -> Result<Vec<Outgoing<'a>>, Error> {
+        let mut prepared = Vec::with_capacity(payloads.len());
+        for (event, payload) in append.events.iter().zip(payloads) {
+            let (payload, blobs) = if event.has_large_content() {
+                let (payload, blobs) = self.without_large_contents(event.clone(), keys).await?;
+                (Cow::Owned(payload), blobs)
+            } else {
+                (Cow::Borrowed(payload.as_slice()), Vec::new())
+            };
+            prepared.push(Outgoing {
+                event,
+                payload,
+                blobs,
+                at_unix_ms: append.at_unix_ms,
+                actor: &append.actor,
+            });
         }
-        Ok(Prepared { events, digest })
+        Ok(prepared)
+    }
+
+    async fn without_large_contents(
+        &self,
+        mut event: Event,
+        keys: &Arc<SessionKeys>,
+    ) -> Result<(Vec<u8>, Vec<Moved>), Error> {
+        let mut blobs: Vec<Moved> = Vec::new();
+        for content in event.contents_mut() {
+            let Some(text) = content.text().filter(|_| content.is_large()) else {
+                continue;
+            };
+            let size_bytes = text.len() as u64;
+            let moved = self
+                .blobs
+                .put_text(&self.handle, keys, text.to_owned())
+                .await?;
+            let hash = hex(&moved.plain);
+            *content = Content::Blob { hash, size_bytes };
+            if !blobs.contains(&moved) {
+                blobs.push(moved);
+            }
+        }
+        let payload = encode(&event).map_err(|error| Error::Seal(error.to_string()))?;
+        Ok((payload, blobs))
     }
 
     /// Seals every event to its number; what does not fit into an entry goes to the blob store.
@@ -234,17 +252,11 @@ impl SessionStore {
         append: &Append,
         keys: &SessionKeys,
         expected: Seq,
-        prepared: &Prepared,
+        prepared: &[Outgoing<'_>],
     ) -> Result<Vec<Vec<u8>>, Error> {
-        let mut sealed = Vec::with_capacity(prepared.events.len());
-        for ((event, blobs), offset) in prepared.events.iter().zip(1..) {
-            let out = Outgoing {
-                event,
-                blobs: blobs.clone(),
-                at_unix_ms: append.at_unix_ms,
-                actor: &append.actor,
-            };
-            sealed.push(seal(keys, expected.saturating_add(offset), &out)?);
+        let mut sealed = Vec::with_capacity(prepared.len());
+        for (event, offset) in prepared.iter().zip(1..) {
+            sealed.push(seal(keys, expected.saturating_add(offset), event)?);
         }
         let mut largest_first: Vec<usize> = (0..sealed.len()).collect();
         largest_first.sort_by_key(|at| std::cmp::Reverse(sealed[*at].len()));

@@ -9,7 +9,7 @@ use crate::record_key;
 use crate::sealed_event::{Outgoing, open, seal};
 use aiex_coordinator::StateTx;
 use aiex_security::MasterKey;
-use aiex_session::{Event, SessionId};
+use aiex_session::{Event, SessionId, encode};
 use proptest::prelude::*;
 use std::sync::Arc;
 
@@ -81,6 +81,7 @@ fn an_event_opens_at_its_own_number_only() {
     };
     let out = Outgoing {
         event: &event,
+        payload: encode(&event).unwrap().into(),
         blobs: Vec::new(),
         at_unix_ms: -7,
         actor: "user:ana",
@@ -103,7 +104,7 @@ fn an_event_opens_at_its_own_number_only() {
 fn digests_differ_between_sessions_with_equal_events() {
     let (_, one) = ring(1).create(session()).unwrap();
     let (_, two) = ring(1).create(SessionId::from_bytes([7; 16])).unwrap();
-    let events = [Event::SessionArchived];
+    let events = [encode(&Event::SessionArchived).unwrap()];
     assert_eq!(one.digest(&events), one.digest(&events));
     assert_ne!(one.digest(&events), two.digest(&events));
 }
@@ -113,7 +114,7 @@ proptest! {
     fn whatever_is_sealed_opens_again(title in "\\PC{0,400}", at: i64, actor in "[a-z:]{0,9}", seq: u64) {
         let (_, keys) = ring(1).create(session()).unwrap();
         let event = Event::SessionRetitled { title };
-        let out = Outgoing { event: &event, blobs: Vec::new(), at_unix_ms: at, actor: &actor };
+        let out = Outgoing { event: &event, payload: encode(&event).unwrap().into(), blobs: Vec::new(), at_unix_ms: at, actor: &actor };
         let opened = open(&keys, seq, &seal(&keys, seq, &out).unwrap()).unwrap().recorded;
         prop_assert_eq!((opened.event, opened.at_unix_ms, opened.seq), (event, at, seq));
     }
