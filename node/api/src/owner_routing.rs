@@ -3,13 +3,14 @@
 //! A session's work happens on the node that leads its shard. Any node takes the call: it does the work itself, or
 //! hands the call on, once. While a leader dies or hands over, the search pauses and looks again, so that the caller
 //! sees a pause and no error. It ends with an answer, with a refusal that repeating would not change, or when
-//! [`TRIES_MAX`] tries were in vain. Only for calls that may be repeated.
+//! [`TRIES_MAX`] tries or the [`RETRY_WINDOW`] are used up. Only for calls that may be repeated.
 
 use crate::convert::error::Refusal;
 use crate::peers::Peers;
 use crate::relay::{Caller, Relay};
 use aiex_coordinator::{Owner, ShardId};
 use aiex_proto::code::ErrorCode;
+use aiex_session::RETRY_WINDOW;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -34,17 +35,19 @@ pub(crate) struct OwnerSearch<'a> {
     shard: ShardId,
     caller: Caller,
     tries: u32,
+    deadline: Instant,
     /// Whom the last try went to.
     asked: Owner,
 }
 
 impl<'a> OwnerSearch<'a> {
-    pub(crate) const fn begin(peers: &'a dyn Peers, shard: ShardId, caller: Caller) -> Self {
+    pub(crate) fn begin(peers: &'a dyn Peers, shard: ShardId, caller: Caller) -> Self {
         Self {
             peers,
             shard,
             caller,
             tries: 0,
+            deadline: Instant::now() + RETRY_WINDOW,
             asked: Owner::Unknown,
         }
     }
@@ -91,10 +94,16 @@ impl<'a> OwnerSearch<'a> {
         !self.caller.relayed() && (self.asked != Owner::Here || !self.peers.others().is_empty())
     }
 
+    /// A new owner is worth a try however long the old one hung.
+    fn has_waited_for_the_same_owner(&self) -> bool {
+        Instant::now() >= self.deadline
+            && [self.asked, Owner::Unknown].contains(&self.peers.owner(self.shard))
+    }
+
     /// Waits until the owner is another one than was asked, but not for long.
     async fn pause(&mut self, refusal: Refusal) -> Result<(), Refusal> {
         self.tries += 1;
-        if self.tries >= TRIES_MAX {
+        if self.tries >= TRIES_MAX || self.has_waited_for_the_same_owner() {
             return Err(refusal);
         }
         let reason = refusal.message;

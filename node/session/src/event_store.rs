@@ -4,6 +4,11 @@ use crate::projections::{Projection, SessionSummary};
 use aiex_contract::{Event, Recorded, Seq, SessionId};
 use std::future::Future;
 use std::pin::Pin;
+use std::time::Duration;
+
+/// How long after its first try a call that was unavailable may be repeated within a node. The store alone waits for a
+/// leader, and longer than this: a try that has waited is never repeated, so the waits of the layers do not multiply.
+pub const RETRY_WINDOW: Duration = Duration::from_secs(8);
 
 /// A boxed future, so that the port can be a trait object without a runtime.
 pub type StoreFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send + 'a>>;

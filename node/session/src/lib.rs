@@ -34,8 +34,8 @@ pub use decide::{
 };
 pub use error::Error;
 pub use event_store::{
-    Append, Appended, EventStore, ExpectedSeq, LostFuture, OwnerEpoch, StoreError, StoreFuture,
-    UNCLAIMED,
+    Append, Appended, EventStore, ExpectedSeq, LostFuture, OwnerEpoch, RETRY_WINDOW, StoreError,
+    StoreFuture, UNCLAIMED,
 };
 pub use export::{
     EXPORT_FORMAT, EXPORT_LINE_BYTES_MAX, EXPORT_VERSION, ImportError, SessionDocument, export,

@@ -5,9 +5,11 @@ use crate::error::Error;
 use crate::frames::Outgoing;
 use crate::{metrics, turn_log};
 use aiex_session::{
-    Actor, Append, Appended, Command, Event, ExpectedSeq, Recorded, Rejection, StoreError, decide,
+    Actor, Append, Appended, Command, Event, ExpectedSeq, RETRY_WINDOW, Recorded, Rejection,
+    StoreError, decide,
 };
 use std::time::Duration;
+use tokio::time::Instant;
 
 impl SessionActor {
     /// Decides one command and commits what it comes to.
@@ -83,13 +85,16 @@ impl SessionActor {
         self.broadcast(&Outgoing::Event(recorded));
     }
 
-    /// Repeats an append under its own id while the shard has no leader, for a bounded time.
+    /// Repeats an append under its own id after a quick failure, such as a lost answer.
     async fn append_with_retry(&self, append: &Append) -> Result<Appended, Error> {
         const ATTEMPTS: u32 = 6;
+        let deadline = Instant::now() + RETRY_WINDOW;
         let mut pause = Duration::from_millis(50);
         for _ in 1..ATTEMPTS {
             match self.dependencies.store.append(append.clone()).await {
-                Err(StoreError::Unavailable(_)) => tokio::time::sleep(pause).await,
+                Err(StoreError::Unavailable(_)) if Instant::now() < deadline => {
+                    tokio::time::sleep(pause).await;
+                }
                 other => return other.map_err(failed),
             }
             pause *= 2;

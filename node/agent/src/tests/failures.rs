@@ -143,3 +143,15 @@ async fn a_stopped_agent_takes_nobody_in() {
     assert_eq!(refused, Some(Error::ShuttingDown));
     assert_eq!(world.types().await.last(), Some(&"model_call_intended"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_append_that_waited_for_a_leader_does_not_wait_again() {
+    let world = World::new(vec![vec![says("x")]]);
+    let (agent, store) = world.node_with_session().await;
+    let mut client = world.watch(&agent, 0).await;
+    let before = store.appends();
+    store.fail([Fault::WaitedInVain; 6]);
+    client.ask("r1").await;
+    assert_eq!(client.refusal().await, (ErrorCode::Unavailable, true));
+    assert_eq!(store.appends(), before + 1);
+}

@@ -141,3 +141,14 @@ async fn a_relayed_call_is_never_relayed_again_nor_kept_waiting() {
     );
     assert_eq!(begun.elapsed(), Duration::ZERO);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_try_that_waited_is_repeated_for_a_new_owner_only() {
+    for (then, is_repeated) in [(THERE, false), (Owner::Unknown, false), (Owner::Here, true)] {
+        let seen = Seen::of(&[THERE, then]);
+        let mut search = search(&seen);
+        assert!(matches!(search.way().await, Ok(Way::There(_))));
+        tokio::time::advance(RETRY_WINDOW).await;
+        assert_eq!(search.settled(unavailable()).await.is_none(), is_repeated);
+    }
+}

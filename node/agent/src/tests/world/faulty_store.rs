@@ -15,6 +15,8 @@ pub(in crate::tests) enum Fault {
     Unavailable,
     /// Done, and the answer lost.
     AnswerLost,
+    /// Refused after the whole wait for a leader.
+    WaitedInVain,
 }
 
 #[derive(Debug, Default)]
@@ -96,6 +98,10 @@ impl FaultyStore {
             Some(Fault::Unavailable) => return unavailable(),
             Some(Fault::AnswerLost) => {
                 self.kept.append(append).await?;
+                return unavailable();
+            }
+            Some(Fault::WaitedInVain) => {
+                tokio::time::advance(aiex_session::RETRY_WINDOW).await;
                 return unavailable();
             }
             None => {}
