@@ -8,11 +8,12 @@ use aiex_storage::DataDir;
 use futures_util::future::join_all;
 
 use crate::{
-    Config, Error, Handle, leadership_transfer,
+    Config, Error, Handle,
+    background::{BackgroundTasks, spawn_background_tasks},
+    leadership_transfer,
     peer_requests::PeerRequests,
     quota,
     startup::{PeerPort, Startup},
-    tasks::{self, BackgroundTasks},
 };
 
 /// The running cluster side of a node. Ends with [`Coordinator::shutdown`].
@@ -64,7 +65,7 @@ impl Coordinator {
         }
         // Known before the first request comes.
         quota::refresh_limits(&local).await?;
-        let background_tasks = tasks::spawn_background_tasks(&local);
+        let background_tasks = spawn_background_tasks(&local);
         let shards = local.table().shard_count();
         tracing::info!(node = %local.node, cluster = %local.cluster, shards, "groups started");
         let handle = Handle::new(local);

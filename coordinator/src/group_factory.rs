@@ -74,7 +74,12 @@ impl GroupFactory {
                 Group::start_replicated(parts, Replication { link, bootstrap }).await?
             }
         };
-        tasks::spawn_failure_watch(started.stopped(), self.failure.clone());
+        let (stopped, failure) = (started.stopped(), self.failure.clone());
+        tasks::spawn_failure_watch(async move {
+            if let Some(reason) = stopped.await {
+                failure.record(reason.into());
+            }
+        });
         Ok(Arc::new(started))
     }
 }

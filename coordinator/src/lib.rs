@@ -4,6 +4,7 @@
 //! [`Handle`] proposes, reads, stores blobs and keeps the registry. What the bytes mean is the business of the
 //! [`StateMachine`] given at the start: this crate knows no session and no model.
 
+mod background;
 mod backup;
 mod blob_repair;
 mod blobs;

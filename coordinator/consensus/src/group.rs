@@ -42,7 +42,7 @@ use crate::{
 };
 
 pub use leadership::Leadership;
-pub(crate) use leadership::LeadershipWatcher;
+use leadership::LeadershipWatcher;
 pub use membership::{GroupMembership, MembershipVersion};
 use stores::Stores;
 
@@ -226,14 +226,15 @@ impl Group {
         opened.note();
 
         let (watcher, leadership) = LeadershipWatcher::new(node, &raft);
-        tasks::spawn_leadership_watcher(watcher);
+        tasks::spawn_leadership_watcher(watcher.run());
         let (sender, queue) = mpsc::channel(QUEUE);
-        let task = tasks::spawn_proposer(Proposer {
+        let proposer = Proposer {
             group,
             raft: raft.clone(),
             queue,
             unflushed,
-        });
+        };
+        let task = tasks::spawn_proposer(proposer.run());
         let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_BYTES));
         Ok(Self {
             id: group,

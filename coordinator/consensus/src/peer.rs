@@ -45,8 +45,6 @@ pub use peer_requests::{HandlerFuture, MAX_REQUEST_BYTES, PeerRequestHandler, as
 use peer_requests::{LateServices, PeerChannels};
 pub(crate) use raft_network::GroupNetwork;
 pub use security::{PeerSecurity, PeerTls};
-pub(crate) use server_connection::ServerConnection;
-pub(crate) use snapshot_transfer::IncomingSnapshot;
 pub use transport::{Connecting, PeerListener, SimulatedNetwork};
 
 /// Frames that wait for one connection at most.
@@ -268,7 +266,7 @@ impl PeerLink {
                 state,
                 counters: Arc::clone(&inner.counters),
             };
-            tasks::spawn_client_connection(&inner.tasks, cancel.clone(), connection);
+            tasks::spawn_until_cancelled(&inner.tasks, cancel.clone(), connection.run());
             handle
         };
         let peer = Arc::new(Peer {

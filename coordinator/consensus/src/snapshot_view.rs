@@ -54,7 +54,7 @@ impl SnapshotView {
             taken,
             requests: queue,
         };
-        tasks::spawn_snapshot_view(never_blocks, holder);
+        tasks::spawn_snapshot_view(never_blocks, holder.run());
         wait.await.map_err(|_| closed())?;
         Ok(Self { requests })
     }

@@ -18,23 +18,18 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use crate::{
-    group::LeadershipWatcher,
-    peer::{ClientConnection, IncomingSnapshot, ServerConnection},
-    proposer::Proposer,
-    snapshot_view::SnapshotViewTask,
-};
-
 /// Starts the proposer of a group.
 #[allow(clippy::disallowed_methods, reason = "the one file that spawns")]
-pub(crate) fn spawn_proposer(proposer: Proposer) -> JoinHandle<()> {
-    tokio::spawn(proposer.run())
+pub(crate) fn spawn_proposer(
+    proposer: impl Future<Output = ()> + Send + 'static,
+) -> JoinHandle<()> {
+    tokio::spawn(proposer)
 }
 
 /// Starts to follow who leads a group.
 #[allow(clippy::disallowed_methods, reason = "the one file that spawns")]
-pub(crate) fn spawn_leadership_watcher(watcher: LeadershipWatcher) {
-    tokio::spawn(watcher.run());
+pub(crate) fn spawn_leadership_watcher(watcher: impl Future<Output = ()> + Send + 'static) {
+    tokio::spawn(watcher);
 }
 
 /// Runs `work` on a blocking thread, or here and now if it `never_blocks` for a disk.
@@ -50,10 +45,13 @@ pub(crate) async fn run_on_disk<T: Send + 'static>(
 
 /// Starts what holds a view: a thread, unless it `never_blocks` for a disk.
 #[allow(clippy::disallowed_methods, reason = "the one file that spawns")]
-pub(crate) fn spawn_snapshot_view(never_blocks: bool, holder: SnapshotViewTask) {
+pub(crate) fn spawn_snapshot_view(
+    never_blocks: bool,
+    holder: impl Future<Output = ()> + Send + 'static,
+) {
     match never_blocks {
-        true => drop(tokio::spawn(holder.run())),
-        false => drop(spawn_blocking(|| Handle::current().block_on(holder.run()))),
+        true => drop(tokio::spawn(holder)),
+        false => drop(spawn_blocking(|| Handle::current().block_on(holder))),
     }
 }
 
@@ -65,29 +63,11 @@ pub(crate) fn spawn_peer_server(
     tasks.spawn(server);
 }
 
-/// Starts one connection to a peer.
-pub(crate) fn spawn_client_connection(
+/// Starts a connection or a snapshot transfer of a peer link.
+pub(crate) fn spawn_until_cancelled(
     tasks: &TaskTracker,
     cancel: CancellationToken,
-    connection: ClientConnection,
+    work: impl Future<Output = ()> + Send + 'static,
 ) {
-    tasks.spawn(async move { cancel.run_until_cancelled(connection.run()).await });
-}
-
-/// Starts to serve one connection of a peer.
-pub(crate) fn spawn_server_connection(
-    tasks: &TaskTracker,
-    cancel: CancellationToken,
-    connection: ServerConnection,
-) {
-    tasks.spawn(async move { cancel.run_until_cancelled(connection.run()).await });
-}
-
-/// Starts to receive a state.
-pub(crate) fn spawn_incoming_snapshot(
-    tasks: &TaskTracker,
-    cancel: CancellationToken,
-    receiving: IncomingSnapshot,
-) {
-    tasks.spawn(async move { cancel.run_until_cancelled(receiving.run()).await });
+    tasks.spawn(cancel.run_until_cancelled_owned(work));
 }

@@ -6,10 +6,12 @@ use crate::config::{Config, PromptLimits};
 use crate::context_windows::Windows;
 use crate::error::Error;
 use crate::frame_queue::frame_queue;
-use crate::frames::ExecutorInfo;
-use crate::session_actor::{ActorParts, MAILBOX_MAX, Message, NewNote, Note, NoteAdded};
+use crate::frames::{AttachmentNumbers, ExecutorInfo};
+use crate::session_actor::{
+    ActorParts, MAILBOX_MAX, Message, NewNote, Note, NoteAdded, SessionActor,
+};
 use crate::sessions::denied;
-use crate::tasks::{self, AttachmentNumbers};
+use crate::tasks;
 use aiex_context::WorkspaceStore;
 use aiex_llm::{Gateway, OFFLINE, Templates};
 use aiex_security::{Marker, Permit, SessionArchive, SessionCreate, SessionWrite};
@@ -342,7 +344,7 @@ impl Agent {
             stopping: self.inner.stopping.clone(),
             tracker: self.inner.tracker.clone(),
         };
-        tasks::session_actor(self.clone(), parts, (sender.clone(), receiver));
+        start_actor(self.clone(), parts, (sender.clone(), receiver));
         Ok(sender)
     }
 
@@ -374,5 +376,47 @@ impl Agent {
 
     pub(crate) fn tracker(&self) -> &TaskTracker {
         &self.inner.tracker
+    }
+}
+
+/// Runs one session's actor. Owner: the agent's table. Ends: idle, refused by the log, or shutdown.
+fn start_actor(
+    agent: Agent,
+    parts: ActorParts,
+    mailbox: (mpsc::Sender<Message>, mpsc::Receiver<Message>),
+) {
+    let (sender, receiver) = mailbox;
+    let session = parts.session;
+    // a root: the session outlives the call that woke it
+    let span = tracing::info_span!(parent: None, "session", session = %session, shard = tracing::field::Empty);
+    if let Some(shard) = parts.dependencies.shard_of(session) {
+        span.record("shard", shard);
+    }
+    let tracker = parts.tracker.clone();
+    tasks::spawn(&tracker, span, async move {
+        match SessionActor::load(parts, receiver).await {
+            Ok(actor) => actor.run().await,
+            Err(failed) => refuse_waiting(failed.mailbox, failed.error).await,
+        }
+        agent.forget(session, &sender);
+    });
+}
+
+/// Tells everyone who was waiting for the session why it could not be loaded.
+async fn refuse_waiting(mut mailbox: mpsc::Receiver<Message>, error: Error) {
+    mailbox.close();
+    while let Some(message) = mailbox.recv().await {
+        match message {
+            Message::Attach { reply, .. } => {
+                let _ = reply.send(Err(error.clone()));
+            }
+            Message::Archive { reply, .. } => {
+                let _ = reply.send(Err(error.clone()));
+            }
+            Message::Note(note) => {
+                let _ = note.reply.send(Err(error.clone()));
+            }
+            _ => {}
+        }
     }
 }

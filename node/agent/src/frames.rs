@@ -92,3 +92,13 @@ pub struct ExecutorInfo {
     /// Those of [`aiex_tools::TERMS`] that it understands.
     pub terms: Vec<String>,
 }
+
+/// Numbers attachments; the newest executor is the one with the highest number.
+#[derive(Debug, Default)]
+pub(crate) struct AttachmentNumbers(std::sync::atomic::AtomicU64);
+
+impl AttachmentNumbers {
+    pub(crate) fn next(&self) -> AttachmentId {
+        self.0.fetch_add(1, std::sync::atomic::Ordering::Relaxed)
+    }
+}

@@ -7,6 +7,7 @@
 mod clients;
 mod commits;
 mod model_calls;
+mod model_tasks;
 mod notes;
 mod steps;
 mod tool_calls;

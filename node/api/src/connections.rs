@@ -49,7 +49,7 @@ pub(crate) async fn serve(mut listener: TcpListener, router: Router, stopping: C
             tracing::debug!(%error, "a connection keeps its defaults");
         }
         let (router, stopping) = (router.clone(), stopping.clone());
-        tasks::connection(&connections, async move {
+        tasks::spawn(&connections, async move {
             let _place = place;
             serve_connection(stream, router, stopping, HEADERS_WITHIN).await;
         });

@@ -2,7 +2,6 @@
 //!
 //! Both end gracefully when their token is cancelled: no new connections, running calls finish.
 
-use crate::connections;
 use crate::grpc::admin_service::AdminService;
 use crate::grpc::budget_service::BudgetService;
 use crate::grpc::cluster_service::ClusterService;
@@ -16,8 +15,8 @@ use crate::layers::authenticate::authenticate;
 use crate::layers::trace::trace;
 use crate::peer_workspaces::PeerWorkspaces;
 use crate::services::{Readiness, Services};
-use crate::tasks;
 use crate::workspace_copies::Copies;
+use crate::{connections, settings, tasks};
 use aiex_proto::FILE_DESCRIPTOR_SET;
 use aiex_proto::peer::v1::workspace_copies_server::{SERVICE_NAME, WorkspaceCopiesServer};
 use aiex_proto::v1::admin_server::AdminServer;
@@ -32,6 +31,8 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
+use tonic_health::ServingStatus;
+use tonic_health::server::HealthReporter;
 
 /// Most bytes of one message between clients and nodes: an outcome with two whole files of 4 MiB, escaped.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 32 << 20;
@@ -47,8 +48,8 @@ pub async fn serve_clients(
 ) -> Result<(), crate::Error> {
     let routes = peer_routes(Arc::clone(&services)).await?;
     services.coordinator.serve_to_peers(routes);
-    tasks::settings(&services);
-    tasks::rotation(&services);
+    services.spawn(settings::follow(Arc::clone(&services)));
+    services.spawn(settings::rotate(Arc::clone(&services.journal)));
     let contract = client_router(Arc::clone(&services)).await?;
     let router = http::client_port(services, contract);
     connections::serve(listener, router, stopping).await;
@@ -117,7 +118,10 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
     });
     let templates = TemplatesServer::new(TemplateService::new(&services));
     health.set_serving::<SessionsServer<SessionService>>().await;
-    tasks::health_until_draining(&services, health);
+    tasks::spawn(
+        &services.tracker,
+        report_draining(services.stopping(), health),
+    );
     let reflection = tonic_reflection::server::Builder::configure()
         .register_encoded_file_descriptor_set(FILE_DESCRIPTOR_SET)
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
@@ -137,4 +141,15 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
     let identity = axum::middleware::from_fn_with_state(Arc::clone(&services.tokens), authenticate);
     let trace = axum::middleware::from_fn(trace);
     Ok(router.layer(identity).layer(trace))
+}
+
+/// Tells health watchers when the node drains.
+async fn report_draining(stopping: CancellationToken, health: HealthReporter) {
+    stopping.cancelled().await;
+    health
+        .set_service_status("", ServingStatus::NotServing)
+        .await;
+    health
+        .set_not_serving::<SessionsServer<SessionService>>()
+        .await;
 }

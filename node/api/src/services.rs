@@ -4,6 +4,7 @@ use crate::cluster_view::Vitals;
 use crate::owner_routing::OwnerSearch;
 use crate::peers::Peers;
 use crate::relay::Caller;
+use crate::tasks;
 use crate::tokens::TokenDirectory;
 use aiex_agent::Agent;
 use aiex_budget::Budgets;
@@ -14,6 +15,7 @@ use aiex_llm::Gateway;
 use aiex_session::SessionId;
 use std::sync::Arc;
 use std::time::Instant;
+use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -87,6 +89,11 @@ fn resident_bytes() -> u64 {
 }
 
 impl Services {
+    /// Starts work that ends at the latest when the node stops; [`tasks`] lists it.
+    pub(crate) fn spawn(&self, work: impl Future + Send + 'static) -> JoinHandle<()> {
+        tasks::spawn_until(&self.tracker, self.stopping(), work)
+    }
+
     pub(crate) fn node_id(&self) -> String {
         self.coordinator.node_id().to_string()
     }

@@ -6,7 +6,6 @@
 use crate::peers::Peers;
 use crate::relay::{Caller, Relay};
 use crate::services::Services;
-use crate::tasks;
 use aiex_coordinator::NodeId;
 use aiex_proto::v1;
 use bytes::Bytes;
@@ -72,7 +71,7 @@ impl Copies {
             UploadCopy {
                 node,
                 files,
-                sent: tasks::upload_copy(services, sent),
+                sent: services.spawn(sent),
             }
         });
         UploadCopies(copies.collect())

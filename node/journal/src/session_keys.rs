@@ -7,7 +7,7 @@ use crate::cluster_keys::KnownRing;
 use crate::entry::{from_bytes, to_bytes};
 use crate::error::Error;
 use aiex_security::{KeyId, KeyRing, SessionSealer, wrapped_by};
-use aiex_session::{Event, SessionId, StoreError, request_digest};
+use aiex_session::{SessionId, request_digest};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use uuid::Uuid;

@@ -64,7 +64,7 @@ impl v1::peers_server::Peers for PeerService {
             request.into_inner(),
             out,
         );
-        tasks::spawn_server_connection(&self.tasks, self.cancel.clone(), connection);
+        tasks::spawn_until_cancelled(&self.tasks, self.cancel.clone(), connection.run());
         let answers: Self::ExchangeStream = Box::pin(ReceiverStream::new(answers));
         let mut response = Response::new(answers);
         let hello = v1::Hello {

@@ -21,7 +21,6 @@ use tokio::{
 
 use super::lock;
 
-pub(crate) use incoming::IncomingSnapshot;
 pub(super) use incoming::SnapshotService;
 pub(super) use outgoing::OutgoingSnapshot;
 

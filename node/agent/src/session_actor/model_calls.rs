@@ -2,6 +2,7 @@
 //!
 //! Assembling and calling run in tasks of their own; the actor stays free to hear a cancel.
 
+use super::model_tasks::{self, ModelTask};
 use super::{ModelFailure, SessionActor};
 use crate::answer_checks::{self, Answer};
 use crate::clock::{Moment, now};
@@ -11,7 +12,6 @@ use crate::frames::{DeltaKind, Outgoing};
 use crate::grounding::Doubts;
 use crate::metrics;
 use crate::prompt::{Call, Prepared};
-use crate::tasks::{self, ModelTask};
 use crate::turn::with_own_call_ids;
 use aiex_llm::{Reply, StreamEvent};
 use aiex_session::{Actor, Command, TurnEnd};
@@ -73,7 +73,7 @@ impl SessionActor {
             said: String::new(),
             said_more: false,
         });
-        tasks::model_preparation(&self.tracker, task, Arc::clone(&self.dependencies), call);
+        model_tasks::model_preparation(&self.tracker, task, Arc::clone(&self.dependencies), call);
     }
 
     pub(super) async fn model_prepared(
@@ -106,7 +106,7 @@ impl SessionActor {
         let token = call.token.clone();
         if let Some(task) = self.model_task(call_id, &token) {
             let dependencies = Arc::clone(&self.dependencies);
-            tasks::model_call(&self.tracker, task, dependencies, prepared.request);
+            model_tasks::model_call(&self.tracker, task, dependencies, prepared.request);
         }
         Ok(())
     }

@@ -3,7 +3,6 @@
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::services::Services;
-use crate::tasks;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, admin_server::Admin};
 use aiex_security::{
@@ -38,7 +37,7 @@ impl Admin for AdminService {
         let (pieces, ready) = mpsc::channel(PIECES_WAITING);
         let (done, ended) = oneshot::channel();
         let services = Arc::clone(&self.services);
-        tasks::backup(&self.services, async move {
+        self.services.spawn(async move {
             let written = back_up(&services, pieces).await;
             // Nobody listens when the client is gone.
             let _ = done.send(written);

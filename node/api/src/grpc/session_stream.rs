@@ -13,7 +13,6 @@ use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::relayed_stream::RelayedStream;
 use crate::services::Services;
-use crate::tasks;
 use aiex_agent::{Attachment, AttachmentSender};
 use aiex_proto::v1;
 use aiex_security::{Permit, SessionWrite};
@@ -104,7 +103,7 @@ fn live(
     let (refusals, refused) = mpsc::channel(REFUSALS_WAITING_MAX);
     let let_go = CancellationToken::new();
     let reading = read_frames(frames, attachment.sender(), refusals);
-    tasks::client_frames(&services, let_go.clone(), reading);
+    services.spawn(let_go.clone().run_until_cancelled_owned(reading));
     let (stopping, tokens) = (services.stopping(), Arc::clone(&services.tokens));
     let live = Live {
         attachment,

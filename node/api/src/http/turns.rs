@@ -10,7 +10,6 @@ use super::gateway::body;
 use crate::convert::error::Refusal;
 use crate::layers::authenticate::bearer;
 use crate::services::Services;
-use crate::tasks;
 use aiex_dialect::RefusalKind;
 use aiex_proto::code::ErrorCode;
 use aiex_session::Task;
@@ -114,7 +113,7 @@ async fn begin(desk: &Desk, request: Request) -> Result<mpsc::Receiver<String>, 
     let contract = Contract::new(desk.contract.clone(), &parts.headers)?;
     let conversation = contract.ask(question).await?;
     let (lines, waiting) = mpsc::channel(LINES_WAITING_MAX);
-    tasks::answer(&desk.services, conversation.tell(lines));
+    desk.services.spawn(conversation.tell(lines));
     Ok(waiting)
 }
 

@@ -52,7 +52,7 @@ impl v1::bulk_server::Bulk for SnapshotService {
             parcels: request.into_inner(),
             out,
         };
-        tasks::spawn_incoming_snapshot(&self.tasks, self.cancel.clone(), receiving);
+        tasks::spawn_until_cancelled(&self.tasks, self.cancel.clone(), receiving.run());
         Ok(Response::new(Box::pin(ReceiverStream::new(receipts))))
     }
 }

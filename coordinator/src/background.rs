@@ -1,0 +1,32 @@
+//! The loops that run for as long as a node does.
+
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
+
+use crate::{
+    blob_repair, disk_maintenance, local_node::LocalNode,
+    membership_reconciler::MembershipReconciler, placement_loop, quota,
+    replica_reconciler::ReplicaReconciler,
+};
+
+/// The background tasks of a node. Dropping them ends them.
+pub(crate) type BackgroundTasks = JoinSet<()>;
+
+/// Starts the background tasks; some of them only for a node with peers.
+pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>) -> BackgroundTasks {
+    let mut tasks = JoinSet::new();
+    tasks.spawn(placement_loop::watch_table_changes(Arc::clone(local)));
+    tasks.spawn(quota::watch_limits(Arc::clone(local)));
+    tasks.spawn(quota::refresh_leases(Arc::clone(local)));
+    tasks.spawn(quota::run_ledger_clock(Arc::clone(local)));
+    tasks.spawn(disk_maintenance::scrub(Arc::clone(local)));
+    if local.peers.is_some() {
+        tasks.spawn(disk_maintenance::publish_disk_space(Arc::clone(local)));
+        tasks.spawn(placement_loop::run_placement_loop(Arc::clone(local)));
+        tasks.spawn(ReplicaReconciler::new(Arc::clone(local)).run());
+        tasks.spawn(MembershipReconciler::new(Arc::clone(local)).run());
+        tasks.spawn(blob_repair::repair_blobs(Arc::clone(local)));
+    }
+    tasks
+}

@@ -1,0 +1,186 @@
+//! What a model call does beside its actor: assembling the prompt and reading the answer.
+
+use crate::agent::Dependencies;
+use crate::grounding::{Doubts, Reading};
+use crate::prompt::{Call, prepare};
+use crate::session_actor::{Message, ModelFailure};
+use crate::tasks;
+use aiex_llm::{ErrorKind, ModelRequest, Reply, StreamEvent};
+use aiex_session::ErrorCode;
+use futures_util::{FutureExt, StreamExt};
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::Span;
+
+/// What a task of a model call tells its actor with, and what ends it.
+pub(super) struct ModelTask {
+    pub(super) call_id: String,
+    pub(super) mailbox: mpsc::Sender<Message>,
+    pub(super) cancel: CancellationToken,
+    /// The span of the turn.
+    pub(super) turn: Span,
+}
+
+/// Assembles a call's prompt off the async workers: it reads files and counts tokens. Owner: the session's actor,
+/// by `cancel`. Ends: with the prompt.
+pub(super) fn model_preparation(
+    tracker: &TaskTracker,
+    task: ModelTask,
+    dependencies: Arc<Dependencies>,
+    call: Call,
+) {
+    let span = tracing::info_span!(parent: &task.turn, "model_prompt", call = %task.call_id);
+    tasks::spawn(tracker, span, async move {
+        let work = tokio::task::spawn_blocking(move || prepare(&dependencies, call));
+        let prepared = tokio::select! {
+            () = task.cancel.cancelled() => return,
+            prepared = work => prepared,
+        };
+        let prepared = prepared.unwrap_or_else(|error| Err(defect(&error.to_string())));
+        let call_id = task.call_id;
+        let message = Message::ModelPrepared { call_id, prepared };
+        let _ = task.mailbox.send(message).await;
+    });
+}
+
+/// Reads one answer of a model. Owner: the session's actor, by `cancel`. Ends: with the answer.
+pub(super) fn model_call(
+    tracker: &TaskTracker,
+    task: ModelTask,
+    dependencies: Arc<Dependencies>,
+    request: ModelRequest,
+) {
+    let span = tracing::info_span!(parent: &task.turn, "model_call", call = %task.call_id, model = %request.model);
+    tasks::spawn(tracker, span, async move {
+        let work = read_answer(&dependencies, request, &task.call_id, &task.mailbox);
+        // without a word from here the turn would wait for ever
+        let work = AssertUnwindSafe(work).catch_unwind();
+        let outcome = tokio::select! {
+            () = task.cancel.cancelled() => return,
+            outcome = work => outcome.unwrap_or_else(|_| Err(defect("the provider panicked"))),
+        };
+        if let Err(failure) = outcome {
+            let call_id = task.call_id;
+            let message = Message::ModelFailed { call_id, failure };
+            let _ = task.mailbox.send(message).await;
+        }
+    });
+}
+
+fn defect(reason: &str) -> ModelFailure {
+    ModelFailure {
+        code: ErrorCode::Internal,
+        message: format!("the model was not asked to the end: {reason}"),
+        hint: "see the log of the node".to_owned(),
+        retryable: false,
+    }
+}
+
+async fn read_answer(
+    dependencies: &Arc<Dependencies>,
+    request: ModelRequest,
+    call_id: &str,
+    mailbox: &mpsc::Sender<Message>,
+) -> Result<(), ModelFailure> {
+    let reading = Reading::of(&request);
+    let model = request.model.clone();
+    let asked = request.prompt_tokens + u64::from(request.output_tokens_max);
+    let mut stream = match dependencies.gateway.call(request).await {
+        Ok(stream) => stream,
+        Err(error) if fits_when_smaller(dependencies, &model, asked, &error) => {
+            let call_id = call_id.to_owned();
+            let _ = mailbox.send(Message::PromptTooLong { call_id }).await;
+            return Ok(());
+        }
+        Err(error) => return Err(model_failure(error)),
+    };
+    while let Some(event) = stream.next().await {
+        let call_id = call_id.to_owned();
+        let message = match event.map_err(model_failure)? {
+            StreamEvent::Finished(reply) => {
+                let (reply, doubts) = read_through(reading, dependencies, reply).await;
+                let message = Message::ModelReplied {
+                    call_id,
+                    reply,
+                    doubts,
+                };
+                // an actor that is gone has left the turn to another node
+                let _ = mailbox.send(message).await;
+                return Ok(());
+            }
+            event => Message::ModelSpoke { call_id, event },
+        };
+        if mailbox.send(message).await.is_err() {
+            return Ok(());
+        }
+    }
+    Err(ModelFailure {
+        code: ErrorCode::ProviderFailed,
+        message: "the answer ended before it was whole".to_owned(),
+        hint: "try again".to_owned(),
+        retryable: true,
+    })
+}
+
+/// True when a server refused the prompt and named its window, which is heeded from now on.
+fn fits_when_smaller(
+    dependencies: &Dependencies,
+    model: &str,
+    asked: u64,
+    error: &aiex_llm::Error,
+) -> bool {
+    let ErrorKind::ContextTooLong {
+        window_tokens: Some(window),
+    } = error.kind
+    else {
+        return false;
+    };
+    let learnt = dependencies.windows.learn(model, window, asked);
+    if learnt {
+        tracing::info!(
+            model,
+            window,
+            "the prompt was too long; a smaller one is made"
+        );
+    }
+    learnt
+}
+
+/// Reads an answer against the project, off the async workers: what it means, and what it makes up.
+async fn read_through(
+    reading: Option<Reading>,
+    dependencies: &Arc<Dependencies>,
+    reply: Reply,
+) -> (Reply, Doubts) {
+    let Some(reading) = reading else {
+        return (reply, Doubts::default());
+    };
+    let (workspaces, as_it_came) = (Arc::clone(&dependencies.workspaces), reply.clone());
+    let work = tokio::task::spawn_blocking(move || reading.read(&workspaces, reply));
+    work.await.unwrap_or_else(|error| {
+        tracing::warn!(%error, "an answer is taken as it came");
+        (as_it_came, Doubts::default())
+    })
+}
+
+fn model_failure(error: aiex_llm::Error) -> ModelFailure {
+    let code = match &error.kind {
+        ErrorKind::UnknownModel => ErrorCode::NotFound,
+        ErrorKind::Offline | ErrorKind::ContextTooLong { .. } | ErrorKind::Unsupported => {
+            ErrorCode::InvalidArgument
+        }
+        ErrorKind::Quota | ErrorKind::Budget { .. } => ErrorCode::BudgetReached,
+        ErrorKind::Limit { .. } => ErrorCode::LimitReached,
+        ErrorKind::Config { .. } | ErrorKind::Template => ErrorCode::Internal,
+        _ => ErrorCode::ProviderFailed,
+    };
+    ModelFailure {
+        code,
+        retryable: error.retryable(),
+        message: error.message,
+        hint: error.hint,
+    }
+}
