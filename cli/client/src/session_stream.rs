@@ -11,7 +11,7 @@ mod tests;
 
 use crate::client::service;
 use crate::retry::Backoff;
-use crate::{Client, Error};
+use crate::{Client, Error, payload_of};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::client_frame::Frame as ClientSays;
 use aiex_proto::v1::server_frame::Frame as ServerSays;
@@ -21,6 +21,7 @@ use aiex_proto::v1::{
     ServerFrame, SessionEvent, ToolCall, ToolResult,
 };
 use pending::Pending;
+use serde_json::Value;
 use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -100,6 +101,8 @@ pub struct SessionStream {
     open: OpenSession,
     link: Link,
     pending: Pending,
+    /// Number and payload of the newest event, until the caller takes it.
+    parsed: Option<(u64, Value)>,
     ready: VecDeque<StreamItem>,
     attached_before: bool,
     gaps: u32,
@@ -130,6 +133,7 @@ impl SessionStream {
         let mut stream = Self {
             client: client.clone(),
             pending: Pending::new(),
+            parsed: None,
             link: Link::Down {
                 since: Instant::now(),
                 backoff: Backoff::new(REATTACH_BASE_MS, REATTACH_DELAY_MS_MAX),
@@ -292,6 +296,12 @@ impl SessionStream {
         Ok(())
     }
 
+    /// As [`payload_of`] for an event of this stream, which has parsed its newest one already.
+    pub fn take_payload(&mut self, event: &SessionEvent) -> Value {
+        let parsed = self.parsed.take_if(|(seq, _)| *seq == event.seq);
+        parsed.map_or_else(|| payload_of(event), |(_, payload)| payload)
+    }
+
     fn receive_event(&mut self, event: SessionEvent) -> Result<(), Error> {
         if event.seq <= self.open.last_seq {
             return Ok(());
@@ -316,7 +326,9 @@ impl SessionStream {
         }
         self.gaps = 0;
         self.open.last_seq = event.seq;
-        self.pending.settle(&event);
+        let payload = payload_of(&event);
+        self.pending.settle(&event, &payload);
+        self.parsed = Some((event.seq, payload));
         self.ready.push_back(StreamItem::Event(event));
         Ok(())
     }

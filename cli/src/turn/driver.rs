@@ -11,7 +11,7 @@ use crate::interrupt::Interrupt;
 use crate::local_node::LocalNode;
 use crate::state::Decision;
 use crate::tool_host::{Finished, Limits, ToolHost, denied};
-use aiex_client::{Client, SessionStream, StreamItem, payload_of};
+use aiex_client::{Client, SessionStream, StreamItem};
 use aiex_contract::Event;
 use aiex_proto::v1::{ApprovalAnswer, ApprovalRequest, Prompt, ToolResult};
 use aiex_tools::{ToolCall, ToolOutcome, needs_approval};
@@ -139,7 +139,7 @@ impl Driver<'_> {
     pub(super) async fn item(&mut self, item: StreamItem) -> Result<(), Error> {
         match item {
             StreamItem::Event(recorded) => {
-                let payload = payload_of(&recorded);
+                let payload = self.stream.take_payload(&recorded);
                 let event = Event::received(&payload);
                 let ours = event
                     .as_ref()

@@ -2,7 +2,7 @@
 
 use aiex_proto::v1::SessionEvent;
 use aiex_proto::v1::client_frame::Frame;
-use serde::Deserialize;
+use serde_json::Value;
 use std::collections::{BTreeMap, HashSet};
 
 /// How a question of the server relates to what this client already knows.
@@ -24,14 +24,6 @@ pub(super) struct Pending {
     frames: BTreeMap<u64, Frame>,
     tools_in_hand: HashSet<String>,
     approvals_in_hand: HashSet<String>,
-}
-
-/// The few fields of an event that settle a frame.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Proof {
-    request_id: String,
-    call_id: String,
 }
 
 impl Pending {
@@ -86,22 +78,22 @@ impl Pending {
     }
 
     /// Forgets what a committed event proves. An event that cannot be read proves nothing.
-    pub(super) fn settle(&mut self, event: &SessionEvent) {
-        let proof = || serde_json::from_str::<Proof>(&event.payload_json).unwrap_or_default();
+    pub(super) fn settle(&mut self, event: &SessionEvent, payload: &Value) {
+        let field = |name: &str| payload[name].as_str().unwrap_or_default();
+        let (request_id, call_id) = (field("request_id"), field("call_id"));
         match event.r#type.as_str() {
             "turn_started" => {
-                let proof = proof();
-                self.drop_where(|frame| matches!(frame, Frame::Prompt(prompt) if prompt.request_id == proof.request_id));
+                self.drop_where(|frame| matches!(frame, Frame::Prompt(prompt) if prompt.request_id == request_id));
             }
             "tool_call_finished" => {
-                let proof = proof();
-                self.tools_in_hand.remove(&proof.call_id);
-                self.drop_where(|frame| matches!(frame, Frame::ToolResult(result) if result.call_id == proof.call_id));
+                self.tools_in_hand.remove(call_id);
+                self.drop_where(
+                    |frame| matches!(frame, Frame::ToolResult(result) if result.call_id == call_id),
+                );
             }
             "approval_decided" => {
-                let proof = proof();
-                self.approvals_in_hand.remove(&proof.call_id);
-                self.drop_where(|frame| matches!(frame, Frame::ApprovalAnswer(answer) if answer.call_id == proof.call_id));
+                self.approvals_in_hand.remove(call_id);
+                self.drop_where(|frame| matches!(frame, Frame::ApprovalAnswer(answer) if answer.call_id == call_id));
             }
             "turn_finished" => {
                 // No question of a finished turn can be answered any more; a later prompt and results stay open.
@@ -143,11 +135,12 @@ fn same_subject(a: &Frame, b: &Frame) -> bool {
 mod tests {
     use super::*;
     use aiex_proto::v1::ToolResult;
+    use serde_json::json;
 
-    fn event(kind: &str, payload: &str) -> SessionEvent {
+    fn event(kind: &str) -> SessionEvent {
         SessionEvent {
             r#type: kind.to_owned(),
-            payload_json: payload.to_owned(),
+
             ..Default::default()
         }
     }
@@ -156,14 +149,14 @@ mod tests {
     fn what_became_of_a_call_is_told_after_the_end_of_its_turn_too() {
         let mut pending = Pending::new();
         assert!(matches!(pending.tool_asked("c"), Asked::New));
-        pending.settle(&event("turn_finished", r#"{"turn":1}"#));
+        pending.settle(&event("turn_finished"), &json!({"turn": 1}));
         let result = Frame::ToolResult(ToolResult {
             call_id: "c".to_owned(),
             ..Default::default()
         });
         assert!(pending.keep(result.clone()));
         assert_eq!(pending.frames(), [result]);
-        pending.settle(&event("tool_call_finished", r#"{"call_id":"c"}"#));
+        pending.settle(&event("tool_call_finished"), &json!({"call_id": "c"}));
         assert_eq!(pending.frames(), []);
     }
 }
