@@ -3,6 +3,7 @@
 //! The facade over the crates beside it, for those who need most of them; only they know tree-sitter.
 
 pub mod dependencies;
+mod merge;
 
 pub use aiex_explanation::{
     Evidence, Explanation, Fact, Section, explain, offline_answer, render_markdown,
@@ -29,3 +30,4 @@ pub use aiex_syntax::parts::parts;
 pub use aiex_syntax::sources::{SourceText, is_document};
 pub use aiex_syntax::{MAX_PARSED_BYTES, SyntaxError, SyntaxTree, parse, syntax_errors};
 pub use aiex_testing::{self as test_gen, measurement, mutation};
+pub use merge::merge_definitions;
