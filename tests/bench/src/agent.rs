@@ -27,6 +27,8 @@ pub(crate) struct Model {
     pub(crate) name: String,
     /// Where aider is, if it is to be compared.
     pub(crate) aider: Option<PathBuf>,
+    /// Only the contender of this name.
+    pub(crate) contender: Option<String>,
     /// Only tasks whose names contain one of these.
     pub(crate) tasks: Vec<String>,
     /// Goes on with the attempts of an earlier run.
@@ -45,6 +47,9 @@ struct Outcome {
     tokens_written: u64,
     seconds: f64,
     why: String,
+    /// All that the assistant printed, to see why an attempt failed.
+    #[serde(default)]
+    printed: String,
 }
 
 pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
@@ -59,6 +64,12 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
     if let Some(aider) = &model.aider {
         contenders.push(Contender::aider(aider, &folder, &meter.address(), model)?);
     }
+    contenders.retain(|it| {
+        model
+            .contender
+            .as_ref()
+            .is_none_or(|only| only == it.name())
+    });
     let mut attempts = Attempts::open(&bench.results, model.resume)?;
     let wanted = |task: &&Task| {
         model.tasks.is_empty() || model.tasks.iter().any(|part| task.name.contains(part))
@@ -96,11 +107,12 @@ fn attempt(
 ) -> anyhow::Result<Outcome> {
     let before = meter.counted();
     let started = Instant::now();
-    let mut ended_well = true;
+    let (mut ended_well, mut printed) = (true, String::new());
     for (number, question) in task.ask.iter().enumerate() {
         let answer = contender.ask(place, task, question, number > 0);
         let answer = answer.with_context(|| format!("{} on {}", contender.name(), task.name))?;
         ended_well &= answer.ended_well;
+        printed += &answer.text;
         std::fs::write(place.join(format!("answer-{number}.txt")), answer.text)?;
     }
     let seconds = started.elapsed().as_secs_f64();
@@ -119,6 +131,7 @@ fn attempt(
         tokens_written: used.written,
         seconds,
         why,
+        printed,
     })
 }
 
@@ -148,8 +161,8 @@ fn tell(report: &mut Report, contenders: &[Contender], outcomes: &[Vec<Outcome>]
     let done = |outcomes: &[Outcome]| sum(outcomes, |one| one.done.into());
     let tokens = |outcomes: &[Outcome]| sum(outcomes, |one| one.tokens_read + one.tokens_written);
     let peer = outcomes.get(1);
-    for (place, (contender, outcomes)) in contenders.iter().zip(outcomes).enumerate() {
-        let ours = place == 0;
+    for (contender, outcomes) in contenders.iter().zip(outcomes) {
+        let ours = matches!(contender, Contender::Aiex(_));
         let mut add = |what: &str, value: f64, unit, goal: Option<Goal>| {
             let line = Line::new(AREA, format!("{}: {what}", contender.name()), value, unit);
             report.add(match goal.filter(|_| ours) {

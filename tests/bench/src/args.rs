@@ -64,6 +64,9 @@ pub(crate) struct Args {
     /// The program `aider`, to let it do the same tasks
     #[arg(long, value_name = "FILE")]
     pub(crate) aider: Option<PathBuf>,
+    /// Only this one does the tasks; with --resume the other's attempts are kept
+    #[arg(long, value_name = "NAME", value_parser = ["aiex", "aider"])]
+    pub(crate) contender: Option<String>,
     /// Only the tasks whose names contain this; may be repeated
     #[arg(long, value_name = "TEXT")]
     pub(crate) task: Vec<String>,
@@ -97,6 +100,7 @@ impl Args {
             server,
             name: self.model.clone(),
             aider: self.aider.clone(),
+            contender: self.contender.clone(),
             tasks: self.task.clone(),
             resume: self.resume,
         })

@@ -120,7 +120,10 @@ impl Task {
             let mut command = Command::new("git");
             command.args(arguments).current_dir(place).output()
         };
-        let edited = !git(&["status", "--porcelain"])?.stdout.is_empty();
+        // answers and an assistant's own notes lie in the project, too
+        let edited = !git(&["status", "--porcelain", "lib", "test"])?
+            .stdout
+            .is_empty();
         // aider commits what it changes
         let changed = edited || git(&["rev-list", "--count", "HEAD"])?.stdout != b"1\n";
         let own = mix_test(place)?;
