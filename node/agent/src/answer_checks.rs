@@ -56,7 +56,7 @@ enum Objection {
     Unwritten(Vec<String>),
     /// The request names these files; no call touched them.
     Untouched(Vec<String>),
-    /// A change was asked for, and the answer holds code that went into no file.
+    /// A change was asked for, and the answer has code, or words alone, that went into no file.
     Unchanged,
     /// What was changed last does not hold: the rung that failed.
     Failing(String),
@@ -92,7 +92,7 @@ impl Objection {
                 listed(names)
             ),
             Self::Unwritten(reasons) => format!(
-                "Not written: {}. Write the whole file again, without that mistake.",
+                "Not written: {}. No file was changed: write them again, without that mistake.",
                 reasons.join("; ")
             ),
             Self::Untouched(paths) => format!(
@@ -141,7 +141,8 @@ pub(crate) fn settle(
     if by_engine || answer.content.iter().any(calls) {
         return Settled::default();
     }
-    let objections = objections(answer);
+    let tools = limits.of_route(&answer.turn.model, None).tools;
+    let objections = objections(answer, tools);
     let remark = |text| ContentBlock::Text { text };
     let remarks = objections.iter().filter_map(Objection::to_person);
     let cut_off =
@@ -153,7 +154,7 @@ pub(crate) fn settle(
     }
 }
 
-fn objections(answer: &Answer<'_>) -> Vec<Objection> {
+fn objections(answer: &Answer<'_>, tools: Tools) -> Vec<Objection> {
     let says = |block: &ContentBlock| match block {
         ContentBlock::Text { text } => !text.trim().is_empty(),
         ContentBlock::Other { .. } => true,
@@ -189,7 +190,7 @@ fn objections(answer: &Answer<'_>) -> Vec<Objection> {
         objections.push(Objection::Unwritten(unwritten.clone()));
     } else if !untouched.is_empty() {
         objections.push(Objection::Untouched(untouched));
-    } else if only_shows_code(answer) {
+    } else if only_shows_code(answer) || (tools == Tools::None && !changed && wants_change(turn)) {
         objections.push(Objection::Unchanged);
     }
     objections
@@ -209,6 +210,28 @@ fn only_shows_code(answer: &Answer<'_>) -> bool {
     };
     let shows = |block: &ContentBlock| matches!(block, ContentBlock::Text { text } if text.lines().map(str::trim).any(is_code));
     request::asks_for_change(text) && !tried && answer.content.iter().any(shows)
+}
+
+fn wants_change(turn: &Turn) -> bool {
+    matches!(&turn.task, Task::Ask { text } if request::asks_for_change(text))
+}
+
+/// True when the verdict of the last change ends the turn of a model without tools. Such a model has nothing to look up, so
+/// another call would only retell what holds; of a change that fails it is told once.
+pub(crate) fn ends_with_verdict(turn: &Turn, limits: &Config) -> bool {
+    let calls = &turn.finished_tool_calls;
+    let Some(verdict) = calls.last().and_then(|call| call.verdict.as_ref()) else {
+        return false;
+    };
+    if !wants_change(turn) || limits.of_route(&turn.model, None).tools != Tools::None {
+        return false;
+    }
+    if verdict.passed() {
+        return request::untouched_files(turn).is_empty()
+            && turn.last_stop != Some(StopReason::MaxTokens);
+    }
+    let verdicts = calls.iter().filter_map(|call| call.verdict.as_ref());
+    verdicts.filter(|verdict| !verdict.passed()).count() > 1
 }
 
 /// The failed rung of the last verdict.
@@ -238,7 +261,12 @@ fn consequences(
             .iter()
             .filter(|call| call.name.starts_with(CHECK))
     };
-    let was_told = |objection: &&Objection| checks().any(|call| call.name == objection.check());
+    let tools = limits.of_route(&turn.model, None).tools;
+    let was_told = |objection: &&Objection| {
+        // a model without tools is asked to mend it together with the verdict
+        let with_verdict = tools == Tools::None && matches!(objection, Objection::Failing(_));
+        with_verdict || checks().any(|call| call.name == objection.check())
+    };
     let may_ask = turn.model_calls < limits.model_calls_max
         && turn.tool_calls < limits.tool_calls_max
         && checks().count() < ASKED_AGAIN_MAX;
@@ -255,12 +283,7 @@ fn consequences(
                 Objection::Unfounded(names) | Objection::Untouched(names) => names.as_slice(),
                 _ => &[],
             };
-            own_call(
-                call_id,
-                objection.check(),
-                names,
-                objection.to_model(limits.of_route(&turn.model, None).tools),
-            )
+            own_call(call_id, objection.check(), names, objection.to_model(tools))
         }
         (_, Some(Objection::Empty)) => vec![fail(format!("{named} answered nothing, twice"))],
         (_, Some(Objection::NothingCreated)) => {

@@ -3,11 +3,11 @@
 //! What becomes of the names is said in [`crate::answer_checks`].
 
 use crate::offline_engine::IndexedSources;
-use crate::written_calls;
+use crate::written_calls::{self, AnswerFiles, ChangedFiles};
 use aiex_analysis::unfounded;
 use aiex_context::{ProjectIndex, WorkspaceStore};
 use aiex_llm::{ModelRequest, OFFLINE, Reply};
-use aiex_session::{ContentBlock, StopReason, Task};
+use aiex_session::{ContentBlock, StopReason, Task, Turn};
 use std::sync::Arc;
 
 /// What an answer is read with: what was asked, of whom, about which project.
@@ -16,6 +16,7 @@ pub(crate) struct Reading {
     task: Task,
     tools: Vec<String>,
     workspace_id: String,
+    changed: ChangedFiles,
 }
 
 /// What speaks against an answer.
@@ -29,11 +30,12 @@ pub(crate) struct Doubts {
 
 impl Reading {
     /// `None` for the offline engine, which says what it means.
-    pub(crate) fn of(request: &ModelRequest) -> Option<Self> {
+    pub(crate) fn of(request: &ModelRequest, turn: &Turn) -> Option<Self> {
         (request.model != OFFLINE).then(|| Self {
             task: request.task.clone(),
             tools: request.tools.iter().map(|tool| tool.name.clone()).collect(),
             workspace_id: request.workspace_id.clone(),
+            changed: ChangedFiles::of(turn),
         })
     }
 
@@ -48,8 +50,14 @@ impl Reading {
         let tools: Vec<&str> = self.tools.iter().map(String::as_str).collect();
         reply.content = written_calls::understood(reply.content, &tools);
         if let Some(index) = &index {
-            (reply.content, doubts.unwritten) =
-                written_calls::as_calls(reply.content, &self.task, index);
+            let files = AnswerFiles {
+                task: &self.task,
+                index,
+                changed: &self.changed,
+                has_tools: !tools.is_empty(),
+                is_cut_off: reply.stop == StopReason::MaxTokens,
+            };
+            (reply.content, doubts.unwritten) = files.as_call(reply.content);
         }
         let calls = reply.content.iter().filter(|block| is_call(block)).count();
         if calls > 0 && reply.stop == StopReason::EndTurn {

@@ -68,6 +68,34 @@ pub(crate) fn asks_for_change(text: &str) -> bool {
     false
 }
 
+/// The names that a request wants gone: `Shop.Cart.total` of "Rename Shop.Cart.total/1 to sum".
+pub(crate) fn names_given_up(text: &str) -> Vec<&str> {
+    const VERBS: [&str; 7] = [
+        "delete", "drop", "inline", "move", "remove", "rename", "replace",
+    ];
+    const FILLERS: [&str; 5] = ["the", "function", "macro", "private", "unused"];
+    let words = text
+        .split_whitespace()
+        .map(|word| word.trim_matches(['`', ',', '.', ';']));
+    let words: Vec<&str> = words.filter(|word| !FILLERS.contains(word)).collect();
+    let objects = words
+        .windows(2)
+        .filter(|pair| VERBS.contains(&pair[0].to_lowercase().as_str()));
+    objects
+        .filter_map(|pair| pair[1].split(['/', '(']).next())
+        .collect()
+}
+
+/// Whether a request wants a function gone from the file that has this source.
+pub(crate) fn gives_up_function(text: &str, source: &str, function: &str) -> bool {
+    names_given_up(text)
+        .into_iter()
+        .any(|name| match name.rsplit_once('.') {
+            Some((module, name)) => name == function && source.contains(&format!("{module} do")),
+            None => name == function,
+        })
+}
+
 /// The files that the request of a turn wants changed and that no call of it touched. Empty for all but free requests.
 pub(crate) fn untouched_files(turn: &Turn) -> Vec<String> {
     let Task::Ask { text } = &turn.task else {

@@ -34,7 +34,7 @@ const FILE_TOKENS_MIN: u32 = 40;
 /// Of a longer file the parts are shown that were found.
 const WHOLE_TOKENS_MAX: u32 = 4_000;
 
-pub(crate) const HOW_TO_CHANGE: &str = "To change files, write each one whole into your answer: `<file path=\"…\">`, its new text, `</file>`.";
+pub(crate) const HOW_TO_CHANGE: &str = "To change files, write each one whole into your answer: `<file path=\"…\">`, its new text, `</file>`. Leave out files that do not change, and explain nothing.";
 
 /// What stands before the conversation, the same in all prompts until a new beginning.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -3,6 +3,7 @@
 //! Nothing here waits, calls or remembers. A node that takes a session over replays its events and asks the
 //! same question; the answer is the same, so the work goes on where it stood (ADR 0003).
 
+use crate::answer_checks::ends_with_verdict;
 use crate::config::Config;
 use crate::fallback::speaker;
 use crate::own_answers::{self, Asked};
@@ -100,6 +101,9 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
         .is_some_and(|message| message.role == Role::Assistant);
     // calls that may not run are answered so by the next call of the model
     if answered && asked.is_empty() && !awaits_judgement(state, turn) {
+        return Step::Finish(TurnEnd::Completed);
+    }
+    if ends_with_verdict(turn, limits) {
         return Step::Finish(TurnEnd::Completed);
     }
     if turn.model_calls >= limits.model_calls_max {

@@ -5,9 +5,10 @@ mod as_written;
 mod files;
 mod garbled;
 mod json;
+mod new_text;
 
 pub(crate) use as_written::as_written;
-pub(crate) use files::as_calls;
+pub(crate) use files::{AnswerFiles, ChangedFiles};
 
 use aiex_session::ContentBlock;
 use serde_json::{Map, Value};

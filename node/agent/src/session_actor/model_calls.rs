@@ -9,7 +9,7 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::fallback;
 use crate::frames::{DeltaKind, Outgoing};
-use crate::grounding::Doubts;
+use crate::grounding::{Doubts, Reading};
 use crate::metrics;
 use crate::prompt::{Call, Prepared};
 use crate::turn::with_own_call_ids;
@@ -106,7 +106,9 @@ impl SessionActor {
         let token = call.token.clone();
         if let Some(task) = self.model_task(call_id, &token) {
             let dependencies = Arc::clone(&self.dependencies);
-            model_tasks::model_call(&self.tracker, task, dependencies, prepared.request);
+            let turn = self.state.turn.as_ref();
+            let reading = turn.and_then(|turn| Reading::of(&prepared.request, turn));
+            model_tasks::model_call(&self.tracker, task, dependencies, prepared.request, reading);
         }
         Ok(())
     }

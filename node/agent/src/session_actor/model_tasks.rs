@@ -52,10 +52,17 @@ pub(super) fn model_call(
     task: ModelTask,
     dependencies: Arc<Dependencies>,
     request: ModelRequest,
+    reading: Option<Reading>,
 ) {
     let span = tracing::info_span!(parent: &task.turn, "model_call", call = %task.call_id, model = %request.model);
     tasks::spawn(tracker, span, async move {
-        let work = read_answer(&dependencies, request, &task.call_id, &task.mailbox);
+        let work = read_answer(
+            &dependencies,
+            request,
+            reading,
+            &task.call_id,
+            &task.mailbox,
+        );
         // without a word from here the turn would wait for ever
         let work = AssertUnwindSafe(work).catch_unwind();
         let outcome = tokio::select! {
@@ -82,10 +89,10 @@ fn defect(reason: &str) -> ModelFailure {
 async fn read_answer(
     dependencies: &Arc<Dependencies>,
     request: ModelRequest,
+    reading: Option<Reading>,
     call_id: &str,
     mailbox: &mpsc::Sender<Message>,
 ) -> Result<(), ModelFailure> {
-    let reading = Reading::of(&request);
     let model = request.model.clone();
     let asked = request.prompt_tokens + u64::from(request.output_tokens_max);
     let mut stream = match dependencies.gateway.call(request).await {

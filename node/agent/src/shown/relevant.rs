@@ -1,7 +1,7 @@
 //! Which files matter to a request: those it names, those that a search finds, and the tests of both when tests are meant.
 
 use crate::prompt::Call;
-use crate::request::{asks_for_change, is_file};
+use crate::request::{asks_for_change, is_file, names_given_up};
 use aiex_context::{Hit, ProjectIndex};
 use aiex_session::{ContentBlock, Task};
 
@@ -120,7 +120,7 @@ pub(super) fn paths(index: &ProjectIndex, question: &str, hits: &[Hit]) -> Vec<(
     paths
 }
 
-/// The files that these ones call, for a change; for a question the files that call them.
+/// The files that these ones call, for a change; for a question, or a function that is to go, the files that call them.
 pub(super) fn neighbours(
     index: &ProjectIndex,
     question: &str,
@@ -128,6 +128,7 @@ pub(super) fn neighbours(
 ) -> Vec<(String, String)> {
     let graph = index.graph();
     let is_change = asks_for_change(question);
+    let given_up = names_given_up(question);
     let mut neighbours: Vec<(String, String)> = Vec::new();
     let sources = shown
         .iter()
@@ -135,7 +136,10 @@ pub(super) fn neighbours(
     for (path, _) in sources {
         let chunks = graph.file(path).into_iter().flat_map(|file| &file.chunks);
         for chunk in chunks {
-            let near: Vec<(&str, String)> = if is_change {
+            let goes = given_up
+                .iter()
+                .any(|name| name.rsplit('.').next() == Some(&chunk.name));
+            let near: Vec<(&str, String)> = if is_change && !goes {
                 let called = graph.callees(&chunk.id).into_iter();
                 let file = called.filter_map(|edge| graph.module(edge.to_module));
                 file.map(|(_, file)| (file.path.as_str(), format!("called by {path}")))
@@ -183,6 +187,6 @@ fn asks_for_configuration(question: &str) -> bool {
         "release",
         "environment",
     ];
-    let question = question.to_lowercase();
+    let question = question.to_lowercase().replace("mix test", "");
     WORDS.iter().any(|word| question.contains(word))
 }

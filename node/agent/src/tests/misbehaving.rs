@@ -48,7 +48,23 @@ async fn ask(text: &str, scripts: Vec<Vec<Line>>) -> Story {
 
 /// Has a turn done with an executor that writes what it is told; code with `broken` in it does not compile.
 async fn turn(task: Task, model: &str, scripts: Vec<Vec<Line>>) -> Story {
-    let world = World::assembling(scripts);
+    turn_in(World::assembling(scripts), task, model).await
+}
+
+async fn ask_without_tools(text: &str, answers: &[&str]) -> Story {
+    let mut world = World::assembling(answers.iter().map(|it| vec![says(it)]).collect());
+    world.config.route = vec![crate::RouteLimits {
+        model: "scripted".to_owned(),
+        context_window: None,
+        output_tokens_max: None,
+        temperature: None,
+        tools: crate::Tools::None,
+    }];
+    let text = text.to_owned();
+    turn_in(world, Task::Ask { text }, "").await
+}
+
+async fn turn_in(world: World, task: Task, model: &str) -> Story {
     let (agent, _) = world.node_with_session().await;
     let mut client = world.work(&agent, 0).await;
     let prompt = Prompt {
@@ -107,7 +123,7 @@ async fn turn(task: Task, model: &str, scripts: Vec<Vec<Line>>) -> Story {
 
 fn outcome(name: &str, arguments: &str) -> String {
     let arguments: Value = serde_json::from_str(arguments).unwrap();
-    let writes = name == "write_file";
+    let writes = matches!(name, "write_file" | "edit_files");
     let broken = arguments["content"]
         .as_str()
         .is_some_and(|text| text.contains("broken"));
@@ -384,4 +400,47 @@ async fn who_chose_a_model_hears_that_it_created_nothing() {
     assert_eq!(story.asked, 2);
     story.run.retain(|tool| tool != "write_file");
     assert!(story.run.is_empty(), "{:?}", story.run);
+}
+
+fn marked(path: &str, code: &str) -> String {
+    format!("<file path=\"{path}\">\n{code}\n</file>\n")
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_tools_the_files_of_an_answer_are_one_change_and_its_verdict_is_the_end() {
+    let code = marked("lib/cart.ex", &FILES[0].1.replace("total", "sum"));
+    let test = marked(
+        "test/cart_test.exs",
+        "test \"sums\", do: assert(Cart.sum([]) == 0)",
+    );
+    let story =
+        ask_without_tools("Rename Cart.total/1 to sum/1.", &[&(code.clone() + &test)]).await;
+    assert_eq!(
+        (story.end, story.asked, story.approved),
+        (TurnEnd::Completed, 1, 1)
+    );
+    assert_eq!(story.run, ["edit_files"]);
+    let half = code + &marked("test/cart_test.exs", "test \"sums\" do");
+    let story = ask_without_tools("Rename Cart.total/1 to sum/1.", &[&half]).await;
+    assert_eq!((story.run.len(), story.asked), (0, 2));
+    assert!(story.answer.contains("Not written: `test/cart_test.exs`"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_tools_a_failing_change_is_told_once() {
+    let tries = [1, 2, 3].map(|n| marked("lib/cart.ex", &format!("def count(_), do: broken({n})")));
+    let story = ask_without_tools("Add count/1.", &[&tries[0], &tries[1], &tries[2]]).await;
+    assert_eq!((story.asked, story.run.len()), (2, 2));
+    let story = ask_without_tools("Add count/1.", &[&tries[0]]).await;
+    assert_eq!((story.asked, story.run.len()), (2, 1));
+    assert!(story.answer.ends_with("does not hold: compile failed."));
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_tools_words_alone_do_not_pass_for_a_change() {
+    let story = ask_without_tools("Fix the total.", &["I fixed it."]).await;
+    assert_eq!(
+        (story.asked, story.answer.as_str()),
+        (2, "I fixed it.\nNo file was changed.")
+    );
 }

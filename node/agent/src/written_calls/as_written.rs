@@ -1,19 +1,15 @@
 //! A conversation for a model that is told of no tools: the files of its answers stand as it wrote them, and what became of
 //! them below. So its next prompt begins with its own words, which its server has in the cache, and it goes on in the same form.
 
-use super::files::{CLOSES, OPENS};
+use super::files::{CLOSES, OPENS, WholeFile};
 use crate::answer_checks::CHECK;
 use aiex_session::{ContentBlock, Message, Role};
-use serde::Deserialize;
 
 /// The first line of a verdict. What stands above it repeats the file.
 const VERDICT: &str = "\nparse ";
-
-#[derive(Deserialize)]
-struct WholeFile {
-    path: String,
-    content: String,
-}
+/// Without it a small model explains a failure, or repeats its answer.
+const MEND: &str =
+    "\nSay in one sentence what is wrong. Then write the corrected file, and no other.";
 
 /// Gives the conversation with those calls as text, and their results, too.
 pub(crate) fn as_written(mut messages: Vec<Message>) -> Vec<Message> {
@@ -43,12 +39,15 @@ fn write_out(content: &mut Vec<ContentBlock>) -> Vec<(String, String)> {
             begins.push((id.clone(), String::new()));
             return false;
         }
-        let file = (name == "write_file").then(|| serde_json::from_str(arguments));
-        let Some(Ok(WholeFile { path, content })) = file else {
+        let Some(files) = WholeFile::of_call(name, arguments) else {
             return true;
         };
-        texts.push(format!("{OPENS}{path}\">\n{content}{CLOSES}"));
-        begins.push((id.clone(), format!("{path}: ")));
+        let marked = |WholeFile { path, content }: &WholeFile| {
+            format!("{OPENS}{path}\">\n{content}{CLOSES}")
+        };
+        texts.extend(files.iter().map(marked));
+        let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
+        begins.push((id.clone(), format!("{}: ", paths.join(", "))));
         false
     });
     if content.is_empty() && texts.is_empty() {
@@ -78,7 +77,13 @@ fn tell_results(content: &mut [ContentBlock], begins: &[(String, String)]) {
             let verdict = output
                 .find(VERDICT)
                 .map_or(&**output, |at| &output[at + 1..]);
-            let text = format!("{begin}{verdict}");
+            let failed = |line: &str| line.split([' ', ':']).nth(1) == Some("failed");
+            let mend = if verdict.lines().any(failed) {
+                MEND
+            } else {
+                ""
+            };
+            let text = format!("{begin}{verdict}{mend}");
             *block = ContentBlock::Text { text };
         }
     }
@@ -118,6 +123,9 @@ mod tests {
         let file = "I add it:\n\n<file path=\"lib/a.ex\">\ndefmodule A do\nend\n</file>";
         assert_eq!(shown[0].content, [text(file), call("2", "read_file")]);
         let verdict = "lib/a.ex: parse passed\ncompile failed";
-        assert_eq!(shown[1].content, [text(verdict), result("2")]);
+        assert_eq!(
+            shown[1].content,
+            [text(&format!("{verdict}{MEND}")), result("2")]
+        );
     }
 }

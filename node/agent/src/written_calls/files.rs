@@ -1,79 +1,176 @@
 //! Whole files that a model writes into its answer, each fenced below its path, where a change was asked for.
 
-use super::garbled::without_broken_change;
+use super::new_text::{Rewrite, is_elixir};
 use crate::request::{asks_for_change, is_file};
-use aiex_analysis::syntax_errors;
 use aiex_context::ProjectIndex;
-use aiex_session::{ContentBlock, Task};
+use aiex_session::{ContentBlock, Task, Turn};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
+use std::collections::HashMap;
 use std::ops::Range;
 
 const FENCE: &str = "```";
 /// How requests show files, and models write them after that example.
 pub(super) const OPENS: &str = "<file path=\"";
 pub(super) const CLOSES: &str = "</file>";
-/// What begins something that a whole file must not lose.
-const NAMED: [&str; 3] = ["def", "test \"", "describe \""];
-/// What stands where a model leaves code out.
-const ELIDED: [&str; 4] = ["# ...", "# …", "# existing", "# rest of"];
 
-/// Adds the calls that write the files of an answer, and tells which ones cannot be written, with the reason. Nothing is taken
-/// for a file that would lose a function of the project.
-pub(crate) fn as_calls(
-    content: Vec<ContentBlock>,
-    task: &Task,
-    index: &ProjectIndex,
-) -> (Vec<ContentBlock>, Vec<String>) {
-    let is_call = |block: &ContentBlock| matches!(block, ContentBlock::ToolUse { .. });
-    let wants_files = match task {
-        Task::Ask { text } => asks_for_change(text),
-        Task::CreateModule { dry_run, .. } => !dry_run,
-        _ => false,
-    };
-    if !wants_files || content.iter().any(is_call) {
-        return (content, Vec::new());
+/// A file as the writing tools take it.
+#[derive(Serialize, Deserialize)]
+pub(super) struct WholeFile {
+    pub(super) path: String,
+    pub(super) content: String,
+}
+
+impl WholeFile {
+    /// The files of a call that writes nothing but whole ones.
+    pub(super) fn of_call(name: &str, arguments: &str) -> Option<Vec<Self>> {
+        #[derive(Deserialize)]
+        struct Several {
+            files: Vec<WholeFile>,
+        }
+        match name {
+            "write_file" => Some(vec![serde_json::from_str(arguments).ok()?]),
+            "edit_files" => Some(serde_json::from_str::<Several>(arguments).ok()?.files),
+            _ => None,
+        }
     }
-    let (mut said, mut calls, mut unwritten) = (Vec::new(), Vec::new(), Vec::new());
-    for block in content {
-        let ContentBlock::Text { text } = block else {
-            said.push(block);
-            continue;
+}
+
+/// The files that a turn changed, which its index does not know; with their texts where a call wrote them whole.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct ChangedFiles(HashMap<String, Option<String>>);
+
+impl ChangedFiles {
+    pub(crate) fn of(turn: &Turn) -> Self {
+        let mut texts = HashMap::new();
+        for call in turn
+            .finished_tool_calls
+            .iter()
+            .filter(|call| !call.changed_paths.is_empty())
+        {
+            texts.extend(call.changed_paths.iter().map(|path| (path.clone(), None)));
+            let whole = WholeFile::of_call(&call.name, &call.arguments).unwrap_or_default();
+            texts.extend(
+                whole
+                    .into_iter()
+                    .map(|file| (file.path, Some(file.content))),
+            );
+        }
+        Self(texts)
+    }
+}
+
+/// What the files of an answer are read against.
+pub(crate) struct AnswerFiles<'a> {
+    pub(crate) task: &'a Task,
+    pub(crate) index: &'a ProjectIndex,
+    pub(crate) changed: &'a ChangedFiles,
+    /// A model with tools may only quote what it puts into a fence.
+    pub(crate) has_tools: bool,
+    pub(crate) is_cut_off: bool,
+}
+
+impl AnswerFiles<'_> {
+    /// Puts one call in the place of an answer's files, so that they are approved and verified together. When some cannot be
+    /// written none is, and the reasons are returned.
+    pub(crate) fn as_call(&self, content: Vec<ContentBlock>) -> (Vec<ContentBlock>, Vec<String>) {
+        let is_call = |block: &ContentBlock| matches!(block, ContentBlock::ToolUse { .. });
+        let request = match self.task {
+            _ if content.iter().any(is_call) => return (content, Vec::new()),
+            Task::Ask { text } if asks_for_change(text) => text,
+            Task::CreateModule { dry_run: false, .. } => "",
+            _ => return (content, Vec::new()),
         };
-        let (mut rest, mut from) = (String::new(), 0);
-        for Written { path, code, range } in written(&text) {
-            let there = index.source(&path);
-            if there.as_deref() == Some(&*code) {
+        let (mut said, mut files, mut unwritten) =
+            (Vec::new(), Vec::<WholeFile>::new(), Vec::new());
+        for block in &content {
+            let ContentBlock::Text { text } = block else {
+                said.push(block.clone());
                 continue;
-            }
-            let parses = !is_elixir(&path) || syntax_errors(&code).is_empty();
-            let mended = there.as_deref().filter(|_| !parses);
-            let mended = mended.and_then(|there| without_broken_change(there, &code));
-            let code = mended.unwrap_or(code);
-            // a fence may only quote
-            let is_marked = text[range.clone()].trim_start().starts_with(OPENS);
-            if !is_marked && !is_module(&path, &code) {
-                continue;
-            }
-            if let Some(reason) = broken(&path, &code, there.as_deref()) {
-                if is_marked {
-                    unwritten.push(format!("`{path}` {reason}"));
+            };
+            let (mut rest, mut from) = (String::new(), 0);
+            for file in written(text) {
+                let earlier = files.iter().find(|it| it.path == file.path);
+                match self.new_text(&file, text, request, earlier) {
+                    Ok(None) => {}
+                    Ok(Some(content)) => {
+                        rest.push_str(&text[from..file.range.start]);
+                        from = file.range.end;
+                        files.retain(|it| it.path != file.path);
+                        files.push(WholeFile {
+                            path: file.path,
+                            content,
+                        });
+                    }
+                    Err(reason) => unwritten.push(format!("`{}` {reason}", file.path)),
                 }
-                continue;
             }
-            rest.push_str(&text[from..range.start]);
-            from = range.end;
-            calls.push(ContentBlock::ToolUse {
-                id: format!("written-{}", calls.len()),
-                name: "write_file".to_owned(),
-                arguments: json!({ "path": path, "content": code }).to_string(),
-            });
+            rest.push_str(&text[from..]);
+            if !rest.trim().is_empty() {
+                said.push(ContentBlock::Text { text: rest });
+            }
         }
-        rest.push_str(&text[from..]);
-        if !rest.trim().is_empty() {
-            said.push(ContentBlock::Text { text: rest });
+        if files.is_empty() || !unwritten.is_empty() {
+            return (content, unwritten);
+        }
+        let (name, arguments) = match &files[..] {
+            [file] => ("write_file", json!(file)),
+            _ => ("edit_files", json!({ "files": files })),
+        };
+        said.push(ContentBlock::ToolUse {
+            id: "written".to_owned(),
+            name: name.to_owned(),
+            arguments: arguments.to_string(),
+        });
+        (said, Vec::new())
+    }
+
+    /// `None` for a file that is only quoted. `earlier` is the same file further up in the answer.
+    fn new_text(
+        &self,
+        file: &Written,
+        answer: &str,
+        request: &str,
+        earlier: Option<&WholeFile>,
+    ) -> Result<Option<String>, String> {
+        let (indexed, changed) = (
+            self.index.source(&file.path),
+            self.changed.0.get(&file.path),
+        );
+        let on_disk = changed.and_then(Option::as_deref).or(indexed.as_deref());
+        let there = earlier.map(|it| it.content.as_str()).or(on_disk);
+        let is_marked = answer[file.range.clone()].trim_start().starts_with(OPENS);
+        let is_meant = is_marked || (!self.has_tools && is_elixir(&file.path) && there.is_some());
+        // of a file that was edited in parts only the old text is known
+        let is_known = !matches!(changed, Some(None));
+        let is_copy = |text: &str| {
+            [there, on_disk]
+                .into_iter()
+                .flatten()
+                .any(|it| it.trim() == text.trim())
+        };
+        if is_copy(&file.code) || !(is_meant || is_module(&file.path, &file.code)) {
+            return Ok(None);
+        }
+        if self.is_cut_off && file.range.end == answer.len() {
+            let is_repeated = there.is_some_and(|there| there.starts_with(file.code.trim_end()));
+            return if is_repeated {
+                Ok(None)
+            } else {
+                Err("was cut off".to_owned())
+            };
+        }
+        let rewrite = Rewrite {
+            path: &file.path,
+            there,
+            request,
+            may_merge: is_meant && is_known,
+        };
+        match rewrite.text(file.code.clone()) {
+            Err(reason) if is_marked => Err(reason),
+            text => Ok(text.ok().filter(|text| !is_copy(text))),
         }
     }
-    (said.into_iter().chain(calls).collect(), unwritten)
 }
 
 /// A file in a text.
@@ -154,44 +251,8 @@ fn path_in(line: &str) -> Option<String> {
     (paths.next().is_none() && words.len() <= WORDS_MAX).then_some(path)
 }
 
-fn is_elixir(path: &str) -> bool {
-    path.ends_with(".ex") || path.ends_with(".exs")
-}
-
 fn is_module(path: &str, code: &str) -> bool {
     is_elixir(path) && code.contains("defmodule ")
-}
-
-/// Why a text is not the whole file that it should be.
-fn broken(path: &str, code: &str, there: Option<&str>) -> Option<String> {
-    if ELIDED.iter().any(|mark| code.contains(mark)) {
-        return Some("is not there as a whole".to_owned());
-    }
-    if !is_elixir(path) {
-        return None;
-    }
-    if let Some(error) = syntax_errors(code).first() {
-        return Some(format!(
-            "cannot be parsed: line {}, {}",
-            error.line, error.message
-        ));
-    }
-    let lost = heads(there?).find(|head| !code.contains(head));
-    lost.map(|head| format!("would lose `{head}`"))
-}
-
-/// `def total(` and `test "it sums"`, as far as the name goes.
-fn heads(text: &str) -> impl Iterator<Item = &str> {
-    let heads = text
-        .lines()
-        .map(str::trim)
-        .filter(|line| NAMED.iter().any(|word| line.starts_with(word)));
-    heads.map(|line| {
-        line.split(['(', ','])
-            .next()
-            .unwrap_or(line)
-            .trim_end_matches(" do")
-    })
 }
 
 #[cfg(test)]
@@ -225,25 +286,5 @@ mod tests {
             assert_eq!(left, rest, "{text}");
         }
         assert_eq!(written("<file path=\"no file\">\nx\n</file>"), []);
-    }
-
-    #[test]
-    fn a_file_that_would_lose_a_function_or_a_test_is_not_whole() {
-        let there = "defmodule ATest do\n  test \"it sums\" do\n  end\nend\n";
-        let more = there.replace("  test", "  test \"new\" do\n  end\n\n  test");
-        let other = there.replace("it sums", "new");
-        assert_eq!(broken("README.md", "# Shop\n", Some("# Cart\n")), None);
-        assert_eq!(broken("config/config.exs", "import Config\n", None), None);
-        let unclosed = there.replacen("  end\n", "", 1);
-        for (code, expected) in [
-            (&more, None),
-            (&other, Some("would lose `test \"it sums\"`")),
-            (&unclosed, Some("cannot be parsed")),
-        ] {
-            let reason = broken("test/a_test.exs", code, Some(there));
-            assert_eq!(reason.is_some(), expected.is_some(), "{code}");
-            let told = reason.unwrap_or_default();
-            assert!(told.starts_with(expected.unwrap_or_default()), "{told}");
-        }
     }
 }

@@ -1,0 +1,152 @@
+//! The text that a file gets when a model writes it into its answer: whole, with a garbled line, or only in part.
+
+use super::garbled::without_broken_change;
+use crate::request::gives_up_function;
+use aiex_analysis::{merge_definitions, syntax_errors};
+
+/// What begins something that a whole file must not lose.
+const NAMED: [&str; 3] = ["def", "test \"", "describe \""];
+/// What stands where a model leaves code out.
+const ELIDED: [&str; 4] = ["# ...", "# …", "# existing", "# rest of"];
+
+/// A file that a model wrote, and what it is held against.
+pub(super) struct Rewrite<'a> {
+    pub(super) path: &'a str,
+    /// Its present text; `None` for a new file.
+    pub(super) there: Option<&'a str>,
+    /// The person's words.
+    pub(super) request: &'a str,
+    /// Whether some of its definitions may stand for the whole.
+    pub(super) may_merge: bool,
+}
+
+impl Rewrite<'_> {
+    /// Gives the file's new text, or why `code` cannot be that. No function or test is lost unless the request says so.
+    pub(super) fn text(&self, mut code: String) -> Result<String, String> {
+        let elides = |code: &str| {
+            let is_new = |mark: &&str| {
+                code.matches(mark).count() > self.there.unwrap_or_default().matches(mark).count()
+            };
+            ELIDED.iter().any(is_new)
+        };
+        let partial = || "is not there as a whole".to_owned();
+        if is_elixir(self.path)
+            && let Some(error) = syntax_errors(&code).first()
+        {
+            let mended = self
+                .there
+                .and_then(|there| without_broken_change(there, &code));
+            code = mended.ok_or_else(|| {
+                format!("cannot be parsed: line {}, {}", error.line, error.message)
+            })?;
+        }
+        let Some(there) = self.there.filter(|_| is_elixir(self.path)) else {
+            return if elides(&code) {
+                Err(partial())
+            } else {
+                Ok(code)
+            };
+        };
+        let is_dropped = |name: &str| gives_up_function(self.request, there, name);
+        let is_lost = |head: &&str| {
+            !code.contains(head)
+                && !head
+                    .split_once(' ')
+                    .is_some_and(|(_, name)| is_dropped(name))
+        };
+        let reason = match heads(there).find(is_lost) {
+            Some(head) => format!("would lose `{head}`"),
+            None if elides(&code) => partial(),
+            None => return Ok(code),
+        };
+        let merged = merge_definitions(there, &code, &is_dropped);
+        merged
+            .filter(|merged| self.may_merge && !elides(merged))
+            .ok_or(reason)
+    }
+}
+
+pub(super) fn is_elixir(path: &str) -> bool {
+    path.ends_with(".ex") || path.ends_with(".exs")
+}
+
+/// `def total(` and `test "it sums"`, as far as the name goes.
+fn heads(text: &str) -> impl Iterator<Item = &str> {
+    let heads = text
+        .lines()
+        .map(str::trim)
+        .filter(|line| NAMED.iter().any(|word| line.starts_with(word)));
+    heads.map(|line| {
+        line.split(['(', ','])
+            .next()
+            .unwrap_or(line)
+            .trim_end_matches(" do")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const THERE: &str = "defmodule A do\n  def a(x), do: x\n\n  def b(x), do: x\nend\n";
+
+    fn text(request: &str, may_merge: bool, code: &str) -> Result<String, String> {
+        Rewrite {
+            path: "lib/a.ex",
+            there: Some(THERE),
+            request,
+            may_merge,
+        }
+        .text(code.to_owned())
+    }
+
+    #[test]
+    fn a_function_goes_only_when_the_request_says_so() {
+        let renamed = THERE.replace("def b", "def c");
+        for request in ["Rename A.b/1 to c/1.", "Please remove the function `b`"] {
+            assert_eq!(text(request, false, &renamed).as_ref(), Ok(&renamed));
+        }
+        for request in [
+            "Add c/1 beside b/1.",
+            "Rename Other.b/1 to c/1.",
+            "Remove the guard of b/1",
+        ] {
+            assert_eq!(
+                text(request, false, &renamed).unwrap_err(),
+                "would lose `def b`"
+            );
+        }
+    }
+
+    #[test]
+    fn a_part_is_merged_unless_a_function_itself_has_a_gap() {
+        let merged = text(
+            "Fix b/1",
+            true,
+            "defmodule A do\n  # ...\n  def b(x), do: 1\nend\n",
+        );
+        assert_eq!(merged, Ok(THERE.replace("b(x), do: x", "b(x), do: 1")));
+        assert!(text("Fix b/1", true, "def b(x) do\n  # ...\n  x\nend\n").is_err());
+        assert!(
+            text("Fix b/1", true, "def b(x) do\n")
+                .unwrap_err()
+                .starts_with("cannot be parsed")
+        );
+    }
+
+    #[test]
+    fn other_files_are_taken_as_they_are() {
+        for (path, there, code) in [
+            ("README.md", Some("# Cart\n"), "# Shop\n"),
+            ("config/config.exs", None, "import Config\n"),
+        ] {
+            let rewrite = Rewrite {
+                path,
+                there,
+                request: "",
+                may_merge: true,
+            };
+            assert_eq!(rewrite.text(code.to_owned()).as_deref(), Ok(code));
+        }
+    }
+}
