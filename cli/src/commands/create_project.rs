@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Workplace};
 use crate::tool_host::Limits;
-use aiex_analysis::project_gen::{self, GeneratedProject, ProjectShape, Wanted};
+use aiex_analysis::project_gen::{self, GeneratedProject, ProjectRequest, ProjectShape};
 use aiex_proto::code::ErrorCode;
 use aiex_tools::ToolCall;
 use report::Report;
@@ -53,7 +53,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit,
 
 fn generate(site: &Site, args: &CreateProject) -> Result<GeneratedProject, Error> {
     let way_up = site.way_up();
-    let wanted = Wanted {
+    let wanted = ProjectRequest {
         app: &site.app,
         module: args.module.as_deref(),
         shape: match (args.umbrella, args.sup) {

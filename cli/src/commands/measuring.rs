@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use crate::tool_host::{Limits, ToolHost};
 use aiex_analysis::CodeGraph;
-use aiex_analysis::measurement::{self, Measurement, Wanted};
+use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_proto::code::ErrorCode;
 use aiex_tools::{TestReport, ToolCall};
 use std::collections::BTreeMap;
@@ -68,9 +68,9 @@ fn refuse_where_limited(workplace: &Workplace) -> Result<(), Error> {
 pub(super) fn measure(
     invocation: &Invocation,
     workplace: &Workplace,
-    runs: Vec<Wanted>,
+    runs: Vec<MeasurementRequest>,
     budget_ms: u64,
-) -> Result<Vec<(Wanted, Measurement)>, Error> {
+) -> Result<Vec<(MeasurementRequest, Measurement)>, Error> {
     let settings = invocation.settings(None)?;
     let starting = ToolHost::start(invocation.tools_place(workplace, &settings))?;
     invocation.block_on(async {
@@ -122,7 +122,7 @@ async fn outcome(host: &mut ToolHost) -> Result<String, Error> {
     Ok(finished.outcome.output)
 }
 
-fn call(wanted: &Wanted) -> ToolCall {
+fn call(wanted: &MeasurementRequest) -> ToolCall {
     let application = wanted
         .subjects
         .first()
@@ -155,7 +155,7 @@ fn report(answer: &str) -> Result<TestReport, Error> {
     })
 }
 
-fn understood(wanted: &Wanted, answer: &str) -> Result<Measurement, Error> {
+fn understood(wanted: &MeasurementRequest, answer: &str) -> Result<Measurement, Error> {
     let report = report(answer)?;
     let mut found = measurement::read(wanted, &report.printed);
     if found.coverage.is_empty() && found.stopped.is_some() && !report.diagnostics.is_empty() {

@@ -9,7 +9,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::target;
-use aiex_analysis::measurement::{MUTANTS_MAX, Wanted, test_files};
+use aiex_analysis::measurement::{MUTANTS_MAX, MeasurementRequest, test_files};
 use aiex_analysis::{CodeGraph, Target};
 use aiex_proto::code::ErrorCode;
 use report::Report;
@@ -23,7 +23,7 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewTests) -> Result<Exit, E
     let root = &tested.workplace.project.root;
     let named = target::resolve(&args.target, &invocation.environment.cwd, root)?;
     let path = test_file(&tested.graph, &named)?;
-    let wanted = Wanted::of_tests(&tested.graph, &tested.texts, &path, MUTANTS_MAX);
+    let wanted = MeasurementRequest::of_tests(&tested.graph, &tested.texts, &path, MUTANTS_MAX);
     let wanted = wanted.ok_or_else(|| {
         Error::refused(
             ErrorCode::NotFound,

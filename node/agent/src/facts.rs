@@ -3,7 +3,7 @@
 
 use crate::offline_engine::{IndexedSources, Refusal, module_of, resolve};
 use crate::shown::item;
-use aiex_analysis::module_gen::{self, ModuleKind, Surroundings, Wanted};
+use aiex_analysis::module_gen::{self, ModuleKind, ModuleRequest, ProjectConventions};
 use aiex_analysis::{Target, explain, read_mix_file, render_markdown};
 use aiex_context::{ProjectIndex, Tokenizer};
 use aiex_session::{Shown, Task};
@@ -135,13 +135,13 @@ fn of_project(index: &ProjectIndex) -> Facts {
 
 /// Where a new module belongs.
 fn place_of(index: &ProjectIndex, name: &str) -> Result<String, Refusal> {
-    let wanted = Wanted {
+    let wanted = ModuleRequest {
         kind: ModuleKind::Plain,
         name,
         description: "",
         fields: &[],
     };
-    let surroundings = Surroundings::read(index.graph(), &IndexedSources(index));
+    let surroundings = ProjectConventions::read(index.graph(), &IndexedSources(index));
     let made = module_gen::create(&wanted, &surroundings);
     let made = made.map_err(|error| Refusal::new(error.to_string(), error.hint()))?;
     Ok(format!(

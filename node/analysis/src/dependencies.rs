@@ -4,7 +4,7 @@
 
 use aiex_graph::{CodeGraph, Resolution};
 use aiex_reading::module::{FileAnalysis, ModuleForm};
-use aiex_refactorings::{Names, Role};
+use aiex_refactorings::{ModuleReferences, ReferenceKind};
 use aiex_syntax::sources::SourceText;
 use aiex_syntax::{call_name, kinds, operand, operator, parse_tree, walk};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,11 +25,11 @@ pub struct Dependency {
 }
 
 /// Lines by the two modules.
-type Places<'a> = BTreeMap<(String, String), BTreeSet<(&'a str, u32)>>;
+type LinesByModules<'a> = BTreeMap<(String, String), BTreeSet<(&'a str, u32)>>;
 
 /// Finds all dependencies between different modules of the project, sorted by their names.
 pub fn between_modules(graph: &CodeGraph, sources: &dyn SourceText) -> Vec<Dependency> {
-    let mut places = Places::new();
+    let mut places = LinesByModules::new();
     for edge in graph.edges() {
         // A protocol does not know who implements it, and quoted code runs elsewhere.
         if edge.resolution != Resolution::Protocol && !edge.call.quoted {
@@ -70,12 +70,12 @@ pub fn between_modules(graph: &CodeGraph, sources: &dyn SourceText) -> Vec<Depen
 }
 
 /// Adds what a file names in code that it runs itself: structs, children of supervisors, behaviours, modules as values.
-fn named<'a>(file: &'a FileAnalysis, text: &str, places: &mut Places<'a>) {
+fn named<'a>(file: &'a FileAnalysis, text: &str, places: &mut LinesByModules<'a>) {
     let Some(tree) = parse_tree(text) else { return };
     let mut stretches = stretches(tree.root_node(), text).into_iter().peekable();
     let mut around: Vec<Stretch> = Vec::new();
     let (mut line, mut counted) = (1, 0);
-    for name in Names::of(tree.root_node(), text, file).found {
+    for name in ModuleReferences::of(tree.root_node(), text, file).found {
         while let Some(next) = stretches.next_if(|next| next.bytes.start <= name.start) {
             around.push(next);
         }
@@ -86,7 +86,7 @@ fn named<'a>(file: &'a FileAnalysis, text: &str, places: &mut Places<'a>) {
             around.pop();
         }
         let runs = around.last().is_none_or(|innermost| innermost.runs);
-        if name.role == Role::Use && runs && !name.inside.is_empty() {
+        if name.role == ReferenceKind::Use && runs && !name.inside.is_empty() {
             let between = text.get(counted..name.start).unwrap_or_default();
             line += between.bytes().filter(|byte| *byte == b'\n').count() as u32;
             counted = name.start;

@@ -10,11 +10,11 @@ pub use aiex_explanation::{
 };
 pub use aiex_findings as findings;
 pub use aiex_generation::{Error as GenerationError, module_gen, project_gen};
-pub use aiex_graph::mentions::unfounded;
 pub use aiex_graph::mix_file::{
     MIX_FILE, MixFile, PathDependency, applications, mix_file_above, outside_dependencies,
     read_mix_file,
 };
+pub use aiex_graph::reference_check::unfounded;
 pub use aiex_graph::{
     CodeGraph, Edge, FunctionName, Resolution, TRACED_CALLS_PATH, Target, TestReach, TracedCall,
     TracedCalls, TracedFile, Unresolved, metrics, read_trace,
@@ -26,7 +26,7 @@ pub use aiex_reading::module::{
 pub use aiex_reading::{analyze_file, otp};
 pub use aiex_refactorings as refactor;
 pub use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind, ParserUsed, Span};
-pub use aiex_syntax::parts::parts;
+pub use aiex_syntax::chunk_splitting::parts;
 pub use aiex_syntax::sources::{SourceText, is_document};
 pub use aiex_syntax::{MAX_PARSED_BYTES, SyntaxError, SyntaxTree, parse, syntax_errors};
 pub use aiex_testing::{self as test_gen, measurement, mutation};

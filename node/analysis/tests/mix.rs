@@ -8,7 +8,7 @@ mod project;
 
 use aiex_analysis::module_gen;
 use aiex_analysis::refactor;
-use aiex_analysis::test_gen::{self, Argument, Observation, Outcome, Searched, TestResult};
+use aiex_analysis::test_gen::{self, Argument, CallOutcome, Observation, Searched, TestResult};
 use project::Project;
 
 #[test]
@@ -212,7 +212,7 @@ fn recorded_values_of_any_shape_are_formatted() {
             stable: true,
             readable: true,
             call: Some(arguments.into_iter().map(Argument::Value).collect()),
-            ..Observation::new(&id, Outcome::Value)
+            ..Observation::new(&id, CallOutcome::Value)
         });
     }
     let observed = test_gen::with_observations(proposal, &observations);

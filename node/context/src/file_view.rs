@@ -4,7 +4,7 @@ use crate::contents::hex;
 use crate::project_index::{Hit, ProjectIndex};
 use crate::terms::{Term, terms};
 use aiex_syntax::chunk::Span;
-use aiex_syntax::parts::parts;
+use aiex_syntax::chunk_splitting::parts;
 use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Everything the command found out; `--json` prints it as it is.
 
 use aiex_analysis::findings::{self, Finding};
-use aiex_analysis::measurement::{Fate, Judged, Measurement, Reach, Wanted};
+use aiex_analysis::measurement::{Fate, Judged, Measurement, MeasurementRequest, Reach};
 use aiex_analysis::mutation::Operator;
 use aiex_analysis::{CodeGraph, SourceText};
 use serde::Serialize;
@@ -74,7 +74,7 @@ impl Report {
     pub(super) fn new(
         graph: &CodeGraph,
         sources: &dyn SourceText,
-        measured: &[(Wanted, Measurement)],
+        measured: &[(MeasurementRequest, Measurement)],
     ) -> Self {
         let mut report = Self::default();
         for (wanted, found) in measured {
@@ -88,7 +88,7 @@ impl Report {
         &mut self,
         graph: &CodeGraph,
         sources: &dyn SourceText,
-        wanted: &Wanted,
+        wanted: &MeasurementRequest,
         found: &Measurement,
     ) {
         for file in &found.coverage {

@@ -2,7 +2,7 @@
 
 use crate::error::Error;
 use crate::target;
-use aiex_analysis::measurement::{Wanted, application};
+use aiex_analysis::measurement::{MeasurementRequest, application};
 use aiex_analysis::{CodeGraph, SourceText, Target};
 use aiex_proto::code::ErrorCode;
 use std::collections::BTreeMap;
@@ -65,9 +65,9 @@ impl Scope {
         graph: &CodeGraph,
         sources: &dyn SourceText,
         mutants_max: usize,
-    ) -> Vec<Wanted> {
+    ) -> Vec<MeasurementRequest> {
         if let Self::Module(module) = self {
-            return Wanted::of_module(graph, sources, module, mutants_max)
+            return MeasurementRequest::of_module(graph, sources, module, mutants_max)
                 .into_iter()
                 .collect();
         }
@@ -81,7 +81,7 @@ impl Scope {
         }
         applications
             .values()
-            .filter_map(|paths| Wanted::of_files(graph, sources, paths, mutants_max))
+            .filter_map(|paths| MeasurementRequest::of_files(graph, sources, paths, mutants_max))
             .collect()
     }
 

@@ -3,7 +3,7 @@
 use crate::commands::analyze_tests::{Survivor, survivor};
 use aiex_analysis::CodeGraph;
 use aiex_analysis::findings::{self, Finding};
-use aiex_analysis::measurement::{Measurement, TestWorth, Wanted, worth_of_tests};
+use aiex_analysis::measurement::{Measurement, MeasurementRequest, TestWorth, worth_of_tests};
 use aiex_tools::{TestReport, TestResult};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -73,7 +73,7 @@ impl Report {
         texts: &BTreeMap<String, String>,
         path: &str,
         runs: &TestReport,
-        measured: &[(Wanted, Measurement)],
+        measured: &[(MeasurementRequest, Measurement)],
     ) -> Self {
         let mut report = Self {
             path: path.to_owned(),

@@ -66,7 +66,7 @@ fn the_tests_of_a_module_are_those_that_run_it() {
 #[test]
 fn each_test_is_told_by_what_it_alone_proves() {
     let (graph, texts) = project();
-    let mut wanted = Wanted::of_tests(&graph, &texts, PATH, 10).expect("subjects");
+    let mut wanted = MeasurementRequest::of_tests(&graph, &texts, PATH, 10).expect("subjects");
     assert_eq!(wanted.subjects[0].path, "lib/shop/cart.ex");
     assert!(wanted.files.is_empty() && wanted.candidates.as_deref() == Some(TEST));
     wanted.mutants.truncate(2);

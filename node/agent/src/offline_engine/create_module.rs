@@ -2,7 +2,9 @@
 
 use super::replay::{Halt, Replay, ToolRequest};
 use super::{IndexedSources, Refusal, roll_back_if_failed};
-use aiex_analysis::module_gen::{Field, GeneratedModule, ModuleKind, Surroundings, Wanted, create};
+use aiex_analysis::module_gen::{
+    Field, GeneratedModule, ModuleKind, ModuleRequest, ProjectConventions, create,
+};
 use aiex_context::ProjectIndex;
 use serde_json::json;
 
@@ -29,14 +31,14 @@ pub(super) fn run(
     })?;
     let fields = order.fields.iter().map(|field| Field::parse(field));
     let fields: Vec<Field> = fields.collect::<Result<_, _>>().map_err(refused)?;
-    let wanted = Wanted {
+    let wanted = ModuleRequest {
         kind,
         name: order.name,
         description: order.description,
         fields: &fields,
     };
     // the workspace of the turn is from before the module was written, so this holds after it too
-    let surroundings = Surroundings::read(index.graph(), &IndexedSources(index));
+    let surroundings = ProjectConventions::read(index.graph(), &IndexedSources(index));
     let generated = create(&wanted, &surroundings).map_err(refused)?;
     if order.dry_run {
         return Ok(preview(&generated));

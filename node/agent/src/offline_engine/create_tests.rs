@@ -9,7 +9,7 @@ use super::create_module::first_line;
 use super::outside::or_outside;
 use super::replay::{Halt, Replay, ToolRequest, ToolResult};
 use super::{IndexedSources, Refusal, counted, roll_back_if_failed};
-use aiex_analysis::measurement::{self, Measurement, Wanted};
+use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_analysis::test_gen::{
     Filtered, Score, TestProposal, TestResult, filter, judge, probe_script, propose,
     read_observations, render, trim, with_observations, written,
@@ -210,17 +210,18 @@ fn try_all(proposal: &TestProposal) -> ToolRequest {
 }
 
 /// What the passing tests are measured by: mutants of the module, beside the tests that are there already.
-fn wanted(index: &ProjectIndex, proposal: &TestProposal, passed: &Filtered) -> Wanted {
+fn wanted(index: &ProjectIndex, proposal: &TestProposal, passed: &Filtered) -> MeasurementRequest {
     let sources = IndexedSources(index);
-    let module = Wanted::of_module(index.graph(), &sources, &proposal.module, MUTANTS_MAX);
-    Wanted {
+    let module =
+        MeasurementRequest::of_module(index.graph(), &sources, &proposal.module, MUTANTS_MAX);
+    MeasurementRequest {
         candidates: Some(render(proposal, &passed.kept)),
         budget_ms: MEASURING_BUDGET_MS,
         ..module.unwrap_or_default()
     }
 }
 
-fn measure(proposal: &TestProposal, passed: &Filtered, wanted: &Wanted) -> ToolRequest {
+fn measure(proposal: &TestProposal, passed: &Filtered, wanted: &MeasurementRequest) -> ToolRequest {
     ToolRequest {
         text: format!(
             "Measuring {}: the lines reached, and which of {} of `{}` are noticed.\n",
@@ -236,7 +237,7 @@ fn measure(proposal: &TestProposal, passed: &Filtered, wanted: &Wanted) -> ToolR
 }
 
 /// A run that could not be made measures nothing, and says why.
-fn measured_by(wanted: &Wanted, run: &ToolResult) -> Measurement {
+fn measured_by(wanted: &MeasurementRequest, run: &ToolResult) -> Measurement {
     match report_of(run) {
         Ok(report) => measurement::read(wanted, &report.printed),
         Err(refusal) => Measurement {

@@ -2,19 +2,19 @@
 //!
 //! No model and no guess: what the text does not show is not said.
 
-mod elsewhere;
+mod callers_and_effects;
+mod doc_summary;
+mod external_references;
 mod function;
 mod markdown;
 mod module;
-mod prose;
-mod reach;
-mod role;
-mod run_time;
-mod surroundings;
+mod module_role;
+mod otp_structure;
+mod reaching_tests;
 
 pub use markdown::render_markdown;
 
-pub(crate) use prose::{first_line, first_paragraph};
+pub(crate) use doc_summary::{first_line, first_paragraph};
 
 use aiex_graph::{CodeGraph, Target};
 use aiex_reading::module::{FileAnalysis, ModuleInfo};

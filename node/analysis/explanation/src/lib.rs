@@ -1,7 +1,7 @@
 //! Explains Elixir code and answers questions about it without a model.
 
 mod explain;
-mod offline;
+mod search_answer;
 
 pub use explain::*;
-pub use offline::offline_answer;
+pub use search_answer::offline_answer;

@@ -1,5 +1,5 @@
 //! Lint rules for Elixir: one file for each, with the reason and the fix.
 
-mod findings;
+mod rules;
 
-pub use findings::*;
+pub use rules::*;

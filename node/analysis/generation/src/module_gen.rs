@@ -5,17 +5,17 @@
 mod examples;
 mod field;
 mod plural;
-mod record;
+mod project_conventions;
 mod schema;
 mod schema_idiom;
-mod surroundings;
+mod struct_module;
 mod templates;
 
 pub use aiex_graph::module_path::Neighbour;
 pub use aiex_syntax::names::underscore;
 pub use examples::examples;
 pub use field::{Field, check_fields};
-pub use surroundings::Surroundings;
+pub use project_conventions::ProjectConventions;
 use templates::Text;
 
 use crate::error::Error;
@@ -77,7 +77,7 @@ impl ModuleKind {
 
 /// What is asked for.
 #[derive(Debug, Clone, Copy)]
-pub struct Wanted<'a> {
+pub struct ModuleRequest<'a> {
     pub kind: ModuleKind,
     /// Full name: `Shop.Cart`.
     pub name: &'a str,
@@ -108,7 +108,10 @@ pub struct GeneratedModule {
 /// [`Error::NewModule`],
 /// [`Error::NoApplication`]; for fields those of [`check_fields`] and [`Error::NoDecimal`]; [`Error::NoEcto`] for a schema
 /// where none can be.
-pub fn create(wanted: &Wanted<'_>, surroundings: &Surroundings) -> Result<GeneratedModule, Error> {
+pub fn create(
+    wanted: &ModuleRequest<'_>,
+    surroundings: &ProjectConventions,
+) -> Result<GeneratedModule, Error> {
     let name = wanted.name.trim();
     let place = place_of(name, &surroundings.neighbours)?;
     if surroundings.lacks_application(&place.source) {
@@ -143,8 +146,8 @@ pub fn create(wanted: &Wanted<'_>, surroundings: &Surroundings) -> Result<Genera
 /// What is written for a kind, in the application at `place`.
 fn text(
     name: &str,
-    wanted: &Wanted<'_>,
-    surroundings: &Surroundings,
+    wanted: &ModuleRequest<'_>,
+    surroundings: &ProjectConventions,
     place: &str,
 ) -> Result<Text, Error> {
     Ok(match wanted.kind {
@@ -153,7 +156,7 @@ fn text(
         ModuleKind::Supervisor => templates::SUPERVISOR.text(),
         ModuleKind::Behaviour => templates::BEHAVIOUR.text(),
         ModuleKind::Struct if wanted.fields.is_empty() => templates::STRUCT.text(),
-        ModuleKind::Struct => record::text(wanted.fields),
+        ModuleKind::Struct => struct_module::text(wanted.fields),
         ModuleKind::Schema => {
             let idiom = surroundings.schema_idiom(place).ok_or(Error::NoEcto)?;
             let named = [Field::named()];

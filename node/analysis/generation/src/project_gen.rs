@@ -26,7 +26,7 @@ pub enum ProjectShape {
 
 /// What is asked for.
 #[derive(Debug, Clone, Copy)]
-pub struct Wanted<'a> {
+pub struct ProjectRequest<'a> {
     /// Name of the application, which is that of its directory: `shop`.
     pub app: &'a str,
     /// Its first module; made of the application's name if absent.
@@ -58,7 +58,7 @@ pub struct GeneratedFile {
 ///
 /// # Errors
 /// [`Error::BadApplicationName`], [`Error::NewModule`]: what Mix refuses as well.
-pub fn create(wanted: &Wanted<'_>) -> Result<GeneratedProject, Error> {
+pub fn create(wanted: &ProjectRequest<'_>) -> Result<GeneratedProject, Error> {
     names::check_application(wanted.app)?;
     let module = wanted
         .module

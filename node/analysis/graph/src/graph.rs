@@ -2,30 +2,30 @@
 //!
 //! Built from the analyses of single files, never from text; cheap enough to build again after each change.
 
-mod brought;
-mod changed;
-mod names;
+mod compiler_trace;
+mod incremental;
+mod name_index;
 mod resolution;
+mod similar_names;
 mod target;
 mod templates;
-mod traced;
-mod words;
+mod use_expansion;
 
-pub use resolution::admits;
-pub use target::{Target, Unresolved};
-pub use templates::{module_aliases, resolve as resolve_alias};
-pub use traced::{
+pub use compiler_trace::{
     FunctionName, TRACED_CALLS_PATH, TracedCall, TracedCalls, TracedFile, read_trace,
 };
-pub use words::suggestion;
+pub use resolution::admits;
+pub use similar_names::suggestion;
+pub use target::{Target, Unresolved};
+pub use templates::{module_aliases, resolve as resolve_alias};
 
 use aiex_reading::module::{Call, CallForm, FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_reading::otp::is_schema;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
-use brought::Brought;
-use names::{Names, Place};
+use name_index::{ChunkPosition, NameIndex};
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
+use use_expansion::Brought;
 
 /// Calls between a test and what it is said to reach: longer chains prove nothing.
 const MAX_REACH: u8 = 8;
@@ -63,18 +63,18 @@ pub struct Edge<'g> {
 
 /// An edge as the graph keeps it: numbers, because there are many and every change of a file makes them anew.
 #[derive(Debug, Clone, Copy)]
-struct Link {
+struct CompactEdge {
     file: u32,
     /// The chunk that it leaves, unless it stands outside of all.
-    from: Option<Place>,
-    call: Origin,
-    to: Place,
+    from: Option<ChunkPosition>,
+    call: CallOrigin,
+    to: ChunkPosition,
     resolution: Resolution,
 }
 
 /// Where the call of a link stands.
 #[derive(Debug, Clone, Copy)]
-enum Origin {
+enum CallOrigin {
     /// Among the calls of the link's file.
     Written(u32),
     /// Among those that no text shows as calls.
@@ -100,16 +100,16 @@ pub struct CodeGraph {
     by_path: Arc<HashMap<String, usize>>,
     /// File and index of each module; of several with one name the first file in order.
     modules: Arc<BTreeMap<String, (usize, usize)>>,
-    functions: Arc<HashMap<String, Vec<Place>>>,
-    exceptions: Arc<HashMap<String, Place>>,
-    schemas: Arc<HashMap<String, Place>>,
-    names: Arc<Names>,
+    functions: Arc<HashMap<String, Vec<ChunkPosition>>>,
+    exceptions: Arc<HashMap<String, ChunkPosition>>,
+    schemas: Arc<HashMap<String, ChunkPosition>>,
+    names: Arc<NameIndex>,
     /// By module, what `use` gives it.
     brought: Arc<HashMap<String, Brought>>,
     /// The number of each file's first chunk, if all chunks are counted through.
     first_chunks: Arc<Vec<usize>>,
     implied: Vec<Call>,
-    links: Vec<Link>,
+    links: Vec<CompactEdge>,
     /// Where the links of each file begin; behind those of all files stand the ones of protocols, then traced ones.
     first_links: Vec<u32>,
     written_links: usize,
@@ -170,7 +170,7 @@ impl CodeGraph {
         Some(place.of(&self.files))
     }
 
-    fn function_place(&self, module: &str, name: &str, arity: u8) -> Option<Place> {
+    fn function_place(&self, module: &str, name: &str, arity: u8) -> Option<ChunkPosition> {
         let places = self.names.functions(&self.files, module, name);
         let accepting = places
             .iter()
@@ -316,20 +316,20 @@ impl CodeGraph {
     fn linked<'g>(
         &'g self,
         links: &'g [Vec<u32>],
-        place: Option<Place>,
+        place: Option<ChunkPosition>,
     ) -> impl Iterator<Item = Edge<'g>> {
         let links = place.map(|place| &links[self.number(place)]);
         let links = links.into_iter().flatten();
         links.map(|index| self.edge(&self.links[*index as usize]))
     }
 
-    fn edge(&self, link: &Link) -> Edge<'_> {
+    fn edge(&self, link: &CompactEdge) -> Edge<'_> {
         let (file, to) = (&self.files[link.file as usize], link.to.of(&self.files));
         Edge {
             path: &file.path,
             call: match link.call {
-                Origin::Written(call) => &file.calls[call as usize],
-                Origin::Implied(call) => &self.implied[call as usize],
+                CallOrigin::Written(call) => &file.calls[call as usize],
+                CallOrigin::Implied(call) => &self.implied[call as usize],
             },
             to_module: &to.module,
             to_chunk: &to.id,
@@ -338,7 +338,7 @@ impl CodeGraph {
     }
 
     /// The number of a chunk, all chunks counted through.
-    fn number(&self, place: Place) -> usize {
+    fn number(&self, place: ChunkPosition) -> usize {
         self.first_chunks[place.file as usize] + place.chunk as usize
     }
 
@@ -379,7 +379,7 @@ impl CodeGraph {
             .map_or(0, |first| first + self.files[index - 1].chunks.len());
         Arc::make_mut(&mut self.first_chunks).push(counted);
         for (number, chunk) in (0..).zip(&file.chunks) {
-            let place = Place {
+            let place = ChunkPosition {
                 file: index as u32,
                 chunk: number,
             };
@@ -405,7 +405,7 @@ impl CodeGraph {
         }
     }
 
-    fn add_link(&mut self, link: Link) {
+    fn add_link(&mut self, link: CompactEdge) {
         let index = self.links.len() as u32;
         let to = self.number(link.to);
         self.incoming[to].push(index);

@@ -1,9 +1,9 @@
 //! The code graph of a project, and what is read from it: metrics, Mix projects, where a module belongs.
 
 mod graph;
-pub mod mentions;
 pub mod metrics;
 pub mod mix_file;
 pub mod module_path;
+pub mod reference_check;
 
 pub use graph::*;

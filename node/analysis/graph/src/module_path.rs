@@ -44,13 +44,13 @@ pub struct Neighbour {
 }
 
 /// Source and test path of a module.
-pub struct Place {
+pub struct ModulePaths {
     pub source: String,
     pub test: String,
 }
 
 /// Where a new module and its test belong.
-pub fn place_of(name: &str, neighbours: &[Neighbour]) -> Result<Place, Error> {
+pub fn place_of(name: &str, neighbours: &[Neighbour]) -> Result<ModulePaths, Error> {
     check_name(name)?;
     if let Some(same) = neighbours.iter().find(|n| n.module == name) {
         return Err(Error::ModuleExists {
@@ -110,11 +110,11 @@ pub fn application(path: &str) -> &str {
     places.min().map_or("", |at| &path[..at])
 }
 
-fn place(module: &str, neighbours: &[Neighbour]) -> Result<Place, Error> {
+fn place(module: &str, neighbours: &[Neighbour]) -> Result<ModulePaths, Error> {
     let root = root(module, neighbours)?;
     let below = below_siblings(module, &root, neighbours).unwrap_or_else(|| underscore(module));
     let application = root.strip_suffix("lib/").unwrap_or("");
-    Ok(Place {
+    Ok(ModulePaths {
         source: format!("{root}{below}.ex"),
         test: format!("{application}test/{below}_test.exs"),
     })

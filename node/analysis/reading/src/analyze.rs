@@ -1,27 +1,27 @@
 //! One file's text to its modules, chunks and calls. Not: anything that needs a second file (`graph`).
 
+mod alias_scope;
 mod attributes;
-mod body;
+mod call_walk;
 mod calls;
+mod clause_nodes;
 mod containers;
+mod definition_head;
 mod definitions;
 mod directives;
-mod environment;
-mod head;
-mod located;
 mod modules;
+mod scanned_definitions;
 mod statements;
 mod templates;
 mod tests_dsl;
 mod walker;
-mod written;
 
-pub use head::parse_head;
-pub use located::{Located, definitions};
-pub(crate) use walker::Scope;
+pub use clause_nodes::{Located, definitions};
+pub use definition_head::parse_head;
+pub(crate) use walker::ModuleScope;
 pub(crate) use walker::Walker;
 
-use crate::fallback;
+use crate::fallback_parser;
 use crate::module::{FileAnalysis, is_template_path};
 use crate::otp;
 use aiex_syntax as syntax;
@@ -55,7 +55,7 @@ pub fn analyze_file(path: &str, text: &str) -> FileAnalysis {
     analysis.has_error = syntax::marked(text).is_some();
     if has_error {
         analysis.has_error = true;
-        fallback::widen(&mut analysis, text);
+        fallback_parser::widen(&mut analysis, text);
     } else if let Some(tree) = tree.filter(|_| otp::declares(&analysis)) {
         let tree = SyntaxTree::of(text, tree);
         let declared = otp::declared_calls(&analysis, &tree);

@@ -3,9 +3,9 @@
 mod analyze;
 pub mod assertion;
 pub mod clause;
-pub mod effect;
-mod fallback;
+mod fallback_parser;
 pub mod module;
 pub mod otp;
+pub mod side_effects;
 
 pub use analyze::*;

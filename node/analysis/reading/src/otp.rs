@@ -2,20 +2,20 @@
 //!
 //! Facts as written, each with its line; nothing is run and nothing is guessed.
 
-mod declared;
-mod named;
+mod implicit_calls;
+mod named_callbacks;
 mod processes;
-mod rendered;
-mod resources;
+mod render_calls;
+mod resource_routes;
 mod routes;
 mod schemas;
 mod supervision;
 mod views;
 
-pub(crate) use declared::declared_calls;
-pub use declared::declares;
-pub use processes::{Message, MessageKind, Registration, Sent, Table};
-pub use resources::{Request, Resource};
+pub(crate) use implicit_calls::declared_calls;
+pub use implicit_calls::declares;
+pub use processes::{HandledMessage, MessageKind, Registration, Sent, Table};
+pub use resource_routes::{Resource, RoutedRequest};
 pub use routes::Route;
 pub use routes::{Routing, is_router, routing};
 pub use schemas::is_schema;
@@ -48,7 +48,7 @@ const MAX_QUOTE: usize = 120;
 pub struct ModuleFacts {
     pub module: String,
     /// What the process understands: patterns of its `handle_*` clauses.
-    pub messages: Vec<Message>,
+    pub messages: Vec<HandledMessage>,
     /// Messages the module sends.
     pub sent: Vec<Sent>,
     /// The state `init/1` starts with, as written, and its line.

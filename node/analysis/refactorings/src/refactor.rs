@@ -3,55 +3,55 @@
 //! What cannot be proved to keep the meaning is refused, with the place and what to do about it.
 
 mod annotations;
-mod branches;
-mod called;
-mod checks;
-mod claim;
+mod call_preservation;
+mod callee_at_position;
+mod checked_rewrite;
+mod code_motion;
 mod compile_order;
-mod documentation;
-mod documents;
-mod draft;
-mod evaluation;
+mod doc_references;
+mod escaping_modules;
+mod evaluation_order;
+mod expected_definitions;
 mod extract_alias;
 mod extract_function;
 mod extract_variable;
-mod generated;
-mod given_away;
+mod generated_functions;
 mod identifier;
-mod idle_aliases;
+mod if_and_case;
+mod indentation;
 mod inline_alias;
 mod inline_function;
 mod inline_variable;
-mod layout;
 mod macros;
+mod markdown_references;
+mod module_references;
+mod move_blockers;
 mod move_function;
-mod names;
-mod observers;
-mod opened;
-mod operand;
+mod name_occurrences;
 mod organize_aliases;
+mod parentheses;
+mod parsed_file;
 mod pipes;
-mod proof;
+mod qualify_types;
+mod reflection;
 mod rename_function;
 mod rename_module;
+mod rename_preconditions;
 mod rename_variable;
 mod request;
-mod sites;
-mod specs;
 mod split_module;
-mod standing;
-mod ties;
 mod underscore_unused;
+mod unused_aliases;
 mod views;
 
 pub use aiex_contract::Refactoring;
 pub use aiex_syntax::splice::{Splice, apply};
-pub use called::target_at;
+pub use callee_at_position::target_at;
 pub use identifier::unfit as unfit_name;
-pub use idle_aliases::remove as remove_idle_aliases;
-pub use names::{Names, Role};
+pub use module_references::{ModuleReferences, ReferenceKind};
 pub use rename_function::rename_function;
 pub use request::Request;
+pub use unused_aliases::remove as remove_idle_aliases;
 
 use crate::error::Error;
 use aiex_contract::Operands;
@@ -59,9 +59,9 @@ use aiex_graph::{CodeGraph, Target};
 use aiex_syntax::chunk::Span;
 use aiex_syntax::parse_tree;
 use aiex_syntax::sources::SourceText;
-use draft::Draft;
-use opened::{Opened, Refusal};
-use request::{Place, Selection};
+use checked_rewrite::Draft;
+use parsed_file::{ParsedFile, Rejection};
+use request::{Selection, SourceRange};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
@@ -167,11 +167,11 @@ pub fn plan(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> R
     let graph = written.as_ref().unwrap_or(graph);
     let mut plan = planned(graph, sources, request).map_err(|error| {
         let what = request.operation.phrase();
-        let made = || generated::reason(graph, sources, what, &request.target);
+        let made = || generated_functions::reason(graph, sources, what, &request.target);
         let reason = error.names_nothing().then(made).flatten();
         reason.unwrap_or(error)
     })?;
-    let seen = observers::of_plan(graph, sources, request.operation, &plan)?;
+    let seen = reflection::of_plan(graph, sources, request.operation, &plan)?;
     plan.warnings.extend(seen);
     plan.warnings.sort();
     Ok(plan)
@@ -182,7 +182,7 @@ fn planned(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> Re
     let at = Located::find(graph, sources, request);
     match request.operation {
         Refactoring::RenameFunction => {
-            let target = called::named(graph, sources, target);
+            let target = callee_at_position::named(graph, sources, target);
             rename_function::rename(graph, sources, (&target, name), request.mentions)
         }
         Refactoring::RenameModule => {
@@ -203,8 +203,8 @@ fn planned(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> Re
         Refactoring::InlineAlias => at?.plan(inline_alias::inline_alias),
         Refactoring::ToPipe => at?.plan(pipes::to_pipe),
         Refactoring::FromPipe => at?.plan(pipes::from_pipe),
-        Refactoring::IfToCase => at?.plan(branches::if_to_case),
-        Refactoring::CaseToIf => at?.plan(branches::case_to_if),
+        Refactoring::IfToCase => at?.plan(if_and_case::if_to_case),
+        Refactoring::CaseToIf => at?.plan(if_and_case::case_to_if),
         Refactoring::UnderscoreUnused => {
             at?.plan(|file, place| underscore_unused::underscore_unused(file, place, name))
         }
@@ -214,7 +214,7 @@ fn planned(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> Re
         Refactoring::AddImpl => at?.plan(|file, place| annotations::add_impl(file, place, graph)),
         Refactoring::AddSpec => at?.plan(annotations::add_spec),
         Refactoring::MoveFunction => {
-            let target = called::named(graph, sources, target);
+            let target = callee_at_position::named(graph, sources, target);
             move_function::move_function(graph, sources, &target, name)
         }
         Refactoring::SplitModule => split_module::split_module(graph, sources, target, name),
@@ -237,7 +237,7 @@ impl<'a> Located<'a> {
         request: &'a Request,
     ) -> Result<Self, Error> {
         let operands = request.operation.description().operands;
-        let place = match Place::parse(&request.target) {
+        let place = match SourceRange::parse(&request.target) {
             Err(_) if matches!(operands, Operands::Target | Operands::TargetAndStyle) => {
                 return Self::named(graph, sources, request);
             }
@@ -314,14 +314,14 @@ impl<'a> Located<'a> {
 
     fn plan(
         &self,
-        draft: impl for<'f> FnOnce(&'f Opened<'f>, Selection) -> Result<Draft<'f>, Refusal>,
+        draft: impl for<'f> FnOnce(&'f ParsedFile<'f>, Selection) -> Result<Draft<'f>, Rejection>,
     ) -> Result<Plan, Error> {
         let phrase = self.request.operation.phrase();
-        let file = Opened::new(&self.path, &self.text).ok_or_else(|| Error::BrokenFile {
+        let file = ParsedFile::new(&self.path, &self.text).ok_or_else(|| Error::BrokenFile {
             path: self.path.clone(),
         })?;
         let file = file.with_macros(self.graph);
-        let refused = |refusal: Refusal| Error::Refused {
+        let refused = |refusal: Rejection| Error::Refused {
             what: phrase,
             place: file.place(refusal.at),
             reason: refusal.reason,

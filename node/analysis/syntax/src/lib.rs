@@ -1,10 +1,10 @@
 //! Elixir text as a syntax tree, and what one tree tells: variable scopes, literals, typespecs.
 
 pub mod chunk;
+pub mod chunk_splitting;
 pub mod doctest;
 pub mod literal;
 pub mod names;
-pub mod parts;
 pub mod scope;
 pub mod sources;
 pub mod splice;

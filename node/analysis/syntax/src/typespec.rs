@@ -65,13 +65,13 @@ pub struct Spec {
 }
 
 /// Where type names are looked up: the module of the spec with its aliases, and the types of a project.
-pub struct Scope<'a> {
+pub struct TypeScope<'a> {
     pub module: &'a str,
     /// Short name → full name.
     pub aliases: &'a [(String, String)],
 }
 
-impl Scope<'_> {
+impl TypeScope<'_> {
     /// Full name of a module as written.
     pub fn expand(&self, written: &str) -> String {
         if written == "__MODULE__" {
@@ -105,7 +105,7 @@ pub trait TypeSource {
 
 impl Spec {
     /// Reads the text of a `@spec`, without the attribute name.
-    pub fn parse(text: &str, scope: &Scope<'_>) -> Option<Self> {
+    pub fn parse(text: &str, scope: &TypeScope<'_>) -> Option<Self> {
         read::spec(text, scope)
     }
 }
@@ -116,7 +116,7 @@ impl Type {
         text: &str,
         name: &str,
         arguments: &[Self],
-        scope: &Scope<'_>,
+        scope: &TypeScope<'_>,
     ) -> Option<Self> {
         read::definition(text, name, arguments, scope)
     }

@@ -3,14 +3,14 @@
 //! [`script`] gives a test file that does the measuring when `mix test` runs it in a copy of the project; [`read`]
 //! understands what it prints. Nothing is run here.
 
-mod read;
-mod reviewed;
+mod parse_output;
 mod script;
+mod test_review;
 
 pub use aiex_graph::module_path::application;
-pub use read::read;
-pub use reviewed::{TestWorth, worth_of_tests};
-pub use script::{Wanted, script};
+pub use parse_output::read;
+pub use script::{MeasurementRequest, script};
+pub use test_review::{TestWorth, worth_of_tests};
 
 use crate::mutation::Mutant;
 use aiex_graph::CodeGraph;
@@ -26,16 +26,16 @@ const TEST_FILES_MAX: usize = 20;
 
 /// A file whose functions are measured.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Subject {
+pub struct MeasuredFile {
     pub path: String,
-    functions: Vec<Function>,
+    functions: Vec<MeasuredFunction>,
     size_bytes: usize,
     checksum: u32,
 }
 
 /// One function of a subject and the lines of its clauses.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Function {
+struct MeasuredFunction {
     module: String,
     name: String,
     /// Smallest and largest.
@@ -44,15 +44,15 @@ struct Function {
     places: Vec<Span>,
 }
 
-impl Subject {
+impl MeasuredFile {
     /// Takes the functions of one module of a file, or of all; the text must be the one analysed. `None` when there are none.
     pub fn new(file: &FileAnalysis, text: &str, module: Option<&str>) -> Option<Self> {
         let is_wanted = |name: &str| module.is_none_or(|module| module == name);
-        let functions: Vec<Function> = file
+        let functions: Vec<MeasuredFunction> = file
             .chunks
             .iter()
             .filter(|chunk| is_wanted(&chunk.module))
-            .filter_map(Function::of)
+            .filter_map(MeasuredFunction::of)
             .collect();
         if file.has_error || functions.is_empty() {
             return None;
@@ -66,7 +66,7 @@ impl Subject {
     }
 
     fn position(&self, mutant: &Mutant) -> Option<usize> {
-        let is_own = |function: &Function| {
+        let is_own = |function: &MeasuredFunction| {
             function.module == mutant.module && function.signature() == mutant.function
         };
         (self.path == mutant.path)
@@ -75,7 +75,7 @@ impl Subject {
     }
 }
 
-impl Function {
+impl MeasuredFunction {
     fn of(chunk: &Chunk) -> Option<Self> {
         let ChunkKind::Function { function: kind } = &chunk.kind else {
             return None;

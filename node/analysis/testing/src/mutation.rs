@@ -9,7 +9,7 @@ use aiex_reading::definitions;
 use aiex_reading::module::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::{line, parse};
-use operators::Change;
+use operators::Mutation;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 
@@ -111,7 +111,7 @@ pub fn mutants(file: &FileAnalysis, text: &str, module: &str) -> Vec<Mutant> {
         if clause.chunk.module != module || !is_run(clause.chunk) {
             continue;
         }
-        let mut add = |change: Change<'_>| {
+        let mut add = |change: Mutation<'_>| {
             found.push(Mutant {
                 operator: change.operator,
                 module: module.to_owned(),
@@ -124,7 +124,7 @@ pub fn mutants(file: &FileAnalysis, text: &str, module: &str) -> Vec<Mutant> {
             });
         };
         if clause.chunk.clauses > 1 {
-            add(Change::removal(Operator::Clause, clause.node));
+            add(Mutation::removal(Operator::Clause, clause.node));
         }
         operators::within(clause.node, text, &mut add);
     }

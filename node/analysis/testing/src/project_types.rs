@@ -2,7 +2,7 @@
 
 use aiex_graph::CodeGraph;
 use aiex_reading::module::ModuleInfo;
-use aiex_syntax::typespec::{Scope, Spec, Type, TypeSource};
+use aiex_syntax::typespec::{Spec, Type, TypeScope, TypeSource};
 
 /// Types looked up in a graph.
 pub(crate) struct ProjectTypes<'a> {
@@ -21,7 +21,7 @@ impl TypeSource for ProjectTypes<'_> {
             &found.text,
             name,
             arguments,
-            &Scope {
+            &TypeScope {
                 module,
                 aliases: &aliases,
             },
@@ -39,7 +39,7 @@ impl TypeSource for ProjectTypes<'_> {
 /// Reads the specs of a function in its module.
 pub(crate) fn specs(info: &ModuleInfo, texts: &[String]) -> Vec<Spec> {
     let aliases = aliases(info);
-    let scope = Scope {
+    let scope = TypeScope {
         module: &info.name,
         aliases: &aliases,
     };

@@ -5,30 +5,33 @@
 //! ([`crate::measurement`]) tells which of them prove something ([`judge`]). Values that were recorded are tried again
 //! after a change ([`recorded`], [`trial`], [`compare`], [`updates`]). Nothing is run here.
 
+mod discovered_calls;
 mod effects;
 mod examples;
-mod filter;
-mod found;
 mod header;
-mod observe;
+mod imported_file;
+mod observations;
 mod parameters;
 mod probe;
 mod propose;
-mod recorded;
+mod recorded_values;
 mod relations;
 mod render;
-mod vocabulary;
-mod worth;
-mod written;
+mod score;
+mod seed_values;
+mod testable;
+mod trial_filter;
 
-pub use filter::{Dropped, Filtered, TestResult, filter};
-pub use observe::{Argument, Observation, Outcome, agreed, read_observations, with_observations};
+pub use imported_file::written;
+pub use observations::{
+    Argument, CallOutcome, Observation, agreed, read_observations, with_observations,
+};
 pub use probe::probe_script;
 pub use propose::propose;
-pub use recorded::{Comparison, Recorded, Today, compare, recorded, trial, updates};
+pub use recorded_values::{Comparison, Recorded, Today, compare, recorded, trial, updates};
 pub use render::render;
-pub use worth::{Score, Share, judge, trim};
-pub use written::written;
+pub use score::{Score, Share, judge, trim};
+pub use trial_filter::{Dropped, Filtered, TestResult, filter};
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -67,7 +70,7 @@ pub enum Origin {
 /// How the body of a test is made; kept so that observations can narrow it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "plan", rename_all = "snake_case")]
-pub enum Plan {
+pub enum TestBody {
     /// `doctest Module, only: [name: arity]`; arity `None` is the module's own documentation.
     Doctest {
         name: String,
@@ -103,7 +106,7 @@ pub enum Plan {
     /// Names for long arguments, then the assertion that uses them.
     Bound {
         values: Vec<(String, String)>,
-        assertion: Box<Plan>,
+        assertion: Box<TestBody>,
     },
 }
 
@@ -120,7 +123,7 @@ pub struct ProposedTest {
     pub origin: Origin,
     /// `name/arity` of the function under test.
     pub function: String,
-    pub plan: Plan,
+    pub plan: TestBody,
 }
 
 /// What a candidate call is tried for.

@@ -2,7 +2,7 @@
 
 use crate::project::{self, Project};
 use aiex_analysis::module_gen::{
-    self, Field, GeneratedModule, ModuleKind, Neighbour, Surroundings, Wanted,
+    self, Field, GeneratedModule, ModuleKind, ModuleRequest, Neighbour, ProjectConventions,
 };
 use aiex_analysis::project_gen::{self, ProjectShape};
 use aiex_analysis::{CodeGraph, analyze_file};
@@ -17,13 +17,13 @@ fn made(
     name: &str,
     description: &str,
     fields: &[String],
-    surroundings: &Surroundings,
+    surroundings: &ProjectConventions,
 ) -> GeneratedModule {
     let fields: Vec<Field> = fields
         .iter()
         .map(|field| Field::parse(field).expect("a field"))
         .collect();
-    let wanted = Wanted {
+    let wanted = ModuleRequest {
         kind,
         name,
         description,
@@ -61,7 +61,7 @@ fn every_kind_of_module_compiles_is_formatted_and_passes() {
     let project = Project::new("shop");
     let description =
         "Sums up \"things\" such as #{this}.\n\nSecond paragraph with a \\ and \"\"\" inside.";
-    let around = Surroundings::among(vec![Neighbour {
+    let around = ProjectConventions::among(vec![Neighbour {
         module: "Shop".into(),
         path: "lib/shop.ex".into(),
     }]);
@@ -120,7 +120,8 @@ fn schemas_are_formatted() {
     project.write(".formatter.exs", ECTO_FORMATTER);
     let mix = "defmodule M do\n  def deps, do: [{:ecto, \"~> 3.0\"}]\nend\n".to_owned();
     let graph = CodeGraph::build(&[Arc::new(analyze_file("mix.exs", &mix))]);
-    let surroundings = Surroundings::read(&graph, &BTreeMap::from([("mix.exs".to_owned(), mix)]));
+    let surroundings =
+        ProjectConventions::read(&graph, &BTreeMap::from([("mix.exs".to_owned(), mix)]));
     for count in [0, 1, 2, 3, 4, 5, 6, 7, 40] {
         let fields = fields(count);
         let name = format!("Shop.Schema{count}");
@@ -155,7 +156,7 @@ fn projects_compile_are_formatted_and_pass() {
 
 /// Writes a project and gives its directory.
 fn create_project(above: &Path, app: &str, shape: ProjectShape, umbrella: Option<&str>) -> PathBuf {
-    let wanted = project_gen::Wanted {
+    let wanted = project_gen::ProjectRequest {
         app,
         module: None,
         shape,

@@ -1,10 +1,10 @@
 //! A function clause by clause, or a test.
 
-use super::elsewhere::requests_of;
+use super::callers_and_effects::{callees, callers, effects, how_it_stands, plural};
+use super::external_references::requests_of;
 use super::module::risks;
-use super::reach::function_tests;
-use super::role::one;
-use super::surroundings::{callees, callers, effects, how_it_stands, plural};
+use super::module_role::one;
+use super::reaching_tests::function_tests;
 use super::{
     Explanation, Fact, Reader, Section, at, fact, first_line_of, first_paragraph, shortened,
 };

@@ -1,10 +1,10 @@
 //! A module, section by section.
 
-use super::elsewhere::{application, requests, supervisors};
-use super::reach::module_tests;
-use super::role::{self, one};
-use super::run_time::{process, routes, schema, supervision, types};
-use super::surroundings::{callees, callers, effects, plural};
+use super::callers_and_effects::{callees, callers, effects, plural};
+use super::external_references::{application, requests, supervisors};
+use super::module_role::{self, one};
+use super::otp_structure::{process, routes, schema, supervision, types};
+use super::reaching_tests::module_tests;
 use super::{Fact, Reader, Section, fact, first_line, first_line_of, first_paragraph, shortened};
 use aiex_findings as findings;
 use aiex_findings::Finding;
@@ -20,7 +20,7 @@ const LONG_PRIVATE: u32 = 15;
 
 /// `Shop.Cart` is a GenServer: 5 public functions …
 pub(super) fn headline(reader: &Reader<'_>, info: &ModuleInfo, file: &FileAnalysis) -> String {
-    let roles = role::names(info, file);
+    let roles = module_role::names(info, file);
     let kind = match roles.as_slice() {
         [] => "a module".to_owned(),
         roles => {
@@ -36,7 +36,7 @@ pub(super) fn headline(reader: &Reader<'_>, info: &ModuleInfo, file: &FileAnalys
             format!("{article} {}", roles.join(" and "))
         }
     };
-    let (functions, macros, private) = role::counts(reader.graph, &info.name);
+    let (functions, macros, private) = module_role::counts(reader.graph, &info.name);
     let mut parts = vec![plural(functions, "public function")];
     if macros > 0 {
         parts.push(plural(macros, "public macro"));
@@ -86,7 +86,7 @@ pub(super) fn sections(
     } else {
         module_tests(reader, info, &file.path, &public)
     };
-    let role = role::facts(reader.graph, info, file);
+    let role = module_role::facts(reader.graph, info, file);
     let supervised = supervision(&facts, &file.path);
     let routed = routes(&facts, &file.path);
     let parts = [
@@ -143,7 +143,7 @@ fn unlisted(functions: &[&Chunk], path: &str) -> Option<Fact> {
     Some(fact(
         format!(
             "Callbacks and functions with `@doc false`: {}",
-            role::listed(&names)
+            module_role::listed(&names)
         ),
         path,
         first_line_of(first),

@@ -21,13 +21,13 @@ fn generate(
     description: &str,
     around: &[(&str, &str)],
 ) -> Result<GeneratedModule, Error> {
-    let wanted = Wanted {
+    let wanted = ModuleRequest {
         kind,
         name,
         description,
         fields: &[],
     };
-    create(&wanted, &Surroundings::among(neighbours(around)))
+    create(&wanted, &ProjectConventions::among(neighbours(around)))
 }
 
 fn check_path(module: &str, around: &[(&str, &str)], expected: (&str, &str)) {

@@ -3,8 +3,8 @@
 use super::*;
 use aiex_graph::module_path;
 
-fn wanted(app: &str, shape: ProjectShape) -> Wanted<'_> {
-    Wanted {
+fn wanted(app: &str, shape: ProjectShape) -> ProjectRequest<'_> {
+    ProjectRequest {
         app,
         module: None,
         shape,
@@ -46,7 +46,7 @@ fn the_files_are_those_of_mix_new() {
 
 #[test]
 fn a_module_of_another_name_has_its_own_path() {
-    let named = Wanted {
+    let named = ProjectRequest {
         module: Some("Acme.HTTPShop"),
         ..wanted("shop", ProjectShape::Library)
     };

@@ -1,6 +1,6 @@
 //! From a call as written to the definition it means.
 
-use super::{CodeGraph, Link, Origin, Place, Resolution};
+use super::{CallOrigin, ChunkPosition, CodeGraph, CompactEdge, Resolution};
 use aiex_reading::module::{Call, CallForm, FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ impl CodeGraph {
     }
 
     /// Adds the links of one file: those of its calls, and what its modules use.
-    pub(super) fn connect_file(&mut self, index: usize, written: Vec<Link>) {
+    pub(super) fn connect_file(&mut self, index: usize, written: Vec<CompactEdge>) {
         self.first_links.push(self.links.len() as u32);
         for link in written {
             self.add_link(link);
@@ -29,7 +29,7 @@ impl CodeGraph {
     }
 
     /// The links of the calls in each file. Threads take files in turns, so that none gets all the large ones.
-    fn all_written(&self) -> Vec<Vec<Link>> {
+    fn all_written(&self) -> Vec<Vec<CompactEdge>> {
         let threads = std::thread::available_parallelism().map_or(1, usize::from);
         let threads = threads.min(THREADS_MAX);
         let share = |first: usize| {
@@ -52,21 +52,21 @@ impl CodeGraph {
     }
 
     /// The links of one file's calls.
-    pub(super) fn written(&self, index: usize) -> Vec<Link> {
+    pub(super) fn written(&self, index: usize) -> Vec<CompactEdge> {
         let file = &self.files[index];
         let mut links = Vec::new();
         // Calls stand in the order of the source, so the next one is mostly in the same chunk.
-        let mut last: (&str, Option<Place>) = ("", None);
+        let mut last: (&str, Option<ChunkPosition>) = ("", None);
         for (number, call) in (0..).zip(&file.calls) {
             if let Some((to, resolution)) = self.destination(file, call) {
                 if call.from_chunk != last.0 {
                     let from = self.names.chunk(&self.files, &call.from_chunk);
                     last = (&call.from_chunk, from);
                 }
-                links.push(Link {
+                links.push(CompactEdge {
                     file: index as u32,
                     from: last.1,
-                    call: Origin::Written(number),
+                    call: CallOrigin::Written(number),
                     to,
                     resolution,
                 });
@@ -79,7 +79,7 @@ impl CodeGraph {
         &self,
         file: &FileAnalysis,
         call: &Call,
-    ) -> Option<(Place, Resolution)> {
+    ) -> Option<(ChunkPosition, Resolution)> {
         let Some(module) = &call.module else {
             return self.local_destination(file, call);
         };
@@ -110,7 +110,7 @@ impl CodeGraph {
     }
 
     /// What a library calls because of a declaration. Without a `child_spec/1` of its own a module got one that starts it.
-    fn declared(&self, module: &str, call: &Call) -> Option<Place> {
+    fn declared(&self, module: &str, call: &Call) -> Option<ChunkPosition> {
         let visible = |name, arity| self.visible(module, &call.from_module, name, arity);
         match call.form {
             CallForm::Child => visible("child_spec", 1).or_else(|| visible("start_link", 1)),
@@ -119,7 +119,11 @@ impl CodeGraph {
         }
     }
 
-    fn local_destination(&self, file: &FileAnalysis, call: &Call) -> Option<(Place, Resolution)> {
+    fn local_destination(
+        &self,
+        file: &FileAnalysis,
+        call: &Call,
+    ) -> Option<(ChunkPosition, Resolution)> {
         let (from, name, arity) = (&call.from_module, &call.function, call.arity);
         if let Some(place) = self.function_place(from, name, arity) {
             return Some((place, Resolution::Local));
@@ -136,7 +140,7 @@ impl CodeGraph {
     }
 
     /// Returns a function another module may call, or any of the caller's own.
-    fn visible(&self, module: &str, from: &str, name: &str, arity: u8) -> Option<Place> {
+    fn visible(&self, module: &str, from: &str, name: &str, arity: u8) -> Option<ChunkPosition> {
         self.function_place(module, name, arity)
             .filter(|place| module == from || is_public(place.of(&self.files)))
     }
@@ -188,14 +192,14 @@ impl CodeGraph {
     pub(super) fn imply(
         &mut self,
         file: u32,
-        from: Option<Place>,
-        to: Place,
+        from: Option<ChunkPosition>,
+        to: ChunkPosition,
         made: (Call, Resolution),
     ) {
-        let link = Link {
+        let link = CompactEdge {
             file,
             from,
-            call: Origin::Implied(self.implied.len() as u32),
+            call: CallOrigin::Implied(self.implied.len() as u32),
             to,
             resolution: made.1,
         };

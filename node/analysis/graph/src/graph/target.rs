@@ -1,7 +1,7 @@
 //! What a person means by `lib/a.ex:12`, `Cart` or `Cart.total/1`.
 
 use super::CodeGraph;
-use super::words::distance;
+use super::similar_names::distance;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 
 /// At most this many suggestions.

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 /// The module behind a template file.
-struct Owner {
+struct RenderingModule {
     file: usize,
     module: usize,
     /// What `embed_templates` puts behind the names of its functions.
@@ -88,7 +88,7 @@ fn folder(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
-fn embedded(embeddings: &[Embedding<'_>], path: &str) -> Option<Owner> {
+fn embedded(embeddings: &[Embedding<'_>], path: &str) -> Option<RenderingModule> {
     let found = embeddings.iter().find(|embedding| {
         let below = path
             .strip_prefix(embedding.folder)
@@ -96,7 +96,7 @@ fn embedded(embeddings: &[Embedding<'_>], path: &str) -> Option<Owner> {
         let name = below.and_then(|below| below.strip_suffix(".heex"));
         name.is_some_and(|name| fits(embedding.pattern.trim_start_matches("./"), name))
     })?;
-    Some(Owner {
+    Some(RenderingModule {
         file: found.file,
         module: found.module,
         suffix: found.suffix.to_owned(),
@@ -155,7 +155,7 @@ fn by_leaf(files: &[Arc<FileAnalysis>]) -> ByLeaf {
 }
 
 /// `lib/shop_web/templates/admin/cart/show.html.heex` → `ShopWeb.Admin.CartView`.
-fn of_view(files: &[Arc<FileAnalysis>], by_leaf: &ByLeaf, path: &str) -> Option<Owner> {
+fn of_view(files: &[Arc<FileAnalysis>], by_leaf: &ByLeaf, path: &str) -> Option<RenderingModule> {
     let (root, below) = path.rsplit_once("/templates/")?;
     let view = format!("{}_view", folder(below));
     let leaf = view.rsplit('/').next()?;
@@ -167,7 +167,7 @@ fn of_view(files: &[Arc<FileAnalysis>], by_leaf: &ByLeaf, path: &str) -> Option<
             .is_some_and(|above| above.is_empty() || above.ends_with('/'));
         fits && file.path.starts_with(root)
     })?;
-    Some(Owner {
+    Some(RenderingModule {
         file: found.0,
         module: found.1,
         suffix: String::new(),
@@ -176,11 +176,15 @@ fn of_view(files: &[Arc<FileAnalysis>], by_leaf: &ByLeaf, path: &str) -> Option<
 }
 
 /// `live/cart_live.html.heex` → the module `CartLive` in a file of the same folder.
-fn of_neighbour(files: &[Arc<FileAnalysis>], by_leaf: &ByLeaf, path: &str) -> Option<Owner> {
+fn of_neighbour(
+    files: &[Arc<FileAnalysis>],
+    by_leaf: &ByLeaf,
+    path: &str,
+) -> Option<RenderingModule> {
     let leaf = path.rsplit('/').next()?.split('.').next()?;
     let beside = |(file, _): &&(usize, usize)| folder(&files[*file].path) == folder(path);
     let found = by_leaf.get(leaf)?.iter().find(beside)?;
-    Some(Owner {
+    Some(RenderingModule {
         file: found.0,
         module: found.1,
         suffix: String::new(),
@@ -189,7 +193,11 @@ fn of_neighbour(files: &[Arc<FileAnalysis>], by_leaf: &ByLeaf, path: &str) -> Op
 }
 
 /// The template as a part of its module.
-fn rendered(files: &[Arc<FileAnalysis>], template: &FileAnalysis, owner: &Owner) -> FileAnalysis {
+fn rendered(
+    files: &[Arc<FileAnalysis>],
+    template: &FileAnalysis,
+    owner: &RenderingModule,
+) -> FileAnalysis {
     let file = &files[owner.file];
     let module = &file.modules[owner.module];
     let aliases = module_aliases(file, module);

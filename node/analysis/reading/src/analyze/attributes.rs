@@ -1,7 +1,7 @@
 //! Module attributes: documentation, specs, types, behaviours, and the plain ones.
 
-use super::head::small;
-use super::walker::{Scope, Walker};
+use super::definition_head::small;
+use super::walker::{ModuleScope, Walker};
 use crate::module::{Attribute, TypeDef};
 use aiex_syntax::chunk::{ChunkKind, Doc};
 use aiex_syntax::{
@@ -12,7 +12,7 @@ use tree_sitter::Node;
 
 impl Walker<'_> {
     /// Takes in `@name value`.
-    pub(super) fn attribute(&mut self, scope: &mut Scope, node: Node<'_>) {
+    pub(super) fn attribute(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         let Some(operand) = operand(node) else { return };
         let Some(name) = call_name(operand, self.text) else {
             return self.header(scope, node);
@@ -61,7 +61,7 @@ impl Walker<'_> {
 
     fn plain_attribute(
         &mut self,
-        scope: &mut Scope,
+        scope: &mut ModuleScope,
         node: Node<'_>,
         name: &str,
         arguments: &[Node<'_>],
@@ -102,7 +102,7 @@ impl Walker<'_> {
     }
 
     /// Joins an attribute to the definition that follows.
-    fn wait(&mut self, scope: &mut Scope, node: Node<'_>) {
+    fn wait(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         scope.pending.join(node, true);
         push_words(slice(node, self.text), &mut scope.pending.tokens);
     }
@@ -123,7 +123,7 @@ impl Walker<'_> {
         ))
     }
 
-    fn spec(&self, scope: &mut Scope, value: Node<'_>) {
+    fn spec(&self, scope: &mut ModuleScope, value: Node<'_>) {
         let Some((name, arity)) = self.typed_head(value) else {
             return;
         };
@@ -163,7 +163,13 @@ impl Walker<'_> {
         None
     }
 
-    fn type_definition(&mut self, scope: &mut Scope, node: Node<'_>, kind: &str, value: Node<'_>) {
+    fn type_definition(
+        &mut self,
+        scope: &mut ModuleScope,
+        node: Node<'_>,
+        kind: &str,
+        value: Node<'_>,
+    ) {
         let (name, arity) = self
             .typed_head(value)
             .unwrap_or_else(|| (slice(value, self.text).chars().take(40).collect(), 0));

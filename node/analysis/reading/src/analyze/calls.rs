@@ -1,7 +1,7 @@
 //! Calls as the hot walk meets them: local, remote, captured, delegated, by module, function and arguments.
 
-use super::body::{Frame, NONE, Nested, Pass, Triple};
-use super::walker::{Scope, Walker};
+use super::call_walk::{Ancestor, NONE, Nested, Pass, Triple};
+use super::walker::{ModuleScope, Walker};
 use crate::module::{Call, CallForm};
 use aiex_syntax::scope::is_template;
 use aiex_syntax::{
@@ -21,7 +21,7 @@ impl Walker<'_> {
         pass: &mut Pass<'_, 't>,
         node: Node<'t>,
         piped: bool,
-        frame: &mut Frame,
+        frame: &mut Ancestor,
     ) {
         let Some(target) = target(node) else { return };
         let kinds = pass.kinds;
@@ -115,11 +115,11 @@ impl Walker<'_> {
     }
 
     /// Returns the full name of a node that names a module: alias, `__MODULE__`, `:erlang`, an attribute that holds one.
-    pub(super) fn module_of(&self, scope: &Scope, node: Node<'_>) -> Option<String> {
+    pub(super) fn module_of(&self, scope: &ModuleScope, node: Node<'_>) -> Option<String> {
         self.module_within(scope, node, MAX_DOTS)
     }
 
-    fn module_within(&self, scope: &Scope, node: Node<'_>, depth: u8) -> Option<String> {
+    fn module_within(&self, scope: &ModuleScope, node: Node<'_>, depth: u8) -> Option<String> {
         let depth = depth.checked_sub(1)?;
         let kinds = kinds();
         let kind = node.kind_id();
@@ -158,7 +158,7 @@ impl Walker<'_> {
     }
 
     /// `Module.concat(Shop, Cart)` of names that are written there.
-    fn joined_module(&self, scope: &Scope, node: Node<'_>, depth: u8) -> Option<String> {
+    fn joined_module(&self, scope: &ModuleScope, node: Node<'_>, depth: u8) -> Option<String> {
         let (module, function) = remote_name(node, self.text)?;
         if module != "Module" || !matches!(function, "concat" | "safe_concat") {
             return None;
@@ -206,7 +206,7 @@ impl Walker<'_> {
     }
 
     /// The list that completes `Mod, :fun, [args]`: its elements are the arguments.
-    pub(super) fn triple_list(&mut self, pass: &Pass<'_, '_>, parent: &Frame) -> u32 {
+    pub(super) fn triple_list(&mut self, pass: &Pass<'_, '_>, parent: &Ancestor) -> u32 {
         let Triple::Function { module, atom, line } = parent.triple else {
             return NONE;
         };
@@ -301,7 +301,7 @@ impl Walker<'_> {
     /// Adds the calls a `defdelegate` head stands for.
     pub(super) fn delegate(
         &mut self,
-        scope: &Scope,
+        scope: &ModuleScope,
         owner: usize,
         node: Node<'_>,
         name: (Node<'_>, u8),

@@ -1,15 +1,15 @@
 //! Module-level code around definitions: `if`, `for`, `quote`, `Enum.each(…, fn … end)`.
 
-use super::head::parse_head;
+use super::definition_head::parse_head;
 use super::statements::is_definition;
-use super::walker::{MAX_NESTING, Scope, Walker};
+use super::walker::{MAX_NESTING, ModuleScope, Walker};
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::{argument_nodes, call_name, kinds, named_children, statements, walk};
 use tree_sitter::Node;
 
 impl Walker<'_> {
     /// Module-level code around definitions; without definitions inside it is data.
-    pub(super) fn container(&mut self, scope: &mut Scope, node: Node<'_>, name: &str) {
+    pub(super) fn container(&mut self, scope: &mut ModuleScope, node: Node<'_>, name: &str) {
         if self.nesting >= MAX_NESTING || !holds_definitions(node, self.text) {
             return self.data(scope, node, name);
         }
@@ -23,7 +23,7 @@ impl Walker<'_> {
     }
 
     /// Finds the statements inside blocks, clauses and anonymous functions.
-    fn contained(&mut self, scope: &mut Scope, node: Node<'_>) {
+    fn contained(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         if self.nesting >= MAX_NESTING {
             return;
         }
@@ -63,7 +63,7 @@ impl Walker<'_> {
         self.nesting -= 1;
     }
 
-    fn block(&mut self, scope: &mut Scope, block: Node<'_>) {
+    fn block(&mut self, scope: &mut ModuleScope, block: Node<'_>) {
         let kinds = kinds();
         for statement in statements(block) {
             let kind = statement.kind_id();

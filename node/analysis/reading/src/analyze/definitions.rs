@@ -1,14 +1,19 @@
 //! `def` and its kin: clauses gathered into groups.
 
-use super::head::{Head, parse_head};
-use super::walker::{Scope, Walker};
+use super::definition_head::{DefinitionHead, parse_head};
+use super::walker::{ModuleScope, Walker};
 use aiex_syntax::chunk::{ChunkKind, Doc, FunctionKind};
 use aiex_syntax::{argument_nodes, do_block, keyword_value, kinds, named_children};
 use tree_sitter::Node;
 
 impl Walker<'_> {
     /// Takes in one clause. A computed name makes it a data chunk: it defines something, but nobody can say what.
-    pub(super) fn definition(&mut self, scope: &mut Scope, node: Node<'_>, kind: FunctionKind) {
+    pub(super) fn definition(
+        &mut self,
+        scope: &mut ModuleScope,
+        node: Node<'_>,
+        kind: FunctionKind,
+    ) {
         let Some(first) = argument_nodes(node).first().copied() else {
             return self.data(scope, node, kind.keyword());
         };
@@ -32,10 +37,10 @@ impl Walker<'_> {
 
     fn clause(
         &mut self,
-        scope: &mut Scope,
+        scope: &mut ModuleScope,
         node: Node<'_>,
         kind: FunctionKind,
-        head: Head<'_, '_>,
+        head: DefinitionHead<'_, '_>,
     ) {
         let chunk = self.group(scope, kind, &head);
         let start = scope.pending.take_start(node);
@@ -70,7 +75,12 @@ impl Walker<'_> {
         self.inner_modules(scope, nested);
     }
 
-    fn group(&mut self, scope: &mut Scope, kind: FunctionKind, head: &Head<'_, '_>) -> usize {
+    fn group(
+        &mut self,
+        scope: &mut ModuleScope,
+        kind: FunctionKind,
+        head: &DefinitionHead<'_, '_>,
+    ) -> usize {
         let key = (kind, head.name.to_owned(), head.arity);
         if let Some(chunk) = scope.groups.get(&key) {
             return *chunk;

@@ -1,6 +1,6 @@
 //! `alias`, `import`, `require`, `use`: what they add to the environment and to the module's facts.
 
-use super::walker::{Scope, Walker};
+use super::walker::{ModuleScope, Walker};
 use crate::module::{Alias, Directive, QuotedDirective};
 use aiex_syntax::{
     alias_text, argument_nodes, call_name, keyword_pairs, kinds, left, named_children, right,
@@ -10,7 +10,7 @@ use tree_sitter::Node;
 
 impl Walker<'_> {
     /// Takes in one directive, wherever it stands.
-    pub(super) fn directive(&mut self, scope: &Scope, node: Node<'_>, name: &str) {
+    pub(super) fn directive(&mut self, scope: &ModuleScope, node: Node<'_>, name: &str) {
         let arguments = argument_nodes(node);
         let Some(first) = arguments.first().copied() else {
             return;
@@ -44,7 +44,7 @@ impl Walker<'_> {
     /// Takes in a directive of quoted code. Its alias holds in the rest of that code.
     pub(super) fn quoted_directive(
         &mut self,
-        scope: &Scope,
+        scope: &ModuleScope,
         owner: &str,
         node: Node<'_>,
         keyword: &str,
@@ -83,7 +83,7 @@ impl Walker<'_> {
     }
 
     /// `X`, `X.Y`, `X.{A, B}`, `__MODULE__.X`, and each of them in `unquote(…)`.
-    fn directive_targets(&self, scope: &Scope, node: Node<'_>) -> Vec<String> {
+    fn directive_targets(&self, scope: &ModuleScope, node: Node<'_>) -> Vec<String> {
         let kinds = kinds();
         if call_name(node, self.text) == Some("unquote")
             && let Some(inner) = argument_nodes(node).first()
@@ -112,7 +112,7 @@ impl Walker<'_> {
         Some(slice(value, self.text).to_owned())
     }
 
-    fn add_alias(&mut self, scope: &Scope, full: String, renamed: Option<String>, line: u32) {
+    fn add_alias(&mut self, scope: &ModuleScope, full: String, renamed: Option<String>, line: u32) {
         let short = renamed.unwrap_or_else(|| full.rsplit('.').next().unwrap_or(&full).to_owned());
         let alias = Alias { short, full, line };
         if let Some(info) = scope.module.and_then(|module| self.modules.get_mut(module)) {

@@ -1,6 +1,6 @@
 //! `defmodule`, `defprotocol`, `defimpl`: names, forms and what ends with them.
 
-use super::walker::{MAX_NESTING, Scope, Walker};
+use super::walker::{MAX_NESTING, ModuleScope, Walker};
 use crate::module::{ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{ChunkKind, Doc};
 use aiex_syntax::{
@@ -11,7 +11,7 @@ use tree_sitter::Node;
 impl Walker<'_> {
     /// Reads a whole file.
     pub(crate) fn source(&mut self, root: Node<'_>) {
-        let mut scope = Scope::default();
+        let mut scope = ModuleScope::default();
         for statement in statements(root) {
             self.statement(&mut scope, statement);
         }
@@ -19,7 +19,7 @@ impl Walker<'_> {
     }
 
     /// Reads one module and, inside it, everything else.
-    pub(super) fn module(&mut self, outer: &Scope, node: Node<'_>, keyword: &str) {
+    pub(super) fn module(&mut self, outer: &ModuleScope, node: Node<'_>, keyword: &str) {
         if self.nesting >= MAX_NESTING {
             return;
         }
@@ -61,22 +61,22 @@ impl Walker<'_> {
     /// Begins a module by its full names; the first one gets the chunks.
     pub(crate) fn open(
         &mut self,
-        outer: &Scope,
+        outer: &ModuleScope,
         names: &[String],
         form: ModuleForm,
         node: Node<'_>,
-    ) -> Scope {
+    ) -> ModuleScope {
         let own = span(node);
         self.open_at(outer, names, form, own)
     }
 
     pub(crate) fn open_at(
         &mut self,
-        outer: &Scope,
+        outer: &ModuleScope,
         names: &[String],
         form: ModuleForm,
         own: aiex_syntax::chunk::Span,
-    ) -> Scope {
+    ) -> ModuleScope {
         let inherited = outer.module.and_then(|module| self.modules.get(module));
         let (imports, requires) = inherited
             .map(|info| (info.imports.clone(), info.requires.clone()))
@@ -104,10 +104,10 @@ impl Walker<'_> {
                 info.behaviours.push(protocol.clone());
             }
         }
-        let mut scope = Scope {
+        let mut scope = ModuleScope {
             module: Some(index),
             name: names.first().cloned().unwrap_or_default(),
-            ..Scope::default()
+            ..ModuleScope::default()
         };
         let label = scope.name.clone();
         scope.header = Some(self.add_chunk(&scope, ChunkKind::ModuleHeader, &label, (0, 0)));
@@ -115,7 +115,7 @@ impl Walker<'_> {
     }
 
     /// Ends a module: specs that stood apart find their function, the header gets the module's doc.
-    pub(crate) fn close(&mut self, scope: &mut Scope) {
+    pub(crate) fn close(&mut self, scope: &mut ModuleScope) {
         for (name, arity, text) in std::mem::take(&mut scope.specs) {
             let group = scope.groups.iter().find(|((_, own, _), chunk)| {
                 let (least, most) = self.chunks[**chunk].arity;
@@ -132,7 +132,7 @@ impl Walker<'_> {
 
     fn module_names(
         &self,
-        outer: &Scope,
+        outer: &ModuleScope,
         node: Node<'_>,
         keyword: &str,
     ) -> Option<(Vec<String>, ModuleForm)> {
@@ -156,7 +156,7 @@ impl Walker<'_> {
         Some((vec![full], form))
     }
 
-    fn full_name(&self, outer: &Scope, name: Node<'_>) -> Option<String> {
+    fn full_name(&self, outer: &ModuleScope, name: Node<'_>) -> Option<String> {
         let kinds = kinds();
         if name.kind_id() != kinds.alias {
             // An atom, `__MODULE__.X`, or computed: then the source text of the name is all there is.
@@ -175,7 +175,7 @@ impl Walker<'_> {
         }
     }
 
-    fn implementation_targets(&self, outer: &Scope, node: Node<'_>) -> Vec<String> {
+    fn implementation_targets(&self, outer: &ModuleScope, node: Node<'_>) -> Vec<String> {
         let Some(value) = keyword_value(node, "for", self.text) else {
             return if outer.name.is_empty() {
                 Vec::new()

@@ -1,8 +1,8 @@
 //! Statements at the level of a module or file, each sent to the chunk it belongs to.
 
-use super::body::Nested;
+use super::call_walk::Nested;
 use super::containers::holds_definitions;
-use super::walker::{MAX_NESTING, Scope, Walker};
+use super::walker::{MAX_NESTING, ModuleScope, Walker};
 use crate::module::StructField;
 use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 use aiex_syntax::{
@@ -20,7 +20,7 @@ const MAX_SCRIPT_BYTES: u32 = 1_500;
 
 impl Walker<'_> {
     /// Takes in one statement.
-    pub(crate) fn statement(&mut self, scope: &mut Scope, node: Node<'_>) {
+    pub(crate) fn statement(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         let kinds = kinds();
         if node.kind_id() == kinds.comment {
             scope.pending.join(node, false);
@@ -41,7 +41,7 @@ impl Walker<'_> {
         }
     }
 
-    fn named_statement(&mut self, scope: &mut Scope, node: Node<'_>, name: &str) {
+    fn named_statement(&mut self, scope: &mut ModuleScope, node: Node<'_>, name: &str) {
         let inside = scope.module.is_some();
         match name {
             "defmodule" | "defprotocol" | "defimpl" => {
@@ -73,7 +73,7 @@ impl Walker<'_> {
     }
 
     /// A remote call, a match, a literal.
-    fn plain_statement(&mut self, scope: &mut Scope, node: Node<'_>) {
+    fn plain_statement(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         if scope.module.is_none() {
             return self.script(scope, node);
         }
@@ -84,7 +84,7 @@ impl Walker<'_> {
     }
 
     /// Adds a statement to the module's header.
-    pub(super) fn header(&mut self, scope: &mut Scope, node: Node<'_>) {
+    pub(super) fn header(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         let Some(header) = scope.header else {
             return self.script(scope, node);
         };
@@ -102,7 +102,7 @@ impl Walker<'_> {
     }
 
     /// Adds a DSL call of its own, or lengthens a run of the same one-line calls.
-    pub(super) fn data(&mut self, scope: &mut Scope, node: Node<'_>, name: &str) {
+    pub(super) fn data(&mut self, scope: &mut ModuleScope, node: Node<'_>, name: &str) {
         let start = scope.pending.take_start(node);
         let label = self.label(node, name);
         let chunk = match self.run_to_join(scope, node, name) {
@@ -122,7 +122,7 @@ impl Walker<'_> {
         self.nested_modules(scope, nested);
     }
 
-    fn run_to_join(&self, scope: &Scope, node: Node<'_>, name: &str) -> Option<usize> {
+    fn run_to_join(&self, scope: &ModuleScope, node: Node<'_>, name: &str) -> Option<usize> {
         let last = scope.last?;
         let chunk = self.chunks.get(last)?;
         let same = matches!(&chunk.kind, ChunkKind::Data { call } if call == name);
@@ -132,7 +132,7 @@ impl Walker<'_> {
     }
 
     /// Adds code outside modules, joining neighbours while they are small.
-    pub(super) fn script(&mut self, scope: &mut Scope, node: Node<'_>) {
+    pub(super) fn script(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         let start = scope.pending.take_start(node);
         let size = node.end_byte() as u32 - start.0;
         // Each configuration block is looked up on its own.
@@ -164,7 +164,7 @@ impl Walker<'_> {
     }
 
     /// Reads the modules that a body defines; their short names go on to hold behind it.
-    pub(super) fn nested_modules(&mut self, scope: &Scope, nested: Vec<Nested<'_>>) {
+    pub(super) fn nested_modules(&mut self, scope: &ModuleScope, nested: Vec<Nested<'_>>) {
         for Nested { node, aliases } in nested {
             let Some(name) = call_name(node, self.text) else {
                 continue;
@@ -182,7 +182,7 @@ impl Walker<'_> {
     }
 
     /// Reads the modules that a function or test defines; nothing of them holds behind it.
-    pub(super) fn inner_modules(&mut self, scope: &Scope, nested: Vec<Nested<'_>>) {
+    pub(super) fn inner_modules(&mut self, scope: &ModuleScope, nested: Vec<Nested<'_>>) {
         let mark = self.environment.mark();
         self.nested_modules(scope, nested);
         self.environment.leave(mark);
@@ -212,7 +212,7 @@ impl Walker<'_> {
         label.chars().take(MAX_LABEL).collect()
     }
 
-    fn structure(&mut self, scope: &Scope, node: Node<'_>) {
+    fn structure(&mut self, scope: &ModuleScope, node: Node<'_>) {
         let kinds = kinds();
         let mut fields = Vec::new();
         for argument in argument_nodes(node) {
@@ -241,7 +241,7 @@ impl Walker<'_> {
     }
 
     /// What the parser could not place: the whole definitions inside are still worth having.
-    fn debris(&mut self, scope: &mut Scope, node: Node<'_>) {
+    fn debris(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         scope.pending = super::walker::Pending::default();
         if self.nesting >= MAX_NESTING {
             return;

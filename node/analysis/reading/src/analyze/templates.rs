@@ -1,7 +1,7 @@
 //! HEEx, in `~H` and in files of its own: components are calls of one argument, and what its code calls is called from here.
 
-use super::body::Pass;
-use super::walker::{Scope, Walker};
+use super::call_walk::Pass;
+use super::walker::{ModuleScope, Walker};
 use crate::module::{Call, CallForm, FileAnalysis};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::scope::is_template;
@@ -12,7 +12,7 @@ use tree_sitter::Node;
 /// Analyses a file that is a template. Which module renders it, only the graph can know.
 pub(super) fn template_file(path: &str, text: &str, size_bytes: u32) -> FileAnalysis {
     let mut walker = Walker::new(path, text);
-    let mut scope = Scope::default();
+    let mut scope = ModuleScope::default();
     let name = template_name(path);
     let chunk = walker.add_chunk(&scope, ChunkKind::Template, name, (1, 1));
     let lines = text.lines().count().max(1) as u32;

@@ -1,13 +1,13 @@
 //! ExUnit's `test`, `property`, `describe`, `setup`.
 
-use super::walker::{MAX_NESTING, Scope, Walker};
+use super::walker::{MAX_NESTING, ModuleScope, Walker};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::{argument_nodes, call_name, do_block, slice, statements, string_value};
 use tree_sitter::Node;
 
 impl Walker<'_> {
     /// Takes in one test; its description carries the `describe` around it.
-    pub(super) fn test(&mut self, scope: &mut Scope, node: Node<'_>) {
+    pub(super) fn test(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         let Some(first) = argument_nodes(node).first().copied() else {
             return self.data(scope, node, "test");
         };
@@ -31,7 +31,7 @@ impl Walker<'_> {
     }
 
     /// Takes in `setup` and `setup_all`, by block or by name.
-    pub(super) fn test_setup(&mut self, scope: &mut Scope, node: Node<'_>, name: &str) {
+    pub(super) fn test_setup(&mut self, scope: &mut ModuleScope, node: Node<'_>, name: &str) {
         let start = scope.pending.take_start(node);
         let label = match &scope.describe {
             Some(outer) => format!("{name} ({outer})"),
@@ -44,7 +44,7 @@ impl Walker<'_> {
     }
 
     /// Enters a `describe` block.
-    pub(super) fn describe(&mut self, scope: &mut Scope, node: Node<'_>) {
+    pub(super) fn describe(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
         let Some(block) = do_block(node) else { return };
         if self.nesting >= MAX_NESTING {
             return;

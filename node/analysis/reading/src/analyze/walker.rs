@@ -1,7 +1,7 @@
 //! What the walk over one file gathers, and how its chunks grow.
 
-use super::body::Frame;
-use super::environment::Environment;
+use super::alias_scope::AliasScope;
+use super::call_walk::Ancestor;
 use crate::module::{Call, FileAnalysis, ModuleInfo, QuotedDirective};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind, ParserUsed, Span};
 use std::collections::HashMap;
@@ -21,10 +21,10 @@ pub(crate) struct Walker<'s> {
     pub(super) calls: Vec<Call>,
     pub(super) closing_tags: Vec<Call>,
     pub(super) quoted: Vec<QuotedDirective>,
-    pub(super) environment: Environment,
+    pub(super) environment: AliasScope,
     pub(super) nesting: usize,
     /// Frames of the running body walk, kept to save allocations.
-    pub(super) frames: Vec<Frame>,
+    pub(super) frames: Vec<Ancestor>,
     /// What the chunks being added are marked with.
     pub(super) parser: ParserUsed,
     ids: HashMap<String, u16>,
@@ -32,7 +32,7 @@ pub(crate) struct Walker<'s> {
 
 /// One module, or the file around all modules, while it is read.
 #[derive(Debug, Default)]
-pub(crate) struct Scope {
+pub(crate) struct ModuleScope {
     /// Index into the modules; `None` for the file.
     pub(super) module: Option<usize>,
     pub(super) name: String,
@@ -101,7 +101,7 @@ impl<'s> Walker<'s> {
             calls: Vec::new(),
             closing_tags: Vec::new(),
             quoted: Vec::new(),
-            environment: Environment::default(),
+            environment: AliasScope::default(),
             nesting: 0,
             frames: Vec::new(),
             parser: ParserUsed::TreeSitter,
@@ -117,7 +117,7 @@ impl<'s> Walker<'s> {
     /// Adds a chunk without spans and returns its index.
     pub(super) fn add_chunk(
         &mut self,
-        scope: &Scope,
+        scope: &ModuleScope,
         kind: ChunkKind,
         name: &str,
         arity: (u8, u8),
@@ -160,7 +160,7 @@ impl<'s> Walker<'s> {
     /// Lengthens a chunk by a range: its last span when the chunk was the last one touched, else a new span.
     pub(super) fn extend(
         &mut self,
-        scope: &mut Scope,
+        scope: &mut ModuleScope,
         chunk: usize,
         start: (u32, u32),
         node: Node<'_>,
@@ -175,7 +175,7 @@ impl<'s> Walker<'s> {
 
     pub(super) fn extend_to(
         &mut self,
-        scope: &mut Scope,
+        scope: &mut ModuleScope,
         chunk: usize,
         start: (u32, u32),
         end: (u32, u32),

@@ -23,7 +23,7 @@ pub enum MessageKind {
 
 /// One clause of a `handle_*` callback.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Message {
+pub struct HandledMessage {
     pub kind: MessageKind,
     /// The pattern of the message, as written.
     pub pattern: String,
@@ -89,13 +89,13 @@ fn message_kind(name: &str, arity: u8) -> Option<MessageKind> {
     })
 }
 
-fn message(located: &Located<'_>, kind: MessageKind, text: &str) -> Option<Message> {
+fn message(located: &Located<'_>, kind: MessageKind, text: &str) -> Option<HandledMessage> {
     let pattern = argument_nodes(located.head.call).first().copied()?;
     let written = argument_nodes(located.node).first().copied()?;
     let guard = (operator(written, text) == "when")
         .then(|| right(written))
         .flatten();
-    Some(Message {
+    Some(HandledMessage {
         kind,
         pattern: quote(slice(pattern, text)),
         guard: guard.map(|guard| quote(slice(guard, text))),

@@ -1,6 +1,6 @@
 //! Routes of Phoenix and Plug routers, with the prefixes of the scopes around them.
 
-use super::resources::{self, Resource};
+use super::resource_routes::{self, Resource};
 use super::{full_name, quote};
 use crate::module::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::ChunkKind;
@@ -47,7 +47,7 @@ impl Route {
         actions.dedup();
         // Which ones is decided when it compiles: it may be any.
         if self.verb == "resources" && self.resource.is_none() {
-            actions = resources::all_actions();
+            actions = resource_routes::all_actions();
         }
         let places = actions.into_iter().map(|name| (name, self.action_range));
         places.collect()
@@ -225,7 +225,7 @@ impl Reader<'_> {
             inner.path = join(&outer.path, &self.path(*path));
         }
         let controller = arguments.get(1).map_or("", |it| slice(*it, self.text));
-        if let Some(key) = resources::member_key(node, controller, self.text) {
+        if let Some(key) = resource_routes::member_key(node, controller, self.text) {
             inner.path = join(&inner.path, &key);
         }
         if let Some(alias) = keyword_value(node, "alias", self.text)

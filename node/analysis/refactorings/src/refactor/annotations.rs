@@ -3,8 +3,8 @@
 pub(super) mod callbacks;
 mod skeleton;
 
-use super::draft::{Draft, Piece};
-use super::opened::{Opened, Refusal};
+use super::checked_rewrite::{Draft, Piece};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
 use aiex_graph::CodeGraph;
 use aiex_reading::analyze_file;
@@ -14,10 +14,10 @@ use tree_sitter::Node;
 
 /// `@impl true` above every callback in the selection that has none.
 pub(super) fn add_impl<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
     graph: &CodeGraph,
-) -> Result<Draft<'a>, Refusal> {
+) -> Result<Draft<'a>, Rejection> {
     let analysis = analyze_file(file.path, file.text);
     let mut draft = Draft::new(file);
     for chunk in functions(&analysis.chunks, place).filter(|chunk| chunk.implements.is_none()) {
@@ -33,7 +33,10 @@ pub(super) fn add_impl<'a>(
 }
 
 /// A `@spec` above every public function in the selection that has none. What the code does not show is `term`.
-pub(super) fn add_spec<'a>(file: &'a Opened<'a>, place: Selection) -> Result<Draft<'a>, Refusal> {
+pub(super) fn add_spec<'a>(
+    file: &'a ParsedFile<'a>,
+    place: Selection,
+) -> Result<Draft<'a>, Rejection> {
     let analysis = analyze_file(file.path, file.text);
     let mut draft = Draft::new(file);
     for chunk in functions(&analysis.chunks, place)
@@ -61,7 +64,7 @@ fn functions(chunks: &[Chunk], place: Selection) -> impl Iterator<Item = &Chunk>
 }
 
 /// Puts an attribute directly above the first clause.
-fn annotate(file: &Opened<'_>, draft: &mut Draft<'_>, chunk: &Chunk, attribute: &str) {
+fn annotate(file: &ParsedFile<'_>, draft: &mut Draft<'_>, chunk: &Chunk, attribute: &str) {
     let Some(span) = chunk.spans.first() else {
         return;
     };

@@ -1,6 +1,6 @@
 //! Modules that a module needs while it is compiled. Two that need each other so wait for ever, and the compiler gives up.
 
-use super::names::{Names, Role};
+use super::module_references::{ModuleReferences, ReferenceKind};
 use super::text_of;
 use crate::error::Error;
 use aiex_graph::CodeGraph;
@@ -89,15 +89,16 @@ fn structs_of(
     wanted: impl Fn(usize) -> bool,
 ) -> Result<Vec<String>, Error> {
     let text = text_of(sources, &file.path)?;
-    let names = Names::read(&file.path, &text).found.into_iter();
+    let names = ModuleReferences::read(&file.path, &text).found.into_iter();
     let structs = names.filter(|it| {
-        let is_struct = it.role == Role::Use && text[..it.start].ends_with('%');
+        let is_struct = it.role == ReferenceKind::Use && text[..it.start].ends_with('%');
         is_struct && it.inside == module.name && wanted(it.start)
     });
     let mut found: Vec<String> = structs.map(|it| it.full).collect();
     let module_body = text.match_indices("%__MODULE__{");
     let own = module_body.filter(|(at, _)| {
-        super::sites::enclosing_module(file, *at) == Some(module.name.as_str()) && wanted(*at)
+        super::name_occurrences::enclosing_module(file, *at) == Some(module.name.as_str())
+            && wanted(*at)
     });
     found.extend(own.map(|_| module.name.clone()));
     Ok(found)

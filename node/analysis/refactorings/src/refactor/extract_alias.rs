@@ -1,17 +1,17 @@
 //! Gives a module that is written in full an `alias`, and writes it short in the module around.
 
-use super::draft::{Draft, Piece};
-use super::names::{Name, Names, Role, last};
-use super::opened::{Opened, Refusal};
+use super::checked_rewrite::{Draft, Piece};
+use super::module_references::{ModuleReferences, Name, ReferenceKind, last};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
 use aiex_syntax::{argument_nodes, call_name, do_block, named_children, operand, operator};
 use tree_sitter::Node;
 
 pub(super) fn extract_alias<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
-) -> Result<Draft<'a>, Refusal> {
-    let names = Names::read(file.path, file.text);
+) -> Result<Draft<'a>, Rejection> {
+    let names = ModuleReferences::read(file.path, file.text);
     let touched = names
         .found
         .iter()
@@ -25,7 +25,7 @@ pub(super) fn extract_alias<'a>(
             .filter(|first| inside.all(|other| other.full == first.full))
     });
     let name = name.filter(|name| is_full(file, name)).ok_or_else(|| {
-        Refusal::new(
+        Rejection::new(
             place.start,
             "there is no module written in full here",
             "place the cursor on a name like Shop.Cart.Item",
@@ -36,7 +36,7 @@ pub(super) fn extract_alias<'a>(
         .iter()
         .find(|alias| alias.full == name.full && !alias.quoted && alias.statement.0 < name.start);
     if let Some(known) = known {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             name.start,
             format!("it has the alias {} here already", known.short),
             "write the short name, or put the full one back: aiex refactor code inline-alias PLACE",
@@ -51,7 +51,7 @@ pub(super) fn extract_alias<'a>(
         .filter(|other| other.full == name.full && is_full(file, other));
     let uses: Vec<&Name> = uses.filter(is_here).collect();
     if uses.iter().all(|other| is_used_whole(file, other)) {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             name.start,
             "the compiler would call an alias for `use` alone unused",
             "leave the full name in `use`",
@@ -69,7 +69,7 @@ pub(super) fn extract_alias<'a>(
 }
 
 /// The body of the innermost module around a name.
-fn module_around<'t>(file: &'t Opened<'_>, name: &Name) -> Result<Node<'t>, Refusal> {
+fn module_around<'t>(file: &'t ParsedFile<'_>, name: &Name) -> Result<Node<'t>, Rejection> {
     let is_module = |above| {
         matches!(
             call_name(above, file.text),
@@ -82,20 +82,20 @@ fn module_around<'t>(file: &'t Opened<'_>, name: &Name) -> Result<Node<'t>, Refu
     let module = node.and_then(|node| file.around(node, is_module));
     module.and_then(do_block).ok_or_else(|| {
         let hint = "an alias belongs to a module";
-        Refusal::new(name.start, "it is not inside a module", hint)
+        Rejection::new(name.start, "it is not inside a module", hint)
     })
 }
 
 /// Written with its dots, not through an alias, and not as a definition.
-fn is_full(file: &Opened<'_>, name: &Name) -> bool {
-    name.role == Role::Use
+fn is_full(file: &ParsedFile<'_>, name: &Name) -> bool {
+    name.role == ReferenceKind::Use
         && name.through.is_none()
         && name.full.contains('.')
         && file.text.get(name.start..name.end) == Some(&name.full)
 }
 
 /// Whether it is the module of a `use`.
-fn is_used_whole(file: &Opened<'_>, name: &Name) -> bool {
+fn is_used_whole(file: &ParsedFile<'_>, name: &Name) -> bool {
     let node = file
         .root()
         .named_descendant_for_byte_range(name.start, name.end);
@@ -104,7 +104,7 @@ fn is_used_whole(file: &Opened<'_>, name: &Name) -> bool {
 }
 
 /// Where the alias goes: sorted among the others, else below the lines a module begins with.
-fn position(file: &Opened<'_>, block: Node<'_>, full: &str) -> (usize, String) {
+fn position(file: &ParsedFile<'_>, block: Node<'_>, full: &str) -> (usize, String) {
     let statements = named_children(block);
     let indent = statements
         .first()

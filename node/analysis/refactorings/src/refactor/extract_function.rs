@@ -2,12 +2,12 @@
 
 mod body;
 
-use super::draft::{Draft, Piece};
-use super::evaluation::way;
-use super::layout::end_of_line;
-use super::opened::{Opened, Refusal};
+use super::checked_rewrite::{Draft, Piece};
+use super::code_motion::{cut_capture, means_the_same};
+use super::evaluation_order::way;
+use super::indentation::end_of_line;
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
-use super::standing::{cut_capture, means_the_same};
 use aiex_reading::parse_head;
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::{argument_nodes, call_name, left, named_children, operator, right, walk};
@@ -30,18 +30,18 @@ impl Crossing<'_> {
 }
 
 pub(super) fn extract_function<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
     name: &str,
-) -> Result<Draft<'a>, Refusal> {
-    super::checks::new_name(name)
-        .map_err(|error| Refusal::new(place.start, error.to_string(), "choose another name"))?;
+) -> Result<Draft<'a>, Rejection> {
+    super::rename_preconditions::new_name(name)
+        .map_err(|error| Rejection::new(place.start, error.to_string(), "choose another name"))?;
     let (nodes, are_statements) = match file.statements(place) {
         Ok(nodes) => (nodes, true),
         Err(_) => (vec![file.expression(place)?], false),
     };
     let (Some(first), Some(last)) = (nodes.first().copied(), nodes.last().copied()) else {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             place.start,
             "nothing is selected",
             "select whole statements: path:LINE-LINE",
@@ -60,14 +60,14 @@ pub(super) fn extract_function<'a>(
     let results = read_later(file, range);
     if parameters.len() > PARAMETERS_MAX {
         let reason = format!("it reads {} variables from outside", parameters.len());
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             range.0,
             reason,
             "select less, or put what belongs together into a map first",
         ));
     }
     if !are_statements && !results.is_empty() {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             range.0,
             "it binds variables that are read later",
             "select the whole statement",
@@ -114,9 +114,9 @@ fn listed(open: &str, variables: &[Crossing<'_>], close: &str) -> Vec<Piece> {
 }
 
 /// The definition around the selection, directly in a module.
-fn enclosing<'t>(file: &Opened<'_>, node: Node<'t>) -> Result<Node<'t>, Refusal> {
+fn enclosing<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Node<'t>, Rejection> {
     let definition = file.definition(node).ok_or_else(|| {
-        Refusal::new(
+        Rejection::new(
             node.start_byte(),
             "it is not inside a function",
             "select code of a function's body",
@@ -128,7 +128,7 @@ fn enclosing<'t>(file: &Opened<'_>, node: Node<'t>) -> Result<Node<'t>, Refusal>
     if matches!(holder, Some("defmodule" | "defimpl" | "describe")) {
         return Ok(definition);
     }
-    Err(Refusal::new(
+    Err(Rejection::new(
         definition.start_byte(),
         "the function around it is made by other code",
         "only functions written directly in a module can be split",
@@ -137,14 +137,14 @@ fn enclosing<'t>(file: &Opened<'_>, node: Node<'t>) -> Result<Node<'t>, Refusal>
 
 /// Refuses code that means something else in another function, which begins at `to`.
 fn check_contents(
-    file: &Opened<'_>,
+    file: &ParsedFile<'_>,
     definition: Node<'_>,
     range: (usize, usize),
     to: usize,
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let refuse = |at, reason| {
         let hint = "leave that out of the selection, or move it to the module";
-        Err(Refusal::new(at, reason, hint))
+        Err(Rejection::new(at, reason, hint))
     };
     if let Some(directive) = file.own_directive(definition) {
         let reason = "the function around it has an alias or import of its own";
@@ -160,7 +160,7 @@ fn check_contents(
 }
 
 /// Refuses a name that something in the file already calls or defines.
-fn check_free(file: &Opened<'_>, name: &str) -> Result<(), Refusal> {
+fn check_free(file: &ParsedFile<'_>, name: &str) -> Result<(), Rejection> {
     let mut taken = None;
     walk(file.root(), |inner| {
         let is_variable = || {
@@ -184,7 +184,7 @@ fn check_free(file: &Opened<'_>, name: &str) -> Result<(), Refusal> {
     });
     match taken {
         None => Ok(()),
-        Some(at) => Err(Refusal::new(
+        Some(at) => Err(Rejection::new(
             at,
             format!("`{name}` is already a function here"),
             "choose another name",
@@ -193,7 +193,7 @@ fn check_free(file: &Opened<'_>, name: &str) -> Result<(), Refusal> {
 }
 
 /// Variables bound outside the range and read inside, in the order of reading.
-fn read_inside<'a>(file: &Opened<'a>, range: (usize, usize)) -> Vec<Crossing<'a>> {
+fn read_inside<'a>(file: &ParsedFile<'a>, range: (usize, usize)) -> Vec<Crossing<'a>> {
     let is_inside = |byte: usize| (range.0..range.1).contains(&byte);
     let hidden = file
         .scopes
@@ -224,7 +224,7 @@ fn read_inside<'a>(file: &Opened<'a>, range: (usize, usize)) -> Vec<Crossing<'a>
 }
 
 /// Variables bound inside the range and read behind it.
-fn read_later<'a>(file: &Opened<'a>, range: (usize, usize)) -> Vec<Crossing<'a>> {
+fn read_later<'a>(file: &ParsedFile<'a>, range: (usize, usize)) -> Vec<Crossing<'a>> {
     let mut found: Vec<Crossing<'a>> = Vec::new();
     for bound in file
         .scopes
@@ -252,7 +252,7 @@ fn read_later<'a>(file: &Opened<'a>, range: (usize, usize)) -> Vec<Crossing<'a>>
 }
 
 /// The last clause of the function that a clause belongs to.
-fn last_clause<'t>(file: &Opened<'_>, clause: Node<'t>) -> Node<'t> {
+fn last_clause<'t>(file: &ParsedFile<'_>, clause: Node<'t>) -> Node<'t> {
     let head = |node: Node<'_>| {
         let keyword = call_name(node, file.text).and_then(FunctionKind::from_keyword)?;
         let head = parse_head(argument_nodes(node).into_iter().next()?, file.text)?;
@@ -267,7 +267,7 @@ fn last_clause<'t>(file: &Opened<'_>, clause: Node<'t>) -> Node<'t> {
 }
 
 /// `name = value` with nothing else on the left.
-fn bound_value<'t>(file: &Opened<'_>, statement: Node<'t>) -> Option<(Node<'t>, Node<'t>)> {
+fn bound_value<'t>(file: &ParsedFile<'_>, statement: Node<'t>) -> Option<(Node<'t>, Node<'t>)> {
     let name = left(statement)
         .filter(|name| operator(statement, file.text) == "=" && name.kind() == "identifier")?;
     Some((name, right(statement)?))

@@ -1,20 +1,20 @@
 //! Gives an expression a name: `name = expression` before its statement, the name in its place.
 
-use super::draft::{Draft, Piece};
-use super::evaluation::{is_body_pair, way};
-use super::opened::{Opened, Refusal};
+use super::checked_rewrite::{Draft, Piece};
+use super::code_motion::runs_earlier;
+use super::evaluation_order::{is_body_pair, way};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::rename_variable::check_name;
 use super::request::Selection;
-use super::standing::runs_earlier;
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::{argument_nodes, call_name, named_children, operator};
 use tree_sitter::Node;
 
 pub(super) fn extract_variable<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
     name: &str,
-) -> Result<Draft<'a>, Refusal> {
+) -> Result<Draft<'a>, Rejection> {
     check_name(place, name)?;
     let expression = file.expression(place)?;
     let statement = movable(file, expression)?;
@@ -50,13 +50,13 @@ pub(super) fn extract_variable<'a>(
 }
 
 /// The statement of an expression that may as well run right before it.
-fn movable<'t>(file: &Opened<'_>, expression: Node<'t>) -> Result<Node<'t>, Refusal> {
+fn movable<'t>(file: &ParsedFile<'_>, expression: Node<'t>) -> Result<Node<'t>, Rejection> {
     file.outside_quote(expression)?;
     file.outside_module_body(expression)?;
     let way = way(file, expression)?;
     let start = expression.start_byte();
     if operator(expression, file.text) == "=" || expression.kind() == "identifier" {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             start,
             "it has a name already",
             "use that name, or rename it",
@@ -74,7 +74,7 @@ fn movable<'t>(file: &Opened<'_>, expression: Node<'t>) -> Result<Node<'t>, Refu
             .parent()
             .is_some_and(|above| above.kind() != "arguments")
     {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             start,
             "nobody uses its value",
             "choose an expression inside it, or write `name =` in front",
@@ -86,12 +86,12 @@ fn movable<'t>(file: &Opened<'_>, expression: Node<'t>) -> Result<Node<'t>, Refu
 
 /// `def f(x), do: body` becomes a `do … end` block that begins with the binding.
 fn open_body(
-    file: &Opened<'_>,
+    file: &ParsedFile<'_>,
     draft: &mut Draft<'_>,
     pair: Node<'_>,
     body: Node<'_>,
     binding: impl Fn(&str) -> Vec<Piece>,
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let keywords = pair
         .parent()
         .filter(|keywords| named_children(*keywords).len() == 1);
@@ -104,7 +104,7 @@ fn open_body(
         .and_then(|call| argument_nodes(call).into_iter().rev().nth(1));
     let Some((definition, head)) = definition.zip(head) else {
         let hint = "write it with do … end first";
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             body.start_byte(),
             "there is no room for a statement after `do:`",
             hint,

@@ -1,20 +1,20 @@
 //! Writes a module in full wherever an alias stood for it, and removes the alias.
 
-use super::draft::{Draft, Piece};
-use super::names::{AliasInForce, Name, Names, Role};
-use super::opened::{Opened, Refusal};
+use super::checked_rewrite::{Draft, Piece};
+use super::module_references::{AliasInForce, ModuleReferences, Name, ReferenceKind};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
 use aiex_syntax::{alias_text, named_children};
 
 pub(super) fn inline_alias<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
-) -> Result<Draft<'a>, Refusal> {
-    let names = Names::read(file.path, file.text);
+) -> Result<Draft<'a>, Rejection> {
+    let names = ModuleReferences::read(file.path, file.text);
     let (index, statement) = alias_at(&names, place)?;
     if statement.quoted {
         let hint = "keep it; modules that use the macro may need it";
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             place.start,
             "it is quoted code, which runs where a macro puts it",
             hint,
@@ -22,7 +22,7 @@ pub(super) fn inline_alias<'a>(
     }
     if statement.kept {
         let hint = "keep it, or remove it by hand when nothing needs it";
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             place.start,
             "`warn: false` keeps it for something that does not show",
             hint,
@@ -30,7 +30,7 @@ pub(super) fn inline_alias<'a>(
     }
     if file.runs_examples() {
         let hint = "keep it, or write the modules in those examples in full";
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             place.start,
             "examples that `doctest` runs here may need it",
             hint,
@@ -47,7 +47,7 @@ pub(super) fn inline_alias<'a>(
     let entry = names
         .found
         .iter()
-        .find(|name| matches!(name.role, Role::Alias(at) | Role::Member(at) if at == index));
+        .find(|name| matches!(name.role, ReferenceKind::Alias(at) | ReferenceKind::Member(at) if at == index));
     if let Some(entry) = entry {
         remove(file, &mut draft, entry, statement);
     }
@@ -60,26 +60,29 @@ pub(super) fn inline_alias<'a>(
 }
 
 /// The alias whose statement, or whose name between braces, is selected.
-fn alias_at(names: &Names, place: Selection) -> Result<(usize, &AliasInForce), Refusal> {
+fn alias_at(
+    names: &ModuleReferences,
+    place: Selection,
+) -> Result<(usize, &AliasInForce), Rejection> {
     let touches =
         |(start, end): (usize, usize)| start <= place.end && place.start < end.max(start + 1);
     let candidates = names.found.iter().filter_map(|name| match name.role {
-        Role::Alias(index) => {
+        ReferenceKind::Alias(index) => {
             Some((index, names.aliases.get(index)?)).filter(|(_, alias)| touches(alias.statement))
         }
-        Role::Member(index) if touches((name.start, name.end)) => {
+        ReferenceKind::Member(index) if touches((name.start, name.end)) => {
             Some((index, names.aliases.get(index)?))
         }
         _ => None,
     });
     match candidates.collect::<Vec<_>>().as_slice() {
         [only] => Ok(*only),
-        [] => Err(Refusal::new(
+        [] => Err(Rejection::new(
             place.start,
             "there is no alias here",
             "name the line of the alias: path:LINE",
         )),
-        _ => Err(Refusal::new(
+        _ => Err(Rejection::new(
             place.start,
             "there are several aliases here",
             "name the column, too: path:LINE:COLUMN",
@@ -88,7 +91,7 @@ fn alias_at(names: &Names, place: Selection) -> Result<(usize, &AliasInForce), R
 }
 
 /// Takes one alias away: its statement, or its name out of the braces.
-fn remove(file: &Opened<'_>, draft: &mut Draft<'_>, entry: &Name, alias: &AliasInForce) {
+fn remove(file: &ParsedFile<'_>, draft: &mut Draft<'_>, entry: &Name, alias: &AliasInForce) {
     let node = file
         .root()
         .named_descendant_for_byte_range(entry.start, entry.end);

@@ -2,28 +2,28 @@
 
 mod calls;
 
-use super::draft::{Draft, Piece};
-use super::evaluation::is_sequence;
+use super::checked_rewrite::{Draft, Piece};
+use super::code_motion::{Grade, Origin, Risk, may_swap, means_the_same, runs_later};
+use super::evaluation_order::is_sequence;
 use super::extract_variable::shown;
-use super::layout::whole_lines;
-use super::opened::{Opened, Refusal};
-use super::operand::needs_parentheses;
+use super::indentation::whole_lines;
+use super::name_occurrences::{self, FunctionGroup};
+use super::parentheses::needs_parentheses;
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
-use super::sites::{self, Subject};
-use super::standing::{Grade, Origin, Risk, may_swap, means_the_same, runs_later};
 use aiex_reading::module::FileAnalysis;
 use aiex_reading::{analyze_file, parse_head};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::{
     argument_nodes, call_name, do_block, keyword_value, named_children, operator, right,
 };
-use calls::Site;
+use calls::CallSite;
 use tree_sitter::Node;
 
 const HINT: &str = "only a private function of one clause and plain parameters can be inlined";
 
 /// What is put in place of a call.
-struct Template<'t> {
+struct InlinedBody<'t> {
     /// The statements before the last, which go before the statement of the call.
     before: Vec<Node<'t>>,
     body: Node<'t>,
@@ -31,7 +31,7 @@ struct Template<'t> {
     reads: Vec<Vec<Node<'t>>>,
 }
 
-impl Template<'_> {
+impl InlinedBody<'_> {
     fn range(&self) -> (usize, usize) {
         let first = self.before.first().unwrap_or(&self.body);
         (first.start_byte(), self.body.end_byte())
@@ -39,18 +39,18 @@ impl Template<'_> {
 }
 
 pub(super) fn inline_function<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
-) -> Result<Draft<'a>, Refusal> {
+) -> Result<Draft<'a>, Rejection> {
     let analysis = analyze_file(file.path, file.text);
     let chunk = chosen(file, &analysis, place)?;
     let name = format!("{}/{}", chunk.name, chunk.arity.1);
-    let about = |refusal: Refusal| refusal.about(&name);
+    let about = |refusal: Rejection| refusal.about(&name);
     let definition = definition(file, chunk).map_err(about)?;
     let template = template(file, definition).map_err(about)?;
     if let Some(at) = listed(file, &analysis, chunk) {
         let hint = "take it out of the list first";
-        let refusal = Refusal::new(at, "it is listed here by name and arity", hint);
+        let refusal = Rejection::new(at, "it is listed here by name and arity", hint);
         return Err(refusal.about(&name));
     }
     let sites = calls::sites(file, &analysis, chunk).map_err(about)?;
@@ -92,10 +92,10 @@ pub(super) fn inline_function<'a>(
 
 /// The function that is called under a point, else the one that is defined there.
 fn chosen<'c>(
-    file: &Opened<'_>,
+    file: &ParsedFile<'_>,
     analysis: &'c FileAnalysis,
     place: Selection,
-) -> Result<&'c Chunk, Refusal> {
+) -> Result<&'c Chunk, Rejection> {
     let call = analysis
         .call_at(file.text, place.start)
         .filter(|_| place.start == place.end);
@@ -113,7 +113,7 @@ fn chosen<'c>(
             let (name, arity) = (&call.function, call.arity);
             let reason =
                 format!("{name}/{arity} is called here, which is no function of this module");
-            Refusal::new(call.name_start_byte as usize, reason, HINT)
+            Rejection::new(call.name_start_byte as usize, reason, HINT)
         });
     }
     let at = place.start as u32;
@@ -124,7 +124,7 @@ fn chosen<'c>(
             && spans.any(|span| (span.start_byte..span.end_byte).contains(&at))
     });
     around.ok_or_else(|| {
-        Refusal::new(
+        Rejection::new(
             place.start,
             "there is no function here",
             "name it: Shop.Cart.sum/1",
@@ -133,21 +133,21 @@ fn chosen<'c>(
 }
 
 /// Where an attribute lists the function: `@compile {:inline, name: 2}`.
-fn listed(file: &Opened<'_>, analysis: &FileAnalysis, chunk: &Chunk) -> Option<usize> {
-    let subject = Subject {
+fn listed(file: &ParsedFile<'_>, analysis: &FileAnalysis, chunk: &Chunk) -> Option<usize> {
+    let subject = FunctionGroup {
         module: chunk.module.clone(),
         name: chunk.name.clone(),
         arity: chunk.arity,
     };
-    let all = sites::sites(file.root(), file.text, analysis, &subject);
+    let all = name_occurrences::sites(file.root(), file.text, analysis, &subject);
     all.into_iter().find_map(|site| match site {
-        sites::Site::Listed { start, .. } => Some(start),
+        name_occurrences::Site::Listed { start, .. } => Some(start),
         _ => None,
     })
 }
 
 /// The statement that is nothing but the call, or binds its value.
-fn room<'t>(file: &Opened<'_>, site: &Site<'t>) -> Option<Node<'t>> {
+fn room<'t>(file: &ParsedFile<'_>, site: &CallSite<'t>) -> Option<Node<'t>> {
     let around = site.node.parent()?;
     let binds = operator(around, file.text) == "=" && right(around) == Some(site.node);
     let statement = if binds { around } else { site.node };
@@ -155,20 +155,20 @@ fn room<'t>(file: &Opened<'_>, site: &Site<'t>) -> Option<Node<'t>> {
     Some(statement)
 }
 
-fn no_room(call: Node<'_>) -> Refusal {
-    Refusal::new(
+fn no_room(call: Node<'_>) -> Rejection {
+    Rejection::new(
         call.start_byte(),
         "the function has several statements, and this call is no statement of its own",
         "give the call a name first: aiex refactor code extract-variable",
     )
 }
 
-fn refuse(node: Node<'_>, reason: &str) -> Refusal {
-    Refusal::new(node.start_byte(), reason, HINT)
+fn refuse(node: Node<'_>, reason: &str) -> Rejection {
+    Rejection::new(node.start_byte(), reason, HINT)
 }
 
 /// The one clause of a private function.
-fn definition<'t>(file: &'t Opened<'_>, chunk: &Chunk) -> Result<Node<'t>, Refusal> {
+fn definition<'t>(file: &'t ParsedFile<'_>, chunk: &Chunk) -> Result<Node<'t>, Rejection> {
     let span = chunk.spans.first();
     let start = span.map_or(0, |span| span.start_byte as usize);
     let node = span.and_then(|span| {
@@ -194,10 +194,10 @@ fn definition<'t>(file: &'t Opened<'_>, chunk: &Chunk) -> Result<Node<'t>, Refus
         _ if chunk.clauses > 1 => "it has several clauses",
         _ => "it has default arguments",
     };
-    Err(Refusal::new(start, reason, HINT))
+    Err(Rejection::new(start, reason, HINT))
 }
 
-fn template<'t>(file: &Opened<'_>, definition: Node<'t>) -> Result<Template<'t>, Refusal> {
+fn template<'t>(file: &ParsedFile<'_>, definition: Node<'t>) -> Result<InlinedBody<'t>, Rejection> {
     if let Some(directive) = file.own_directive(definition) {
         return Err(refuse(directive, "it has an alias or import of its own"));
     }
@@ -220,7 +220,7 @@ fn template<'t>(file: &Opened<'_>, definition: Node<'t>) -> Result<Template<'t>,
     let range = definition.byte_range();
     let mut hidden = file.scopes.hidden.iter();
     if let Some(hidden) = hidden.find(|it| it.by_name && range.contains(&it.start)) {
-        return Err(Refusal::new(hidden.start, hidden.reason, HINT));
+        return Err(Rejection::new(hidden.start, hidden.reason, HINT));
     }
     let mut reads = Vec::new();
     for parameter in argument_nodes(head.call) {
@@ -242,7 +242,7 @@ fn template<'t>(file: &Opened<'_>, definition: Node<'t>) -> Result<Template<'t>,
                 .collect(),
         );
     }
-    Ok(Template {
+    Ok(InlinedBody {
         before,
         body,
         reads,
@@ -255,10 +255,10 @@ fn file_node(root: Node<'_>, start: usize, end: usize) -> Option<Node<'_>> {
 
 /// Arguments are computed before the body; in it, they must give the same.
 fn check_arguments(
-    file: &Opened<'_>,
-    template: &Template<'_>,
-    site: &Site<'_>,
-) -> Result<(), Refusal> {
+    file: &ParsedFile<'_>,
+    template: &InlinedBody<'_>,
+    site: &CallSite<'_>,
+) -> Result<(), Rejection> {
     if site.arguments.len() != template.reads.len() {
         return Err(refuse(
             site.node,
@@ -277,12 +277,12 @@ fn check_arguments(
             if risk.grade > Grade::Process {
                 let call = shown(file.slice(risk.at));
                 let reason = format!("`{call}` {} and would not run any more", risk.grade.deed());
-                return Err(Refusal::new(risk.at.start_byte(), reason, hint));
+                return Err(Rejection::new(risk.at.start_byte(), reason, hint));
             }
             continue;
         };
         runs_later(file, *argument, origin, reads)
-            .map_err(|refusal| Refusal { hint, ..refusal })?;
+            .map_err(|refusal| Rejection { hint, ..refusal })?;
         let swapped = earlier
             .iter()
             .find(|(at, other)| first < *at && !may_swap(other.grade, risk.grade));
@@ -293,7 +293,7 @@ fn check_arguments(
                 other.grade.deed(),
                 shown(file.slice(risk.at))
             );
-            return Err(Refusal::new(other.at.start_byte(), reason, hint));
+            return Err(Rejection::new(other.at.start_byte(), reason, hint));
         }
         earlier.push((first, risk));
     }
@@ -302,10 +302,10 @@ fn check_arguments(
 
 /// The body with the arguments in it, wrapped where the call was an operand.
 fn expanded(
-    file: &Opened<'_>,
-    template: &Template<'_>,
-    site: &Site<'_>,
-    sites: &[Site<'_>],
+    file: &ParsedFile<'_>,
+    template: &InlinedBody<'_>,
+    site: &CallSite<'_>,
+    sites: &[CallSite<'_>],
 ) -> Vec<Piece> {
     let mut pieces = Vec::new();
     let wrapped = needs_parentheses(file, template.body, site.node);
@@ -317,10 +317,10 @@ fn expanded(
 
 /// A part of the function with the arguments of a call in it.
 fn filled(
-    file: &Opened<'_>,
-    template: &Template<'_>,
+    file: &ParsedFile<'_>,
+    template: &InlinedBody<'_>,
     part: Node<'_>,
-    (site, sites): (&Site<'_>, &[Site<'_>]),
+    (site, sites): (&CallSite<'_>, &[CallSite<'_>]),
 ) -> Vec<Piece> {
     let mut places: Vec<(Node<'_>, Node<'_>)> = Vec::new();
     for (argument, reads) in site.arguments.iter().zip(&template.reads) {
@@ -354,13 +354,13 @@ fn filled(
 
 /// An argument, in which other calls of the function are expanded, too.
 fn copied(
-    file: &Opened<'_>,
-    template: &Template<'_>,
+    file: &ParsedFile<'_>,
+    template: &InlinedBody<'_>,
     argument: Node<'_>,
-    sites: &[Site<'_>],
+    sites: &[CallSite<'_>],
 ) -> Vec<Piece> {
     let (start, end) = (argument.start_byte(), argument.end_byte());
-    let inside: Vec<&Site<'_>> = sites
+    let inside: Vec<&CallSite<'_>> = sites
         .iter()
         .filter(|site| start <= site.node.start_byte() && site.node.end_byte() <= end)
         .collect();

@@ -1,20 +1,20 @@
 //! Puts a variable's value where the variable is read, and removes its binding.
 
-use super::draft::{Draft, Piece};
-use super::evaluation::is_sequence;
-use super::opened::{Opened, Refusal};
-use super::operand::needs_parentheses;
+use super::checked_rewrite::{Draft, Piece};
+use super::code_motion::{Origin, runs_later};
+use super::evaluation_order::is_sequence;
+use super::parentheses::needs_parentheses;
+use super::parsed_file::{ParsedFile, Rejection};
 use super::rename_variable::variable_at;
 use super::request::Selection;
-use super::standing::{Origin, runs_later};
 use aiex_syntax::scope::Occurrence;
 use aiex_syntax::{left, named_children, operator, right};
 use tree_sitter::Node;
 
 pub(super) fn inline_variable<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
-) -> Result<Draft<'a>, Refusal> {
+) -> Result<Draft<'a>, Rejection> {
     let occurrence = variable_at(file, place)?;
     let all: Vec<Occurrence> = occurrence
         .variable
@@ -26,7 +26,7 @@ pub(super) fn inline_variable<'a>(
         .filter(|_| bound.len() == 1)
         .and_then(|bound| binding(file, bound));
     let Some((statement, value)) = statement else {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             occurrence.start,
             "it is not bound by a statement `name = value` of its own",
             "only such a variable can be inlined",
@@ -53,7 +53,7 @@ pub(super) fn inline_variable<'a>(
         let captures = |node: Node<'_>| operator(node, file.text) == "&";
         if file.around(node, captures).is_some() && file.slice(value).contains('&') {
             let hint = "write the outer capture as fn … end first";
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 read.start,
                 "a capture cannot stand inside another",
                 hint,
@@ -72,7 +72,7 @@ pub(super) fn inline_variable<'a>(
 }
 
 /// `name = value` as a statement.
-fn binding<'t>(file: &'t Opened<'_>, bound: &Occurrence) -> Option<(Node<'t>, Node<'t>)> {
+fn binding<'t>(file: &'t ParsedFile<'_>, bound: &Occurrence) -> Option<(Node<'t>, Node<'t>)> {
     let name = file
         .root()
         .named_descendant_for_byte_range(bound.start, bound.end)?;
@@ -84,16 +84,16 @@ fn binding<'t>(file: &'t Opened<'_>, bound: &Occurrence) -> Option<(Node<'t>, No
 }
 
 fn check_statement(
-    file: &Opened<'_>,
+    file: &ParsedFile<'_>,
     statement: Node<'_>,
     variable: Option<u32>,
     reads: &[Occurrence],
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let siblings = statement.parent().map(named_children).unwrap_or_default();
     // `else`, `rescue` and their like stand behind the last statement.
     let mut statements = siblings.iter().filter(|it| !it.kind().ends_with("_block"));
     let is_last = statements.next_back() == Some(&statement);
-    let refuse = |reason: &str, hint| Err(Refusal::new(statement.start_byte(), reason, hint));
+    let refuse = |reason: &str, hint| Err(Rejection::new(statement.start_byte(), reason, hint));
     if is_last {
         return refuse(
             "its value is the result of the block",
@@ -103,7 +103,7 @@ fn check_statement(
     let hidden = variable.and_then(|variable| file.scopes.hidden_read(variable));
     if let Some(hidden) = hidden {
         let hint = "change that place by hand first";
-        return Err(Refusal::new(hidden.start, hidden.reason, hint));
+        return Err(Rejection::new(hidden.start, hidden.reason, hint));
     }
     if reads.is_empty() {
         return refuse(

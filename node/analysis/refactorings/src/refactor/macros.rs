@@ -3,8 +3,8 @@
 //! The graph knows those of the project. Those of libraries give themselves away by what stands in their arguments:
 //! names that nothing binds, or `^name` where no pattern is.
 
-use super::checks::is_imported_everywhere;
-use super::opened::{Opened, Refusal};
+use super::parsed_file::{ParsedFile, Rejection};
+use super::rename_preconditions::is_imported_everywhere;
 use aiex_syntax::{
     argument_nodes, arguments, call_name, operator, remote_name, right, target, walk,
 };
@@ -28,7 +28,7 @@ pub(super) enum Treatment {
 }
 
 /// How a call treats its arguments; `is_first` for the one in front, which is mostly what a macro works on.
-pub(super) fn treatment(file: &Opened<'_>, call: Node<'_>, is_first: bool) -> Treatment {
+pub(super) fn treatment(file: &ParsedFile<'_>, call: Node<'_>, is_first: bool) -> Treatment {
     let remote = remote_name(call, file.text);
     let name = match (call_name(call, file.text), remote) {
         (Some(name), _) | (None, Some((_, name))) => name,
@@ -66,7 +66,7 @@ pub(super) fn treatment(file: &Opened<'_>, call: Node<'_>, is_first: bool) -> Tr
 }
 
 /// Refuses to write code in another way where a macro around it may look at how it is written.
-pub(super) fn none_reads(file: &Opened<'_>, code: Node<'_>) -> Result<(), Refusal> {
+pub(super) fn none_reads(file: &ParsedFile<'_>, code: Node<'_>) -> Result<(), Rejection> {
     let (mut inner, mut above) = (code, code.parent());
     while let Some(node) = above {
         let is_call = node.kind() == "call" && target(node) != Some(inner);
@@ -79,7 +79,7 @@ pub(super) fn none_reads(file: &Opened<'_>, code: Node<'_>) -> Result<(), Refusa
             && let Treatment::ReadsCode(reason) = treatment(file, node, false)
         {
             let hint = "change it by hand, and look at what the macro makes of it";
-            return Err(Refusal::new(code.start_byte(), reason, hint));
+            return Err(Rejection::new(code.start_byte(), reason, hint));
         }
         (inner, above) = (node, node.parent());
     }
@@ -87,7 +87,7 @@ pub(super) fn none_reads(file: &Opened<'_>, code: Node<'_>) -> Result<(), Refusa
 }
 
 /// Whether a module is required by this name: nobody needs that for functions.
-fn requires(file: &Opened<'_>, module: &str) -> bool {
+fn requires(file: &ParsedFile<'_>, module: &str) -> bool {
     let mut found = false;
     walk(file.root(), |node| {
         let named = argument_nodes(node).first().copied();
@@ -98,7 +98,7 @@ fn requires(file: &Opened<'_>, module: &str) -> bool {
     found
 }
 
-fn defines(file: &Opened<'_>, name: &str) -> bool {
+fn defines(file: &ParsedFile<'_>, name: &str) -> bool {
     let defined = |keyword: &str| {
         let mut places = file.text.match_indices(keyword);
         places.any(|(at, _)| {
@@ -110,7 +110,7 @@ fn defines(file: &Opened<'_>, name: &str) -> bool {
 }
 
 /// Whether the arguments hold what no function could be given.
-fn shows_code(file: &Opened<'_>, call: Node<'_>) -> bool {
+fn shows_code(file: &ParsedFile<'_>, call: Node<'_>) -> bool {
     let Some(all) = arguments(call) else {
         return false;
     };

@@ -5,13 +5,13 @@ mod callers;
 
 pub(super) use callers::{documented, redirected};
 
-use super::checks::{family, is_imported_everywhere, place};
+use super::call_preservation::same_calls;
 use super::compile_order::deadlock;
-use super::idle_aliases;
-use super::layout::whole_lines;
-use super::opened::Opened;
-use super::proof::same_calls;
-use super::ties::{atoms_left_behind, call_left_behind, companion, own_operator};
+use super::indentation::whole_lines;
+use super::move_blockers::{atoms_left_behind, call_left_behind, companion, own_operator};
+use super::parsed_file::ParsedFile;
+use super::rename_preconditions::{family, is_imported_everywhere, place};
+use super::unused_aliases;
 use super::{FileEdit, Plan, Splice, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Resolution, Target};
@@ -49,9 +49,10 @@ pub(super) fn move_function(
     let mut edits = Edits::new();
     callers::follow(&moved, sources, &mut edits)?;
     let from_text = text_of(sources, &moved.from.1.path)?;
-    let file = Opened::new(&moved.from.1.path, &from_text).ok_or_else(|| Error::BrokenFile {
-        path: moved.from.1.path.clone(),
-    })?;
+    let file =
+        ParsedFile::new(&moved.from.1.path, &from_text).ok_or_else(|| Error::BrokenFile {
+            path: moved.from.1.path.clone(),
+        })?;
     if let Some((reason, place)) = call_left_behind(graph, sources, moved.chunk)? {
         return Err(moved.refuse_at(reason, place));
     }
@@ -93,7 +94,7 @@ pub(super) fn move_function(
     let mut plan = Plan::new(title);
     for (path, mut splices) in edits {
         let text = text_of(sources, &path)?;
-        idle_aliases::remove(&path, &text, &mut splices);
+        unused_aliases::remove(&path, &text, &mut splices);
         splices.sort();
         splices.dedup();
         plan.edits.push(FileEdit::new(&path, &text, splices));

@@ -1,8 +1,8 @@
 //! Sorts the aliases of each module, removes those never used, and writes them one by one or grouped.
 
-use super::draft::{Draft, Piece};
-use super::names::{Names, Role};
-use super::opened::{Opened, Refusal};
+use super::checked_rewrite::{Draft, Piece};
+use super::module_references::{ModuleReferences, ReferenceKind};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
 use aiex_syntax::{alias_text, argument_nodes, call_name, left, named_children, right, walk};
 use tree_sitter::Node;
@@ -29,7 +29,7 @@ enum Style {
 
 /// One alias, or one statement that is kept as it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Entry {
+struct AliasLine {
     /// What stands in front of the last part or of the braces.
     parent: String,
     members: Vec<String>,
@@ -38,23 +38,23 @@ struct Entry {
 }
 
 pub(super) fn organize_aliases<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
     style: &str,
-) -> Result<Draft<'a>, Refusal> {
+) -> Result<Draft<'a>, Rejection> {
     let style = match style {
         "" | "keep" => Style::Keep,
         "merge" => Style::Merge,
         "split" => Style::Split,
         other => {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 0,
                 format!("{other:?} is no style"),
                 "styles: keep, merge, split",
             ));
         }
     };
-    let names = Names::read(file.path, file.text);
+    let names = ModuleReferences::read(file.path, file.text);
     let keep_unused = USED_BY_TEMPLATES
         .iter()
         .any(|sign| file.text.contains(sign))
@@ -104,7 +104,7 @@ pub(super) fn organize_aliases<'a>(
 }
 
 /// Aliases on lines directly below each other; a comment or an empty line ends a run.
-fn runs<'t>(file: &'t Opened<'_>) -> Vec<Vec<Node<'t>>> {
+fn runs<'t>(file: &'t ParsedFile<'_>) -> Vec<Vec<Node<'t>>> {
     let mut runs: Vec<Vec<Node<'t>>> = Vec::new();
     walk(file.root(), |node| {
         if call_name(node, file.text) == Some("quote") {
@@ -130,7 +130,7 @@ fn runs<'t>(file: &'t Opened<'_>) -> Vec<Vec<Node<'t>>> {
     runs
 }
 
-fn comment_behind(file: &Opened<'_>, node: Node<'_>) -> bool {
+fn comment_behind(file: &ParsedFile<'_>, node: Node<'_>) -> bool {
     file.text[node.end_byte()..]
         .split('\n')
         .next()
@@ -152,10 +152,10 @@ fn is_followable(statement: Node<'_>) -> bool {
     })
 }
 
-fn read(file: &Opened<'_>, statement: Node<'_>) -> Entry {
+fn read(file: &ParsedFile<'_>, statement: Node<'_>) -> AliasLine {
     let arguments = argument_nodes(statement);
     let Some(target) = arguments.first() else {
-        return Entry {
+        return AliasLine {
             parent: String::new(),
             members: Vec::new(),
             options: String::new(),
@@ -179,7 +179,7 @@ fn read(file: &Opened<'_>, statement: Node<'_>) -> Entry {
             (parent.to_owned(), vec![member.to_owned()])
         }
     };
-    Entry {
+    AliasLine {
         parent,
         members,
         options: options.to_owned(),
@@ -187,10 +187,12 @@ fn read(file: &Opened<'_>, statement: Node<'_>) -> Entry {
 }
 
 /// For each alias of a statement, in order, its full name when nothing goes through it.
-fn unused(names: &Names, statement: Node<'_>) -> Vec<Option<String>> {
+fn unused(names: &ModuleReferences, statement: Node<'_>) -> Vec<Option<String>> {
     let range = (statement.start_byte(), statement.end_byte());
     let own = names.found.iter().filter_map(|name| match name.role {
-        Role::Alias(index) | Role::Member(index) => Some((index, names.aliases.get(index)?)),
+        ReferenceKind::Alias(index) | ReferenceKind::Member(index) => {
+            Some((index, names.aliases.get(index)?))
+        }
         _ => None,
     });
     let of_statement = own.filter(|(_, alias)| alias.statement == range);
@@ -208,8 +210,8 @@ fn join(parent: &str, member: &str) -> String {
     }
 }
 
-fn arranged(entries: Vec<Entry>, style: Style) -> Vec<String> {
-    let mut all: Vec<Entry> = Vec::new();
+fn arranged(entries: Vec<AliasLine>, style: Style) -> Vec<String> {
+    let mut all: Vec<AliasLine> = Vec::new();
     for mut entry in entries {
         entry.members.sort_by_key(|member| member.to_lowercase());
         let partner = all.iter_mut().find(|other| {
@@ -225,7 +227,7 @@ fn arranged(entries: Vec<Entry>, style: Style) -> Vec<String> {
                 partner.members.sort_by_key(|member| member.to_lowercase());
             }
             None if style == Style::Split => {
-                all.extend(entry.members.iter().map(|member| Entry {
+                all.extend(entry.members.iter().map(|member| AliasLine {
                     members: vec![member.clone()],
                     ..entry.clone()
                 }));
@@ -238,7 +240,7 @@ fn arranged(entries: Vec<Entry>, style: Style) -> Vec<String> {
     lines
 }
 
-fn line(entry: &Entry) -> String {
+fn line(entry: &AliasLine) -> String {
     let target = match entry.members.as_slice() {
         [only] => join(&entry.parent, only),
         several => format!("{}.{{{}}}", entry.parent, several.join(", ")),

@@ -1,10 +1,10 @@
 //! Nested calls as a pipe, and a pipe as nested calls. Both compile to the same code.
 
-use super::draft::{Draft, Piece};
-use super::evaluation::way;
+use super::checked_rewrite::{Draft, Piece};
+use super::evaluation_order::way;
 use super::macros::none_reads;
-use super::opened::{Opened, Refusal};
-use super::operand::{Open, is_delimited, openness};
+use super::parentheses::{OpenEnded, is_delimited, openness};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
 use aiex_syntax::{
     argument_nodes, arguments, call_name, do_block, left, named_children, operator, right, target,
@@ -38,11 +38,14 @@ const NO_STEPS: [&str; 22] = [
 ];
 
 /// `f(g(x), y)` → `x |> g() |> f(y)`
-pub(super) fn to_pipe<'a>(file: &'a Opened<'a>, place: Selection) -> Result<Draft<'a>, Refusal> {
+pub(super) fn to_pipe<'a>(
+    file: &'a ParsedFile<'a>,
+    place: Selection,
+) -> Result<Draft<'a>, Rejection> {
     let chosen = file.expression(place)?;
     let call = first_value(file, chosen);
     let refuse = |reason: &str| {
-        Refusal::new(
+        Rejection::new(
             call.start_byte(),
             reason,
             "choose a call with parentheses and an argument",
@@ -63,7 +66,7 @@ pub(super) fn to_pipe<'a>(file: &'a Opened<'a>, place: Selection) -> Result<Draf
         }));
     }
     let mut pieces = Vec::new();
-    let wrapped = !is_delimited(file, Open::Operator("|>"), call);
+    let wrapped = !is_delimited(file, OpenEnded::Operator("|>"), call);
     pieces.extend(wrapped.then(|| Piece::from("(")));
     pieces.extend(operand(file, value));
     for (step, first) in steps.iter().rev() {
@@ -90,7 +93,7 @@ pub(super) fn to_pipe<'a>(file: &'a Opened<'a>, place: Selection) -> Result<Draf
 }
 
 /// What a pipe begins with: `f(x, 1) |> g()` can begin with `x`. Of `f(x) + 1` the call is meant, of `name = value` the value.
-fn first_value<'t>(file: &Opened<'_>, chosen: Node<'t>) -> Node<'t> {
+fn first_value<'t>(file: &ParsedFile<'_>, chosen: Node<'t>) -> Node<'t> {
     let inner = match operator(chosen, file.text) {
         "=" => right(chosen),
         _ if chosen.kind() == "binary_operator" => left(chosen),
@@ -100,7 +103,7 @@ fn first_value<'t>(file: &Opened<'_>, chosen: Node<'t>) -> Node<'t> {
 }
 
 /// The first argument of a plain call with parentheses.
-fn piped_argument<'t>(file: &Opened<'_>, call: Node<'t>) -> Option<Node<'t>> {
+fn piped_argument<'t>(file: &ParsedFile<'_>, call: Node<'t>) -> Option<Node<'t>> {
     let all =
         arguments(call).filter(|all| call.kind() == "call" && file.slice(*all).starts_with('('))?;
     let plain = do_block(call).is_none()
@@ -110,7 +113,7 @@ fn piped_argument<'t>(file: &Opened<'_>, call: Node<'t>) -> Option<Node<'t>> {
 }
 
 /// The value a pipe begins with.
-fn operand(file: &Opened<'_>, value: Node<'_>) -> Vec<Piece> {
+fn operand(file: &ParsedFile<'_>, value: Node<'_>) -> Vec<Piece> {
     let copy = Piece::Copy(value.start_byte(), value.end_byte());
     let is_numbered = || {
         let inner = named_children(value).into_iter().next();
@@ -118,14 +121,17 @@ fn operand(file: &Opened<'_>, value: Node<'_>) -> Vec<Piece> {
     };
     match openness(file, value) {
         // `&1`
-        Some(Open::Operator("&")) if is_numbered() => vec![copy],
-        None | Some(Open::Operator("|>" | "@")) => vec![copy],
+        Some(OpenEnded::Operator("&")) if is_numbered() => vec![copy],
+        None | Some(OpenEnded::Operator("|>" | "@")) => vec![copy],
         Some(_) => vec![Piece::from("("), copy, Piece::from(")")],
     }
 }
 
 /// `x |> g() |> f(y)` → `f(g(x), y)`
-pub(super) fn from_pipe<'a>(file: &'a Opened<'a>, place: Selection) -> Result<Draft<'a>, Refusal> {
+pub(super) fn from_pipe<'a>(
+    file: &'a ParsedFile<'a>,
+    place: Selection,
+) -> Result<Draft<'a>, Rejection> {
     let inside = file
         .root()
         .named_descendant_for_byte_range(place.start, place.end.max(place.start + 1));
@@ -135,7 +141,7 @@ pub(super) fn from_pipe<'a>(file: &'a Opened<'a>, place: Selection) -> Result<Dr
         std::iter::successors(Some(node), |node| node.parent().filter(is_pipe)).last()
     };
     let Some(pipe) = innermost.and_then(widest) else {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             place.start,
             "there is no pipe here",
             "place the cursor on one of its steps",
@@ -147,7 +153,7 @@ pub(super) fn from_pipe<'a>(file: &'a Opened<'a>, place: Selection) -> Result<Dr
     Ok(draft)
 }
 
-fn nested(file: &Opened<'_>, node: Node<'_>) -> Result<Vec<Piece>, Refusal> {
+fn nested(file: &ParsedFile<'_>, node: Node<'_>) -> Result<Vec<Piece>, Rejection> {
     if operator(node, file.text) != "|>" {
         // `(a + b) |> f()` needs its parentheses no more.
         let inner = named_children(node);
@@ -155,7 +161,7 @@ fn nested(file: &Opened<'_>, node: Node<'_>) -> Result<Vec<Piece>, Refusal> {
             node.kind() == "block" && inner.len() == 1 && !file.slice(node).contains('#')
         });
         let value = bare
-            .filter(|inner| openness(file, **inner) != Some(Open::Call))
+            .filter(|inner| openness(file, **inner) != Some(OpenEnded::Call))
             .copied()
             .unwrap_or(node);
         return Ok(vec![Piece::Copy(value.start_byte(), value.end_byte())]);
@@ -163,7 +169,7 @@ fn nested(file: &Opened<'_>, node: Node<'_>) -> Result<Vec<Piece>, Refusal> {
     let (Some(first), Some(step)) = (left(node), right(node)) else {
         return Ok(vec![Piece::Copy(node.start_byte(), node.end_byte())]);
     };
-    let refuse = |reason: &str| Refusal::new(step.start_byte(), reason, "change that step first");
+    let refuse = |reason: &str| Rejection::new(step.start_byte(), reason, "change that step first");
     if file.text[first.end_byte()..step.start_byte()].contains('#') {
         return Err(refuse("a comment between the steps would be lost"));
     }

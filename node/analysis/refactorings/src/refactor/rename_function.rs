@@ -1,17 +1,17 @@
 //! Renaming a function across a project.
 
 mod bare_atoms;
-mod choice;
 mod conventions;
-mod paths;
+mod dynamic_calls;
+mod markdown;
+mod route_helpers;
 mod sigils;
-mod texts;
 
-use super::checks;
-use super::documentation::mentions;
-use super::given_away;
-use super::sites::{Site, Subject, enclosing_module, sites};
-use super::ties::is_declared;
+use super::doc_references::mentions;
+use super::escaping_modules;
+use super::move_blockers::is_declared;
+use super::name_occurrences::{FunctionGroup, Site, enclosing_module, sites};
+use super::rename_preconditions;
 use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Resolution, Target, accepts};
@@ -19,7 +19,7 @@ use aiex_reading::module::FileAnalysis;
 use aiex_syntax::sources::SourceText;
 use aiex_syntax::{argument_nodes, call_name, keyword_value, parse_tree, slice};
 use bare_atoms::Atom;
-use choice::{Choice, choice};
+use dynamic_calls::{Choice, choice};
 use sigils::SIGIL;
 use std::collections::{BTreeMap, BTreeSet};
 use tree_sitter::Node;
@@ -48,7 +48,7 @@ pub(super) fn rename(
     (reference, new_name): (&str, &str),
     in_texts: bool,
 ) -> Result<Plan, Error> {
-    checks::new_name(new_name)?;
+    rename_preconditions::new_name(new_name)?;
     let (module, name, arity) = resolve(graph, reference)?;
     let unknown = || Error::UnknownFunction {
         reference: reference.to_owned(),
@@ -56,19 +56,19 @@ pub(super) fn rename(
     };
     let chunk = graph
         .function(&module, &name, arity)
-        .filter(|c| checks::is_function(c))
+        .filter(|c| rename_preconditions::is_function(c))
         .ok_or_else(unknown)?;
     let (info, file) = graph.module(&module).ok_or_else(unknown)?;
     if name == new_name {
         return Err(Error::RenameRefused {
             reference: reference.to_owned(),
             reason: "it has this name already".to_owned(),
-            place: checks::place(file, chunk),
+            place: rename_preconditions::place(file, chunk),
         });
     }
-    let family = checks::family(graph, info, file, chunk)?;
+    let family = rename_preconditions::family(graph, info, file, chunk)?;
     for subject in &family {
-        checks::collisions(graph, subject, new_name)?;
+        rename_preconditions::collisions(graph, subject, new_name)?;
         conventions::refuse_asked(graph, sources, subject)?;
         conventions::refuse_overriding(graph, sources, subject, &family)?;
     }
@@ -89,11 +89,11 @@ pub(super) fn rename(
     }
     rename.follow_atoms(&family)?;
     if let [subject] = family.as_slice() {
-        let users = given_away::users(graph, sources, subject)?;
+        let users = escaping_modules::users(graph, sources, subject)?;
         rename.warnings.extend(users);
     }
     let mut plan = rename.plan(sources, &family)?;
-    texts::follow(&mut plan, (graph, sources), &family, (new_name, in_texts));
+    markdown::follow(&mut plan, (graph, sources), &family, (new_name, in_texts));
     Ok(plan)
 }
 
@@ -117,7 +117,7 @@ fn resolve(graph: &CodeGraph, reference: &str) -> Result<(String, String, u8), E
 struct Rename<'a> {
     graph: &'a CodeGraph,
     new_name: &'a str,
-    family: &'a [Subject],
+    family: &'a [FunctionGroup],
     choice: Choice,
     edits: BTreeMap<String, BTreeSet<Splice>>,
     warnings: BTreeSet<Warning>,
@@ -129,7 +129,7 @@ impl Rename<'_> {
         &mut self,
         file: &FileAnalysis,
         sources: &dyn SourceText,
-        family: &[Subject],
+        family: &[FunctionGroup],
     ) -> Result<(), Error> {
         let Some(first) = family.first() else {
             return Ok(());
@@ -154,7 +154,7 @@ impl Rename<'_> {
             for site in sites(tree.root_node(), &text, file, subject) {
                 self.site(file, &text, subject, site)?;
             }
-            let alone = texts::is_alone(self.graph, subject);
+            let alone = markdown::is_alone(self.graph, subject);
             for (start, end) in mentions(tree.root_node(), &text, file, subject, alone) {
                 self.splice(&file.path, start, end, self.new_name.to_owned());
             }
@@ -163,7 +163,7 @@ impl Rename<'_> {
     }
 
     /// Whether the module around a byte asks others for a callback of this name.
-    fn declares(&self, file: &FileAnalysis, byte: usize, subject: &Subject) -> bool {
+    fn declares(&self, file: &FileAnalysis, byte: usize, subject: &FunctionGroup) -> bool {
         let module = enclosing_module(file, byte).and_then(|name| self.graph.module(name));
         module.is_some_and(|(module, _)| {
             let mut callbacks = module.callbacks.iter();
@@ -176,7 +176,7 @@ impl Rename<'_> {
         &mut self,
         file: &FileAnalysis,
         text: &str,
-        family: &[Subject],
+        family: &[FunctionGroup],
     ) -> Result<(), Error> {
         for subject in family {
             self.calls(file, text, None, subject)?;
@@ -200,7 +200,7 @@ impl Rename<'_> {
         file: &FileAnalysis,
         text: &str,
         root: Option<Node<'_>>,
-        subject: &Subject,
+        subject: &FunctionGroup,
     ) -> Result<(), Error> {
         let Some(chunk) = self
             .graph
@@ -258,7 +258,7 @@ impl Rename<'_> {
         text: &str,
         root: Node<'_>,
         at: usize,
-        subject: &Subject,
+        subject: &FunctionGroup,
     ) {
         let Some(definition) = enclosing_delegate(root, text, at) else {
             return;
@@ -290,7 +290,7 @@ impl Rename<'_> {
         &mut self,
         file: &FileAnalysis,
         text: &str,
-        subject: &Subject,
+        subject: &FunctionGroup,
         site: Site<'_>,
     ) -> Result<(), Error> {
         match site {
@@ -319,7 +319,8 @@ impl Rename<'_> {
                 self.warn(file, line, message);
             }
             Site::QuotedImport { line } => {
-                checks::hidden_imports(self.graph, subject, &format!("{}:{line}", file.path))?;
+                let place = format!("{}:{line}", file.path);
+                rename_preconditions::hidden_imports(self.graph, subject, &place)?;
                 let message = format!(
                     "a macro imports {}; modules that use it may call the old name",
                     subject.module
@@ -334,8 +335,9 @@ impl Rename<'_> {
                 behind_module,
                 given_to,
                 ..
-            } if behind_module && texts::is_alone(self.graph, subject)
-                || given_to.is_some_and(|it| paths::leads_to(self.graph, text, it, subject)) =>
+            } if behind_module && markdown::is_alone(self.graph, subject)
+                || given_to
+                    .is_some_and(|it| route_helpers::leads_to(self.graph, text, it, subject)) =>
             {
                 self.splice(&file.path, start + 1, end, self.new_name.to_owned());
             }
@@ -369,7 +371,7 @@ impl Rename<'_> {
     fn dynamic(
         &mut self,
         file: &FileAnalysis,
-        subject: &Subject,
+        subject: &FunctionGroup,
         (start, end): (usize, usize),
         line: u32,
     ) -> Result<(), Error> {
@@ -397,7 +399,7 @@ impl Rename<'_> {
     }
 
     /// Renames the atoms by which a macro knows the function.
-    fn follow_atoms(&mut self, family: &[Subject]) -> Result<(), Error> {
+    fn follow_atoms(&mut self, family: &[FunctionGroup]) -> Result<(), Error> {
         let atoms = std::mem::take(&mut self.atoms);
         for subject in family {
             if bare_atoms::is_called_by_name(self.graph, subject) {
@@ -431,7 +433,7 @@ impl Rename<'_> {
     }
 
     /// Whether an atom stands in a module of the family, or in a file that calls one.
-    fn is_near(&self, atom: &Atom, family: &[Subject]) -> bool {
+    fn is_near(&self, atom: &Atom, family: &[FunctionGroup]) -> bool {
         let Some(file) = self.graph.file(&atom.path) else {
             return false;
         };
@@ -443,7 +445,7 @@ impl Rename<'_> {
         })
     }
 
-    fn plan(mut self, sources: &dyn SourceText, family: &[Subject]) -> Result<Plan, Error> {
+    fn plan(mut self, sources: &dyn SourceText, family: &[FunctionGroup]) -> Result<Plan, Error> {
         let mut edits = Vec::with_capacity(self.edits.len());
         let mut warnings = std::mem::take(&mut self.warnings);
         for atom in std::mem::take(&mut self.atoms) {
@@ -456,7 +458,9 @@ impl Rename<'_> {
             {
                 let message = format!(
                     "the atom may name {}",
-                    family.first().map_or_else(String::new, Subject::reference)
+                    family
+                        .first()
+                        .map_or_else(String::new, FunctionGroup::reference)
                 );
                 let is_near = self.is_near(&atom, family);
                 warnings.insert(Warning {
@@ -475,7 +479,7 @@ impl Rename<'_> {
             let text = text_of(sources, &path)?;
             edits.push(FileEdit::new(&path, &text, splices.into_iter().collect()));
         }
-        let renamed: Vec<String> = family.iter().map(Subject::reference).collect();
+        let renamed: Vec<String> = family.iter().map(FunctionGroup::reference).collect();
         Ok(Plan {
             title: format!("rename {} to {}", renamed.join(", "), self.new_name),
             edits,

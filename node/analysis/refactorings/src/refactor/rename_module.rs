@@ -1,12 +1,12 @@
 //! Renames a module in the whole project: its definition, everything that names it, its test, and their files.
 
-mod commands;
 mod mentions;
+mod mix_tasks;
 mod rewrite;
 mod templates;
 
-use super::documents::{self, Mention};
-use super::names::names_in;
+use super::markdown_references::{self, TextMention};
+use super::module_references::names_in;
 use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::module_path::{self, check_name};
@@ -14,7 +14,7 @@ use aiex_graph::{CodeGraph, Target};
 use aiex_reading::module::FileAnalysis;
 use aiex_syntax::names::underscore;
 use aiex_syntax::sources::SourceText;
-use commands::Command;
+use mix_tasks::RenamedTask;
 use rewrite::Rewrite;
 use std::collections::BTreeMap;
 
@@ -54,7 +54,7 @@ pub(super) fn rename_module(
         });
     }
     let renames = renames(graph, &old, new)?;
-    let commands = Command::all(&renames);
+    let commands = RenamedTask::all(&renames);
     let mut plan = Plan::new(format!("rename {old} to {new}"));
     if let Some((module, file)) = graph.module(&old) {
         let told = commands.iter();
@@ -79,7 +79,7 @@ pub(super) fn rename_module(
             plan.warnings.push(warning);
             moved_to = None;
         }
-        let named = |name: &String| text.contains(super::names::last(name));
+        let named = |name: &String| text.contains(super::module_references::last(name));
         let joins = text.contains("Module.concat(") || text.contains("Module.safe_concat(");
         let is_run = commands.iter().any(|command| command.stands_in(&text));
         if moved_to.is_none() && !is_run && !joins && !renames.keys().any(named) {
@@ -100,7 +100,7 @@ pub(super) fn rename_module(
             });
         }
     }
-    documents::follow(&mut plan, sources, in_texts, |text| {
+    markdown_references::follow(&mut plan, sources, in_texts, |text| {
         in_document(&renames, &commands, text)
     });
     plan.warnings.extend(independent(graph, &old, &renames));
@@ -128,17 +128,17 @@ fn written(
 }
 
 /// The names and commands in a text that is no code.
-fn in_document(renames: &Renames, commands: &[Command], text: &str) -> Vec<Mention> {
+fn in_document(renames: &Renames, commands: &[RenamedTask], text: &str) -> Vec<TextMention> {
     let names = names_in(text).filter_map(|(at, name)| {
         let splice = Splice::new(at, at + name.len(), renames.get(name)?);
         let name = name.to_owned();
-        Some(Mention {
+        Some(TextMention {
             name,
             splice,
             is_full: true,
         })
     });
-    let mut found: Vec<Mention> = names.collect();
+    let mut found: Vec<TextMention> = names.collect();
     for command in commands {
         found.extend(command.in_document(text));
     }

@@ -1,23 +1,23 @@
 //! Renames one binding of a variable and everything that reads it. A variable of the same name that is bound anew keeps its name.
 
-use super::draft::{Draft, Piece};
+use super::checked_rewrite::{Draft, Piece};
 use super::identifier::unfit;
-use super::opened::{Opened, Refusal};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::{Selection, position};
 use aiex_syntax::names::is_reserved;
 use aiex_syntax::scope::Occurrence;
 use std::collections::BTreeMap;
 
 pub(super) fn rename_variable<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
     new: &str,
-) -> Result<Draft<'a>, Refusal> {
+) -> Result<Draft<'a>, Rejection> {
     check_name(place, new)?;
     let occurrence = variable_at(file, place)?;
     let name = &file.text[occurrence.start..occurrence.end];
     let Some(variable) = occurrence.variable else {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             occurrence.start,
             format!(
                 "nothing in sight binds `{name}`: it is a call without parentheses, or a macro's own variable"
@@ -26,7 +26,7 @@ pub(super) fn rename_variable<'a>(
         ));
     };
     if name == new {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             occurrence.start,
             "it has this name already",
             "give another name",
@@ -41,10 +41,10 @@ pub(super) fn rename_variable<'a>(
     };
     if let Some(reason) = unfit {
         let hint = "a leading underscore is for variables that nobody reads";
-        return Err(Refusal::new(occurrence.start, reason, hint));
+        return Err(Rejection::new(occurrence.start, reason, hint));
     }
     if let Some(hidden) = hidden {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             hidden.start,
             hidden.reason,
             "change that place by hand first",
@@ -62,9 +62,12 @@ pub(super) fn rename_variable<'a>(
 }
 
 /// The variable under a point, or the only one that a selection binds or, failing that, reads.
-pub(super) fn variable_at(file: &Opened<'_>, place: Selection) -> Result<Occurrence, Refusal> {
+pub(super) fn variable_at(
+    file: &ParsedFile<'_>,
+    place: Selection,
+) -> Result<Occurrence, Rejection> {
     let missing = |reason: &str| {
-        Refusal::new(
+        Rejection::new(
             place.start,
             reason,
             "name the place of the variable: path:LINE:COLUMN",
@@ -123,13 +126,13 @@ pub(super) fn variable_at(file: &Opened<'_>, place: Selection) -> Result<Occurre
 }
 
 /// Refuses what is no name of a variable.
-pub(super) fn check_name(place: Selection, name: &str) -> Result<(), Refusal> {
+pub(super) fn check_name(place: Selection, name: &str) -> Result<(), Rejection> {
     let unfit = unfit(name);
     let is_free = aiex_syntax::scope::is_variable(name) && !is_reserved(name);
     if unfit.is_none() && is_free {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(Rejection::new(
         place.start,
         match unfit {
             Some(reason) => format!("{name:?} is no name for a variable: {reason}"),

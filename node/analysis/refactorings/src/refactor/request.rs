@@ -20,7 +20,7 @@ pub struct Request {
 
 /// A place in a file as a person gives it: 1-based, columns in characters, the last column exclusive.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct SourceRange {
     pub(super) path: String,
     first: Point,
     last: Option<Point>,
@@ -39,7 +39,7 @@ pub(super) struct Selection {
     pub(super) end: usize,
 }
 
-impl Place {
+impl SourceRange {
     /// Reads `path:12`, `path:12:5`, `path:10-18` and `path:12:5-13:9`.
     ///
     /// # Errors
@@ -139,14 +139,14 @@ mod tests {
             ("a.ex:2-3", "second line  \nthird"),
             ("a.ex:2:10-3", "line  \nthird"),
         ] {
-            let place = Place::parse(written).expect(written);
+            let place = SourceRange::parse(written).expect(written);
             assert_eq!(place.path, "a.ex");
             let found = place.select(text).expect(written);
             assert_eq!(&text[found.start..found.end], selected, "{written}");
         }
         for outside in ["a.ex:4", "a.ex:1:9", "a.ex:2-1"] {
             assert_eq!(
-                Place::parse(outside).expect(outside).select(text),
+                SourceRange::parse(outside).expect(outside).select(text),
                 None,
                 "{outside}"
             );
@@ -161,7 +161,7 @@ mod tests {
             "a.ex:1-",
             "Mod.fun/2",
         ] {
-            assert!(Place::parse(wrong).is_err(), "{wrong}");
+            assert!(SourceRange::parse(wrong).is_err(), "{wrong}");
         }
         assert_eq!(position(text, text.find('c').expect("c")), "1:5");
         assert_eq!(position(text, text.find("second").expect("second")), "2:3");

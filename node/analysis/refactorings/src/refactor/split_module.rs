@@ -1,17 +1,17 @@
 //! Takes functions out of a module into a new one: what only they need goes along, their callers follow.
 
-mod needs;
-mod written;
+mod new_module;
+mod required_directives;
 
-use super::checks::family;
+use super::call_preservation::same_calls;
+use super::code_motion::of_its_module;
 use super::compile_order::deadlock;
-use super::idle_aliases;
-use super::layout::whole_lines;
+use super::indentation::whole_lines;
+use super::move_blockers::{atoms_left_behind, call_left_behind, companion, own_operator};
 use super::move_function::{documented, redirected};
-use super::opened::Opened;
-use super::proof::same_calls;
-use super::standing::of_its_module;
-use super::ties::{atoms_left_behind, call_left_behind, companion, own_operator};
+use super::parsed_file::ParsedFile;
+use super::rename_preconditions::family;
+use super::unused_aliases;
 use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::module_path::{Neighbour, place_of};
@@ -53,15 +53,15 @@ pub(super) fn split_module(
     let path = place_of(new, &modules.collect::<Vec<_>>())?.source;
     let split = Split::find(graph, target, new)?;
     let text = text_of(sources, &split.file.path)?;
-    let file = Opened::new(&split.file.path, &text).ok_or_else(|| Error::BrokenFile {
+    let file = ParsedFile::new(&split.file.path, &text).ok_or_else(|| Error::BrokenFile {
         path: split.file.path.clone(),
     })?;
     split.check_ties(sources, &file, &path)?;
     if let Some(reason) = deadlock(graph, sources, &split.moved, new)? {
         return Err(split.refuse(&reason, split.module.span.start_line));
     }
-    let needs = needs::of(&split, &file)?;
-    let created = written::module(&split, &file, &needs)?;
+    let needs = required_directives::of(&split, &file)?;
+    let created = new_module::module(&split, &file, &needs)?;
     let mut edits = split.callers(sources)?;
     let mut gone: Vec<(usize, usize)> = split
         .moved
@@ -85,7 +85,7 @@ pub(super) fn split_module(
     let mut plan = Plan::new(format!("split {new} from {}", split.module.name));
     for (path, mut splices) in edits {
         let text = text_of(sources, &path)?;
-        idle_aliases::remove(&path, &text, &mut splices);
+        unused_aliases::remove(&path, &text, &mut splices);
         splices.sort();
         splices.dedup();
         plan.edits.push(FileEdit::new(&path, &text, splices));
@@ -214,7 +214,7 @@ impl<'a> Split<'a> {
     fn check_ties(
         &self,
         sources: &dyn SourceText,
-        file: &Opened<'_>,
+        file: &ParsedFile<'_>,
         path: &str,
     ) -> Result<(), Error> {
         for chunk in &self.moved {

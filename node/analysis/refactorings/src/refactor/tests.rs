@@ -1,20 +1,20 @@
 //! Renames: what changes, what is refused, what stays byte for byte.
 
-mod claims;
+mod callee_at_position;
+mod code_motion;
+mod computed_names;
 mod conventions;
+mod expected_definitions;
+mod markdown_and_mix_tasks;
 mod modules;
 mod moves;
 mod nested;
-mod observers;
 mod one_file;
-mod places;
+mod reflection;
 mod rewrites;
 mod routes;
-mod spelled;
 mod splits;
-mod standing;
 mod templates;
-mod texts;
 
 use super::*;
 use crate::error::Error;

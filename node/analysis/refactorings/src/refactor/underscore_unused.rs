@@ -1,7 +1,7 @@
 //! Marks variables that are never read with an underscore, but for those that a macro is known to read by their names.
 
-use super::draft::{Draft, Piece};
-use super::opened::{Opened, Refusal};
+use super::checked_rewrite::{Draft, Piece};
+use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::scope::Occurrence;
@@ -10,10 +10,10 @@ use std::collections::HashMap;
 use tree_sitter::Node;
 
 pub(super) fn underscore_unused<'a>(
-    file: &'a Opened<'a>,
+    file: &'a ParsedFile<'a>,
     place: Selection,
     read_by_macros: &str,
-) -> Result<Draft<'a>, Refusal> {
+) -> Result<Draft<'a>, Rejection> {
     // Occurrences of each variable: one that stands alone is never read.
     let mut counts: HashMap<u32, usize> = HashMap::new();
     let hidden = file
@@ -55,7 +55,7 @@ pub(super) fn underscore_unused<'a>(
 }
 
 /// A head without a body names its parameters for the documentation.
-fn may_change(file: &Opened<'_>, occurrence: &Occurrence) -> bool {
+fn may_change(file: &ParsedFile<'_>, occurrence: &Occurrence) -> bool {
     let Some(node) = file
         .root()
         .named_descendant_for_byte_range(occurrence.start, occurrence.end)

@@ -1,7 +1,7 @@
 //! Functions that `render` finds in a module which another one puts as its view: no text near the call tells.
 
-use super::names::Names;
-use super::sites::Subject;
+use super::module_references::ModuleReferences;
+use super::name_occurrences::FunctionGroup;
 use super::{Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
@@ -16,7 +16,7 @@ const PUTTING: [&str; 2] = ["put_view", "put_new_view"];
 pub(super) fn rendering(
     graph: &CodeGraph,
     sources: &dyn SourceText,
-    subject: &Subject,
+    subject: &FunctionGroup,
 ) -> Result<Vec<Warning>, Error> {
     if !subject.accepts(1) {
         return Ok(Vec::new());
@@ -65,7 +65,7 @@ fn put_at(
         let Some(tree) = parse_tree(&text) else {
             continue;
         };
-        let names = Names::of(tree.root_node(), &text, file);
+        let names = ModuleReferences::of(tree.root_node(), &text, file);
         let mut found = None;
         walk(tree.root_node(), |node| {
             let is_it = node.kind_id() == kinds().alias

@@ -11,13 +11,13 @@ const MAX_DEPTH: usize = 32;
 
 /// Where in a literal the reader is, and what it accepts.
 #[derive(Clone, Copy, Default)]
-struct Place {
+struct ReadContext {
     depth: usize,
     /// Whether `Money.new("1")` is a value: `inspect` writes some structs like that.
     takes_calls: bool,
 }
 
-impl Place {
+impl ReadContext {
     const fn inner(self) -> Self {
         Self {
             depth: self.depth + 1,
@@ -40,30 +40,30 @@ pub fn expression<T>(text: &str, read: impl FnOnce(Node<'_>) -> Option<T>) -> Op
 }
 
 pub(super) fn parse(text: &str) -> Option<Literal> {
-    let place = Place {
+    let place = ReadContext {
         takes_calls: true,
-        ..Place::default()
+        ..ReadContext::default()
     };
     expression(text.trim(), |node| read(node, text.trim(), place))
 }
 
 /// Reads the keywords at the end of a call as the list that they are.
 pub fn from_keywords(node: Node<'_>, text: &str) -> Option<Literal> {
-    let pairs = pairs(node, text, Place::default())?.into_iter();
+    let pairs = pairs(node, text, ReadContext::default())?.into_iter();
     let items = pairs.map(|(key, value)| Literal::Tuple(vec![key, value]));
     Some(Literal::List(items.collect()))
 }
 
 /// Reads a node of `text` as a literal.
 pub fn from_node(node: Node<'_>, text: &str) -> Option<Literal> {
-    read(node, text, Place::default())
+    read(node, text, ReadContext::default())
 }
 
 fn slice<'t>(node: Node<'_>, text: &'t str) -> &'t str {
     text.get(node.byte_range()).unwrap_or_default()
 }
 
-fn read(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
+fn read(node: Node<'_>, text: &str, place: ReadContext) -> Option<Literal> {
     if place.depth > MAX_DEPTH {
         return None;
     }
@@ -92,7 +92,7 @@ fn read(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
 }
 
 /// `Money.new("1")`: a call by the full name of its module, with values only.
-fn constructor(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
+fn constructor(node: Node<'_>, text: &str, place: ReadContext) -> Option<Literal> {
     let called = node.child_by_field_name("target")?;
     let module = called.child_by_field_name("left")?;
     let name = slice(called.child_by_field_name("right")?, text);
@@ -129,7 +129,7 @@ fn character(own: &str) -> Option<char> {
     }
 }
 
-fn negative(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
+fn negative(node: Node<'_>, text: &str, place: ReadContext) -> Option<Literal> {
     let operator = slice(node.child_by_field_name("operator")?, text);
     let operand = read(node.child_by_field_name("operand")?, text, place.inner())?;
     match (operator, operand) {
@@ -139,7 +139,7 @@ fn negative(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
     }
 }
 
-fn range(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
+fn range(node: Node<'_>, text: &str, place: ReadContext) -> Option<Literal> {
     let operator = slice(node.child_by_field_name("operator")?, text);
     let left = read(node.child_by_field_name("left")?, text, place.inner())?;
     let right = read(node.child_by_field_name("right")?, text, place.inner())?;
@@ -154,7 +154,7 @@ fn range(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
     }
 }
 
-fn items(node: Node<'_>, text: &str, place: Place) -> Option<Vec<Literal>> {
+fn items(node: Node<'_>, text: &str, place: ReadContext) -> Option<Vec<Literal>> {
     let mut out = Vec::new();
     let mut cursor = node.walk();
     for child in node.named_children(&mut cursor) {
@@ -171,7 +171,7 @@ fn items(node: Node<'_>, text: &str, place: Place) -> Option<Vec<Literal>> {
     Some(out)
 }
 
-fn pairs(keywords: Node<'_>, text: &str, place: Place) -> Option<Vec<(Literal, Literal)>> {
+fn pairs(keywords: Node<'_>, text: &str, place: ReadContext) -> Option<Vec<(Literal, Literal)>> {
     let mut out = Vec::new();
     let mut cursor = keywords.walk();
     for pair in keywords.named_children(&mut cursor) {
@@ -191,7 +191,7 @@ fn pairs(keywords: Node<'_>, text: &str, place: Place) -> Option<Vec<(Literal, L
     Some(out)
 }
 
-fn map(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
+fn map(node: Node<'_>, text: &str, place: ReadContext) -> Option<Literal> {
     let mut entries = Vec::new();
     let mut name = None;
     let mut cursor = node.walk();
@@ -217,7 +217,11 @@ fn map(node: Node<'_>, text: &str, place: Place) -> Option<Literal> {
     Some(Literal::Struct(name, fields?))
 }
 
-fn map_entries(content: Node<'_>, text: &str, place: Place) -> Option<Vec<(Literal, Literal)>> {
+fn map_entries(
+    content: Node<'_>,
+    text: &str,
+    place: ReadContext,
+) -> Option<Vec<(Literal, Literal)>> {
     let mut entries = Vec::new();
     let mut cursor = content.walk();
     for entry in content.named_children(&mut cursor) {
@@ -245,7 +249,7 @@ fn bytes(node: Node<'_>, text: &str) -> Option<Literal> {
     let mut out = Vec::new();
     let mut cursor = node.walk();
     for child in node.named_children(&mut cursor) {
-        match read(child, text, Place::default())? {
+        match read(child, text, ReadContext::default())? {
             Literal::Integer(n) => out.push(n.parse::<u8>().ok()?),
             Literal::Text(part) => out.extend(part.bytes()),
             _ => return None,

@@ -1,6 +1,6 @@
 //! Source of a spec or type → [`Type`].
 
-use super::{Emptiness, Scope, Spec, Type};
+use super::{Emptiness, Spec, Type, TypeScope};
 use crate::literal::{Literal, expression, from_node};
 use tree_sitter::Node;
 
@@ -11,10 +11,10 @@ type Bindings = Vec<(String, Type)>;
 
 struct Reader<'a> {
     text: &'a str,
-    scope: &'a Scope<'a>,
+    scope: &'a TypeScope<'a>,
 }
 
-pub(super) fn spec(text: &str, scope: &Scope<'_>) -> Option<Spec> {
+pub(super) fn spec(text: &str, scope: &TypeScope<'_>) -> Option<Spec> {
     let text = text.trim();
     expression(text, |node| {
         let reader = Reader { text, scope };
@@ -41,7 +41,7 @@ pub(super) fn definition(
     text: &str,
     name: &str,
     arguments: &[Type],
-    scope: &Scope<'_>,
+    scope: &TypeScope<'_>,
 ) -> Option<Type> {
     let text = text.trim();
     expression(text, |node| {

@@ -12,7 +12,7 @@ impl TypeSource for Types {
             text,
             name,
             arguments,
-            &Scope {
+            &TypeScope {
                 module,
                 aliases: &[],
             },
@@ -35,7 +35,7 @@ fn spec(text: &str) -> Spec {
     let aliases = [("Item".to_owned(), "Shop.Item".to_owned())];
     Spec::parse(
         text,
-        &Scope {
+        &TypeScope {
             module: "Shop",
             aliases: &aliases,
         },

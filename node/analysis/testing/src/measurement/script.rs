@@ -1,6 +1,6 @@
 //! The test file that measures.
 
-use super::{Function, MUTANTS_MAX, Subject, application, test_files};
+use super::{MUTANTS_MAX, MeasuredFile, MeasuredFunction, application, test_files};
 use crate::mutation::{Mutant, mutants, spread};
 use aiex_graph::CodeGraph;
 use aiex_syntax::literal::quote;
@@ -27,9 +27,9 @@ const SCRIPT: &str = concat!(
 
 /// What one run is to find out.
 #[derive(Debug, Clone, Default)]
-pub struct Wanted {
+pub struct MeasurementRequest {
     /// Files of one application.
-    pub subjects: Vec<Subject>,
+    pub subjects: Vec<MeasuredFile>,
     /// In the order they are tried; at most [`MUTANTS_MAX`] are. Empty: only coverage is measured.
     pub mutants: Vec<Mutant>,
     /// Test files of the project, by their path in it; all of the subjects' application.
@@ -42,7 +42,7 @@ pub struct Wanted {
     pub coverage_ms: Option<u64>,
 }
 
-impl Wanted {
+impl MeasurementRequest {
     /// One module with at most so many of its mutants, and the tests that reach it. `None` when it has no functions to run.
     pub fn of_module(
         graph: &CodeGraph,
@@ -55,7 +55,7 @@ impl Wanted {
         let mut mutants = spread(mutants(file, &text, module));
         mutants.truncate(mutants_max.min(MUTANTS_MAX));
         Some(Self {
-            subjects: vec![Subject::new(file, &text, Some(module))?],
+            subjects: vec![MeasuredFile::new(file, &text, Some(module))?],
             mutants,
             files: test_files(graph, module),
             ..Self::default()
@@ -74,7 +74,7 @@ impl Wanted {
             let (Some(file), Some(text)) = (graph.file(path), sources.text(path)) else {
                 continue;
             };
-            let Some(subject) = Subject::new(file, &text, None) else {
+            let Some(subject) = MeasuredFile::new(file, &text, None) else {
                 continue;
             };
             for module in &file.modules {
@@ -95,7 +95,7 @@ impl Wanted {
 }
 
 /// Gives the source of the measuring test file. It changes files and modules: it is for a copy of the project only.
-pub fn script(wanted: &Wanted) -> String {
+pub fn script(wanted: &MeasurementRequest) -> String {
     let rows = |rows: Vec<String>| rows.join(",\n");
     let mutants = wanted.mutants.iter().enumerate().take(MUTANTS_MAX);
     let files: Vec<String> = wanted
@@ -130,7 +130,7 @@ pub fn script(wanted: &Wanted) -> String {
         )
 }
 
-fn subject(subject: &Subject) -> String {
+fn subject(subject: &MeasuredFile) -> String {
     let functions: Vec<String> = subject.functions.iter().map(function).collect();
     format!(
         "      {{{}, {}, {}, [{}]}}",
@@ -141,7 +141,7 @@ fn subject(subject: &Subject) -> String {
     )
 }
 
-fn function(function: &Function) -> String {
+fn function(function: &MeasuredFunction) -> String {
     let places = function.places.iter().map(|span| {
         format!(
             "{{{}, {}, {}, {}}}",
@@ -158,7 +158,7 @@ fn function(function: &Function) -> String {
     )
 }
 
-fn mutant(wanted: &Wanted, id: usize, mutant: &Mutant) -> Option<String> {
+fn mutant(wanted: &MeasurementRequest, id: usize, mutant: &Mutant) -> Option<String> {
     let places = wanted.subjects.iter().enumerate();
     let (subject, function) = places
         .filter_map(|(place, subject)| Some((place, subject.position(mutant)?)))

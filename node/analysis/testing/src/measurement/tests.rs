@@ -7,16 +7,16 @@ use aiex_reading::analyze_file;
 const CART: &str =
     "defmodule Shop.Cart do\n  def add(a, b), do: a + b\n\n  defp hidden(a), do: a\nend\n";
 
-fn subject() -> (Subject, Vec<Mutant>) {
+fn subject() -> (MeasuredFile, Vec<Mutant>) {
     let file = analyze_file("apps/shop/lib/shop/cart.ex", CART);
-    let subject = Subject::new(&file, CART, Some("Shop.Cart")).expect("functions");
+    let subject = MeasuredFile::new(&file, CART, Some("Shop.Cart")).expect("functions");
     (subject, mutants(&file, CART, "Shop.Cart"))
 }
 
 #[test]
 fn the_script_names_sources_functions_and_mutants() {
     let (subject, mutants) = subject();
-    let text = script(&Wanted {
+    let text = script(&MeasurementRequest {
         subjects: vec![subject],
         mutants,
         files: vec!["apps/shop/test/shop/cart_test.exs".to_owned()],
@@ -43,10 +43,10 @@ fn a_checksum_as_erlang_makes_it() {
 #[test]
 fn what_was_printed_is_joined_with_what_was_asked() {
     let (subject, mutants) = subject();
-    let wanted = Wanted {
+    let wanted = MeasurementRequest {
         subjects: vec![subject],
         mutants: mutants.clone(),
-        ..Wanted::default()
+        ..MeasurementRequest::default()
     };
     let printed = r#"noise
 ..{"aiex_measure": "lines", "subject": 0, "lines": 2, "hit": 1, "functions": "wn", "missed": [4]}

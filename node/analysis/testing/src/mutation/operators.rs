@@ -49,7 +49,7 @@ const TOLD: [&str; 4] = ["raise", "reraise", "throw", "exit"];
 const TOLD_BY: [&str; 4] = ["Logger", "IO", "Mix", "Mix.shell()"];
 
 /// One replacement inside a clause.
-pub(super) struct Change<'t> {
+pub(super) struct Mutation<'t> {
     pub(super) operator: Operator,
     /// Where it is said to be.
     pub(super) node: Node<'t>,
@@ -58,7 +58,7 @@ pub(super) struct Change<'t> {
     pub(super) replacement: String,
 }
 
-impl<'t> Change<'t> {
+impl<'t> Mutation<'t> {
     fn replace(operator: Operator, node: Node<'t>, replacement: impl Into<String>) -> Self {
         Self {
             operator,
@@ -75,7 +75,7 @@ impl<'t> Change<'t> {
 }
 
 /// Gives every change inside a definition, from the outside in.
-pub(super) fn within<'t>(definition: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
+pub(super) fn within<'t>(definition: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) {
     walk(definition, |node| {
         let kind = node.kind_id();
         let kinds = kinds();
@@ -102,13 +102,13 @@ pub(super) fn within<'t>(definition: Node<'t>, text: &str, add: &mut dyn FnMut(C
             } else {
                 "true"
             };
-            add(Change::replace(Operator::Constant, node, other));
+            add(Mutation::replace(Operator::Constant, node, other));
         }
         true
     });
 }
 
-fn binary<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
+fn binary<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) {
     let (Some(left), Some(right), Some(sign)) = (
         left(node),
         right(node),
@@ -120,10 +120,10 @@ fn binary<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
         "when" => {
             if !is_negated_by_others(right, text) {
                 let opposite = format!("not ({})", slice(right, text));
-                add(Change::replace(Operator::Guard, right, opposite));
+                add(Mutation::replace(Operator::Guard, right, opposite));
             }
         }
-        "|>" => add(Change {
+        "|>" => add(Mutation {
             operator: Operator::Pipe,
             node: right,
             start: left.end_byte(),
@@ -133,7 +133,7 @@ fn binary<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
         name => {
             let known = OPERATORS.iter().find(|(from, _, _)| *from == name);
             if let Some((_, to, operator)) = known {
-                add(Change::replace(*operator, sign, *to));
+                add(Mutation::replace(*operator, sign, *to));
             }
         }
     }
@@ -148,12 +148,12 @@ fn is_negated_by_others(condition: Node<'_>, text: &str) -> bool {
 }
 
 /// Returns whether there is more to find inside.
-fn unary<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) -> bool {
+fn unary<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) -> bool {
     let Some(operand) = operand(node) else {
         return true;
     };
     match operator(node, text) {
-        "not" | "!" => add(Change::replace(
+        "not" | "!" => add(Mutation::replace(
             Operator::Boolean,
             node,
             slice(operand, text),
@@ -169,7 +169,7 @@ fn unary<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) -> boo
 }
 
 /// Returns whether there is more to find inside.
-fn call<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) -> bool {
+fn call<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) -> bool {
     let remote = remote_name(node, text);
     let local = call_name(node, text);
     if local.is_some_and(|name| name == "quote" || TOLD.contains(&name))
@@ -182,7 +182,7 @@ fn call<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) -> bool
         && !is_negated_by_others(condition, text)
     {
         let opposite = format!("!({})", slice(condition, text));
-        add(Change::replace(Operator::Branch, condition, opposite));
+        add(Mutation::replace(Operator::Branch, condition, opposite));
     }
     let name = match (local, remote) {
         (Some(name), _) => name.to_owned(),
@@ -197,22 +197,22 @@ fn call<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) -> bool
     if let Some(opposite) = opposite
         && let Some(called) = target(node)
     {
-        add(Change::replace(Operator::Call, called, opposite));
+        add(Mutation::replace(Operator::Call, called, opposite));
     }
     true
 }
 
 /// One of several clauses of `case`, `cond`, `receive`, `with … else` or `fn`.
-fn stab<'t>(node: Node<'t>, add: &mut dyn FnMut(Change<'t>)) {
+fn stab<'t>(node: Node<'t>, add: &mut dyn FnMut(Mutation<'t>)) {
     let siblings = node.parent().map(named_children).unwrap_or_default();
     let is_clause = |other: &&Node<'_>| other.kind_id() == kinds().stab_clause;
     if siblings.iter().filter(is_clause).count() > 1 {
-        add(Change::removal(Operator::Clause, node));
+        add(Mutation::removal(Operator::Clause, node));
     }
 }
 
 /// Calls before the last statement are there for what they do.
-fn statements<'t>(block: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
+fn statements<'t>(block: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) {
     let kinds = kinds();
     let further = [
         kinds.else_block,
@@ -232,12 +232,12 @@ fn statements<'t>(block: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) 
         );
         let is_told = remote_name(*statement, text).is_some_and(|(m, _)| TOLD_BY.contains(&m));
         if statement.kind_id() == kinds.call && !is_directive && !is_told {
-            add(Change::removal(Operator::Statement, *statement));
+            add(Mutation::removal(Operator::Statement, *statement));
         }
     }
 }
 
-fn string<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
+fn string<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) {
     let source = slice(node, text);
     let is_plain = !source.starts_with("\"\"\"") && named_children(node).len() <= 1;
     if is_plain && !source.contains("#{") {
@@ -246,13 +246,17 @@ fn string<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
         } else {
             "\"\""
         };
-        add(Change::replace(Operator::Constant, node, other));
+        add(Mutation::replace(Operator::Constant, node, other));
     }
 }
 
-fn integer<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Change<'t>)) {
+fn integer<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) {
     let digits = slice(node, text).replace('_', "");
     if let Some(next) = digits.parse::<i64>().ok().and_then(|n| n.checked_add(1)) {
-        add(Change::replace(Operator::Constant, node, next.to_string()));
+        add(Mutation::replace(
+            Operator::Constant,
+            node,
+            next.to_string(),
+        ));
     }
 }

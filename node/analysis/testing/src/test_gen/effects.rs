@@ -1,7 +1,7 @@
 //! Whether a function can be called in a test without harm, as far as its static calls tell.
 
 use aiex_graph::{CodeGraph, Resolution};
-use aiex_reading::effect::{Effect, SENDS, of_local, of_remote};
+use aiex_reading::side_effects::{Effect, SENDS, of_local, of_remote};
 use std::collections::{HashSet, VecDeque};
 
 /// Most functions followed from one.
@@ -9,7 +9,7 @@ const MAX_FOLLOWED: usize = 400;
 
 /// Why a function is not called, or only called with care.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum CallSafety {
     /// Nothing known stands against a call.
     Calm,
     /// May give another result next time, for the reason told: no value is recorded.
@@ -19,8 +19,8 @@ pub(super) enum Verdict {
 }
 
 /// Judges a function by everything it reaches within the project.
-pub(super) fn judge(graph: &CodeGraph, chunk_id: &str) -> Verdict {
-    let mut verdict = Verdict::Calm;
+pub(super) fn judge(graph: &CodeGraph, chunk_id: &str) -> CallSafety {
+    let mut verdict = CallSafety::Calm;
     let mut seen = HashSet::from([chunk_id]);
     let mut queue = VecDeque::from([chunk_id]);
     while let Some(id) = queue.pop_front() {
@@ -38,10 +38,10 @@ pub(super) fn judge(graph: &CodeGraph, chunk_id: &str) -> Verdict {
                 // A message to nobody is no harm, and what answers it is another call.
                 Some(Effect::Depends(SENDS)) => {}
                 Some(Effect::Writes(words) | Effect::Depends(words)) => {
-                    return Verdict::Refused(told(words));
+                    return CallSafety::Refused(told(words));
                 }
-                Some(Effect::Reads(words)) if verdict == Verdict::Calm => {
-                    verdict = Verdict::Unstable(told(words));
+                Some(Effect::Reads(words)) if verdict == CallSafety::Calm => {
+                    verdict = CallSafety::Unstable(told(words));
                 }
                 Some(Effect::Reads(_)) => {}
                 // Every test is a process of its own, and what differs from run to run is found by trying.

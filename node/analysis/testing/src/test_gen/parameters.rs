@@ -6,7 +6,9 @@ use aiex_reading::module::ModuleInfo;
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::literal::Literal;
 use aiex_syntax::names::underscore;
-use aiex_syntax::typespec::{Emptiness, Samples, Scope, Spec, Type, by_parameter_name, combine};
+use aiex_syntax::typespec::{
+    Emptiness, Samples, Spec, Type, TypeScope, by_parameter_name, combine,
+};
 
 /// Words that cannot be variables, and names the generated code uses itself.
 const TAKEN: [&str; 15] = [
@@ -65,7 +67,7 @@ impl Signature {
             .iter()
             .map(|a| (a.short.clone(), a.full.clone()))
             .collect();
-        let scope = Scope {
+        let scope = TypeScope {
             module: &info.name,
             aliases: &aliases,
         };
@@ -121,7 +123,7 @@ fn variable(
     parameters: &[(&Parameter, &Clause)],
     at: usize,
     before: &[String],
-    scope: &Scope<'_>,
+    scope: &TypeScope<'_>,
 ) -> String {
     let plain = parameters.iter().filter_map(|(p, _)| p.name.clone());
     // `%Basket{}` without a variable is called after the struct.
@@ -147,7 +149,7 @@ fn column(
     declared: Option<&Type>,
     parameters: &[(&Parameter, &Clause)],
     samples: &Samples<'_>,
-    scope: &Scope<'_>,
+    scope: &TypeScope<'_>,
 ) -> Vec<Literal> {
     let mut values: Vec<Literal> = Vec::new();
     let mut add = |value: Literal| {
@@ -178,7 +180,7 @@ fn column(
 }
 
 /// The type a pattern, a guard or a name suggests.
-fn guess(parameter: &Parameter, clause: &Clause, scope: &Scope<'_>) -> Option<Type> {
+fn guess(parameter: &Parameter, clause: &Clause, scope: &TypeScope<'_>) -> Option<Type> {
     if let Some(structure) = &parameter.structure {
         return Some(Type::Struct(
             scope.expand(structure.trim_start_matches('%')),

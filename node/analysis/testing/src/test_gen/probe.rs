@@ -1,7 +1,7 @@
 //! The probe: a test file that tries every candidate call, looks for more, and prints what happened, one JSON object per
 //! line.
 
-use super::{CandidateCall, Expect, Plan, Purpose, Searched, TestProposal};
+use super::{CandidateCall, Expect, Purpose, Searched, TestBody, TestProposal};
 use aiex_syntax::literal::{Literal, quote};
 
 /// Written for Elixir 1.14 and later, with nothing but what ships with it.
@@ -94,7 +94,7 @@ fn searched(searched: &Searched) -> String {
 fn doctest(proposal: &TestProposal, call: &CandidateCall, test: &str) -> String {
     let plan = proposal.tests.iter().find(|it| it.id == test);
     let options = match plan.map(|it| &it.plan) {
-        Some(Plan::Doctest {
+        Some(TestBody::Doctest {
             name,
             arity,
             import,

@@ -1,22 +1,23 @@
 //! From a module to proposed tests and candidate calls.
 
-use super::effects::{Verdict, judge};
+use super::effects::{CallSafety, judge};
 use super::examples::Finder;
 use super::parameters::{Inputs, Signature};
-use super::recorded::code_mark;
+use super::recorded_values::code_mark;
 use super::relations::{Relation, relations};
 use super::render::body;
-use super::vocabulary::Vocabulary;
+use super::seed_values::Vocabulary;
+use super::testable::{is_process_callback, is_testable};
 use super::{
-    CandidateCall, Expect, MAX_CALLS_PER_FUNCTION, MAX_FUNCTIONS, Origin, Plan, ProposedTest,
-    Purpose, RANDOM_INPUTS, Searched, Skipped, TestProposal, header,
+    CandidateCall, Expect, MAX_CALLS_PER_FUNCTION, MAX_FUNCTIONS, Origin, ProposedTest, Purpose,
+    RANDOM_INPUTS, Searched, Skipped, TestBody, TestProposal, header,
 };
 use crate::error::Error;
 use crate::project_types::ProjectTypes;
 use aiex_graph::CodeGraph;
 use aiex_graph::module_path::application;
 use aiex_reading::module::{ModuleForm, ModuleInfo};
-use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
+use aiex_syntax::chunk::{Chunk, Doc};
 use aiex_syntax::doctest;
 use aiex_syntax::literal::Literal;
 use aiex_syntax::sources::SourceText;
@@ -94,38 +95,6 @@ fn randomness(sources: &dyn SourceText, application: &str) -> Randomness {
     }
 }
 
-fn is_testable(chunk: &Chunk) -> bool {
-    let callable = matches!(
-        chunk.kind,
-        ChunkKind::Function {
-            function: FunctionKind::Def | FunctionKind::Defdelegate
-        }
-    );
-    callable
-        && chunk.doc != Doc::Hidden
-        && chunk
-            .name
-            .starts_with(|c: char| c == '_' || c.is_alphabetic())
-}
-
-/// Callbacks that only make sense inside the process or framework that calls them.
-fn is_process_callback(name: &str) -> bool {
-    let known = [
-        "init",
-        "terminate",
-        "code_change",
-        "start",
-        "stop",
-        "run",
-        "mount",
-        "render",
-        "call",
-        "perform",
-        "update",
-    ];
-    name.starts_with("handle_") || known.contains(&name)
-}
-
 struct Proposer<'a> {
     graph: &'a CodeGraph,
     info: &'a ModuleInfo,
@@ -147,7 +116,7 @@ impl Proposer<'_> {
             return;
         }
         let verdict = judge(self.graph, &chunk.id);
-        if let Verdict::Refused(reason) = verdict {
+        if let CallSafety::Refused(reason) = verdict {
             self.skip(function, reason);
             return;
         }
@@ -155,7 +124,7 @@ impl Proposer<'_> {
         let inputs = signature.inputs(self.info, &ProjectTypes { graph: self.graph });
         self.relations(chunk, arity, &function, &inputs);
         self.spec(chunk, &function, &inputs);
-        let Verdict::Unstable(reason) = verdict else {
+        let CallSafety::Unstable(reason) = verdict else {
             self.search(chunk, arity, function, &inputs);
             return;
         };
@@ -176,7 +145,7 @@ impl Proposer<'_> {
             let import = self.needs_import(doc);
             self.add_doctest(
                 "moduledoc".to_owned(),
-                Plan::Doctest {
+                TestBody::Doctest {
                     name: "moduledoc".into(),
                     arity: None,
                     import,
@@ -190,7 +159,7 @@ impl Proposer<'_> {
         if doctest::examples(doc).is_empty() {
             return;
         }
-        let plan = Plan::Doctest {
+        let plan = TestBody::Doctest {
             name: chunk.name.clone(),
             arity: Some(chunk.arity.1),
             import: self.needs_import(doc),
@@ -217,7 +186,7 @@ impl Proposer<'_> {
         })
     }
 
-    fn add_doctest(&mut self, function: String, plan: Plan) {
+    fn add_doctest(&mut self, function: String, plan: TestBody) {
         let id = format!("{function} doctest");
         self.proposal.calls.push(CandidateCall {
             id: format!("{id} compiles"),
@@ -303,7 +272,7 @@ impl Proposer<'_> {
 
     fn is_calm(&self, name: &str, arity: u8) -> bool {
         let chunk = self.graph.function(&self.info.name, name, arity);
-        chunk.is_some_and(|chunk| !matches!(judge(self.graph, &chunk.id), Verdict::Refused(_)))
+        chunk.is_some_and(|chunk| !matches!(judge(self.graph, &chunk.id), CallSafety::Refused(_)))
     }
 
     fn spec(&mut self, chunk: &Chunk, function: &str, inputs: &Inputs) {
@@ -389,7 +358,7 @@ impl Proposer<'_> {
             )
         };
         self.add_row(&id, function, 0, expression, Expect::Anything);
-        let plan = Plan::Property {
+        let plan = TestBody::Property {
             generators: inputs.names.iter().cloned().zip(made).collect(),
             call: call.to_owned(),
             assertions: checks.to_vec(),
@@ -455,7 +424,14 @@ impl Proposer<'_> {
         });
     }
 
-    fn add_test(&mut self, id: String, function: &str, name: String, origin: Origin, plan: Plan) {
+    fn add_test(
+        &mut self,
+        id: String,
+        function: &str,
+        name: String,
+        origin: Origin,
+        plan: TestBody,
+    ) {
         let Some(body) = body(&plan) else {
             let prefix = format!("{id} row ");
             self.proposal
@@ -476,13 +452,13 @@ impl Proposer<'_> {
     }
 }
 
-fn looped(module: &str, inputs: &Inputs, call: String, assertions: Vec<Vec<String>>) -> Plan {
+fn looped(module: &str, inputs: &Inputs, call: String, assertions: Vec<Vec<String>>) -> TestBody {
     let rows = inputs
         .rows
         .iter()
         .map(|row| row.iter().map(|v| v.aliased(module).to_string()).collect())
         .collect();
-    Plan::Loop {
+    TestBody::Loop {
         parameters: inputs.names.clone(),
         rows,
         call,

@@ -1,7 +1,7 @@
 //! A proposal as the text of a test file, as `mix format` leaves it.
 
-use super::recorded::{MARKED, RECORDED};
-use super::{Origin, Plan, ProposedTest, RANDOM_INPUTS, TestProposal, written};
+use super::recorded_values::{MARKED, RECORDED};
+use super::{Origin, ProposedTest, RANDOM_INPUTS, TestBody, TestProposal, imported_file};
 use aiex_syntax::literal::{LINE_WIDTH, Literal, fits, layout, opens_in_place, quote};
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub fn render(proposal: &TestProposal, keep: &[String]) -> String {
         return String::new();
     }
     if let Some(text) = &proposal.written {
-        return written::render(proposal, text, keep);
+        return imported_file::render(proposal, text, keep);
     }
     let mut parts = Vec::new();
     let described = describes(proposal, &kept);
@@ -42,14 +42,14 @@ pub fn render(proposal: &TestProposal, keep: &[String]) -> String {
 }
 
 const fn is_stream(test: &ProposedTest) -> bool {
-    matches!(test.plan, Plan::Property { streams: true, .. })
+    matches!(test.plan, TestBody::Property { streams: true, .. })
 }
 
 /// One `doctest` line for those that need `import`, one for the others.
 fn doctests(proposal: &TestProposal, kept: &[&ProposedTest]) -> Vec<String> {
     let mut groups: BTreeMap<bool, Vec<String>> = BTreeMap::new();
     for test in kept {
-        if let Plan::Doctest {
+        if let TestBody::Doctest {
             name,
             arity,
             import,
@@ -179,16 +179,18 @@ fn test_block(test: &ProposedTest) -> String {
 }
 
 /// Lines of a test's body; `None` when they cannot be laid out within the formatter's width.
-pub(super) fn body(plan: &Plan) -> Option<String> {
+pub(super) fn body(plan: &TestBody) -> Option<String> {
     match plan {
-        Plan::Doctest { .. } | Plan::Doctests | Plan::Written { .. } => Some(String::new()),
-        Plan::Equal { call, expected } => equal(call, &Literal::parse(expected)?, BODY),
-        Plan::Matches { call, pattern } => {
+        TestBody::Doctest { .. } | TestBody::Doctests | TestBody::Written { .. } => {
+            Some(String::new())
+        }
+        TestBody::Equal { call, expected } => equal(call, &Literal::parse(expected)?, BODY),
+        TestBody::Matches { call, pattern } => {
             let line = format!("assert {pattern} = {call}");
             fits(&line, BODY).then_some(line)
         }
-        Plan::Raises { call, exception } => raises(call, exception),
-        Plan::Bound { values, assertion } => {
+        TestBody::Raises { call, exception } => raises(call, exception),
+        TestBody::Bound { values, assertion } => {
             let bind = |(name, value): &(String, String)| {
                 let column = BODY + name.len() + " = ".len();
                 let value = layout(&Literal::parse(value)?, column, BODY, 0);
@@ -198,13 +200,13 @@ pub(super) fn body(plan: &Plan) -> Option<String> {
             let bound: Option<Vec<String>> = values.iter().map(bind).collect();
             Some(format!("{}\n\n{}", spaced(bound?), body(assertion)?))
         }
-        Plan::Loop {
+        TestBody::Loop {
             parameters,
             rows,
             call,
             assertions,
         } => looped(parameters, rows, call, assertions),
-        Plan::Property {
+        TestBody::Property {
             generators,
             call,
             assertions,

@@ -106,18 +106,18 @@ fn proposes_in_the_mirrored_path_and_says_what_it_skips() {
 #[test]
 fn observations_narrow_and_widen() {
     let proposal = propose_slug();
-    let answer = |call: &CandidateCall| -> (Outcome, String) {
+    let answer = |call: &CandidateCall| -> (CallOutcome, String) {
         let text = match &call.purpose {
-            Purpose::Compile { .. } => return (Outcome::Compiled, String::new()),
+            Purpose::Compile { .. } => return (CallOutcome::Compiled, String::new()),
             Purpose::Row {
                 expect: Expect::Value { text },
                 ..
             } => format!("{{:ok, {text}}}"),
-            Purpose::Row { row: 0, .. } => return (Outcome::Raised, "ArgumentError".into()),
+            Purpose::Row { row: 0, .. } => return (CallOutcome::Raised, "ArgumentError".into()),
             Purpose::Row { .. } => "\"x\"".into(),
             Purpose::Record => unreachable!("only a trial records"),
         };
-        (Outcome::Value, text)
+        (CallOutcome::Value, text)
     };
     let observations: Vec<Observation> = proposal
         .calls
@@ -152,35 +152,28 @@ fn observations_narrow_and_widen() {
 
 #[test]
 fn calls_that_were_found_become_tests() {
+    use CallOutcome::{Compiled, Raised, Value};
     let proposal = propose_slug();
     let value = |text: &str| Argument::Value(text.into());
     let nested = Argument::Call(vec![value("make"), value("\"A\"")]);
     let of_search = |id: &str, outcome, text: &str, argument: Argument| Observation {
         text: text.into(),
         stable: true,
-        readable: outcome == Outcome::Value && !text.starts_with('#'),
-        deliberate: outcome == Outcome::Raised,
+        readable: outcome == Value && !text.starts_with('#'),
+        deliberate: outcome == Raised,
         call: Some(vec![argument]),
         ..Observation::new(id, outcome)
     };
     let shaped = Observation {
         shape: "%Shop.Slug{}".into(),
-        ..of_search("decode/1 call 3", Outcome::Value, "#Slug<>", value("nil"))
+        ..of_search("decode/1 call 3", Value, "#Slug<>", value("nil"))
     };
-    let mut observations = vec![Observation::new(
-        "make/1 doctest compiles",
-        Outcome::Compiled,
-    )];
+    let mut observations = vec![Observation::new("make/1 doctest compiles", Compiled)];
     observations.extend([
-        of_search("make/1 call 1", Outcome::Value, "\"v\"", value("\"A b\"")),
-        of_search(
-            "make/1 call 2",
-            Outcome::Raised,
-            "ArgumentError",
-            value("1"),
-        ),
-        of_search("decode/1 call 1", Outcome::Value, "#PID<0.1.0>", value("1")),
-        of_search("decode/1 call 2", Outcome::Value, ":error", nested),
+        of_search("make/1 call 1", Value, "\"v\"", value("\"A b\"")),
+        of_search("make/1 call 2", Raised, "ArgumentError", value("1")),
+        of_search("decode/1 call 1", Value, "#PID<0.1.0>", value("1")),
+        of_search("decode/1 call 2", Value, ":error", nested),
         shaped,
     ]);
     let observed = with_observations(proposal, &observations);
@@ -220,7 +213,7 @@ fn calls_that_were_found_become_tests() {
 
 fn rows(proposal: &TestProposal, id: &str) -> usize {
     match proposal.tests.iter().find(|t| t.id == id).map(|t| &t.plan) {
-        Some(Plan::Loop { rows, .. }) => rows.len(),
+        Some(TestBody::Loop { rows, .. }) => rows.len(),
         _ => 0,
     }
 }
@@ -394,10 +387,10 @@ fn probe_lines_are_found_among_others() {
     assert_eq!(read.len(), 4);
     assert_eq!(
         (read[3].id.as_str(), read[3].outcome),
-        ("c row 2", Outcome::Raised)
+        ("c row 2", CallOutcome::Raised)
     );
     assert_eq!((read[0].text.as_str(), read[0].stable), ("\"x\"", true));
-    assert_eq!(read[1].outcome, Outcome::TimedOut);
+    assert_eq!(read[1].outcome, CallOutcome::TimedOut);
 }
 
 #[test]

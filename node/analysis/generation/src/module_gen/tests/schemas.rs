@@ -9,7 +9,7 @@ use std::sync::Arc;
 const MIX: &str =
     "defmodule Shop.MixProject do\n  defp deps do\n    [{:ecto_sql, \"~> 3.10\"}]\n  end\nend\n";
 
-fn around(files: &[(&str, &str)]) -> Surroundings {
+fn around(files: &[(&str, &str)]) -> ProjectConventions {
     let sources: BTreeMap<String, String> = files
         .iter()
         .map(|(path, text)| ((*path).to_owned(), (*text).to_owned()))
@@ -18,18 +18,18 @@ fn around(files: &[(&str, &str)]) -> Surroundings {
         .iter()
         .map(|(path, text)| Arc::new(analyze_file(path, text)))
         .collect();
-    Surroundings::read(&CodeGraph::build(&analyses), &sources)
+    ProjectConventions::read(&CodeGraph::build(&analyses), &sources)
 }
 
 fn with_fields(
     kind: ModuleKind,
     name: &str,
     fields: &[&str],
-    surroundings: &Surroundings,
+    surroundings: &ProjectConventions,
 ) -> Result<GeneratedModule, Error> {
     let fields = fields.iter().map(|field| Field::parse(field));
     let fields: Vec<Field> = fields.collect::<Result<_, _>>()?;
-    let wanted = Wanted {
+    let wanted = ModuleRequest {
         kind,
         name,
         description: "",

@@ -1,14 +1,14 @@
 //! The moved statements at their new depth.
 
 use super::{Crossing, bound_value, listed};
-use crate::refactor::draft::Piece;
-use crate::refactor::layout::shifted;
-use crate::refactor::opened::Opened;
+use crate::refactor::checked_rewrite::Piece;
+use crate::refactor::indentation::shifted;
+use crate::refactor::parsed_file::ParsedFile;
 use tree_sitter::Node;
 
 /// The statements, with `indent` in front of every line but the first, and the results at the end.
 pub(super) fn moved(
-    file: &Opened<'_>,
+    file: &ParsedFile<'_>,
     nodes: &[Node<'_>],
     indent: &str,
     results: &[Crossing<'_>],

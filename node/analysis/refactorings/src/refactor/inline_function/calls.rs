@@ -1,7 +1,7 @@
 //! The places that call a function of the same module.
 
 use super::refuse;
-use crate::refactor::opened::{Opened, Refusal};
+use crate::refactor::parsed_file::{ParsedFile, Rejection};
 use aiex_reading::module::{CallForm, FileAnalysis};
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::{argument_nodes, left, operator, right, target};
@@ -9,12 +9,12 @@ use tree_sitter::Node;
 
 /// One call: the expression that is replaced, and the arguments with a piped one in front.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Site<'t> {
+pub(super) struct CallSite<'t> {
     pub(super) node: Node<'t>,
     pub(super) arguments: Vec<Node<'t>>,
 }
 
-impl Site<'_> {
+impl CallSite<'_> {
     pub(super) fn contains(&self, other: &Self) -> bool {
         self.node.start_byte() <= other.node.start_byte()
             && other.node.end_byte() <= self.node.end_byte()
@@ -26,10 +26,10 @@ impl Site<'_> {
 /// # Errors
 /// When there are none, when the function calls itself, or is only named (`&name/1`).
 pub(super) fn sites<'t>(
-    file: &'t Opened<'_>,
+    file: &'t ParsedFile<'_>,
     analysis: &FileAnalysis,
     chunk: &Chunk,
-) -> Result<Vec<Site<'t>>, Refusal> {
+) -> Result<Vec<CallSite<'t>>, Rejection> {
     let mut sites = Vec::new();
     let calls = analysis.calls.iter().filter(|call| {
         call.from_module == chunk.module
@@ -60,7 +60,7 @@ pub(super) fn sites<'t>(
         .first()
         .map_or(0, |span| span.start_byte as usize);
     if sites.is_empty() {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             start,
             "nothing calls it",
             "remove it by hand if it is not needed",
@@ -69,7 +69,7 @@ pub(super) fn sites<'t>(
     Ok(sites)
 }
 
-fn site<'t>(file: &Opened<'_>, name: Node<'t>) -> Site<'t> {
+fn site<'t>(file: &ParsedFile<'_>, name: Node<'t>) -> CallSite<'t> {
     let dot = name.parent().filter(|dot| dot.kind() == "dot");
     let callee = dot.unwrap_or(name);
     let call = callee
@@ -82,12 +82,12 @@ fn site<'t>(file: &Opened<'_>, name: Node<'t>) -> Site<'t> {
         .filter(|pipe| operator(*pipe, file.text) == "|>" && right(*pipe) == Some(call));
     if let Some((pipe, piped)) = pipe.and_then(|pipe| Some((pipe, left(pipe)?))) {
         arguments.insert(0, piped);
-        return Site {
+        return CallSite {
             node: pipe,
             arguments,
         };
     }
-    Site {
+    CallSite {
         node: call,
         arguments,
     }

@@ -2,18 +2,18 @@
 
 use super::Move;
 use crate::error::Error;
-use crate::refactor::documentation::in_full;
-use crate::refactor::layout::end_of_line;
-use crate::refactor::names::Names;
-use crate::refactor::opened::Opened;
+use crate::refactor::code_motion::of_its_module;
+use crate::refactor::doc_references::in_full;
+use crate::refactor::indentation::end_of_line;
+use crate::refactor::module_references::ModuleReferences;
 use crate::refactor::parsed;
-use crate::refactor::specs::own_types;
-use crate::refactor::standing::of_its_module;
+use crate::refactor::parsed_file::ParsedFile;
+use crate::refactor::qualify_types::own_types;
 use aiex_syntax::splice::{Splice, apply};
 use aiex_syntax::{call_name, do_block, named_children, operand, operator, slice, walk};
 
 /// The text to insert, with its documentation, indented for the new module.
-pub(super) fn written(moved: &Move<'_>, file: &Opened<'_>) -> Result<String, Error> {
+pub(super) fn written(moved: &Move<'_>, file: &ParsedFile<'_>) -> Result<String, Error> {
     let span = moved
         .chunk
         .spans
@@ -46,7 +46,7 @@ pub(super) fn written(moved: &Move<'_>, file: &Opened<'_>) -> Result<String, Err
     if let Some((at, reason)) = of_its_module(file, (start, end), &moved.to.1.path) {
         return Err(moved.refuse_at(&reason, file.place(at)));
     }
-    for name in Names::read(file.path, file.text).found {
+    for name in ModuleReferences::read(file.path, file.text).found {
         if start <= name.start
             && name.end <= end
             && file.text.get(name.start..name.end) != Some(&name.full)
@@ -96,7 +96,8 @@ pub(super) fn end_of_module(moved: &Move<'_>, text: &str) -> Result<usize, Error
     let block = module.and_then(do_block);
     let block = block
         .ok_or_else(|| moved.refuse_at("the new module has no do … end", format!("{path}:1")))?;
-    let file = Opened::new(path, text).ok_or_else(|| Error::BrokenFile { path: path.clone() })?;
+    let file =
+        ParsedFile::new(path, text).ok_or_else(|| Error::BrokenFile { path: path.clone() })?;
     let last = named_children(block).into_iter().next_back();
     Ok(last.map_or_else(
         || block.start_byte() + slice(block, text).find('\n').unwrap_or(2),

@@ -2,8 +2,8 @@
 
 use super::{Edits, Move};
 use crate::error::Error;
-use crate::refactor::documentation::{documentations, shown_arity};
-use crate::refactor::names::names_in;
+use crate::refactor::doc_references::{documentations, shown_arity};
+use crate::refactor::module_references::names_in;
 use crate::refactor::{parsed, text_of};
 use aiex_graph::{Edge, Resolution};
 use aiex_reading::module::CallForm;

@@ -1,6 +1,6 @@
 //! Atoms that are spelled like a renamed function. Some name it: macros take functions of their module as `post_traverse(:name)`.
 
-use super::super::sites::{Subject, enclosing_module};
+use super::super::name_occurrences::{FunctionGroup, enclosing_module};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::ChunkKind;
@@ -16,7 +16,7 @@ pub(super) struct Atom {
 }
 
 /// Whether atoms must name the function: it is private, and nothing calls it but itself.
-pub(super) fn is_called_by_name(graph: &CodeGraph, subject: &Subject) -> bool {
+pub(super) fn is_called_by_name(graph: &CodeGraph, subject: &FunctionGroup) -> bool {
     let chunk = graph.function(&subject.module, &subject.name, subject.arity.1);
     chunk.is_some_and(|chunk| {
         let callers = graph.callers_of_chunk(&chunk.id);
@@ -31,7 +31,7 @@ pub(super) fn is_called_by_name(graph: &CodeGraph, subject: &Subject) -> bool {
 /// [`Error::RenameRefused`] when different calls have it, as one of them may mean something else.
 pub(super) fn naming<'a>(
     graph: &CodeGraph,
-    subject: &Subject,
+    subject: &FunctionGroup,
     atoms: &'a [Atom],
 ) -> Result<Vec<&'a Atom>, Error> {
     let is_home = |atom: &&Atom| {

@@ -1,9 +1,9 @@
 //! What others call by its name although no text names it there: libraries, and code that `use` brings.
 
-use super::super::checks::chunk_of;
-use super::super::generated::brought;
-use super::super::given_away::is_called;
-use super::super::sites::Subject;
+use super::super::escaping_modules::is_called;
+use super::super::generated_functions::brought;
+use super::super::name_occurrences::FunctionGroup;
+use super::super::rename_preconditions::chunk_of;
 use super::super::{Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Edge, Resolution};
@@ -29,7 +29,7 @@ const OF_ELIXIR: [&str; 6] = [
 pub(super) fn refuse_asked(
     graph: &CodeGraph,
     sources: &dyn SourceText,
-    subject: &Subject,
+    subject: &FunctionGroup,
 ) -> Result<(), Error> {
     let Some(chunk) = chunk_of(graph, subject) else {
         return Ok(());
@@ -99,8 +99,8 @@ fn another(graph: &CodeGraph, edge: &Edge<'_>) -> Option<String> {
 pub(super) fn refuse_overriding(
     graph: &CodeGraph,
     sources: &dyn SourceText,
-    subject: &Subject,
-    family: &[Subject],
+    subject: &FunctionGroup,
+    family: &[FunctionGroup],
 ) -> Result<(), Error> {
     let Some((module, _)) = graph.module(&subject.module) else {
         return Ok(());
@@ -126,7 +126,7 @@ pub(super) fn refuse_overriding(
 /// [`Error::RenameRefused`] with the place of the call.
 pub(super) fn refuse_quoted(
     graph: &CodeGraph,
-    subject: &Subject,
+    subject: &FunctionGroup,
     new_name: &str,
     edge: &Edge<'_>,
 ) -> Result<(), Error> {
@@ -154,7 +154,7 @@ pub(super) fn refuse_quoted(
 }
 
 /// A library that may call the function by its name: the module uses it, and nothing in the project calls the function.
-pub(super) fn of_libraries(graph: &CodeGraph, subject: &Subject) -> Option<Warning> {
+pub(super) fn of_libraries(graph: &CodeGraph, subject: &FunctionGroup) -> Option<Warning> {
     let chunk = chunk_of(graph, subject)?;
     let (module, file) = graph.module(&subject.module)?;
     let is_public = matches!(chunk.kind, ChunkKind::Function { function } if function.is_public());

@@ -1,6 +1,6 @@
 //! Functions behind sigils: `~k(text)` calls `sigil_k/2`.
 
-use super::super::sites::Subject;
+use super::super::name_occurrences::FunctionGroup;
 use crate::error::Error;
 
 /// How their names begin.
@@ -10,7 +10,11 @@ pub(super) const SIGIL: &str = "sigil_";
 ///
 /// # Errors
 /// [`Error::RenameRefused`] when no sigil can have the new name.
-pub(super) fn letters(new_name: &str, subject: &Subject, place: &str) -> Result<String, Error> {
+pub(super) fn letters(
+    new_name: &str,
+    subject: &FunctionGroup,
+    place: &str,
+) -> Result<String, Error> {
     let letters = new_name.strip_prefix(SIGIL).filter(|letters| {
         let is_one = letters.len() == 1 && letters.starts_with(|c: char| c.is_ascii_lowercase());
         is_one || !letters.is_empty() && letters.chars().all(|c| c.is_ascii_uppercase())

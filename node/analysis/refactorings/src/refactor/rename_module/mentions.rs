@@ -1,7 +1,7 @@
 //! Where a renamed module is named outside code: documented examples follow, other texts only when asked.
 
 use super::rewrite::Rewrite;
-use crate::refactor::names::{Role, names_in};
+use crate::refactor::module_references::{ReferenceKind, names_in};
 use crate::refactor::request::position;
 use crate::refactor::{Warning, Weight};
 use aiex_syntax::splice::Splice;
@@ -91,11 +91,10 @@ pub(super) fn of_running_parts(rewrite: &Rewrite<'_>) -> Vec<Warning> {
     let path = &rewrite.file.path;
     let is_configuration = path.starts_with("config/") || path.contains("/config/");
     let mut warnings = Vec::new();
-    let changed = rewrite
-        .names
-        .found
-        .iter()
-        .filter(|name| name.role == Role::Use && rewrite.renames.contains_key(&name.full));
+    let changed =
+        rewrite.names.found.iter().filter(|name| {
+            name.role == ReferenceKind::Use && rewrite.renames.contains_key(&name.full)
+        });
     for name in changed {
         let node = rewrite
             .tree

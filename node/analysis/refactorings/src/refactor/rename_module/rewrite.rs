@@ -2,7 +2,9 @@
 
 use super::{Renames, renamed};
 use crate::error::Error;
-use crate::refactor::names::{AliasInForce, Name, Names, Role, last};
+use crate::refactor::module_references::{
+    AliasInForce, ModuleReferences, Name, ReferenceKind, last,
+};
 use crate::refactor::parsed;
 use crate::refactor::request::position;
 use aiex_reading::module::FileAnalysis;
@@ -19,7 +21,7 @@ pub(super) struct Rewrite<'a> {
     pub(super) file: &'a FileAnalysis,
     pub(super) text: &'a str,
     pub(super) tree: Tree,
-    pub(super) names: Names,
+    pub(super) names: ModuleReferences,
     pub(super) renames: &'a Renames,
 }
 
@@ -31,7 +33,7 @@ impl<'a> Rewrite<'a> {
         renames: &'a Renames,
     ) -> Result<Self, Error> {
         let tree = parsed(&file.path, text)?;
-        let names = Names::of(tree.root_node(), text, file);
+        let names = ModuleReferences::of(tree.root_node(), text, file);
         Ok(Self {
             file,
             text,
@@ -89,7 +91,7 @@ impl<'a> Rewrite<'a> {
             return false;
         };
         let parses = parsed(&self.file.path, &after).is_ok();
-        parses && Names::read(&self.file.path, &after).meant(str::to_owned) == expected
+        parses && ModuleReferences::read(&self.file.path, &after).meant(str::to_owned) == expected
     }
 
     fn written(&self, keep_short: bool) -> Result<Vec<Splice>, Error> {
@@ -97,9 +99,9 @@ impl<'a> Rewrite<'a> {
         let mut splices = Vec::new();
         for name in &names.found {
             let text = match name.role {
-                Role::Definition => self.definition(name)?,
-                Role::Use => self.through(name, keep_short),
-                Role::Alias(index) => {
+                ReferenceKind::Definition => self.definition(name)?,
+                ReferenceKind::Use => self.through(name, keep_short),
+                ReferenceKind::Alias(index) => {
                     let target = self.through(name, keep_short);
                     let alias = names.aliases.get(index);
                     let kept = alias.filter(|alias| !alias.named && self.keeps(alias, keep_short));
@@ -108,7 +110,7 @@ impl<'a> Rewrite<'a> {
                         None => target,
                     }
                 }
-                Role::Member(_) | Role::Prefix | Role::Part => continue,
+                ReferenceKind::Member(_) | ReferenceKind::Prefix | ReferenceKind::Part => continue,
             };
             splices.push(Splice::new(name.start, name.end, text));
         }
@@ -126,7 +128,8 @@ impl<'a> Rewrite<'a> {
         let names = &self.names;
         names.spelled.iter().filter_map(|spelled| {
             let mut parts = names.found.iter().filter(|name| {
-                name.role == Role::Part && (spelled.start..spelled.end).contains(&name.start)
+                name.role == ReferenceKind::Part
+                    && (spelled.start..spelled.end).contains(&name.start)
             });
             let loses_alias = parts.any(|part| {
                 let alias = part.through.and_then(|index| names.aliases.get(index));
@@ -212,12 +215,16 @@ impl<'a> Rewrite<'a> {
     /// `alias Prefix.{A, B}`: members that leave the prefix get a statement of their own.
     fn groups(&self, keep_short: bool, splices: &mut Vec<Splice>) {
         let names = &self.names;
-        for prefix in names.found.iter().filter(|name| name.role == Role::Prefix) {
+        for prefix in names
+            .found
+            .iter()
+            .filter(|name| name.role == ReferenceKind::Prefix)
+        {
             let members: Vec<(&Name, &AliasInForce)> = names
                 .found
                 .iter()
                 .filter_map(|name| match name.role {
-                    Role::Member(index) => Some((name, names.aliases.get(index)?)),
+                    ReferenceKind::Member(index) => Some((name, names.aliases.get(index)?)),
                     _ => None,
                 })
                 .filter(|(_, alias)| (alias.statement.0..alias.statement.1).contains(&prefix.start))

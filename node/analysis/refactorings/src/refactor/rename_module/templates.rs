@@ -4,7 +4,7 @@
 use super::rewrite::Rewrite;
 use super::{Renames, WHAT, leaf, renamed};
 use crate::error::Error;
-use crate::refactor::names::{last, names_in, names_in_template};
+use crate::refactor::module_references::{last, names_in, names_in_template};
 use crate::refactor::request::position;
 use crate::refactor::{Warning, Weight, text_of};
 use aiex_graph::{CodeGraph, module_aliases, resolve_alias};

@@ -1,6 +1,7 @@
 //! Values that tests have recorded, after a change of the code.
 
 use super::*;
+use crate::test_gen::recorded_values::code_mark;
 
 fn tax(half: &str, mark: &str) -> [(&'static str, String); 2] {
     let code = format!(
@@ -38,12 +39,12 @@ fn a_recorded_value_follows_its_function_and_nothing_else() {
         project(&files.each_ref().map(|(path, text)| (*path, text.as_str())))
     };
     let (graph, _) = built("div(n, 2)", "");
-    let mark = recorded::code_mark(&graph, "Shop.Tax", "of/1").unwrap();
+    let mark = code_mark(&graph, "Shop.Tax", "of/1").unwrap();
     let commented = built("div(  n, 2)  # half", "").0;
-    let same = recorded::code_mark(&commented, "Shop.Tax", "of/1").unwrap();
+    let same = code_mark(&commented, "Shop.Tax", "of/1").unwrap();
     assert_eq!(mark, same, "white space and comments do not count");
     let (touched, sources) = built("div(n, 3)", &mark);
-    let new_mark = recorded::code_mark(&touched, "Shop.Tax", "of/1").unwrap();
+    let new_mark = code_mark(&touched, "Shop.Tax", "of/1").unwrap();
     assert_ne!(mark, new_mark, "a private function belongs to it");
 
     let gives = |text: &str| {
@@ -51,7 +52,7 @@ fn a_recorded_value_follows_its_function_and_nothing_else() {
             text: text.into(),
             stable: true,
             readable: true,
-            ..Observation::new("0", Outcome::Value)
+            ..Observation::new("0", CallOutcome::Value)
         }]
     };
     let compared = |graph: &CodeGraph, seen: &[Observation]| {

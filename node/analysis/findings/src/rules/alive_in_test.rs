@@ -1,0 +1,26 @@
+//! Tests that ask whether a process lives.
+
+use super::{Hit, LintContext, Rule, Severity};
+use aiex_syntax::{line, remote_name, walk};
+
+pub(super) const RULE: Rule = Rule {
+    name: "alive_in_test",
+    severity: Severity::Hint,
+    summary: "a test asks whether a process is alive",
+    reason: "the answer is old when it comes: a process that is about to end still lives, and says nothing of what it does",
+    fix: "monitor the process and assert_receive its :DOWN message, or call it",
+    words: &["alive?"],
+    check,
+};
+
+fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
+    if !subject.is_test() {
+        return;
+    }
+    walk(subject.root(), |node| {
+        if remote_name(node, subject.text()) == Some(("Process", "alive?")) {
+            hits.push(Hit::new(line(node), "depends on Process.alive?"));
+        }
+        true
+    });
+}

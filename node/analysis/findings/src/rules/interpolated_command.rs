@@ -1,0 +1,40 @@
+//! Shell commands put together from values.
+
+use super::interpolation::{foreign, given, literal};
+use super::{Hit, LintContext, Rule, Severity};
+use aiex_syntax::{line, remote_name, slice, walk};
+
+pub(super) const RULE: Rule = Rule {
+    name: "interpolated_command",
+    severity: Severity::Warning,
+    summary: "a shell command is put together from values",
+    reason: "the shell reads spaces, quotes and semicolons in the value as its own: a value can run another command",
+    fix: "use System.cmd/3 with a list of arguments, which no shell reads",
+    words: &[":os.cmd", "System.shell"],
+    check,
+};
+
+fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
+    if subject.is_tooling() {
+        return;
+    }
+    let text = subject.text();
+    for clause in &subject.clauses {
+        walk(clause.node, |node| {
+            if let Some((module @ (":os" | "System"), function @ ("cmd" | "shell"))) =
+                remote_name(node, text)
+                && (module == ":os") == (function == "cmd")
+                && let Some(command) = given(node, text).first()
+                && let Some(command) = literal(subject, *command)
+                && let Some(value) = foreign(command, text).first()
+            {
+                let message = format!(
+                    "{module}.{function} runs a text with {}",
+                    slice(*value, text)
+                );
+                hits.push(Hit::new(line(node), message));
+            }
+            true
+        });
+    }
+}

@@ -1,0 +1,67 @@
+//! The kinds of value that a function's `@spec` promises for its parameters.
+
+use super::type_inference::ValueKind;
+use crate::refactor::parsed_file::ParsedFile;
+use aiex_reading::parse_head;
+use aiex_syntax::{argument_nodes, call_name, left, named_children, operand, operator, right};
+use tree_sitter::Node;
+
+/// The kind of a parameter, given its name in the head of a function.
+pub(super) fn declared(file: &ParsedFile<'_>, parameter: Node<'_>) -> Option<ValueKind> {
+    let definition = file.definition(parameter)?;
+    let head = parse_head(argument_nodes(definition).into_iter().next()?, file.text)?;
+    let index = argument_nodes(head.call)
+        .iter()
+        .position(|it| *it == parameter)?;
+    let above = std::iter::successors(definition.prev_named_sibling(), Node::prev_named_sibling);
+    let mut specs = above.filter_map(|node| spec(file, node));
+    let spec = specs.find(|spec| {
+        let is_same = call_name(*spec, file.text) == Some(head.name);
+        is_same && argument_nodes(*spec).len() == usize::from(head.arity)
+    })?;
+    of_type(file, argument_nodes(spec).get(index).copied()?)
+}
+
+/// `name(types)` of `@spec name(types) :: type`.
+fn spec<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Option<Node<'t>> {
+    let inner = operand(node).filter(|_| operator(node, file.text) == "@")?;
+    let whole = argument_nodes(inner)
+        .into_iter()
+        .next()
+        .filter(|_| call_name(inner, file.text) == Some("spec"))?;
+    // Types that a `when` names are not followed.
+    left(whole).filter(|_| operator(whole, file.text) == "::")
+}
+
+fn of_type(file: &ParsedFile<'_>, written: Node<'_>) -> Option<ValueKind> {
+    if operator(written, file.text) == "::" {
+        return of_type(file, right(written)?);
+    }
+    match written.kind() {
+        "list" => return Some(ValueKind::List),
+        "tuple" => return Some(ValueKind::Tuple),
+        "map" => {
+            let parts = named_children(written);
+            let is_struct = parts.iter().any(|part| part.kind() == "struct");
+            return Some(if is_struct {
+                ValueKind::Struct
+            } else {
+                ValueKind::Map
+            });
+        }
+        _ => {}
+    }
+    let name = file.slice(written).split('(').next().unwrap_or_default();
+    Some(match name.trim() {
+        "integer" | "non_neg_integer" | "pos_integer" | "neg_integer" | "byte" | "char" => {
+            ValueKind::Integer
+        }
+        "number" | "float" => ValueKind::Number,
+        "String.t" | "binary" => ValueKind::Text,
+        "list" | "keyword" | "charlist" | "nonempty_list" => ValueKind::List,
+        "map" => ValueKind::Map,
+        "boolean" => ValueKind::Boolean,
+        "atom" | "module" => ValueKind::Atom,
+        _ => return None,
+    })
+}

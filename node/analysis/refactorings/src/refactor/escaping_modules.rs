@@ -1,0 +1,102 @@
+//! Modules that are given away as values: whoever gets one may call a function that no text names.
+
+use super::evaluation_order::is_sequence;
+use super::module_references::{ModuleReferences, ReferenceKind};
+use super::name_occurrences::FunctionGroup;
+use super::rename_preconditions::chunk_of;
+use super::views::rendering;
+use super::{Warning, Weight, text_of};
+use crate::error::Error;
+use aiex_graph::CodeGraph;
+use aiex_syntax::chunk::{Chunk, ChunkKind};
+use aiex_syntax::sources::SourceText;
+use aiex_syntax::{call_name, line, operand, operator, parse_tree};
+use tree_sitter::Node;
+
+/// What takes the name of a module and calls none of its functions that a project could rename.
+const DIRECTIVES: &str = " alias import require use defmodule defimpl defprotocol behaviour impl spec type typep opaque callback \
+derive raise reraise doctest ";
+
+/// The places that may call a function of a module that they were given: as a view, or whatever it is for.
+pub(super) fn users(
+    graph: &CodeGraph,
+    sources: &dyn SourceText,
+    subject: &FunctionGroup,
+) -> Result<Vec<Warning>, Error> {
+    let rendering = rendering(graph, sources, subject)?;
+    let chunk = chunk_of(graph, subject).filter(|_| rendering.is_empty());
+    match chunk {
+        Some(chunk) => Ok(caller(graph, sources, chunk)?.into_iter().collect()),
+        None => Ok(rendering),
+    }
+}
+
+/// The first place that gives away the module of a function which nothing is seen to call.
+fn caller(
+    graph: &CodeGraph,
+    sources: &dyn SourceText,
+    chunk: &Chunk,
+) -> Result<Option<Warning>, Error> {
+    let is_public = matches!(chunk.kind, ChunkKind::Function { function } if function.is_public());
+    if !is_public || is_called(graph, chunk) {
+        return Ok(None);
+    }
+    let short = chunk.module.rsplit('.').next().unwrap_or(&chunk.module);
+    let is_code = |path: &str| !path.ends_with("_test.exs");
+    for file in graph
+        .files()
+        .filter(|it| !it.is_template() && is_code(&it.path))
+    {
+        let text = text_of(sources, &file.path)?;
+        let tree = text.contains(short).then(|| parse_tree(&text)).flatten();
+        let Some(tree) = tree else { continue };
+        let names = ModuleReferences::of(tree.root_node(), &text, file);
+        let mut used = names.found.iter().filter(|name| {
+            let node = tree
+                .root_node()
+                .named_descendant_for_byte_range(name.start, name.end);
+            name.role == ReferenceKind::Use
+                && name.full == chunk.module
+                && node.is_some_and(|node| is_value(node, &text))
+        });
+        if let Some(name) = used.next() {
+            let node = tree
+                .root_node()
+                .descendant_for_byte_range(name.start, name.end);
+            return Ok(Some(Warning {
+                weight: Weight::Chance,
+                path: file.path.clone(),
+                line: node.map_or(1, line),
+                message: format!(
+                    "whoever gets {} here may call {}",
+                    chunk.module,
+                    FunctionGroup::of(chunk).reference()
+                ),
+            }));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether code of the project calls a function; tests also call what is there for others.
+pub(super) fn is_called(graph: &CodeGraph, chunk: &Chunk) -> bool {
+    let callers = graph.callers_of_chunk(&chunk.id);
+    callers
+        .iter()
+        .any(|edge| edge.call.from_chunk != chunk.id && !edge.path.ends_with("_test.exs"))
+}
+
+/// Whether the name of a module stands by itself, as opposed to `Module.call()` and `%Module{}`.
+fn is_value(name: Node<'_>, text: &str) -> bool {
+    let is_part = |above: Node<'_>| matches!(above.kind(), "dot" | "struct");
+    if name.parent().is_none_or(is_part) {
+        return false;
+    }
+    let around = std::iter::successors(name.parent(), Node::parent);
+    let mut around = around.take_while(|above| !is_sequence(*above));
+    !around.any(|above| {
+        let attribute = operand(above).filter(|_| operator(above, text) == "@");
+        let call = call_name(attribute.unwrap_or(above), text);
+        call.is_some_and(|call| DIRECTIVES.contains(&format!(" {call} ")))
+    })
+}
