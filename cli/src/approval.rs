@@ -7,7 +7,7 @@ use crate::environment::Environment;
 use crate::error::Error;
 use crate::output::Output;
 use crate::present::preview::preview;
-use crate::state::{Decision, ProjectState};
+use crate::project_state::{Decision, ProjectState};
 use aiex_tools::ToolCall;
 use serde_json::json;
 use std::collections::VecDeque;
@@ -21,7 +21,7 @@ const WAITING_MAX: usize = 256;
 
 /// One thing that needs an answer.
 #[derive(Debug, Clone)]
-pub(crate) struct Question {
+pub(crate) struct ApprovalPrompt {
     pub(crate) call_id: String,
     pub(crate) tool: String,
     pub(crate) arguments: String,
@@ -37,12 +37,12 @@ pub(crate) enum Person {
     Nobody,
     Terminal,
     /// The client of a served request; it names the call it answers.
-    Client(Arc<Mutex<Receiver<Answer>>>),
+    Client(Arc<Mutex<Receiver<ApprovalChoice>>>),
 }
 
 /// What a client says to a question, in the words of the terminal: `yes`, `all`, anything else is no.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Answer {
+pub(crate) struct ApprovalChoice {
     pub(crate) call_id: String,
     pub(crate) words: String,
 }
@@ -81,9 +81,9 @@ pub(crate) struct Approver<'a> {
     person: Person,
     output: &'a Output,
     state: ProjectState,
-    waiting: VecDeque<Question>,
+    waiting: VecDeque<ApprovalPrompt>,
     /// The question at the terminal and the thread that reads the line.
-    asking: Option<(Question, JoinHandle<Option<String>>)>,
+    asking: Option<(ApprovalPrompt, JoinHandle<Option<String>>)>,
 }
 
 impl<'a> Approver<'a> {
@@ -104,9 +104,9 @@ impl<'a> Approver<'a> {
     /// When the answer cannot be stored, or too many questions wait.
     pub(crate) fn ask(
         &mut self,
-        question: Question,
+        question: ApprovalPrompt,
         root: &Path,
-    ) -> Result<Option<(Question, Decision)>, Error> {
+    ) -> Result<Option<(ApprovalPrompt, Decision)>, Error> {
         if let Some(decision) = self.state.decision(&question.call_id) {
             return Ok(Some((question, decision)));
         }
@@ -138,7 +138,10 @@ impl<'a> Approver<'a> {
     ///
     /// # Errors
     /// As [`Approver::ask`].
-    pub(crate) fn next(&mut self, root: &Path) -> Result<Option<(Question, Decision)>, Error> {
+    pub(crate) fn next(
+        &mut self,
+        root: &Path,
+    ) -> Result<Option<(ApprovalPrompt, Decision)>, Error> {
         if self.asking.is_some() {
             return Ok(None);
         }
@@ -149,7 +152,7 @@ impl<'a> Approver<'a> {
 
     /// The answer of the person; never while nothing is asked. Cancel-safe. `None` when it could not be
     /// stored, in which case the question stays unanswered.
-    pub(crate) async fn answered(&mut self) -> Option<(Question, Decision)> {
+    pub(crate) async fn answered(&mut self) -> Option<(ApprovalPrompt, Decision)> {
         let line = match &mut self.asking {
             Some((_, reader)) => reader.await.ok().flatten(),
             None => std::future::pending().await,
@@ -171,7 +174,7 @@ impl<'a> Approver<'a> {
         Some((question, decision))
     }
 
-    fn start(&mut self, question: Question, root: &Path) -> Result<(), Error> {
+    fn start(&mut self, question: ApprovalPrompt, root: &Path) -> Result<(), Error> {
         let theme = self.output.side_theme;
         let preview = preview(&question.tool, &question.arguments, root, theme);
         if matches!(self.person, Person::Client(_)) {
@@ -189,7 +192,7 @@ impl<'a> Approver<'a> {
     }
 
     /// With `--quiet`, too: nobody can agree to what is not shown.
-    fn ask_terminal(&self, question: &Question, preview: &str) {
+    fn ask_terminal(&self, question: &ApprovalPrompt, preview: &str) {
         let asked = match question.tool.as_str() {
             "run_command" => "Run this command".to_owned(),
             "write_file" | "edit_file" | "edit_files" => "Make this change".to_owned(),
@@ -202,7 +205,12 @@ impl<'a> Approver<'a> {
             .question(&format!("{}\n{text}", preview.trim_end_matches('\n')));
     }
 
-    fn store(&self, question: &Question, granted: bool, reason: &str) -> Result<Decision, Error> {
+    fn store(
+        &self,
+        question: &ApprovalPrompt,
+        granted: bool,
+        reason: &str,
+    ) -> Result<Decision, Error> {
         let decision = Decision {
             call_id: question.call_id.clone(),
             granted,
@@ -217,8 +225,8 @@ impl<'a> Approver<'a> {
 mod tests {
     use super::*;
 
-    fn question(call_id: &str) -> Question {
-        Question {
+    fn question(call_id: &str) -> ApprovalPrompt {
+        ApprovalPrompt {
             call_id: call_id.into(),
             tool: "edit_file".into(),
             arguments: "{}".into(),

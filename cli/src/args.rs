@@ -1,28 +1,28 @@
 //! The command line: verb, then noun. `-h` is short, `--help` explains with examples.
 
 mod budget;
+mod code_and_cluster;
 mod create;
-mod nouns;
+mod ignored_options;
 mod refactor;
 mod session;
 mod settings;
 mod update;
-mod without_effect;
 
 pub(crate) use budget::{
     BudgetSubject, CreateBudget, CreatePrice, CreateTeam, Release, ReleaseWhat, Remove, RemoveWhat,
     ShowUsage, UsageBy, micro_dollars,
 };
 use clap::{Args, Parser, Subcommand, ValueHint};
-pub(crate) use create::{
-    Create, CreateBackup, CreateIndex, CreateModule, CreateNote, CreateProject, CreateTests,
-    CreateToken, CreateWhat, ModuleKind,
-};
-pub(crate) use nouns::{
+pub(crate) use code_and_cluster::{
     Analyze, AnalyzeCode, AnalyzeTests, AnalyzeWhat, Complete, Decommission, DecommissionNode,
     DecommissionWhat, Drain, DrainNode, DrainWhat, Explain, ExplainCode, ExplainWhat, List,
     ListWhat, Local, Man, Revoke, RevokeWhat, Serve, Set, SetCluster, SetWhat, Show, ShowContext,
     ShowWhat, Switch,
+};
+pub(crate) use create::{
+    Create, CreateBackup, CreateIndex, CreateModule, CreateNote, CreateProject, CreateTests,
+    CreateToken, CreateWhat, ModuleKind,
 };
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
 pub(crate) use session::{

@@ -1,12 +1,12 @@
 //! A conversation that fills the terminal. What is asked runs as the verbs of the command line run, each a served request
 //! whose lines come back here; this part only decides what a key or a line means, and draws.
 //!
-//! [`screen`] is the rim: it owns the terminal, and carries out each [`Wish`].
+//! [`screen`] is the rim: it owns the terminal, and carries out each [`ChatAction`].
 
-mod code_colors;
 mod command;
 mod conversation;
 mod draw;
+mod highlighting;
 mod markdown;
 mod prompt;
 pub(crate) mod screen;
@@ -17,7 +17,7 @@ mod tests;
 use crate::args::{Cli, Command, Global};
 use crate::theme::Theme;
 use aiex_contract::Event;
-use command::Wanted;
+use command::SlashCommand;
 use conversation::Conversation;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use prompt::Prompt;
@@ -31,7 +31,7 @@ const QUEUE_MAX: usize = 20;
 
 /// What the rim is to do.
 #[derive(Debug)]
-pub(super) enum Wish {
+pub(super) enum ChatAction {
     /// Run a verb; the lines it gives have this id.
     Run {
         id: u64,
@@ -55,7 +55,7 @@ pub(super) enum Wish {
 
 /// Something that waits for yes or no.
 #[derive(Debug, Deserialize)]
-struct Question {
+struct PendingApproval {
     call_id: String,
     name: String,
     #[serde(default)]
@@ -88,7 +88,7 @@ enum Shows {
 pub(super) struct Chat {
     conversation: Conversation,
     prompt: Prompt,
-    question: Option<Question>,
+    question: Option<PendingApproval>,
     work: Option<Work>,
     queue: VecDeque<String>,
     requests: u64,
@@ -151,7 +151,7 @@ impl Chat {
     }
 
     /// Goes on with a session that was begun before, and shows what was said there.
-    pub(super) fn resume(&mut self, session: String) -> Wish {
+    pub(super) fn resume(&mut self, session: String) -> ChatAction {
         let command = command::show_events(session.clone());
         self.session = Some(session);
         self.run(Global::default(), command, Shows::Earlier)
@@ -163,26 +163,26 @@ impl Chat {
         }
     }
 
-    pub(super) fn key(&mut self, key: KeyEvent) -> Option<Wish> {
+    pub(super) fn key(&mut self, key: KeyEvent) -> Option<ChatAction> {
         self.remark.clear();
         let control = key.modifiers.contains(KeyModifiers::CONTROL);
         match key.code {
             KeyCode::Char('c') if control => return self.interrupt(),
             KeyCode::Esc if self.question.is_none() => return self.stop(),
-            KeyCode::Char('z') if control => return Some(Wish::Suspend),
+            KeyCode::Char('z') if control => return Some(ChatAction::Suspend),
             KeyCode::Char('o') if control => self.details = !self.details,
             KeyCode::PageUp => self.above += 10,
             KeyCode::PageDown => self.above = self.above.saturating_sub(10),
             _ if self.question.is_some() => return self.answer(key.code),
             KeyCode::Char('d') if control && self.prompt.is_empty() => return self.leave(),
-            KeyCode::Char('g') if control => return Some(Wish::Edit),
+            KeyCode::Char('g') if control => return Some(ChatAction::Edit),
             KeyCode::Enter if key.modifiers.is_empty() => return self.enter(),
             _ => self.prompt.key(key),
         }
         None
     }
 
-    fn answer(&mut self, key: KeyCode) -> Option<Wish> {
+    fn answer(&mut self, key: KeyCode) -> Option<ChatAction> {
         let words = match key {
             KeyCode::Char('y' | 'Y') => "yes",
             KeyCode::Char('a' | 'A') => "all",
@@ -197,7 +197,7 @@ impl Chat {
             self.conversation
                 .previewed(&question.call_id, &question.preview);
         }
-        Some(Wish::Answer {
+        Some(ChatAction::Answer {
             id: self.work.as_ref()?.id,
             call_id: question.call_id,
             words,
@@ -205,34 +205,34 @@ impl Chat {
     }
 
     /// Esc: ends what runs.
-    fn stop(&mut self) -> Option<Wish> {
+    fn stop(&mut self) -> Option<ChatAction> {
         let work = self.work.as_mut()?;
         work.cancelled = true;
-        Some(Wish::Cancel { id: work.id })
+        Some(ChatAction::Cancel { id: work.id })
     }
 
     /// Ctrl-C: ends what runs, else empties the prompt, else leaves.
-    fn interrupt(&mut self) -> Option<Wish> {
+    fn interrupt(&mut self) -> Option<ChatAction> {
         if self.work.is_some() {
             self.question = None;
             return self.stop();
         }
         if self.prompt.is_empty() {
-            return Some(Wish::Leave);
+            return Some(ChatAction::Leave);
         }
         self.prompt.take();
         None
     }
 
-    fn leave(&mut self) -> Option<Wish> {
+    fn leave(&mut self) -> Option<ChatAction> {
         if self.work.is_some() {
             self.remark("a turn runs here: Esc ends it, then leave");
             return None;
         }
-        Some(Wish::Leave)
+        Some(ChatAction::Leave)
     }
 
-    fn enter(&mut self) -> Option<Wish> {
+    fn enter(&mut self) -> Option<ChatAction> {
         if self.prompt.text().ends_with('\\') {
             self.prompt.key(KeyEvent::from(KeyCode::Backspace));
             self.prompt.key(KeyEvent::from(KeyCode::Enter));
@@ -255,26 +255,26 @@ impl Chat {
         self.begin(text)
     }
 
-    fn begin(&mut self, text: String) -> Option<Wish> {
+    fn begin(&mut self, text: String) -> Option<ChatAction> {
         let Some(line) = text.strip_prefix('/') else {
             self.conversation.asked(&text);
             let question = command::ask(text, self.model.clone());
             return Some(self.run(Global::default(), question, Shows::Events));
         };
         match command::read(line) {
-            Ok(Wanted::Help) => self.help(),
-            Ok(Wanted::New) => {
+            Ok(SlashCommand::Help) => self.help(),
+            Ok(SlashCommand::New) => {
                 self.session = None;
                 self.title.clear();
                 self.conversation
                     .told("a new session begins with the next question");
             }
-            Ok(Wanted::Model(name)) => {
+            Ok(SlashCommand::Model(name)) => {
                 self.remark(format!("asks {name} from now on"));
                 self.model = Some(name);
             }
-            Ok(Wanted::Quit) => return Some(Wish::Leave),
-            Ok(Wanted::Verb(cli)) => {
+            Ok(SlashCommand::Quit) => return Some(ChatAction::Leave),
+            Ok(SlashCommand::Verb(cli)) => {
                 self.conversation.asked(&text);
                 let shows = match command::runs_a_turn(&cli.command) {
                     true => Shows::Events,
@@ -291,7 +291,7 @@ impl Chat {
         None
     }
 
-    fn run(&mut self, global: Global, command: Command, shows: Shows) -> Wish {
+    fn run(&mut self, global: Global, command: Command, shows: Shows) -> ChatAction {
         self.requests += 1;
         self.work = Some(Work {
             id: self.requests,
@@ -301,7 +301,7 @@ impl Chat {
         });
         let session = global.session.or_else(|| self.session.clone());
         let global = Global { session, ..global };
-        Wish::Run {
+        ChatAction::Run {
             id: self.requests,
             cli: Box::new(Cli { global, command }),
             text: shows == Shows::Text,
@@ -325,7 +325,7 @@ impl Chat {
     }
 
     /// Takes a line of a request; what it leads to.
-    pub(super) fn hear(&mut self, line: &Value) -> Option<Wish> {
+    pub(super) fn hear(&mut self, line: &Value) -> Option<ChatAction> {
         let ours = self.work.as_ref().is_some_and(|work| line["id"] == work.id);
         if let Some(event) = line.get("event") {
             if ours || line["id"] == 0 {
@@ -395,7 +395,7 @@ impl Chat {
             }
             "answer_restarted" => self.conversation.restart_answer(),
             "note" | "warning" => self.conversation.told(text),
-            "question" => self.question = Question::deserialize(event).ok(),
+            "question" => self.question = PendingApproval::deserialize(event).ok(),
             "session" => {
                 self.session = event["session_id"].as_str().map(str::to_owned);
                 self.title = event["title"].as_str().unwrap_or_default().to_owned();

@@ -3,15 +3,15 @@
 use crate::approval::Person;
 use crate::args::Global;
 use crate::config::{Flags, PROJECT_FILE, ProjectSettings, Settings};
+use crate::default_session;
 use crate::environment::Environment;
 use crate::error::Error;
 use crate::interrupt::Interrupt;
 use crate::local_node::{LocalNode, Renewal};
 use crate::output::{Output, printable};
 use crate::project::Project;
-use crate::sessions;
-use crate::state::ProjectState;
-use crate::tool_host::Place;
+use crate::project_state::ProjectState;
+use crate::tool_host::ExecutorLocation;
 use crate::turn::Where;
 use aiex_client::{Backoff, Client, Config, Endpoints, Token};
 use aiex_proto::code::ErrorCode;
@@ -66,13 +66,17 @@ impl Invocation {
     }
 
     /// Where tools work for this run.
-    pub(crate) fn tools_place(&self, workplace: &Workplace, settings: &Settings) -> Place {
+    pub(crate) fn tools_place(
+        &self,
+        workplace: &Workplace,
+        settings: &Settings,
+    ) -> ExecutorLocation {
         for name in workplace.settings.unknown_tools() {
             self.output.warn(&printable(&format!(
                 "deny_tools in {PROJECT_FILE} names {name}, which is no tool: it forbids nothing"
             )));
         }
-        Place {
+        ExecutorLocation {
             project_root: workplace.project.root.clone(),
             state_dir: workplace.state.tools_dir(),
             own_directories: self.environment.own_directories(),
@@ -108,12 +112,12 @@ impl Invocation {
     /// The session named by an argument, by `--session`, or the last one of this project.
     ///
     /// # Errors
-    /// As [`sessions::last`]; `Usage` for what is no id.
+    /// As [`default_session::last`]; `Usage` for what is no id.
     pub(crate) fn session_id(&self, argument: Option<&str>) -> Result<String, Error> {
         if let Some(id) = argument.or(self.global.session.as_deref()) {
             return check_session_id(id);
         }
-        sessions::last(self)
+        default_session::last(self)
     }
 
     /// Whether there is a cluster to ask, or a private node that was used before.

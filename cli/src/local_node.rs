@@ -4,19 +4,19 @@
 //! started it and ends with `aiex stop local`.
 
 mod launch;
+mod pid_file;
 mod process;
-mod record;
-mod renewal;
+mod restart;
 mod settings;
 
 use crate::environment::Environment;
 use crate::error::Error;
-use crate::state::create_private_dir;
+use crate::project_state::create_private_dir;
 use aiex_client::{Endpoints, Token};
 use aiex_proto::code::ErrorCode;
+pub(crate) use pid_file::Record;
 use process::Process;
-pub(crate) use record::Record;
-pub(crate) use renewal::Renewal;
+pub(crate) use restart::Renewal;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};

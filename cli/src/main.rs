@@ -17,10 +17,10 @@ mod output;
 mod present;
 mod project;
 
-mod served;
-mod sessions;
+mod default_session;
+mod project_state;
+mod served_commands;
 mod standard_input;
-mod state;
 mod target;
 mod theme;
 mod tool_host;

@@ -6,8 +6,8 @@ pub(crate) mod failed_call;
 pub(crate) mod preview;
 pub(crate) mod table;
 pub(crate) mod transcript;
+pub(crate) mod unpriced_models;
 pub(crate) mod verdict;
-pub(crate) mod without_price;
 
 #[cfg(test)]
 mod tests;

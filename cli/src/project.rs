@@ -1,7 +1,7 @@
 //! Which project the user stands in, and what it is called across machines.
 
-pub(crate) mod neighbours;
-mod place;
+mod moved_directories;
+pub(crate) mod path_dependents;
 mod repository;
 mod root;
 pub(crate) mod tree;
@@ -11,9 +11,9 @@ pub(crate) use root::umbrella_around;
 use crate::config::PROJECT_FILE;
 use crate::environment::Environment;
 use crate::error::Error;
-use crate::state::ProjectState;
+use crate::project_state::ProjectState;
 use aiex_analysis::{MIX_FILE, read_mix_file};
-use place::Place;
+use moved_directories::ProjectLocation;
 use repository::{Repository, origin_url, plain_url};
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -70,10 +70,12 @@ impl Project {
         let state_dir = states.join(format!("{label}-{hash}"));
         let moved_state = match state_dir.exists() {
             true => None,
-            false => place::moved_to(&root, &states),
+            false => moved_directories::moved_to(&root, &states),
         };
         let (name, mut earlier_names) = names(&root);
-        if let Some(place) = Place::read(moved_state.as_ref().unwrap_or(&state_dir), &root) {
+        if let Some(place) =
+            ProjectLocation::read(moved_state.as_ref().unwrap_or(&state_dir), &root)
+        {
             let others = place.names.into_iter().filter(|other| *other != name);
             earlier_names.extend(others);
             earlier_names.sort();
@@ -95,11 +97,11 @@ impl Project {
     /// When the directory for it cannot be made or written to.
     pub(crate) fn open_state(&self) -> Result<ProjectState, Error> {
         if let Some(from) = &self.moved_state {
-            place::take_over(from, &self.state_dir);
+            moved_directories::take_over(from, &self.state_dir);
         }
         let state = ProjectState::open(&self.state_dir)?;
         let names = std::iter::once(&self.name).chain(&self.earlier_names);
-        Place::note(&self.state_dir, &self.root, names.cloned().collect())?;
+        ProjectLocation::note(&self.state_dir, &self.root, names.cloned().collect())?;
         Ok(state)
     }
 

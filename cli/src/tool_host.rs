@@ -59,7 +59,7 @@ pub(crate) struct Capabilities {
 
 /// What the thread is asked for.
 #[derive(Debug)]
-enum Wanted {
+enum HostRequest {
     Run(ToolCall),
     /// What became of a call of an earlier run.
     Recall(ToolCall, oneshot::Sender<Option<ToolOutcome>>),
@@ -77,7 +77,7 @@ pub(crate) struct Finished {
 /// The handle on the thread.
 #[derive(Debug)]
 pub(crate) struct ToolHost {
-    calls: blocking::SyncSender<Wanted>,
+    calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<Finished>,
     /// Calls that were handed over and did not come back.
     running: usize,
@@ -87,7 +87,7 @@ pub(crate) struct ToolHost {
 
 /// Where the executor works.
 #[derive(Debug, Clone)]
-pub(crate) struct Place {
+pub(crate) struct ExecutorLocation {
     pub(crate) project_root: PathBuf,
     pub(crate) state_dir: PathBuf,
     /// This program's own directories: no part of any project.
@@ -101,7 +101,7 @@ pub(crate) struct Place {
 /// A host whose executor is still probing the machine.
 #[derive(Debug)]
 pub(crate) struct Starting {
-    calls: blocking::SyncSender<Wanted>,
+    calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<Finished>,
     ready: oneshot::Receiver<Result<(Capabilities, Cancellation), Error>>,
 }
@@ -111,8 +111,8 @@ impl ToolHost {
     ///
     /// # Errors
     /// When the thread cannot be made.
-    pub(crate) fn start(place: Place) -> Result<Starting, Error> {
-        let (calls, queue) = blocking::sync_channel::<Wanted>(CALLS_MAX);
+    pub(crate) fn start(place: ExecutorLocation) -> Result<Starting, Error> {
+        let (calls, queue) = blocking::sync_channel::<HostRequest>(CALLS_MAX);
         let (answers, finished) = mpsc::channel(CALLS_MAX);
         let (tell_ready, ready) = oneshot::channel();
         let work = move || {
@@ -129,12 +129,12 @@ impl ToolHost {
             }
             while let Ok(wanted) = queue.recv() {
                 let call = match wanted {
-                    Wanted::Run(call) => call,
-                    Wanted::Recall(call, answer) => {
+                    HostRequest::Run(call) => call,
+                    HostRequest::Recall(call, answer) => {
                         let _nobody_waits = answer.send(executor.recall(&call));
                         continue;
                     }
-                    Wanted::LeftUnverified(answer) => {
+                    HostRequest::LeftUnverified(answer) => {
                         let _nobody_waits = answer.send(executor.left_unverified());
                         continue;
                     }
@@ -169,7 +169,7 @@ impl ToolHost {
     /// # Errors
     /// When more calls wait than a node may send, or the thread is gone.
     pub(crate) fn run(&mut self, call: ToolCall) -> Result<(), Error> {
-        self.ask(Wanted::Run(call))?;
+        self.ask(HostRequest::Run(call))?;
         self.running += 1;
         Ok(())
     }
@@ -177,14 +177,14 @@ impl ToolHost {
     /// What became of a call that an earlier run of the program began; `None` when nothing is known here.
     pub(crate) async fn recall(&self, call: ToolCall) -> Result<Option<ToolOutcome>, Error> {
         let (answer, answered) = oneshot::channel();
-        self.ask(Wanted::Recall(call, answer))?;
+        self.ask(HostRequest::Recall(call, answer))?;
         answered.await.map_err(|_| thread_ended())
     }
 
     /// Files that an earlier run changed and did not come to verify; each change is told once.
     pub(crate) async fn left_unverified(&self) -> Result<Vec<String>, Error> {
         let (answer, answered) = oneshot::channel();
-        self.ask(Wanted::LeftUnverified(answer))?;
+        self.ask(HostRequest::LeftUnverified(answer))?;
         answered.await.map_err(|_| thread_ended())
     }
 
@@ -203,7 +203,7 @@ impl ToolHost {
         self.cancellation.cancel();
     }
 
-    fn ask(&self, wanted: Wanted) -> Result<(), Error> {
+    fn ask(&self, wanted: HostRequest) -> Result<(), Error> {
         self.calls.try_send(wanted).map_err(|error| match error {
             blocking::TrySendError::Full(_) => {
                 Error::internal(format!("more than {CALLS_MAX} tool calls wait"))
@@ -261,7 +261,7 @@ impl SyntaxCheck for ElixirSyntax {
     }
 }
 
-fn open(place: Place) -> Result<Executor, Error> {
+fn open(place: ExecutorLocation) -> Result<Executor, Error> {
     let outside = place
         .read_outside
         .into_iter()

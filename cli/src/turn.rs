@@ -4,11 +4,11 @@
 //! asked for, and a lost node is followed to wherever the session goes on.
 
 mod driver;
-mod earlier_calls;
+mod interrupted_calls;
 mod progress;
-mod sources;
 #[cfg(test)]
 mod tests;
+mod upload_sources;
 mod view;
 
 use crate::approval::Approver;
@@ -16,7 +16,7 @@ use crate::args::ChangeOptions;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Route, Workplace, to_end};
-use crate::state::ProjectState;
+use crate::project_state::ProjectState;
 use crate::tool_host::{Limits, Starting, ToolHost};
 use aiex_client::{Client, OpenSession, SessionStream, event_of};
 use aiex_contract::Task;
@@ -26,10 +26,10 @@ use aiex_proto::v1::{
     SessionDetail, SessionSummary,
 };
 use driver::Driver;
-use earlier_calls::EarlierCalls;
+use interrupted_calls::EarlierCalls;
 pub(crate) use progress::{Follow, Progress};
-pub(crate) use sources::send_sources;
 use std::collections::BTreeSet;
+pub(crate) use upload_sources::send_sources;
 use uuid::Uuid;
 use view::View;
 pub(crate) use view::{activity, step};
@@ -51,7 +51,7 @@ pub(crate) struct Order {
 }
 
 /// What a turn needs before anything travels.
-struct Prepared<'a, Tools> {
+struct PreparedTurn<'a, Tools> {
     invocation: &'a Invocation,
     workplace: Workplace,
     route: Route,
@@ -184,7 +184,7 @@ fn prepare<'a>(
     workplace: Workplace,
     model: Option<&str>,
     change: ChangeOptions,
-) -> Result<Prepared<'a, Starting>, Error> {
+) -> Result<PreparedTurn<'a, Starting>, Error> {
     if change.dry_run && change.yes {
         invocation
             .output
@@ -198,7 +198,7 @@ fn prepare<'a>(
         read_only: workplace.settings.read_only,
         denied_tools: workplace.settings.deny_tools.clone(),
     };
-    Ok(Prepared {
+    Ok(PreparedTurn {
         route: invocation.route(&settings)?,
         model: settings.model.clone().unwrap_or_default(),
         reconnect_deadline_ms: settings.reconnect_deadline_ms,
@@ -210,11 +210,11 @@ fn prepare<'a>(
     })
 }
 
-impl<'a> Prepared<'a, Starting> {
+impl<'a> PreparedTurn<'a, Starting> {
     /// Waits until the tools can work.
-    async fn with_tools(self) -> Result<Prepared<'a, ToolHost>, Error> {
+    async fn with_tools(self) -> Result<PreparedTurn<'a, ToolHost>, Error> {
         self.invocation.output.progress("getting the tools ready");
-        Ok(Prepared {
+        Ok(PreparedTurn {
             tools: self.tools.ready().await?,
             invocation: self.invocation,
             workplace: self.workplace,
@@ -227,7 +227,7 @@ impl<'a> Prepared<'a, Starting> {
     }
 }
 
-impl<Tools> Prepared<'_, Tools> {
+impl<Tools> PreparedTurn<'_, Tools> {
     async fn send_sources(&self, client: &Client) -> Result<String, Error> {
         send_sources(client, &self.workplace, &self.invocation.output).await
     }
@@ -269,7 +269,7 @@ impl<Tools> Prepared<'_, Tools> {
     }
 }
 
-impl<'a> Prepared<'a, ToolHost> {
+impl<'a> PreparedTurn<'a, ToolHost> {
     async fn attach(
         self,
         client: Client,

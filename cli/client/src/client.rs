@@ -74,11 +74,11 @@ impl Default for Config {
 /// A cheap handle on the connection to a cluster; clones share it.
 #[derive(Debug, Clone)]
 pub struct Client {
-    inner: Arc<Inner>,
+    inner: Arc<ClientState>,
 }
 
 #[derive(Debug)]
-struct Inner {
+struct ClientState {
     token: Token,
     config: Config,
     link: Mutex<Link>,
@@ -120,7 +120,7 @@ impl Client {
             generation: 0,
         });
         let client = Self {
-            inner: Arc::new(Inner {
+            inner: Arc::new(ClientState {
                 token,
                 config,
                 link,

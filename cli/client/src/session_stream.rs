@@ -99,7 +99,7 @@ pub enum StreamItem {
 pub struct SessionStream {
     client: Client,
     open: OpenSession,
-    link: Link,
+    link: StreamState,
     pending: Pending,
     /// Number and payload of the newest event, until the caller takes it.
     parsed: Option<(u64, Value)>,
@@ -109,7 +109,7 @@ pub struct SessionStream {
 }
 
 #[derive(Debug)]
-enum Link {
+enum StreamState {
     Up {
         outgoing: mpsc::Sender<ClientFrame>,
         incoming: Box<Streaming<ServerFrame>>,
@@ -134,7 +134,7 @@ impl SessionStream {
             client: client.clone(),
             pending: Pending::new(),
             parsed: None,
-            link: Link::Down {
+            link: StreamState::Down {
                 since: Instant::now(),
                 backoff: Backoff::new(REATTACH_BASE_MS, REATTACH_DELAY_MS_MAX),
                 reason: String::new(),
@@ -145,7 +145,7 @@ impl SessionStream {
             attached_before: false,
             gaps: 0,
         };
-        while matches!(stream.link, Link::Down { .. }) {
+        while matches!(stream.link, StreamState::Down { .. }) {
             stream.reattach().await?;
         }
         Ok(stream)
@@ -167,7 +167,7 @@ impl SessionStream {
                 return Ok(item);
             }
             match &mut self.link {
-                Link::Up { incoming, .. } => match incoming.message().await {
+                StreamState::Up { incoming, .. } => match incoming.message().await {
                     Ok(Some(frame)) => self.receive(frame)?,
                     Ok(None) => self.lose("the node closed the stream".to_owned()).await,
                     Err(status) => {
@@ -178,7 +178,7 @@ impl SessionStream {
                         self.lose(error.message).await;
                     }
                 },
-                Link::Down {
+                StreamState::Down {
                     since,
                     backoff,
                     reason,
@@ -227,7 +227,7 @@ impl SessionStream {
         if wanted
             && matches!(
                 self.link,
-                Link::Up {
+                StreamState::Up {
                     caught_up: true,
                     ..
                 }
@@ -239,7 +239,7 @@ impl SessionStream {
 
     /// A full or closed queue is no loss: the frame stays pending and is said again after the next attach.
     fn send(&mut self, frame: ClientSays) {
-        let Link::Up { outgoing, .. } = &self.link else {
+        let StreamState::Up { outgoing, .. } = &self.link else {
             return;
         };
         if outgoing
@@ -259,20 +259,21 @@ impl SessionStream {
             ServerSays::Event(event) => self.receive_event(event)?,
             ServerSays::Delta(delta) => self.ready.push_back(StreamItem::Delta(delta)),
             ServerSays::ToolCall(call) => match self.pending.tool_asked(&call.call_id) {
-                pending::Asked::New => self.ready.push_back(StreamItem::ToolCall(call)),
-                pending::Asked::InHand => {}
-                pending::Asked::Answered(frame) => self.send(frame),
+                pending::RequestStatus::New => self.ready.push_back(StreamItem::ToolCall(call)),
+                pending::RequestStatus::InHand => {}
+                pending::RequestStatus::Answered(frame) => self.send(frame),
             },
-            ServerSays::ApprovalRequest(request) => match self
-                .pending
-                .approval_asked(&request.call_id)
-            {
-                pending::Asked::New => self.ready.push_back(StreamItem::ApprovalRequest(request)),
-                pending::Asked::InHand => {}
-                pending::Asked::Answered(frame) => self.send(frame),
-            },
+            ServerSays::ApprovalRequest(request) => {
+                match self.pending.approval_asked(&request.call_id) {
+                    pending::RequestStatus::New => {
+                        self.ready.push_back(StreamItem::ApprovalRequest(request));
+                    }
+                    pending::RequestStatus::InHand => {}
+                    pending::RequestStatus::Answered(frame) => self.send(frame),
+                }
+            }
             ServerSays::CaughtUp(mark) => {
-                if let Link::Up { caught_up, .. } = &mut self.link {
+                if let StreamState::Up { caught_up, .. } = &mut self.link {
                     *caught_up = true;
                 }
                 for frame in self.pending.frames() {
@@ -336,8 +337,8 @@ impl SessionStream {
     /// Gives the link up and tells the client, which may then pick another node.
     async fn lose(&mut self, reason: String) {
         let lost = match &self.link {
-            Link::Up { generation, .. } => Some(*generation),
-            Link::Down { .. } => None,
+            StreamState::Up { generation, .. } => Some(*generation),
+            StreamState::Down { .. } => None,
         };
         self.fall(reason);
         if let Some(generation) = lost {
@@ -346,8 +347,8 @@ impl SessionStream {
     }
 
     fn fall(&mut self, reason: String) {
-        if let Link::Up { .. } = self.link {
-            self.link = Link::Down {
+        if let StreamState::Up { .. } = self.link {
+            self.link = StreamState::Down {
                 since: Instant::now(),
                 backoff: Backoff::new(REATTACH_BASE_MS, REATTACH_DELAY_MS_MAX),
                 reason,
@@ -358,7 +359,7 @@ impl SessionStream {
 
     /// One attempt to attach; on a failure worth repeating the link stays down with a later turn announced.
     async fn reattach(&mut self) -> Result<(), Error> {
-        let Link::Down {
+        let StreamState::Down {
             since,
             backoff,
             announced,
@@ -383,7 +384,7 @@ impl SessionStream {
                 Ok(())
             }
             Err(error) if error.retryable && Instant::now() < deadline => {
-                if let Link::Down { reason, .. } = &mut self.link {
+                if let StreamState::Down { reason, .. } = &mut self.link {
                     *reason = error.message;
                 }
                 Ok(())
@@ -432,7 +433,7 @@ impl SessionStream {
             }
         };
         self.opened(first).await?;
-        self.link = Link::Up {
+        self.link = StreamState::Up {
             outgoing,
             incoming: Box::new(incoming),
             generation,

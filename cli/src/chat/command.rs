@@ -6,16 +6,16 @@ use clap::error::ErrorKind;
 use std::ffi::OsString;
 
 /// A name that is shown as a help and completed.
-pub(super) struct Named {
+pub(super) struct CommandHelp {
     pub(super) name: &'static str,
     pub(super) does: &'static str,
 }
 
-const fn named(name: &'static str, does: &'static str) -> Named {
-    Named { name, does }
+const fn named(name: &'static str, does: &'static str) -> CommandHelp {
+    CommandHelp { name, does }
 }
 
-pub(super) const COMMANDS: &[Named] = &[
+pub(super) const COMMANDS: &[CommandHelp] = &[
     named("help", "this list"),
     named("undo", "puts the files of the last change back"),
     named("new", "begins a new session"),
@@ -37,7 +37,7 @@ pub(super) const COMMANDS: &[Named] = &[
 
 /// What a line with `/` asks for.
 #[derive(Debug)]
-pub(super) enum Wanted {
+pub(super) enum SlashCommand {
     Help,
     New,
     Model(String),
@@ -50,14 +50,14 @@ pub(super) enum Wanted {
 ///
 /// # Errors
 /// What is wrong with it, with a hint.
-pub(super) fn read(line: &str) -> Result<Wanted, Error> {
+pub(super) fn read(line: &str) -> Result<SlashCommand, Error> {
     let words = words(line);
     let texts: Vec<&str> = words.iter().map(String::as_str).collect();
     match texts[..] {
-        [] | ["help" | "?"] => return Ok(Wanted::Help),
-        ["new" | "clear"] => return Ok(Wanted::New),
-        ["quit" | "exit" | "q"] => return Ok(Wanted::Quit),
-        ["model", name] => return Ok(Wanted::Model(name.to_owned())),
+        [] | ["help" | "?"] => return Ok(SlashCommand::Help),
+        ["new" | "clear"] => return Ok(SlashCommand::New),
+        ["quit" | "exit" | "q"] => return Ok(SlashCommand::Quit),
+        ["model", name] => return Ok(SlashCommand::Model(name.to_owned())),
         ["model"] => return read("list models"),
         _ => {}
     }
@@ -79,7 +79,7 @@ pub(super) fn read(line: &str) -> Result<Wanted, Error> {
     })?;
     match elsewhere(&cli.command) {
         Some(reason) => Err(Error::usage(reason, "run it in a shell")),
-        None => Ok(Wanted::Verb(Box::new(cli))),
+        None => Ok(SlashCommand::Verb(Box::new(cli))),
     }
 }
 
@@ -170,12 +170,12 @@ mod tests {
 
     #[test]
     fn every_verb_is_a_command_and_what_cannot_be_says_why() {
-        assert!(matches!(read("undo"), Ok(Wanted::Verb(_))));
+        assert!(matches!(read("undo"), Ok(SlashCommand::Verb(_))));
         assert!(matches!(
             read("create tests Shop.Cart"),
-            Ok(Wanted::Verb(_))
+            Ok(SlashCommand::Verb(_))
         ));
-        assert!(matches!(read(""), Ok(Wanted::Help)));
+        assert!(matches!(read(""), Ok(SlashCommand::Help)));
         for (line, needle) in [
             ("fly", "there is no command /fly"),
             ("create key openai", "standard input"),

@@ -15,7 +15,7 @@ use std::collections::HashSet;
 const FOLDED_LINES: usize = 20;
 
 #[derive(Debug, Clone, PartialEq)]
-enum Block {
+enum ChatBlock {
     Asked(String),
     Answer(String),
     /// Text for people with the colours of a theme.
@@ -24,8 +24,8 @@ enum Block {
 
 /// A block with its lines for one width.
 #[derive(Debug)]
-struct Shown {
-    block: Block,
+struct RenderedBlock {
+    block: ChatBlock,
     lines: Vec<Line<'static>>,
     /// Width and fold that the lines were made for.
     made_for: Option<(usize, bool)>,
@@ -34,7 +34,7 @@ struct Shown {
 /// The blocks so far. An answer that is being written is the last one.
 #[derive(Debug)]
 pub(super) struct Conversation {
-    shown: Vec<Shown>,
+    shown: Vec<RenderedBlock>,
     progress: Progress,
     previewed: HashSet<String>,
     /// True while the last block grows.
@@ -61,14 +61,14 @@ impl Conversation {
 
     /// Shows what a person typed, before the cluster has heard of it.
     pub(super) fn asked(&mut self, text: &str) {
-        self.add(Block::Asked(text.to_owned()));
+        self.add(ChatBlock::Asked(text.to_owned()));
         self.pending = Some(text.to_owned());
     }
 
     /// Shows text for people, in the colours of a theme.
     pub(super) fn told(&mut self, text: &str) {
         if !text.trim().is_empty() {
-            self.add(Block::Told(text.trim_end().to_owned()));
+            self.add(ChatBlock::Told(text.trim_end().to_owned()));
         }
     }
 
@@ -91,11 +91,11 @@ impl Conversation {
     /// Shows a piece of an answer that is not committed yet.
     pub(super) fn write(&mut self, text: &str) {
         if !self.is_writing {
-            self.add(Block::Answer(String::new()));
+            self.add(ChatBlock::Answer(String::new()));
             self.is_writing = true;
         }
         if let Some(last) = self.shown.last_mut()
-            && let Block::Answer(answer) = &mut last.block
+            && let ChatBlock::Answer(answer) = &mut last.block
         {
             answer.push_str(text);
             last.made_for = None;
@@ -119,14 +119,14 @@ impl Conversation {
             Event::TurnStarted { task, .. } => {
                 let asked = task.asked();
                 if self.pending.take().is_none() {
-                    self.add(Block::Asked(asked));
+                    self.add(ChatBlock::Asked(asked));
                 }
             }
             Event::ModelReplied { content, .. } => {
                 self.restart_answer();
                 let text = text_of(content);
                 if !text.trim().is_empty() {
-                    self.add(Block::Answer(text));
+                    self.add(ChatBlock::Answer(text));
                 }
             }
             Event::NoteAdded { text, .. } => {
@@ -173,13 +173,13 @@ impl Conversation {
     pub(super) fn has_answer(&self) -> bool {
         matches!(
             self.shown.last().map(|shown| &shown.block),
-            Some(Block::Answer(_))
+            Some(ChatBlock::Answer(_))
         )
     }
 
-    fn add(&mut self, block: Block) {
+    fn add(&mut self, block: ChatBlock) {
         self.is_writing = false;
-        self.shown.push(Shown {
+        self.shown.push(RenderedBlock {
             block,
             lines: Vec::new(),
             made_for: None,
@@ -204,7 +204,7 @@ impl Conversation {
     }
 }
 
-impl Block {
+impl ChatBlock {
     fn lines(&self, width: usize, details: bool) -> Vec<Line<'static>> {
         let mut lines = match self {
             Self::Asked(text) => asked(text, width),

@@ -1,6 +1,6 @@
 //! An answer in Markdown as lines for a terminal.
 
-use super::code_colors::Painter;
+use super::highlighting::Painter;
 use super::styled::{plain, wrapped};
 use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 use ratatui::style::{Color, Modifier, Style};

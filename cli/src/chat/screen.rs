@@ -1,7 +1,7 @@
 //! The terminal while a conversation fills it: keys and lines go in, wishes are carried out, and it is left as it was found.
 
-use super::{Chat, Wish, command};
-use crate::approval::Answer;
+use super::{Chat, ChatAction, command};
+use crate::approval::ApprovalChoice;
 use crate::args::{self, Cli, Global};
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -9,7 +9,7 @@ use crate::interrupt::Interrupt;
 use crate::invocation::{Invocation, to_end};
 use crate::output::reply::WriteLine;
 use crate::project::tree;
-use crate::served::{Manner, Requests};
+use crate::served_commands::{Manner, Requests};
 use crate::theme::Theme;
 use crossterm::event::{self, DisableBracketedPaste, EnableBracketedPaste, Event, KeyEventKind};
 use crossterm::execute;
@@ -193,7 +193,7 @@ impl Screen {
                 is_new = true;
             }
             for wish in wishes {
-                if matches!(wish, Wish::Leave) {
+                if matches!(wish, ChatAction::Leave) {
                     return Ok(());
                 }
                 self.fulfil(wish, &mut terminal)?;
@@ -207,7 +207,7 @@ impl Screen {
     }
 
     /// Takes in what came from other threads; true when there was something.
-    fn listen(&mut self, wishes: &mut Vec<Wish>) -> bool {
+    fn listen(&mut self, wishes: &mut Vec<ChatAction>) -> bool {
         let mut is_new = false;
         while let Ok(heard) = self.hears.try_recv() {
             is_new = true;
@@ -219,7 +219,7 @@ impl Screen {
         is_new
     }
 
-    fn event(&mut self, event: Event) -> Option<Wish> {
+    fn event(&mut self, event: Event) -> Option<ChatAction> {
         match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => self.chat.key(key),
             Event::Paste(text) => {
@@ -230,25 +230,25 @@ impl Screen {
         }
     }
 
-    fn fulfil(&mut self, wish: Wish, terminal: &mut Taken) -> io::Result<()> {
+    fn fulfil(&mut self, wish: ChatAction, terminal: &mut Taken) -> io::Result<()> {
         match wish {
-            Wish::Run { id, cli, text } => {
+            ChatAction::Run { id, cli, text } => {
                 let Cli { global, command } = *cli;
                 self.start_as(id, Cli { global, command }, text);
             }
-            Wish::Cancel { id } => {
+            ChatAction::Cancel { id } => {
                 self.requests.in_flight.cancel(&json!(id));
             }
-            Wish::Answer { id, call_id, words } => {
+            ChatAction::Answer { id, call_id, words } => {
                 let words = words.to_owned();
-                let answer = Answer { call_id, words };
+                let answer = ApprovalChoice { call_id, words };
                 self.requests.in_flight.answer(&json!(id), answer);
             }
-            Wish::Suspend => {
+            ChatAction::Suspend => {
                 terminal.aside(|| Ok(kill_current_process_group(Signal::TSTP)?))?;
             }
-            Wish::Edit => self.edit(terminal)?,
-            Wish::Leave => {}
+            ChatAction::Edit => self.edit(terminal)?,
+            ChatAction::Leave => {}
         }
         Ok(())
     }

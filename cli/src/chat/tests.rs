@@ -18,12 +18,12 @@ fn scene(width: u16, height: u16) -> Scene {
 }
 
 impl Scene {
-    fn type_in(&mut self, text: &str) -> Option<Wish> {
+    fn type_in(&mut self, text: &str) -> Option<ChatAction> {
         self.chat.paste(text);
         self.press(KeyCode::Enter)
     }
 
-    fn press(&mut self, key: KeyCode) -> Option<Wish> {
+    fn press(&mut self, key: KeyCode) -> Option<ChatAction> {
         self.chat.key(KeyEvent::from(key))
     }
 
@@ -66,7 +66,7 @@ fn play(scene: &mut Scene) {
     assert!(
         matches!(
             wish,
-            Some(Wish::Run {
+            Some(ChatAction::Run {
                 id: 1,
                 text: false,
                 ..
@@ -103,7 +103,7 @@ fn a_change_is_asked_for_and_its_outcome_shown() {
     assert!(
         matches!(
             wish,
-            Some(Wish::Answer {
+            Some(ChatAction::Answer {
                 id: 1,
                 words: "yes",
                 ..
@@ -142,11 +142,14 @@ fn questions_wait_for_their_turn_and_esc_ends_what_runs() {
     assert!(scene.picture().contains("1 waiting"));
     assert!(matches!(
         scene.press(KeyCode::Esc),
-        Some(Wish::Cancel { id: 1 })
+        Some(ChatAction::Cancel { id: 1 })
     ));
     let ended = json!({"id": 1, "error": {"code": "interrupted", "message": "interrupted", "hint": ""}, "exit_code": 130});
     let next = scene.chat.hear(&ended);
-    assert!(matches!(next, Some(Wish::Run { id: 2, .. })), "{next:?}");
+    assert!(
+        matches!(next, Some(ChatAction::Run { id: 2, .. })),
+        "{next:?}"
+    );
     let late = json!({"id": 1, "event": {"type": "delta", "kind": "text", "text": "late"}});
     scene.chat.hear(&late);
     assert!(
@@ -162,7 +165,7 @@ fn an_earlier_session_is_shown_and_a_verb_prints_its_text() {
     assert!(
         matches!(
             wish,
-            Wish::Run {
+            ChatAction::Run {
                 id: 1,
                 text: false,
                 ..
@@ -180,7 +183,7 @@ fn an_earlier_session_is_shown_and_a_verb_prints_its_text() {
     assert!(
         matches!(
             wish,
-            Some(Wish::Run {
+            Some(ChatAction::Run {
                 id: 2,
                 text: true,
                 ..

@@ -1,9 +1,9 @@
 //! `aiex analyze code PATH`: structure, metrics and findings, on this machine alone.
 
-mod markup;
+mod dependency_diagram;
+mod html_escape;
 mod page;
 mod page_file;
-mod picture;
 mod sources;
 mod text;
 
@@ -33,7 +33,7 @@ const BROKEN_NAMED_MAX: usize = 5;
 
 /// Everything the command found out; `--json` prints it as it is.
 #[derive(Debug, Serialize)]
-struct Report {
+struct CodeReport {
     totals: Totals,
     files: Vec<FileLine>,
     modules: Vec<ModuleLine>,
@@ -134,7 +134,7 @@ pub(super) fn run(invocation: &Invocation, args: &AnalyzeCode) -> Result<Exit, E
 }
 
 /// The report, and the graph it was made from.
-fn analyse(sources: &Sources, threads: usize, with_stats: bool) -> (Report, CodeGraph) {
+fn analyse(sources: &Sources, threads: usize, with_stats: bool) -> (CodeReport, CodeGraph) {
     let texts: Vec<(&String, &String)> = sources.files.iter().collect();
     let (files, analysis) = timed(|| {
         in_parallel(&texts, threads, |(path, text)| {
@@ -188,7 +188,7 @@ fn analyse(sources: &Sources, threads: usize, with_stats: bool) -> (Report, Code
         })
         .collect();
     (
-        Report {
+        CodeReport {
             totals,
             files,
             modules,
@@ -238,7 +238,7 @@ fn file_line(file: &FileAnalysis, application: Option<String>) -> FileLine {
 }
 
 /// Names where files do not parse: what follows about them comes from the simpler scanner.
-fn tell_broken(invocation: &Invocation, report: &Report, sources: &Sources) {
+fn tell_broken(invocation: &Invocation, report: &CodeReport, sources: &Sources) {
     let output = &invocation.output;
     let broken: Vec<&FileLine> = report.files.iter().filter(|file| file.has_error).collect();
     for file in broken.iter().take(BROKEN_NAMED_MAX) {

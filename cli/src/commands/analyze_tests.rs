@@ -4,21 +4,21 @@ mod report;
 mod scope;
 mod text;
 
-use super::measuring::{Tested, measure};
+use super::test_measurement::{Tested, measure};
 use crate::args::AnalyzeTests;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use aiex_analysis::measurement::MUTANTS_MAX;
 use aiex_proto::code::ErrorCode;
-use report::Report;
+use report::CoverageReport;
 pub(super) use report::{Survivor, survivor};
 pub(super) use text::{change, finding, section};
 
 pub(super) fn run(invocation: &Invocation, args: &AnalyzeTests) -> Result<Exit, Error> {
     let output = &invocation.output;
     let tested = Tested::read(invocation)?;
-    let scope = scope::Scope::find(
+    let scope = scope::AnalysisScope::find(
         &tested.graph,
         args.target.as_deref(),
         &invocation.environment.cwd,
@@ -36,7 +36,7 @@ pub(super) fn run(invocation: &Invocation, args: &AnalyzeTests) -> Result<Exit, 
     let budget_ms = u64::from(args.seconds) * 1_000;
     let measured = measure(invocation, &tested.workplace, runs, budget_ms)?;
     output.rest();
-    let report = Report::new(&tested.graph, &tested.texts, &measured);
+    let report = CoverageReport::new(&tested.graph, &tested.texts, &measured);
     output.either(&report, |theme| text::whole(&report, theme))?;
     Ok(if report.files.is_empty() {
         Exit::VerificationFailed

@@ -1,6 +1,6 @@
 //! `aiex archive session [ID]`
 
-use super::documents;
+use super::json_replies;
 use crate::args::SessionId;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -17,7 +17,7 @@ pub(super) fn run(invocation: &Invocation, args: &SessionId) -> Result<Exit, Err
     let archived = invocation.call(async |client| Ok(client.archive(request).await?))?;
     invocation
         .output
-        .either(&documents::session(&archived), |_| {
+        .either(&json_replies::session(&archived), |_| {
             format!("archived {}", archived.session_id)
         })?;
     Ok(Exit::Done)

@@ -1,11 +1,11 @@
 //! `aiex create budget WHAT AMOUNT`
 
-use super::documents;
+use super::json_replies;
 use crate::args::{BudgetSubject, CreateBudget, micro_dollars};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::present::{amounts, without_price};
+use crate::present::{amounts, unpriced_models};
 use aiex_proto::v1::{Budget, SetBudgetRequest};
 
 pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, Error> {
@@ -15,14 +15,14 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
     };
     let set = invocation.call(async |client| Ok(client.set_budget(request).await?))?;
     let output = &invocation.output;
-    let mut document = documents::budget(&budget);
+    let mut document = json_replies::budget(&budget);
     if args.measure == "money" {
         document["without_price"] = set.without_price.clone().into();
     }
     output.either(&document, |_| budget.name.clone())?;
     let amount = amounts::of_budget(&budget.name, budget.amount);
     output.note(&format!("limited to {amount}"));
-    for line in without_price::told(&set.without_price, budget.unpriced == "refuse") {
+    for line in unpriced_models::told(&set.without_price, budget.unpriced == "refuse") {
         output.warn(&line);
     }
     Ok(Exit::Done)

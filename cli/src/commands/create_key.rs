@@ -1,6 +1,6 @@
 //! `aiex create key NAME`: the value comes from stdin, never from the command line.
 
-use super::documents;
+use super::json_replies;
 use crate::args::CreateKey;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -29,7 +29,7 @@ pub(super) fn run(invocation: &Invocation, args: CreateKey) -> Result<Exit, Erro
     })?;
     let request = SetKeyRequest { name, key };
     let kept = invocation.call(async |client| Ok(client.set_key(request).await?))?;
-    invocation.output.either(&documents::key(&kept), |_| {
+    invocation.output.either(&json_replies::key(&kept), |_| {
         format!("{} is kept for every node", kept.name)
     })?;
     let note = format!("providers use it with: key = \"cluster:{}\"", kept.name);

@@ -1,6 +1,6 @@
 //! `aiex create price PROVIDER/MODEL`
 
-use super::documents;
+use super::json_replies;
 use crate::args::CreatePrice;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -22,7 +22,7 @@ pub(super) fn run(invocation: &Invocation, args: CreatePrice) -> Result<Exit, Er
     };
     let set = invocation.call(async |client| Ok(client.set_price(request).await?))?;
     price.version = set.version;
-    let mut document = documents::price(&price);
+    let mut document = json_replies::price(&price);
     // Only the cluster knows since when.
     if let Some(fields) = document.as_object_mut() {
         fields.remove("since_unix_ms");

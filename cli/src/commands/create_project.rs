@@ -1,11 +1,11 @@
 //! `aiex create project NAME`: a new Mix project from templates, checked with Mix, on this machine alone.
 
+mod cleanup;
 mod mix;
 mod report;
-mod site;
-mod traces;
+mod target_directory;
 
-use crate::approval::{Approver, Question};
+use crate::approval::{ApprovalPrompt, Approver};
 use crate::args::CreateProject;
 use crate::config::ProjectSettings;
 use crate::error::Error;
@@ -15,9 +15,9 @@ use crate::tool_host::Limits;
 use aiex_analysis::project_gen::{self, GeneratedProject, ProjectRequest, ProjectShape};
 use aiex_proto::code::ErrorCode;
 use aiex_tools::ToolCall;
-use report::Report;
-use site::Site;
-use traces::Traces;
+use cleanup::Traces;
+use report::ProjectReport;
+use target_directory::TargetDirectory;
 use uuid::Uuid;
 
 /// The tool that writes the files.
@@ -25,9 +25,9 @@ const TOOL: &str = "edit_files";
 
 pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit, Error> {
     let output = &invocation.output;
-    let site = Site::find(&invocation.environment.cwd, &args.path)?;
+    let site = TargetDirectory::find(&invocation.environment.cwd, &args.path)?;
     let project = generate(&site, args)?;
-    let mut report = Report {
+    let mut report = ProjectReport {
         path: args.path.display().to_string(),
         next: next(&project, &site, args),
         app: project.app.clone(),
@@ -51,7 +51,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit,
     Ok(Exit::Done)
 }
 
-fn generate(site: &Site, args: &CreateProject) -> Result<GeneratedProject, Error> {
+fn generate(site: &TargetDirectory, args: &CreateProject) -> Result<GeneratedProject, Error> {
     let way_up = site.way_up();
     let wanted = ProjectRequest {
         app: &site.app,
@@ -84,7 +84,7 @@ fn write_call(project: &GeneratedProject) -> ToolCall {
 }
 
 /// An umbrella may forbid changes, also new applications.
-fn refuse_where_limited(site: &Site) -> Result<(), Error> {
+fn refuse_where_limited(site: &TargetDirectory) -> Result<(), Error> {
     let Some(umbrella) = &site.umbrella else {
         return Ok(());
     };
@@ -107,7 +107,7 @@ fn approve(
     call: &ToolCall,
     yes: bool,
 ) -> Result<(), Error> {
-    let question = Question {
+    let question = ApprovalPrompt {
         call_id: call.call_id.clone(),
         tool: call.name.clone(),
         arguments: call.arguments.clone(),
@@ -135,7 +135,7 @@ fn approve(
 }
 
 /// Makes the directories; the files are expected, so that they go with them if something fails.
-fn prepare(site: &Site, project: &GeneratedProject) -> Result<Traces, Error> {
+fn prepare(site: &TargetDirectory, project: &GeneratedProject) -> Result<Traces, Error> {
     let mut traces = Traces::default();
     traces.make_directory(&site.directory)?;
     for directory in &project.directories {
@@ -148,7 +148,7 @@ fn prepare(site: &Site, project: &GeneratedProject) -> Result<Traces, Error> {
 }
 
 /// What a newcomer does next.
-fn next(project: &GeneratedProject, site: &Site, args: &CreateProject) -> Vec<String> {
+fn next(project: &GeneratedProject, site: &TargetDirectory, args: &CreateProject) -> Vec<String> {
     let mut lines = Vec::new();
     if !site.is_here {
         lines.push(format!("cd {}", quoted(&args.path.display().to_string())));

@@ -1,6 +1,6 @@
 //! `aiex create token`
 
-use super::documents;
+use super::json_replies;
 use crate::args::CreateToken;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -26,7 +26,7 @@ pub(super) fn run(invocation: &Invocation, args: CreateToken) -> Result<Exit, Er
         Ok(client.create_token(request).await?)
     })?;
     let info = reply.info.unwrap_or_default();
-    let document = json!({"token": reply.token, "info": documents::token(&info)});
+    let document = json!({"token": reply.token, "info": json_replies::token(&info)});
     invocation
         .output
         .either(&document, |_| reply.token.clone())?;

@@ -1,6 +1,6 @@
 //! `aiex fork session [ID]`
 
-use super::documents;
+use super::json_replies;
 use crate::args::ForkSession;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -19,7 +19,7 @@ pub(super) fn run(invocation: &Invocation, args: ForkSession) -> Result<Exit, Er
     let fork = invocation.call(async |client| Ok(client.fork(request).await?))?;
     invocation
         .output
-        .either(&documents::session(&fork), |_| fork.session_id.clone())?;
+        .either(&json_replies::session(&fork), |_| fork.session_id.clone())?;
     invocation.output.note(&format!(
         "go on in it with: aiex ask --session {} TEXT",
         fork.session_id

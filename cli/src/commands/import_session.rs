@@ -1,6 +1,6 @@
 //! `aiex import session FILE`
 
-use super::documents;
+use super::json_replies;
 use crate::args::ImportSession;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -29,7 +29,7 @@ pub(super) fn run(invocation: &Invocation, args: &ImportSession) -> Result<Exit,
     let summary = invocation.call(async |client| Ok(client.import(chunks).await?))?;
     invocation
         .output
-        .either(&documents::session(&summary), |_| {
+        .either(&json_replies::session(&summary), |_| {
             summary.session_id.clone()
         })?;
     Ok(Exit::Done)

@@ -1,13 +1,13 @@
 //! `aiex list budgets`
 
-use super::documents;
+use super::json_replies;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::amounts::{bar, of_budget};
 use crate::present::table::{table, time};
-use crate::present::without_price;
+use crate::present::unpriced_models;
 use crate::theme::Theme;
 use aiex_proto::v1::{BudgetStanding, ListBudgetsRequest};
 use jiff::tz::TimeZone;
@@ -18,7 +18,8 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let budgets = invocation
         .call(async |client| Ok(client.list_budgets(ListBudgetsRequest {}).await?))?
         .budgets;
-    let document = json!({"budgets": budgets.iter().map(documents::standing).collect::<Vec<_>>()});
+    let document =
+        json!({"budgets": budgets.iter().map(json_replies::standing).collect::<Vec<_>>()});
     let output = &invocation.output;
     output.either(&document, |theme| text(&budgets, &time_zone(), theme))?;
     Ok(Exit::Done)
@@ -54,7 +55,7 @@ fn text(budgets: &[BudgetStanding], zone: &TimeZone, theme: Theme) -> String {
         };
         let named = budgets.iter().filter(alike);
         let named: BTreeSet<_> = named.flat_map(|it| it.without_price.clone()).collect();
-        without_price::told(&Vec::from_iter(named), refused)
+        unpriced_models::told(&Vec::from_iter(named), refused)
     };
     let lines = [vec![shown], uncounted(false), uncounted(true)].concat();
     lines.join("\n")

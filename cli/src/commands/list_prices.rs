@@ -1,6 +1,6 @@
 //! `aiex list prices`
 
-use super::documents;
+use super::json_replies;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -15,7 +15,7 @@ pub(super) fn run(invocation: &Invocation, history: bool) -> Result<Exit, Error>
     let prices = invocation
         .call(async |client| Ok(client.list_prices(request).await?))?
         .prices;
-    let document = json!({"prices": prices.iter().map(documents::price).collect::<Vec<_>>()});
+    let document = json!({"prices": prices.iter().map(json_replies::price).collect::<Vec<_>>()});
     invocation.output.either(&document, |theme| {
         let zone = time_zone();
         let row = |price: &Price| {

@@ -1,14 +1,14 @@
 //! `aiex list sessions`
 
-use super::documents;
+use super::json_replies;
 use crate::args::ListSessions;
+use crate::default_session;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::table::{table, time};
 use crate::project::Project;
-use crate::sessions;
 use aiex_proto::v1::ListSessionsRequest;
 use serde_json::json;
 
@@ -18,7 +18,7 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
         false => Some(Project::find(&invocation.environment)?),
     };
     let sessions = invocation.call(async |client| match &project {
-        Some(project) => sessions::list(&client, project, args.archived, args.limit).await,
+        Some(project) => default_session::list(&client, project, args.archived, args.limit).await,
         None => {
             let request = ListSessionsRequest {
                 include_archived: args.archived,
@@ -28,7 +28,8 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
             Ok(client.list(request).await?.sessions)
         }
     })?;
-    let document = json!({"sessions": sessions.iter().map(documents::session).collect::<Vec<_>>()});
+    let document =
+        json!({"sessions": sessions.iter().map(json_replies::session).collect::<Vec<_>>()});
     invocation.output.either(&document, |theme| {
         let zone = time_zone();
         let rows: Vec<[String; 5]> = sessions

@@ -1,6 +1,6 @@
 //! `aiex list tokens`
 
-use super::documents;
+use super::json_replies;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -13,7 +13,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let tokens = invocation
         .call(async |client| Ok(client.list_tokens(ListTokensRequest {}).await?))?
         .tokens;
-    let document = json!({"tokens": tokens.iter().map(documents::token).collect::<Vec<_>>()});
+    let document = json!({"tokens": tokens.iter().map(json_replies::token).collect::<Vec<_>>()});
     invocation.output.either(&document, |theme| {
         let zone = time_zone();
         let rows: Vec<[String; 6]> = tokens

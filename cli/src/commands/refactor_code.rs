@@ -4,7 +4,7 @@ use crate::args::{AliasStyle, RefactorArguments, RefactorHow};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::project::{Project, neighbours};
+use crate::project::{Project, path_dependents};
 use crate::target;
 use crate::turn::{self, Order};
 use aiex_analysis::refactor::unfit_name;
@@ -102,7 +102,7 @@ fn any_target(invocation: &Invocation, typed: &str) -> Result<String, Error> {
 fn warn_of_dependents(invocation: &Invocation) -> Result<(), Error> {
     let environment = &invocation.environment;
     let root = Project::find(environment)?.root;
-    neighbours::warn_of_dependents(&root, environment.home.as_deref(), &invocation.output);
+    path_dependents::warn_of_dependents(&root, environment.home.as_deref(), &invocation.output);
     Ok(())
 }
 

@@ -3,7 +3,7 @@
 mod report;
 mod text;
 
-use super::measuring::{Tested, first_line, measure, run_with_seeds};
+use super::test_measurement::{Tested, first_line, measure, run_with_seeds};
 use crate::args::ReviewTests;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -12,7 +12,7 @@ use crate::target;
 use aiex_analysis::measurement::{MUTANTS_MAX, MeasurementRequest, test_files};
 use aiex_analysis::{CodeGraph, Target};
 use aiex_proto::code::ErrorCode;
-use report::Report;
+use report::ReviewReport;
 
 /// Orders in which the tests run: what fails with one of them depends on chance or on another test.
 const SEEDS: [u32; 5] = [0, 1, 2, 3, 4];
@@ -43,7 +43,7 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewTests) -> Result<Exit, E
     let budget_ms = u64::from(args.seconds) * 1_000;
     let measured = measure(invocation, &tested.workplace, vec![wanted], budget_ms)?;
     output.rest();
-    let report = Report::new(&tested.graph, &tested.texts, &path, &runs, &measured);
+    let report = ReviewReport::new(&tested.graph, &tested.texts, &path, &runs, &measured);
     output.either(&report, |theme| text::whole(&report, theme))?;
     Ok(if report.has_failures() {
         Exit::VerificationFailed

@@ -11,9 +11,9 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::line_out;
 use crate::output::reply::{WriteLine, error_line};
-use crate::served::{REQUESTS_MAX, Requests};
+use crate::served_commands::{REQUESTS_MAX, Requests};
 use aiex_proto::code::ErrorCode;
-use message::{Call, Hello, LINE_BYTES_MAX, Line, Message, Refused, next_line};
+use message::{ClientMessage, Hello, LINE_BYTES_MAX, MethodCall, RawLine, Refused, next_line};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::{Value, json};
 use std::io::BufRead;
@@ -60,10 +60,10 @@ impl Server {
             let line = next_line(&mut input)
                 .map_err(|error| Error::internal(format!("stdin cannot be read: {error}")))?;
             let answer = match line {
-                Line::End => return Ok(()),
-                Line::TooLong => Some(error_line(&Value::Null, &too_long())),
-                Line::Text(text) if text.trim_ascii().is_empty() => None,
-                Line::Text(text) => match Message::read(&text) {
+                RawLine::End => return Ok(()),
+                RawLine::TooLong => Some(error_line(&Value::Null, &too_long())),
+                RawLine::Text(text) if text.trim_ascii().is_empty() => None,
+                RawLine::Text(text) => match ClientMessage::read(&text) {
                     Ok((id, message)) => self.take(id, message),
                     Err(Refused { id, error }) => Some(error_line(&id, &error)),
                 },
@@ -77,29 +77,29 @@ impl Server {
     }
 
     /// Acts on a message; the answer, unless a request was started that gives it.
-    fn take(&mut self, id: Value, message: Message) -> Option<Value> {
+    fn take(&mut self, id: Value, message: ClientMessage) -> Option<Value> {
         let result = match message {
-            Message::Hello(hello) if hello.protocol != PROTOCOL => Err(Error::usage(
+            ClientMessage::Hello(hello) if hello.protocol != PROTOCOL => Err(Error::usage(
                 format!("protocol {} is not spoken here", hello.protocol),
                 format!(
                     "this is aiex {} with protocol {PROTOCOL}; install versions that fit",
                     env!("CARGO_PKG_VERSION")
                 ),
             )),
-            Message::Hello(hello) => {
+            ClientMessage::Hello(hello) => {
                 self.hello = hello;
                 Ok(json!({
                     "protocol": PROTOCOL, "version": env!("CARGO_PKG_VERSION"), "methods": methods::names(),
                     "requests_max": REQUESTS_MAX, "line_bytes_max": LINE_BYTES_MAX,
                 }))
             }
-            Message::Cancel { request } => {
+            ClientMessage::Cancel { request } => {
                 Ok(json!({"cancelled": self.requests.in_flight.cancel(&request)}))
             }
-            Message::Answer { request, answer } => {
+            ClientMessage::Answer { request, answer } => {
                 Ok(json!({"taken": self.requests.in_flight.answer(&request, answer)}))
             }
-            Message::Call(call) => match self.start(id.clone(), &call) {
+            ClientMessage::Call(call) => match self.start(id.clone(), &call) {
                 Ok(()) => return None,
                 Err(error) => Err(error),
             },
@@ -110,7 +110,7 @@ impl Server {
         })
     }
 
-    fn start(&self, id: Value, call: &Call) -> Result<(), Error> {
+    fn start(&self, id: Value, call: &MethodCall) -> Result<(), Error> {
         let cli = methods::parse(call)?;
         self.requests
             .start(id, cli, self.hello.manner(), self.write.clone())

@@ -1,6 +1,6 @@
 //! `aiex set template NAME FILE`
 
-use super::documents;
+use super::json_replies;
 use crate::args::SetTemplate;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -26,9 +26,11 @@ pub(super) fn run(invocation: &Invocation, args: SetTemplate) -> Result<Exit, Er
     };
     let request = SetTemplateRequest { name, source };
     let set = invocation.call(async |client| Ok(client.set_template(request).await?))?;
-    invocation.output.either(&documents::template(&set), |_| {
-        format!("version {} of {} is in force", set.version, set.name)
-    })?;
+    invocation
+        .output
+        .either(&json_replies::template(&set), |_| {
+            format!("version {} of {} is in force", set.version, set.name)
+        })?;
     Ok(Exit::Done)
 }
 

@@ -1,6 +1,6 @@
 //! `aiex show budget NAME`
 
-use super::documents;
+use super::json_replies;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -20,7 +20,7 @@ pub(super) fn run(invocation: &Invocation, name: &str) -> Result<Exit, Error> {
         let message = format!("there is no budget {name}, or it is not yours to see");
         Error::refused(ErrorCode::NotFound, message, "see: aiex list budgets")
     })?;
-    let document = documents::standing(&standing);
+    let document = json_replies::standing(&standing);
     invocation.output.either(&document, |theme| {
         let budget = standing.budget.clone().unwrap_or_default();
         let amount = |amount| of_budget(name, amount);

@@ -1,6 +1,6 @@
 //! `aiex show cluster`
 
-use super::documents;
+use super::json_replies;
 use super::list_nodes::node_table;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -17,7 +17,9 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         invocation.call(async |client| Ok(client.show_cluster(ShowClusterRequest {}).await?))?;
     invocation
         .output
-        .either(&documents::cluster(&cluster), |theme| text(&cluster, theme))?;
+        .either(&json_replies::cluster(&cluster), |theme| {
+            text(&cluster, theme)
+        })?;
     Ok(exit(&cluster))
 }
 

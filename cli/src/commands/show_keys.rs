@@ -1,6 +1,6 @@
 //! `aiex show keys`: the versions of the cluster's key, and what is sealed under each.
 
-use super::documents;
+use super::json_replies;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -12,7 +12,7 @@ use aiex_proto::v1::{ClusterKeyReply, ShowClusterKeyRequest};
 pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let asked = ShowClusterKeyRequest {};
     let counted = invocation.call(async |client| Ok(client.show_cluster_key(asked).await?))?;
-    let document = documents::cluster_key(&counted);
+    let document = json_replies::cluster_key(&counted);
     invocation
         .output
         .either(&document, |theme| shown(&counted, theme))?;

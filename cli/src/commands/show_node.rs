@@ -1,6 +1,6 @@
 //! `aiex show node [ID]`
 
-use super::documents;
+use super::json_replies;
 use super::list_nodes::uptime;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -13,27 +13,29 @@ pub(super) fn run(invocation: &Invocation, id: Option<String>) -> Result<Exit, E
         node_id: id.unwrap_or_default(),
     };
     let node = invocation.call(async |client| Ok(client.show_node(request).await?))?;
-    invocation.output.either(&documents::node(&node), |theme| {
-        let mut rows = vec![
-            ("node", node.node_id.clone()),
-            ("cluster", node.cluster_id.clone()),
-            ("state", node.state.clone()),
-            ("version", node.version.clone()),
-            ("address", node.client_address.clone()),
-        ];
-        for (name, value) in [("peers", &node.peer_address), ("zone", &node.zone)] {
-            if !value.is_empty() {
-                rows.push((name, value.clone()));
+    invocation
+        .output
+        .either(&json_replies::node(&node), |theme| {
+            let mut rows = vec![
+                ("node", node.node_id.clone()),
+                ("cluster", node.cluster_id.clone()),
+                ("state", node.state.clone()),
+                ("version", node.version.clone()),
+                ("address", node.client_address.clone()),
+            ];
+            for (name, value) in [("peers", &node.peer_address), ("zone", &node.zone)] {
+                if !value.is_empty() {
+                    rows.push((name, value.clone()));
+                }
             }
-        }
-        let (led, held) = (node.shards_led, node.shards_total);
-        rows.push(("up", uptime(&node)));
-        rows.push(("shards", format!("leads {led} of the {held} that it holds")));
-        rows.push(("lag", format!("{} entries", node.lag)));
-        if node.rss_bytes > 0 {
-            rows.push(("memory", bytes(node.rss_bytes)));
-        }
-        pairs(&rows, theme)
-    })?;
+            let (led, held) = (node.shards_led, node.shards_total);
+            rows.push(("up", uptime(&node)));
+            rows.push(("shards", format!("leads {led} of the {held} that it holds")));
+            rows.push(("lag", format!("{} entries", node.lag)));
+            if node.rss_bytes > 0 {
+                rows.push(("memory", bytes(node.rss_bytes)));
+            }
+            pairs(&rows, theme)
+        })?;
     Ok(Exit::Done)
 }

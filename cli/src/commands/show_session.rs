@@ -1,6 +1,6 @@
 //! `aiex show session [ID]`
 
-use super::documents::{self, embedded};
+use super::json_replies::{self, embedded};
 use crate::args::ShowSession;
 use crate::environment::time_zone;
 use crate::error::Error;
@@ -60,13 +60,13 @@ pub(super) fn print(
 
 fn document(detail: &SessionDetail, events: bool) -> Value {
     let mut document = json!({
-        "session": detail.summary.as_ref().map(documents::session),
+        "session": detail.summary.as_ref().map(json_replies::session),
         "transcript": embedded(&detail.transcript_json),
         "usage": embedded(&detail.usage_json),
         "file_changes": embedded(&detail.file_changes_json),
     });
     if events {
-        document["events"] = detail.events.iter().map(documents::event).collect();
+        document["events"] = detail.events.iter().map(json_replies::event).collect();
     }
     document
 }

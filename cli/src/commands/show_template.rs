@@ -1,6 +1,6 @@
 //! `aiex show template NAME`: the source as it is, so that it can be changed and set again.
 
-use super::documents;
+use super::json_replies;
 use crate::args::ShowTemplate;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -14,7 +14,7 @@ pub(super) fn run(invocation: &Invocation, args: ShowTemplate) -> Result<Exit, E
         version: args.at,
     };
     let template = invocation.call(async |client| Ok(client.get_template(asked).await?))?;
-    let document = documents::template(&template);
+    let document = json_replies::template(&template);
     invocation.output.either(&document, |_| {
         printable(&template.source).trim_end().to_owned()
     })?;

@@ -4,7 +4,7 @@
 //! network is named after the place where it was when its first session began, and keeps that name in its own directory.
 
 use super::{application_or_folder, read_small};
-use crate::state::replace_file;
+use crate::project_state::replace_file;
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -4,12 +4,12 @@
 
 use super::progress::Progress;
 use super::view::View;
-use crate::approval::{Approver, Question};
+use crate::approval::{ApprovalPrompt, Approver};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::interrupt::Interrupt;
 use crate::local_node::LocalNode;
-use crate::state::Decision;
+use crate::project_state::Decision;
 use crate::tool_host::{Finished, Limits, ToolHost, denied};
 use aiex_client::{Client, SessionStream, StreamItem};
 use aiex_contract::Event;
@@ -42,10 +42,10 @@ pub(crate) struct Driver<'a> {
 }
 
 /// What happened next.
-enum Next {
+enum DriverEvent {
     Item(Result<StreamItem, aiex_client::Error>),
     Tool(Option<Finished>),
-    Answer(Option<(Question, Decision)>),
+    Answer(Option<(ApprovalPrompt, Decision)>),
     Interrupt,
     CancelTimeout,
 }
@@ -97,30 +97,34 @@ impl Driver<'_> {
             }
             let cancel_deadline = cancelled.map(|since| since + CANCEL_WAIT);
             let next = tokio::select! {
-                item = self.stream.next() => Next::Item(item),
-                finished = self.host.finished() => Next::Tool(finished),
-                answer = self.approver.answered() => Next::Answer(answer),
-                () = self.interrupt.wanted() => Next::Interrupt,
-                () = until(cancel_deadline) => Next::CancelTimeout,
+                item = self.stream.next() => DriverEvent::Item(item),
+                finished = self.host.finished() => DriverEvent::Tool(finished),
+                answer = self.approver.answered() => DriverEvent::Answer(answer),
+                () = self.interrupt.wanted() => DriverEvent::Interrupt,
+                () = until(cancel_deadline) => DriverEvent::CancelTimeout,
             };
             match next {
-                Next::Item(item) => self.item(item?).await?,
-                Next::Tool(Some(finished)) => {
+                DriverEvent::Item(item) => self.item(item?).await?,
+                DriverEvent::Tool(Some(finished)) => {
                     self.answer_call(&finished.call_id, &finished.outcome)?;
                 }
-                Next::Tool(None) => return Err(Error::internal("the thread for tools ended")),
-                Next::Answer(Some((question, decision))) => {
+                DriverEvent::Tool(None) => {
+                    return Err(Error::internal("the thread for tools ended"));
+                }
+                DriverEvent::Answer(Some((question, decision))) => {
                     self.view.note_previewed(&question.call_id);
                     self.decided(&question, &decision)?;
                 }
-                Next::Answer(None) => {}
-                Next::Interrupt if cancelled.is_none() => {
+                DriverEvent::Answer(None) => {}
+                DriverEvent::Interrupt if cancelled.is_none() => {
                     cancelled = Some(Instant::now());
                     self.view.cancelling();
                     self.stream.cancel_turn("interrupted by the person");
                     self.host.cancel();
                 }
-                Next::Interrupt | Next::CancelTimeout => return Err(Error::Interrupted),
+                DriverEvent::Interrupt | DriverEvent::CancelTimeout => {
+                    return Err(Error::Interrupted);
+                }
             }
         }
         self.view.ended(&self.progress)?;
@@ -201,7 +205,7 @@ impl Driver<'_> {
             });
             return Ok(());
         }
-        self.ask(Question {
+        self.ask(ApprovalPrompt {
             call_id: request.call_id,
             tool: request.name,
             arguments: request.arguments_json,
@@ -221,7 +225,7 @@ impl Driver<'_> {
         if !needs_approval(&call.name) {
             return self.host.run(call);
         }
-        self.ask(Question {
+        self.ask(ApprovalPrompt {
             call_id: call.call_id.clone(),
             tool: call.name.clone(),
             arguments: call.arguments.clone(),
@@ -230,7 +234,7 @@ impl Driver<'_> {
         })
     }
 
-    fn ask(&mut self, question: Question) -> Result<(), Error> {
+    fn ask(&mut self, question: ApprovalPrompt) -> Result<(), Error> {
         if let Some((question, decision)) = self.approver.ask(question, &self.root)? {
             self.decided(&question, &decision)?;
         }
@@ -238,7 +242,7 @@ impl Driver<'_> {
     }
 
     /// Carries out an answer: about a call that waits here, or about a question of the cluster.
-    fn decided(&mut self, question: &Question, decision: &Decision) -> Result<(), Error> {
+    fn decided(&mut self, question: &ApprovalPrompt, decision: &Decision) -> Result<(), Error> {
         self.view.approval(&question.tool, decision)?;
         if !decision.granted {
             self.progress.note_denied();

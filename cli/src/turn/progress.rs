@@ -21,7 +21,7 @@ pub(crate) struct Progress {
     follow: Follow,
     turn: Option<u32>,
     calls: HashMap<String, ToolUse>,
-    report: Report,
+    report: TurnReport,
     end: Option<TurnEnd>,
     denied: bool,
     /// A change was shown and refused because this is a dry run.
@@ -37,7 +37,7 @@ pub(crate) struct ToolUse {
 
 /// The outcome of a turn, as `--json` prints it in its last line.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct Report {
+pub(crate) struct TurnReport {
     pub(crate) turn: u32,
     /// The answer; empty when the turn only did something.
     pub(crate) text: String,
@@ -55,7 +55,7 @@ impl Progress {
             follow,
             turn: None,
             calls: HashMap::new(),
-            report: Report::default(),
+            report: TurnReport::default(),
             end: None,
             denied: false,
             only_shown: false,
@@ -165,7 +165,7 @@ impl Progress {
         self.end.as_ref()
     }
 
-    pub(crate) fn report(&self) -> &Report {
+    pub(crate) fn report(&self) -> &TurnReport {
         &self.report
     }
 
@@ -312,9 +312,9 @@ mod tests {
         assert!(progress.end().is_none());
         assert_eq!(
             progress.report(),
-            &Report {
+            &TurnReport {
                 turn: 3,
-                ..Report::default()
+                ..TurnReport::default()
             }
         );
     }

@@ -3,14 +3,14 @@
 //! For a person the answer goes to stdout and the way to it to stderr. On a terminal the answer appears while it is
 //! written; otherwise only the committed text is printed.
 
-use super::progress::{Progress, Report};
+use super::progress::{Progress, TurnReport};
 use crate::error::Error;
 use crate::output::{Output, printable};
 use crate::present::diff::{file_diff, summary};
 use crate::present::failed_call::explained;
 use crate::present::preview::preview;
 use crate::present::verdict::ladder;
-use crate::state::Decision;
+use crate::project_state::Decision;
 use crate::theme::Theme;
 use aiex_contract::{Event, FileChange, StopReason, TurnEnd, text_of};
 use aiex_proto::code::ErrorCode;
@@ -234,7 +234,7 @@ impl<'a> View<'a> {
     }
 
     /// The answer if it is not on the screen yet, else the files.
-    fn answer(&self, report: &Report) -> Result<(), Error> {
+    fn answer(&self, report: &TurnReport) -> Result<(), Error> {
         if !self.answer_printed && !report.text.is_empty() {
             self.output.result(&printable(&report.text))?;
         } else if report.text.is_empty() && !report.changed_files.is_empty() {

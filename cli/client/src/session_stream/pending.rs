@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 
 /// How a question of the server relates to what this client already knows.
 #[derive(Debug)]
-pub(super) enum Asked {
+pub(super) enum RequestStatus {
     /// Never seen: hand it over.
     New,
     /// Handed over, not answered yet.
@@ -55,25 +55,25 @@ impl Pending {
     }
 
     /// Notes a call the server asks for.
-    pub(super) fn tool_asked(&mut self, call_id: &str) -> Asked {
+    pub(super) fn tool_asked(&mut self, call_id: &str) -> RequestStatus {
         let answered = self
             .answer(|frame| matches!(frame, Frame::ToolResult(known) if known.call_id == call_id));
         match answered {
-            Some(frame) => Asked::Answered(frame),
-            None if self.tools_in_hand.insert(call_id.to_owned()) => Asked::New,
-            None => Asked::InHand,
+            Some(frame) => RequestStatus::Answered(frame),
+            None if self.tools_in_hand.insert(call_id.to_owned()) => RequestStatus::New,
+            None => RequestStatus::InHand,
         }
     }
 
     /// Notes an approval the server asks for.
-    pub(super) fn approval_asked(&mut self, call_id: &str) -> Asked {
+    pub(super) fn approval_asked(&mut self, call_id: &str) -> RequestStatus {
         let answered = self.answer(
             |frame| matches!(frame, Frame::ApprovalAnswer(known) if known.call_id == call_id),
         );
         match answered {
-            Some(frame) => Asked::Answered(frame),
-            None if self.approvals_in_hand.insert(call_id.to_owned()) => Asked::New,
-            None => Asked::InHand,
+            Some(frame) => RequestStatus::Answered(frame),
+            None if self.approvals_in_hand.insert(call_id.to_owned()) => RequestStatus::New,
+            None => RequestStatus::InHand,
         }
     }
 
@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn what_became_of_a_call_is_told_after_the_end_of_its_turn_too() {
         let mut pending = Pending::new();
-        assert!(matches!(pending.tool_asked("c"), Asked::New));
+        assert!(matches!(pending.tool_asked("c"), RequestStatus::New));
         pending.settle(&event("turn_finished"), &json!({"turn": 1}));
         let result = Frame::ToolResult(ToolResult {
             call_id: "c".to_owned(),

@@ -6,11 +6,11 @@ mod findings;
 mod listing;
 mod modules;
 
-use super::markup::{count, escape, number};
-use super::{Report, Totals};
+use super::html_escape::{count, escape, number};
+use super::{CodeReport, Totals};
 use aiex_analysis::dependencies::Dependency;
 use aiex_analysis::findings::Severity;
-use dependencies::Section;
+use dependencies::DependencySection;
 use listing::Listing;
 
 /// How a page of this command is known again; the version follows.
@@ -19,7 +19,7 @@ const STYLE: &str = include_str!("page/style.css");
 
 /// What was analysed, and when.
 #[derive(Debug, Clone)]
-pub(super) struct Subject {
+pub(super) struct PageHeader {
     /// Name of the project.
     pub(super) project: String,
     /// What of it was analysed; empty for the whole.
@@ -31,9 +31,13 @@ pub(super) struct Subject {
 }
 
 /// Writes the whole page.
-pub(super) fn page(subject: &Subject, report: &Report, dependencies: &[Dependency]) -> String {
+pub(super) fn page(
+    subject: &PageHeader,
+    report: &CodeReport,
+    dependencies: &[Dependency],
+) -> String {
     let listing = Listing::new(report, dependencies, &subject.path);
-    let section = Section::new(&listing, dependencies);
+    let section = DependencySection::new(&listing, dependencies);
     let title = match subject.part.as_str() {
         "" => subject.project.clone(),
         part => format!("{}/{part}", subject.project),
@@ -68,7 +72,7 @@ pub(super) fn page(subject: &Subject, report: &Report, dependencies: &[Dependenc
 }
 
 fn header(
-    subject: &Subject,
+    subject: &PageHeader,
     totals: &Totals,
     findings: &[usize; 3],
     (in_cycles, drawn): (usize, usize),
@@ -134,7 +138,7 @@ fn header(
     )
 }
 
-impl Report {
+impl CodeReport {
     /// Errors, warnings and hints.
     fn findings_by_severity(&self) -> [usize; 3] {
         [Severity::Error, Severity::Warning, Severity::Hint].map(|wanted| {

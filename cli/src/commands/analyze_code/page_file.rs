@@ -1,10 +1,10 @@
 //! The file that a page is written into: new, or a page that this command wrote before. Whole, or as it was.
 
-use super::page::{GENERATOR, Subject};
+use super::page::{GENERATOR, PageHeader};
 use crate::environment::{self, Environment};
 use crate::error::Error;
 use crate::present::table::time;
-use crate::{project, state};
+use crate::{project, project_state};
 use aiex_proto::code::ErrorCode;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read as _};
@@ -58,7 +58,7 @@ impl PageFile {
 
     /// Puts the page there, readable by its owner alone.
     pub(super) fn write(&self, page: &str) -> Result<(), Error> {
-        state::replace_file(&self.path, page.as_bytes())
+        project_state::replace_file(&self.path, page.as_bytes())
     }
 
     /// What a person reads afterwards.
@@ -75,10 +75,10 @@ fn is_page(path: &Path) -> bool {
 }
 
 /// What the page is about, and the time on it.
-pub(super) fn subject(named: &Path, environment: &Environment) -> Subject {
+pub(super) fn subject(named: &Path, environment: &Environment) -> PageHeader {
     let place = environment.cwd.join(named);
     let (project, part) = project::heading(&place, environment.home.as_deref());
-    Subject {
+    PageHeader {
         project,
         part,
         path: named

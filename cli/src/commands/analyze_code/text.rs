@@ -1,6 +1,6 @@
 //! The report for a person: totals, the modules worth a look, the findings by weight.
 
-use super::{ModuleLine, Report, Stats};
+use super::{CodeReport, ModuleLine, Stats};
 use crate::output::printable;
 use crate::present::table::{bytes, table};
 use crate::theme::Theme;
@@ -25,7 +25,7 @@ const HEADINGS: [&str; 8] = [
     "PLACE",
 ];
 
-pub(super) fn whole(report: &Report, theme: Theme) -> String {
+pub(super) fn whole(report: &CodeReport, theme: Theme) -> String {
     let mut parts = vec![
         totals(report),
         modules(&report.modules, theme),
@@ -35,13 +35,13 @@ pub(super) fn whole(report: &Report, theme: Theme) -> String {
     parts.join("\n\n")
 }
 
-pub(super) fn findings_only(report: &Report, theme: Theme) -> String {
+pub(super) fn findings_only(report: &CodeReport, theme: Theme) -> String {
     let mut parts = vec![findings(&report.findings, theme)];
     parts.extend(report.stats.as_ref().map(stats));
     parts.join("\n\n")
 }
 
-fn totals(report: &Report) -> String {
+fn totals(report: &CodeReport) -> String {
     let totals = &report.totals;
     let broken = match totals.broken_files {
         0 => String::new(),

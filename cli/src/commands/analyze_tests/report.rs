@@ -12,7 +12,7 @@ const SUGGESTIONS_MAX: usize = 3;
 
 /// See the module.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Report {
+pub(super) struct CoverageReport {
     pub(super) totals: Totals,
     pub(super) files: Vec<FileLine>,
     /// Public functions that no test runs.
@@ -69,7 +69,7 @@ pub(in crate::commands) struct Survivor {
     pub(in crate::commands) change: String,
 }
 
-impl Report {
+impl CoverageReport {
     /// Joins the runs of all applications.
     pub(super) fn new(
         graph: &CodeGraph,

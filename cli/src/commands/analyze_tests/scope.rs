@@ -10,14 +10,14 @@ use std::path::Path;
 
 /// What a person named.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Scope {
+pub(super) enum AnalysisScope {
     /// Sources below a directory, relative to the project; empty for all.
     Directory(String),
     File(String),
     Module(String),
 }
 
-impl Scope {
+impl AnalysisScope {
     /// Understands a target.
     ///
     /// # Errors

@@ -3,7 +3,7 @@
 use super::*;
 use crate::theme::Theme;
 use aiex_analysis::{CodeGraph, analyze_file, measurement};
-use scope::Scope;
+use scope::AnalysisScope;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ fn project() -> (CodeGraph, BTreeMap<String, String>) {
 #[test]
 fn every_application_has_its_run() {
     let (graph, sources) = project();
-    let runs = |scope: Scope| -> Vec<(String, usize)> {
+    let runs = |scope: AnalysisScope| -> Vec<(String, usize)> {
         let runs = scope.runs(&graph, &sources, 10);
         runs.iter()
             .map(|run| (run.subjects[0].path.clone(), run.files.len()))
@@ -45,25 +45,28 @@ fn every_application_has_its_run() {
     };
     let shop = ("apps/shop/lib/shop/cart.ex".to_owned(), 1);
     let web = ("apps/web/lib/web.ex".to_owned(), 0);
-    assert_eq!(runs(Scope::Directory(String::new())), [shop.clone(), web]);
     assert_eq!(
-        runs(Scope::Directory("apps/shop/".to_owned())),
+        runs(AnalysisScope::Directory(String::new())),
+        [shop.clone(), web]
+    );
+    assert_eq!(
+        runs(AnalysisScope::Directory("apps/shop/".to_owned())),
         std::slice::from_ref(&shop)
     );
-    assert_eq!(runs(Scope::Module("Shop.Cart".to_owned())), [shop]);
-    assert!(runs(Scope::File("mix.exs".to_owned())).is_empty());
+    assert_eq!(runs(AnalysisScope::Module("Shop.Cart".to_owned())), [shop]);
+    assert!(runs(AnalysisScope::File("mix.exs".to_owned())).is_empty());
 }
 
 #[test]
 fn weak_spots_are_named_with_their_place() {
     let (graph, sources) = project();
-    let wanted = Scope::Module("Shop.Cart".to_owned())
+    let wanted = AnalysisScope::Module("Shop.Cart".to_owned())
         .runs(&graph, &sources, 10)
         .remove(0);
     let printed = r#"{"aiex_measure": "lines", "subject": 0, "lines": 2, "hit": 1, "functions": "wn", "missed": [4]}
 {"aiex_mutant": 0, "end": "survived"}
 {"aiex_measure": "finished"}"#;
     let found = measurement::read(&wanted, printed);
-    let report = Report::new(&graph, &sources, &[(wanted, found)]);
+    let report = CoverageReport::new(&graph, &sources, &[(wanted, found)]);
     insta::assert_snapshot!("report", text::whole(&report, Theme::default()));
 }

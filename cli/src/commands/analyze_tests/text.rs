@@ -1,6 +1,6 @@
 //! The report for a person: what is proved, then the places where nothing is.
 
-use super::report::{Place, Report, Survivor, Totals};
+use super::report::{CoverageReport, Place, Survivor, Totals};
 use crate::output::printable;
 use crate::present::table::table;
 use crate::theme::Theme;
@@ -9,7 +9,7 @@ use aiex_analysis::findings::Finding;
 /// Entries of one list; `--json` has all.
 const SHOWN_MAX: usize = 20;
 
-pub(super) fn whole(report: &Report, theme: Theme) -> String {
+pub(super) fn whole(report: &CoverageReport, theme: Theme) -> String {
     let mut parts = vec![totals(&report.totals), files(report, theme)];
     let notes = [&report.failing, &report.notes];
     if notes.iter().any(|notes| !notes.is_empty()) {
@@ -71,7 +71,7 @@ fn totals(totals: &Totals) -> String {
     )
 }
 
-fn files(report: &Report, theme: Theme) -> String {
+fn files(report: &CoverageReport, theme: Theme) -> String {
     let mut order: Vec<_> = report.files.iter().collect();
     order.sort_by_key(|file| std::cmp::Reverse(file.lines - file.reached.min(file.lines)));
     let rows: Vec<[String; 3]> = order

@@ -1,7 +1,7 @@
 //! Writes the files and has Mix judge them, in the sandbox.
 
 use super::report::Checked;
-use super::site::Site;
+use super::target_directory::TargetDirectory;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use crate::tool_host::ToolHost;
@@ -31,7 +31,7 @@ const JUDGE_MS: u64 = 300_000;
 pub(super) fn write_and_judge(
     invocation: &Invocation,
     workplace: &Workplace,
-    site: &Site,
+    site: &TargetDirectory,
     write: ToolCall,
 ) -> Result<Checked, Error> {
     let settings = invocation.settings(None)?;

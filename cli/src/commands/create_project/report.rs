@@ -8,7 +8,7 @@ use serde::Serialize;
 
 /// See the module.
 #[derive(Debug, Serialize)]
-pub(super) struct Report {
+pub(super) struct ProjectReport {
     /// As it was typed.
     pub(super) path: String,
     pub(super) app: String,
@@ -30,7 +30,7 @@ pub(super) enum Checked {
     NotRun(String),
 }
 
-impl Report {
+impl ProjectReport {
     pub(super) fn text(&self, theme: Theme) -> String {
         let path = printable(&self.path);
         let count = self.files.len();

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// What a place is refused for.
 fn check_taken(above: &Path, name: &str, says: &str) {
-    let error = Site::find(above, Path::new(name)).expect_err(name);
+    let error = TargetDirectory::find(above, Path::new(name)).expect_err(name);
     assert_eq!(error.code(), "conflict");
     assert!(error.to_string().ends_with(says), "{error}");
 }
@@ -22,7 +22,8 @@ fn a_project_begins_where_nothing_is() {
     fs::write(top.join("file"), "").expect("a file");
     check_taken(&top, "full", "is not empty");
     check_taken(&top, "file", "is a file");
-    let found = |cwd: &Path, typed: &str| Site::find(cwd, Path::new(typed)).expect(typed);
+    let found =
+        |cwd: &Path, typed: &str| TargetDirectory::find(cwd, Path::new(typed)).expect(typed);
     let new = found(&top, "work/../work/my_shop/");
     assert_eq!(
         (new.directory, new.app.as_str()),
@@ -39,12 +40,12 @@ fn an_umbrella_takes_its_applications_in() {
     for (apps_path, way_up) in [("apps", "../.."), ("src/elixir", "../../.."), (".", "..")] {
         let mix = format!("defmodule M do\n  def project, do: [apps_path: \"{apps_path}\"]\nend\n");
         fs::write(top.join("mix.exs"), mix).expect("a file");
-        let inside = Site::find(&top, &Path::new(apps_path).join("shop")).expect("free");
+        let inside = TargetDirectory::find(&top, &Path::new(apps_path).join("shop")).expect("free");
         assert_eq!(inside.umbrella, Some(top.clone()));
         assert_eq!(inside.way_up().as_deref(), Some(way_up));
     }
     fs::remove_file(top.join("mix.exs")).expect("gone");
-    let beside = Site::find(&top, Path::new("shop")).expect("free");
+    let beside = TargetDirectory::find(&top, Path::new("shop")).expect("free");
     assert_eq!(beside.umbrella, None);
 }
 
@@ -80,7 +81,7 @@ fn traces_go_with_what_failed_and_nothing_else() {
 
 #[test]
 fn a_project_that_nobody_compiled_says_so() {
-    let report = Report {
+    let report = ProjectReport {
         path: "my shop".into(),
         app: "shop".into(),
         module: "Shop".into(),

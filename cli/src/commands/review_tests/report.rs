@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 
 /// See the module.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Report {
+pub(super) struct ReviewReport {
     pub(super) path: String,
     /// Files whose functions the tests run most.
-    pub(super) subjects: Vec<Subject>,
+    pub(super) subjects: Vec<CoveredFile>,
     /// Mistakes that were made in them, and those that these tests notice.
     pub(super) mutants: usize,
     pub(super) noticed: usize,
@@ -29,7 +29,7 @@ pub(super) struct Report {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Subject {
+pub(super) struct CoveredFile {
     pub(super) path: String,
     pub(super) lines: usize,
     pub(super) reached: usize,
@@ -40,7 +40,7 @@ pub(super) struct TestLine {
     pub(super) name: String,
     /// 0 when the run did not tell.
     pub(super) line: u32,
-    pub(super) verdict: Verdict,
+    pub(super) verdict: TestRating,
     /// Lines it reaches, and those that no other test does.
     pub(super) lines: usize,
     pub(super) own_lines: usize,
@@ -53,7 +53,7 @@ pub(super) struct TestLine {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Verdict {
+pub(super) enum TestRating {
     /// It proves something that no other test does.
     Needed,
     /// Other tests prove the same.
@@ -67,7 +67,7 @@ pub(super) enum Verdict {
     NotMeasured,
 }
 
-impl Report {
+impl ReviewReport {
     pub(super) fn new(
         graph: &CodeGraph,
         texts: &BTreeMap<String, String>,
@@ -96,12 +96,12 @@ impl Report {
     /// Whether a test fails, always or with one of the seeds.
     pub(super) fn has_failures(&self) -> bool {
         let mut verdicts = self.tests.iter().map(|test| test.verdict);
-        verdicts.any(|verdict| matches!(verdict, Verdict::Fails | Verdict::Flaky))
+        verdicts.any(|verdict| matches!(verdict, TestRating::Fails | TestRating::Flaky))
     }
 
     fn add(&mut self, texts: &BTreeMap<String, String>, found: &Measurement) {
         self.subjects
-            .extend(found.coverage.iter().map(|file| Subject {
+            .extend(found.coverage.iter().map(|file| CoveredFile {
                 path: file.path.clone(),
                 lines: file.lines,
                 reached: file.reached,
@@ -127,12 +127,12 @@ fn line(test: &TestResult, runs: &TestReport, worth: &[TestWorth]) -> TestLine {
     let failed_seeds: Vec<u32> = failed.map(|(seed, _)| seed).collect();
     let known = worth.iter().find(|worth| worth.name == test.name);
     let verdict = match known {
-        _ if failed_seeds.len() == test.states.len() => Verdict::Fails,
-        _ if !failed_seeds.is_empty() => Verdict::Flaky,
-        None => Verdict::NotMeasured,
-        Some(worth) if worth.lines + worth.mistakes == 0 => Verdict::Elsewhere,
-        Some(worth) if worth.is_spare() => Verdict::Spare,
-        Some(_) => Verdict::Needed,
+        _ if failed_seeds.len() == test.states.len() => TestRating::Fails,
+        _ if !failed_seeds.is_empty() => TestRating::Flaky,
+        None => TestRating::NotMeasured,
+        Some(worth) if worth.lines + worth.mistakes == 0 => TestRating::Elsewhere,
+        Some(worth) if worth.is_spare() => TestRating::Spare,
+        Some(_) => TestRating::Needed,
     };
     let worth = known.cloned().unwrap_or_default();
     TestLine {

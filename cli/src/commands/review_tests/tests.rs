@@ -91,7 +91,7 @@ fn each_test_is_told_by_what_it_alone_proves() {
         ],
     }))
     .expect("a report");
-    let report = Report::new(&graph, &texts, PATH, &runs, &[(wanted, found)]);
+    let report = ReviewReport::new(&graph, &texts, PATH, &runs, &[(wanted, found)]);
     assert!(report.has_failures());
     insta::assert_snapshot!("review", text::whole(&report, Theme::default()));
 }

@@ -1,12 +1,12 @@
 //! The review for a person: each test with what it proves, then what to do.
 
-use super::report::{Report, TestLine, Verdict};
+use super::report::{ReviewReport, TestLine, TestRating};
 use crate::commands::analyze_tests::{change, finding, section};
 use crate::output::printable;
 use crate::present::table::table;
 use crate::theme::Theme;
 
-pub(super) fn whole(report: &Report, theme: Theme) -> String {
+pub(super) fn whole(report: &ReviewReport, theme: Theme) -> String {
     let mut parts = vec![headline(report), tests(report, theme)];
     if !report.notes.is_empty() {
         let notes = report
@@ -31,7 +31,7 @@ pub(super) fn whole(report: &Report, theme: Theme) -> String {
     parts.join("\n\n")
 }
 
-fn headline(report: &Report) -> String {
+fn headline(report: &ReviewReport) -> String {
     let mut said = vec![format!(
         "{}: {} tests.",
         printable(&report.path),
@@ -58,7 +58,7 @@ fn headline(report: &Report) -> String {
     said.join(" ")
 }
 
-fn tests(report: &Report, theme: Theme) -> String {
+fn tests(report: &ReviewReport, theme: Theme) -> String {
     let rows: Vec<[String; 5]> = report
         .tests
         .iter()
@@ -84,21 +84,21 @@ fn with_own(all: usize, own: usize) -> String {
     }
 }
 
-const fn verdict(verdict: Verdict) -> &'static str {
+const fn verdict(verdict: TestRating) -> &'static str {
     match verdict {
-        Verdict::Needed => "needed",
-        Verdict::Spare => "others do",
-        Verdict::Elsewhere => "elsewhere",
-        Verdict::Flaky => "flaky",
-        Verdict::Fails => "fails",
-        Verdict::NotMeasured => "-",
+        TestRating::Needed => "needed",
+        TestRating::Spare => "others do",
+        TestRating::Elsewhere => "elsewhere",
+        TestRating::Flaky => "flaky",
+        TestRating::Fails => "fails",
+        TestRating::NotMeasured => "-",
     }
 }
 
-fn failure(report: &Report, test: &TestLine, theme: Theme) -> Option<String> {
+fn failure(report: &ReviewReport, test: &TestLine, theme: Theme) -> Option<String> {
     let how = match test.verdict {
-        Verdict::Fails => "fails as it is".to_owned(),
-        Verdict::Flaky => {
+        TestRating::Fails => "fails as it is".to_owned(),
+        TestRating::Flaky => {
             let seeds: Vec<String> = test.failed_seeds.iter().map(u32::to_string).collect();
             format!(
                 "fails with --seed {}: it depends on chance or on another test",

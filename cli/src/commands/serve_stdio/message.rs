@@ -1,8 +1,8 @@
 //! What a client may say: one JSON object a line.
 
-use crate::approval::Answer;
+use crate::approval::ApprovalChoice;
 use crate::error::Error;
-use crate::served::Manner;
+use crate::served_commands::Manner;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -15,7 +15,7 @@ const ID_BYTES_MAX: usize = 64;
 
 /// One message.
 #[derive(Debug)]
-pub(super) enum Message {
+pub(super) enum ClientMessage {
     Hello(Hello),
     /// Asks a request to stop.
     Cancel {
@@ -24,9 +24,9 @@ pub(super) enum Message {
     /// Answers a question of a request.
     Answer {
         request: Value,
-        answer: Answer,
+        answer: ApprovalChoice,
     },
-    Call(Call),
+    Call(MethodCall),
 }
 
 /// Who the client is and how it wants to be served; holds for the requests after it.
@@ -54,7 +54,7 @@ impl Hello {
 
 /// A request that a verb carries out.
 #[derive(Debug)]
-pub(super) struct Call {
+pub(super) struct MethodCall {
     pub(super) method: String,
     pub(super) params: Map<String, Value>,
 }
@@ -66,7 +66,7 @@ pub(super) struct Refused {
     pub(super) error: Error,
 }
 
-/// What a client sends instead of an [`Answer`].
+/// What a client sends instead of an [`ApprovalChoice`].
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct AnswerParams {
@@ -92,7 +92,7 @@ impl Default for Hello {
     }
 }
 
-impl Message {
+impl ClientMessage {
     /// Reads a line.
     ///
     /// # Errors
@@ -148,17 +148,17 @@ impl Message {
                     call_id,
                     answer: words,
                 } = of_params(params)?;
-                let answer = Answer { call_id, words };
+                let answer = ApprovalChoice { call_id, words };
                 Self::Answer { request, answer }
             }
-            _ => Self::Call(Call { method, params }),
+            _ => Self::Call(MethodCall { method, params }),
         })
     }
 }
 
 /// A line as it came.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Line {
+pub(super) enum RawLine {
     Text(Vec<u8>),
     /// It was longer than a line may be, and was skipped.
     TooLong,
@@ -166,20 +166,24 @@ pub(super) enum Line {
 }
 
 /// Reads up to the next newline; the last line may lack it.
-pub(super) fn next_line(input: &mut impl BufRead) -> io::Result<Line> {
+pub(super) fn next_line(input: &mut impl BufRead) -> io::Result<RawLine> {
     let mut line = Vec::new();
     let limit = LINE_BYTES_MAX as u64 + 1;
     input.by_ref().take(limit).read_until(b'\n', &mut line)?;
     if line.last() == Some(&b'\n') {
         line.pop();
-        return Ok(Line::Text(line));
+        return Ok(RawLine::Text(line));
     }
     if line.len() <= LINE_BYTES_MAX {
         let ended = line.is_empty();
-        return Ok(if ended { Line::End } else { Line::Text(line) });
+        return Ok(if ended {
+            RawLine::End
+        } else {
+            RawLine::Text(line)
+        });
     }
     input.skip_until(b'\n')?;
-    Ok(Line::TooLong)
+    Ok(RawLine::TooLong)
 }
 
 fn of_params<T: DeserializeOwned>(params: Map<String, Value>) -> Result<T, Error> {

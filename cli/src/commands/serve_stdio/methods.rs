@@ -1,6 +1,6 @@
 //! The methods, each the command line of a verb: what it accepts, checks and says is decided in one place.
 
-use super::message::Call;
+use super::message::MethodCall;
 use crate::args::{self, Cli};
 use crate::error::Error;
 use clap::error::ErrorKind;
@@ -63,7 +63,7 @@ pub(super) fn names() -> Vec<&'static str> {
 ///
 /// # Errors
 /// As the command line refuses it: an unknown method, a parameter that is unknown, missing or wrong.
-pub(super) fn parse(call: &Call) -> Result<Cli, Error> {
+pub(super) fn parse(call: &MethodCall) -> Result<Cli, Error> {
     let method = METHODS
         .iter()
         .find(|method| method.name == call.method)

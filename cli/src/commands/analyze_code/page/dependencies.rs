@@ -2,10 +2,12 @@
 
 use super::cycles;
 use super::listing::Listing;
-use crate::commands::analyze_code::markup::{count, escape};
-use crate::commands::analyze_code::picture::cycles::{named, parts};
-use crate::commands::analyze_code::picture::joined::{Group, between, groups};
-use crate::commands::analyze_code::picture::{Arrow, Node, Picture};
+use crate::commands::analyze_code::dependency_diagram::collapse_namespaces::{
+    Group, between, groups,
+};
+use crate::commands::analyze_code::dependency_diagram::cycles::{named, parts};
+use crate::commands::analyze_code::dependency_diagram::{Arrow, Node, Picture};
+use crate::commands::analyze_code::html_escape::{count, escape};
 use aiex_analysis::dependencies::Dependency;
 use std::collections::BTreeSet;
 
@@ -16,7 +18,7 @@ const ALONE_MAX: usize = 60;
 
 /// Modules without tests, and what they need.
 #[derive(Debug)]
-pub(super) struct Section<'a> {
+pub(super) struct DependencySection<'a> {
     listing: &'a Listing<'a>,
     dependencies: &'a [Dependency],
     /// Modules that have arrows, by name.
@@ -27,7 +29,7 @@ pub(super) struct Section<'a> {
     cycles: Vec<Vec<&'a str>>,
 }
 
-impl<'a> Section<'a> {
+impl<'a> DependencySection<'a> {
     pub(super) fn new(listing: &'a Listing<'a>, dependencies: &'a [Dependency]) -> Self {
         let is_shown = |name: &str| listing.row(name).is_some_and(|row| row.is_drawn);
         let shown = dependencies

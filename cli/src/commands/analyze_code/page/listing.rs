@@ -1,7 +1,7 @@
 //! The modules in the order in which they need attention, and how to point at them.
 
-use crate::commands::analyze_code::Report;
-use crate::commands::analyze_code::markup::escape;
+use crate::commands::analyze_code::CodeReport;
+use crate::commands::analyze_code::html_escape::escape;
 use aiex_analysis::dependencies::Dependency;
 use aiex_analysis::findings::Severity;
 use aiex_analysis::metrics::ModuleMetrics;
@@ -13,7 +13,7 @@ pub(super) const ROWS_MAX: usize = 3_000;
 
 /// One module of the table.
 #[derive(Debug)]
-pub(super) struct Row<'a> {
+pub(super) struct ModuleRow<'a> {
     pub(super) metrics: &'a ModuleMetrics,
     /// Errors, warnings and hints.
     pub(super) findings: [usize; 3],
@@ -28,13 +28,13 @@ pub(super) struct Row<'a> {
 /// All modules, those first that need attention, tests last.
 #[derive(Debug)]
 pub(super) struct Listing<'a> {
-    pub(super) rows: Vec<Row<'a>>,
+    pub(super) rows: Vec<ModuleRow<'a>>,
     /// Places in `rows`; of several modules with one name the first.
     places: BTreeMap<&'a str, usize>,
 }
 
 impl<'a> Listing<'a> {
-    pub(super) fn new(report: &'a Report, dependencies: &'a [Dependency], root: &str) -> Self {
+    pub(super) fn new(report: &'a CodeReport, dependencies: &'a [Dependency], root: &str) -> Self {
         let mut findings: BTreeMap<(&str, &str), [usize; 3]> = BTreeMap::new();
         for finding in &report.findings {
             let counts = findings
@@ -47,7 +47,7 @@ impl<'a> Listing<'a> {
             }] += 1;
         }
         let modules = report.modules.iter().map(|line| &line.metrics);
-        let rows = modules.map(|metrics| Row {
+        let rows = modules.map(|metrics| ModuleRow {
             is_drawn: !is_test(&metrics.path, root) && !metrics.path.ends_with("mix.exs"),
             findings: findings
                 .get(&(metrics.path.as_str(), metrics.module.as_str()))
@@ -58,7 +58,7 @@ impl<'a> Listing<'a> {
             uses: BTreeSet::new(),
             used_by: BTreeSet::new(),
         });
-        let mut rows: Vec<Row<'a>> = rows.collect();
+        let mut rows: Vec<ModuleRow<'a>> = rows.collect();
         rows.sort_by_key(|row| {
             let [errors, warnings, _] = row.findings;
             (
@@ -85,7 +85,7 @@ impl<'a> Listing<'a> {
     }
 
     /// The row of a module by its name.
-    pub(super) fn row(&self, module: &str) -> Option<&Row<'a>> {
+    pub(super) fn row(&self, module: &str) -> Option<&ModuleRow<'a>> {
         self.rows.get(*self.places.get(module)?)
     }
 

@@ -1,7 +1,7 @@
 //! The table of modules, and one of tests.
 
-use super::listing::{Listing, ROWS_MAX, Row};
-use crate::commands::analyze_code::markup::{count, escape, number};
+use super::listing::{Listing, ModuleRow, ROWS_MAX};
+use crate::commands::analyze_code::html_escape::{count, escape, number};
 use std::fmt::Write as _;
 
 const HEADINGS: [(&str, &str); 9] = [
@@ -46,7 +46,7 @@ pub(super) fn html(listing: &Listing<'_>) -> String {
     text
 }
 
-fn table(rows: &[Row<'_>], first: usize, listing: &Listing<'_>) -> String {
+fn table(rows: &[ModuleRow<'_>], first: usize, listing: &Listing<'_>) -> String {
     let headings = HEADINGS.map(|(name, title)| match title {
         "" => format!("<th scope=\"col\">{name}</th>"),
         title => format!("<th scope=\"col\"><abbr title=\"{title}\">{name}</abbr></th>"),
@@ -66,7 +66,7 @@ fn table(rows: &[Row<'_>], first: usize, listing: &Listing<'_>) -> String {
     )
 }
 
-fn row(row: &Row<'_>, place: usize, most: u32, listing: &Listing<'_>) -> String {
+fn row(row: &ModuleRow<'_>, place: usize, most: u32, listing: &Listing<'_>) -> String {
     let metrics = row.metrics;
     let name = format!(
         "<code>{}</code><span class=\"place\">{}:{}</span>",

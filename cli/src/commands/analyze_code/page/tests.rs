@@ -24,7 +24,7 @@ fn written(files: &[(&str, &str)]) -> String {
     let mut sources = Sources::default();
     sources.files.extend(files);
     let (report, graph) = analyse(&sources, 1, false);
-    let subject = Subject {
+    let subject = PageHeader {
         project: "a <shop>".to_owned(),
         part: String::new(),
         path: ".".to_owned(),

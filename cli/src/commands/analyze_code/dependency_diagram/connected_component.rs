@@ -1,12 +1,12 @@
 //! Modules that arrows connect, placed: rows, columns, and the lines between them.
 
+use super::canvas::{ArrowHead, BESIDE, BETWEEN, Curve, Framed, HEAD, SHEET_MAX, Sheet};
 use super::columns::{Pull, place};
-use super::items::{BOX_HEIGHT, Items, Placed};
+use super::crossing_reduction;
+use super::edge_routing::{Lines, Spot};
 use super::layers::rows;
-use super::lines::{Lines, Spot};
-use super::order;
+use super::nodes::{BOX_HEIGHT, Items, Placed};
 use super::ports::Ports;
-use super::sheet::{BESIDE, BETWEEN, Curve, Framed, HEAD, Head, SHEET_MAX, Sheet};
 
 /// Widths that the boxes of one row may take together. The first is taken with which the sheet is narrow enough.
 const ROWS_MAX: [f64; 4] = [1_000.0, 860.0, 720.0, 600.0];
@@ -14,7 +14,7 @@ const ROWS_MAX: [f64; 4] = [1_000.0, 860.0, 720.0, 600.0];
 const LINE: f64 = 14.0;
 
 /// One connected part, its lines and where everything stands.
-pub(super) struct Part<'a> {
+pub(super) struct Component<'a> {
     whole: &'a Items,
     lines: Lines,
     /// Middle of each spot, and the room it takes.
@@ -22,7 +22,7 @@ pub(super) struct Part<'a> {
     room: Vec<f64>,
 }
 
-impl<'a> Part<'a> {
+impl<'a> Component<'a> {
     /// Tries narrower rows until the sheet is narrow enough, and takes the narrowest.
     pub(super) fn new(whole: &'a Items) -> Self {
         let mut best = placed(whole, ROWS_MAX[0]);
@@ -101,7 +101,7 @@ impl<'a> Part<'a> {
             if last == piece.line.to {
                 match sheet.heads.iter_mut().find(|head| head.line == piece.line) {
                     Some(head) => head.nodes.extend(&nodes),
-                    None => sheet.heads.push(Head {
+                    None => sheet.heads.push(ArrowHead {
                         tip: *tip,
                         line: piece.line,
                         nodes: nodes.clone(),
@@ -178,7 +178,7 @@ impl<'a> Part<'a> {
 }
 
 /// Finds rows, their order and the middle of each spot.
-fn placed(whole: &Items, row_max: f64) -> Part<'_> {
+fn placed(whole: &Items, row_max: f64) -> Component<'_> {
     let Items { items, arrows, .. } = whole;
     let widths: Vec<f64> = items.iter().map(|item| item.width + BESIDE).collect();
     let downwards = arrows.iter().map(|arrow| match arrow.upwards {
@@ -188,7 +188,7 @@ fn placed(whole: &Items, row_max: f64) -> Part<'_> {
     let downwards: Vec<(usize, usize)> = downwards.collect();
     let mut lines = Lines::new(&rows(&widths, &downwards, row_max), arrows);
     let links = lines.links();
-    order::improve(&mut lines.rows, &links);
+    crossing_reduction::improve(&mut lines.rows, &links);
     let room = lines.spots.iter().map(|spot| match spot {
         Spot::Item(item) => items[*item].width + BESIDE,
         Spot::Passing(_) => LINE,
@@ -207,7 +207,7 @@ fn placed(whole: &Items, row_max: f64) -> Part<'_> {
     let left = x.iter().zip(&room).map(|(x, room)| x - drawn(*room) / 2.0);
     let left = left.fold(f64::INFINITY, f64::min);
     let x = x.iter().map(|x| x - left).collect();
-    Part {
+    Component {
         whole,
         lines,
         x,

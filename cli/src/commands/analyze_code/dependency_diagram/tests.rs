@@ -1,9 +1,9 @@
 //! Pictures of made-up projects: everything readable, nothing on top of another, arrows where they belong.
 
+use super::canvas::Sheet;
+use super::collapse_namespaces::{OTHERS, between, groups};
 use super::cycles::{closing, named, parts};
-use super::items::Placed;
-use super::joined::{OTHERS, between, groups};
-use super::sheet::Sheet;
+use super::nodes::Placed;
 use super::*;
 
 /// Made-up projects of each test; a failure names its seed.
@@ -87,7 +87,7 @@ fn depth(placed: &Placed, (x, y): (f64, f64)) -> f64 {
         x - placed.left,
         placed.left + placed.width - x,
         y - placed.top,
-        placed.top + items::BOX_HEIGHT - y,
+        placed.top + nodes::BOX_HEIGHT - y,
     ];
     sides.into_iter().fold(f64::INFINITY, f64::min)
 }
@@ -105,7 +105,7 @@ fn boxes_never_overlap_and_lines_never_cross_them() {
             for other in &sheet.boxes[number + 1..] {
                 let beside =
                     one.left + one.width <= other.left || other.left + other.width <= one.left;
-                let above = (one.top - other.top).abs() >= items::BOX_HEIGHT;
+                let above = (one.top - other.top).abs() >= nodes::BOX_HEIGHT;
                 assert!(beside || above, "seed {seed}: {one:?} and {other:?}");
             }
         }

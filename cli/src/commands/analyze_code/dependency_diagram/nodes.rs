@@ -18,7 +18,7 @@ const STRETCH_MAX: f64 = 0.35;
 
 /// Why modules share a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Frame {
+pub(super) enum GroupReason {
     /// They all lead to each other.
     Knot,
     /// They are connected with the same others.
@@ -37,7 +37,7 @@ pub(super) struct Placed {
 
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Item {
-    pub(super) frame: Option<Frame>,
+    pub(super) frame: Option<GroupReason>,
     /// Boxes with their places inside.
     pub(super) boxes: Vec<Placed>,
     pub(super) width: f64,
@@ -84,7 +84,7 @@ impl Items {
     }
 
     /// Puts items with one mark into a frame; `None` stays as it is. Arrows inside are gone, those outside are joined.
-    pub(super) fn framed(self, marks: &[Option<usize>], frame: Frame) -> Self {
+    pub(super) fn framed(self, marks: &[Option<usize>], frame: GroupReason) -> Self {
         let mut place: Vec<usize> = Vec::new();
         let mut known = BTreeMap::new();
         let mut groups: Vec<Vec<Item>> = Vec::new();
@@ -135,12 +135,12 @@ impl Items {
 
 impl Item {
     /// Several items in one frame; a single one stays what it is.
-    fn joined(mut group: Vec<Self>, frame: Frame) -> Self {
+    fn joined(mut group: Vec<Self>, frame: GroupReason) -> Self {
         if let [only] = group.as_mut_slice() {
             return std::mem::take(only);
         }
         let boxes: Vec<Placed> = group.into_iter().flat_map(|item| item.boxes).collect();
-        let top = if frame == Frame::Knot {
+        let top = if frame == GroupReason::Knot {
             HEADING
         } else {
             PADDING

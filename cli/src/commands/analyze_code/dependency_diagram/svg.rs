@@ -1,10 +1,10 @@
 //! A sheet as SVG. Colours come from the page's stylesheet.
 
-use super::items::{BOX_HEIGHT, Frame, Placed};
+use super::canvas::{ArrowHead, Curve, Framed, HEAD, Sheet};
 use super::labels::{LARGE, SMALL};
-use super::sheet::{Curve, Framed, HEAD, Head, Sheet};
+use super::nodes::{BOX_HEIGHT, GroupReason, Placed};
 use super::{Arrow, Node};
-use crate::commands::analyze_code::markup::escape;
+use crate::commands::analyze_code::html_escape::escape;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
@@ -76,7 +76,7 @@ fn curve(text: &mut String, curve: &Curve) {
     );
 }
 
-fn head(text: &mut String, head: &Head) {
+fn head(text: &mut String, head: &ArrowHead) {
     let (x, y) = head.tip;
     let class = classes("head", head.line.in_cycle, &head.nodes);
     let back = if head.line.upwards { HEAD } else { -HEAD };
@@ -95,7 +95,7 @@ fn frame(text: &mut String, frame: &Framed) {
         boxes,
         ..
     } = frame;
-    let is_knot = frame.kind == Frame::Knot;
+    let is_knot = frame.kind == GroupReason::Knot;
     let class = if is_knot { "frame knot" } else { "frame" };
     let _infallible = writeln!(
         text,

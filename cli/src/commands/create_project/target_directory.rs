@@ -8,7 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 /// A free place.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Site {
+pub(super) struct TargetDirectory {
     /// The project's directory; may not exist yet.
     pub(super) directory: PathBuf,
     /// Whether that is the working directory.
@@ -19,7 +19,7 @@ pub(super) struct Site {
     pub(super) app: String,
 }
 
-impl Site {
+impl TargetDirectory {
     /// Looks at the place that a person named.
     ///
     /// # Errors

@@ -2,22 +2,22 @@
 //!
 //! From arrows to rows (`layers`), lines between them (`lines`), their order (`order`) and places (`columns`, `part`, `sheet`), and to SVG.
 
+mod canvas;
+pub(super) mod collapse_namespaces;
 mod columns;
+mod connected_component;
+mod crossing_reduction;
 pub(super) mod cycles;
-mod items;
-pub(super) mod joined;
+mod edge_reduction;
+mod edge_routing;
 mod labels;
 mod layers;
-mod lines;
-mod order;
-mod part;
+mod nodes;
 mod ports;
-mod sheet;
-mod simpler;
 mod svg;
 
-use items::Frame;
-use sheet::Sheet;
+use canvas::Sheet;
+use nodes::GroupReason;
 
 /// One module, or one name for several.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -63,8 +63,8 @@ impl<'a> Picture<'a> {
         Self {
             left_out: sheet.shortcuts,
             has_cycles: sheet.heads.iter().any(|head| head.line.in_cycle),
-            has_knots: has(Frame::Knot),
-            has_frames: has(Frame::Alike),
+            has_knots: has(GroupReason::Knot),
+            has_frames: has(GroupReason::Alike),
             sheet,
             nodes,
             arrows,

@@ -1,7 +1,7 @@
 //! Where lines touch the boxes: side by side, in the order of their other ends.
 
-use super::lines::{Line, Lines, Piece, Spot};
-use super::sheet::BESIDE;
+use super::canvas::BESIDE;
+use super::edge_routing::{EdgeBundle, EdgeSegment, Lines, Spot};
 
 /// Room between the lines at one side of a box.
 const BETWEEN: f64 = 11.0;
@@ -17,7 +17,7 @@ pub(super) struct Ports {
 /// Pieces that touch a box at one place.
 struct Port {
     /// Set when they end here in one head.
-    head: Option<Line>,
+    head: Option<EdgeBundle>,
     pieces: Vec<usize>,
 }
 
@@ -53,9 +53,9 @@ impl Ports {
 }
 
 /// The ports at the lower or upper side of a box, from the left.
-fn at(spot: usize, below: bool, pieces: &[Piece], x: &[f64]) -> Vec<Port> {
+fn at(spot: usize, below: bool, pieces: &[EdgeSegment], x: &[f64]) -> Vec<Port> {
     let mut ports: Vec<Port> = Vec::new();
-    let own = |piece: &Piece| if below { piece.upper } else { piece.lower };
+    let own = |piece: &EdgeSegment| if below { piece.upper } else { piece.lower };
     for (number, piece) in pieces.iter().enumerate().filter(|(_, it)| own(it) == spot) {
         let head = (piece.line.to == spot).then_some(piece.line);
         match ports

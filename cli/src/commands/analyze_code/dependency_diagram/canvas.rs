@@ -1,8 +1,8 @@
 //! Boxes, curves and heads with their places. What is not connected stands side by side.
 
-use super::items::{Frame, Items, Placed};
-use super::lines::Line;
-use super::part::Part;
+use super::connected_component::Component;
+use super::edge_routing::EdgeBundle;
+use super::nodes::{GroupReason, Items, Placed};
 use super::{Arrow, Node};
 
 /// Widest sheet that a page shows in full.
@@ -18,7 +18,7 @@ pub(super) const HEAD: f64 = 7.0;
 /// A frame around several modules.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Framed {
-    pub(super) kind: Frame,
+    pub(super) kind: GroupReason,
     pub(super) left: f64,
     pub(super) top: f64,
     pub(super) width: f64,
@@ -37,9 +37,9 @@ pub(super) struct Curve {
 
 /// The end of a line at a box.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Head {
+pub(super) struct ArrowHead {
     pub(super) tip: (f64, f64),
-    pub(super) line: Line,
+    pub(super) line: EdgeBundle,
     pub(super) nodes: Vec<usize>,
 }
 
@@ -52,7 +52,7 @@ pub(super) struct Sheet {
     pub(super) boxes: Vec<Placed>,
     pub(super) frames: Vec<Framed>,
     pub(super) curves: Vec<Curve>,
-    pub(super) heads: Vec<Head>,
+    pub(super) heads: Vec<ArrowHead>,
 }
 
 impl Sheet {
@@ -64,7 +64,10 @@ impl Sheet {
             ..Self::default()
         };
         let parts = connected(&whole);
-        let mut parts = parts.iter().map(|part| Part::new(part).sheet()).peekable();
+        let mut parts = parts
+            .iter()
+            .map(|part| Component::new(part).sheet())
+            .peekable();
         while let Some(first) = parts.next() {
             let mut width = first.width;
             let mut shelf = vec![first];

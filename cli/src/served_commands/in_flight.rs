@@ -1,6 +1,6 @@
 //! The requests that run: how many may, and how a client reaches one of them.
 
-use crate::approval::{Answer, Person};
+use crate::approval::{ApprovalChoice, Person};
 use crate::error::Error;
 use crate::interrupt::Interrupt;
 use aiex_proto::code::ErrorCode;
@@ -27,16 +27,16 @@ pub(crate) struct InFlight {
 
 #[derive(Debug, Default)]
 struct State {
-    lines: HashMap<String, Line>,
+    lines: HashMap<String, RequestChannel>,
     /// Requests that have given up their place and still write their last line.
     leaving: usize,
 }
 
 /// The line to one request.
 #[derive(Debug)]
-struct Line {
+struct RequestChannel {
     cancels: watch::Sender<u32>,
-    answers: Sender<Answer>,
+    answers: Sender<ApprovalChoice>,
 }
 
 /// The place of one request; free again when dropped.
@@ -45,7 +45,7 @@ pub(crate) struct Running {
     id: String,
     in_flight: InFlight,
     cancels: watch::Receiver<u32>,
-    answers: Arc<Mutex<Receiver<Answer>>>,
+    answers: Arc<Mutex<Receiver<ApprovalChoice>>>,
 }
 
 impl InFlight {
@@ -72,7 +72,7 @@ impl InFlight {
         }
         let (cancels, cancelled) = watch::channel(0);
         let (answers, answered) = channel();
-        lines.insert(key.clone(), Line { cancels, answers });
+        lines.insert(key.clone(), RequestChannel { cancels, answers });
         Ok(Running {
             id: key,
             in_flight: self.clone(),
@@ -89,11 +89,11 @@ impl InFlight {
     }
 
     pub(crate) fn cancel_all(&self) {
-        self.state().lines.values().for_each(Line::cancel);
+        self.state().lines.values().for_each(RequestChannel::cancel);
     }
 
     /// Hands an answer to a request; false when it is not running.
-    pub(crate) fn answer(&self, id: &Value, answer: Answer) -> bool {
+    pub(crate) fn answer(&self, id: &Value, answer: ApprovalChoice) -> bool {
         let state = self.state();
         let line = state.lines.get(&id.to_string());
         line.is_some_and(|line| line.answers.send(answer).is_ok())
@@ -139,7 +139,7 @@ impl State {
     }
 }
 
-impl Line {
+impl RequestChannel {
     fn cancel(&self) {
         self.cancels.send_modify(|times| *times += 1);
     }

@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::invocation::Workplace;
 use crate::output::Output;
 use crate::project::tree::{self, SourceFile, Tree};
-use crate::state::ProjectState;
+use crate::project_state::ProjectState;
 use aiex_analysis::TRACED_CALLS_PATH;
 use aiex_client::Client;
 use aiex_proto::code::ErrorCode;
@@ -48,7 +48,15 @@ pub(crate) async fn send_sources(
             .iter()
             .filter_map(|hash| hash.as_ref().try_into().ok())
             .collect();
-        if upload(client, Places::new(workplace), &tree.files, missing, output).await? {
+        if upload(
+            client,
+            SourceLocations::new(workplace),
+            &tree.files,
+            missing,
+            output,
+        )
+        .await?
+        {
             return Ok(reply.workspace_id);
         }
     }
@@ -88,12 +96,12 @@ fn traced_calls(state: &ProjectState) -> Option<SourceFile> {
 
 /// Where the contents of files are read.
 #[derive(Debug, Clone)]
-struct Places {
+struct SourceLocations {
     root: PathBuf,
     traced_calls: PathBuf,
 }
 
-impl Places {
+impl SourceLocations {
     fn new(workplace: &Workplace) -> Self {
         Self {
             root: workplace.project.root.clone(),
@@ -113,7 +121,7 @@ impl Places {
 /// Sends the missing contents; false when a file changed since it was hashed.
 async fn upload(
     client: &Client,
-    places: Places,
+    places: SourceLocations,
     files: &[SourceFile],
     mut missing: HashSet<[u8; 32]>,
     output: &Output,
@@ -140,7 +148,7 @@ async fn upload(
     Ok(true)
 }
 
-fn read_batch(places: &Places, batch: &[SourceFile]) -> Option<Vec<FileContent>> {
+fn read_batch(places: &SourceLocations, batch: &[SourceFile]) -> Option<Vec<FileContent>> {
     let mut contents = Vec::with_capacity(batch.len());
     for file in batch {
         let content = tree::read(&places.of(&file.path)).ok()?;
@@ -236,7 +244,7 @@ mod tests {
             hash: *blake3::hash(b"one").as_bytes(),
             size_bytes: 3,
         };
-        let places = Places {
+        let places = SourceLocations {
             root: dir.path().to_owned(),
             traced_calls: PathBuf::new(),
         };

@@ -1,7 +1,7 @@
 //! Directories that were moved are known again, so that what is remembered of a project goes with it.
 
 use crate::error::Error;
-use crate::state::replace_file;
+use crate::project_state::replace_file;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -19,7 +19,7 @@ const NAMES_MAX: usize = 16;
 
 /// Where a project is, and what it was called there.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Place {
+pub(super) struct ProjectLocation {
     root: PathBuf,
     directory: Directory,
     pub(super) names: Vec<String>,
@@ -46,7 +46,7 @@ impl Directory {
     }
 }
 
-impl Place {
+impl ProjectLocation {
     /// What was noted in a state directory about the project at `root`, or about the place that it was moved from.
     pub(super) fn read(state_dir: &Path, root: &Path) -> Option<Self> {
         let place = read(state_dir)?;
@@ -97,6 +97,6 @@ pub(super) fn take_over(from: &Path, to: &Path) {
     }
 }
 
-fn read(state_dir: &Path) -> Option<Place> {
+fn read(state_dir: &Path) -> Option<ProjectLocation> {
     serde_json::from_slice(&fs::read(state_dir.join(PLACE_FILE)).ok()?).ok()
 }

@@ -2,7 +2,7 @@
 
 use super::in_flight::Running;
 use super::*;
-use crate::approval::Answer;
+use crate::approval::ApprovalChoice;
 use serde_json::json;
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ fn places_are_limited_and_free_again() {
     assert_eq!(full.code(), "limit_reached");
     running.pop();
     let last = in_flight.begin(&json!("more")).expect("a free place");
-    let answer = Answer {
+    let answer = ApprovalChoice {
         call_id: "c".into(),
         words: "yes".into(),
     };

@@ -9,12 +9,12 @@ pub(super) enum Spot {
     /// A module or a knot. They have the first numbers.
     Item(usize),
     /// A line passes here.
-    Passing(Line),
+    Passing(EdgeBundle),
 }
 
 /// All arrows to one module that look alike are one line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Line {
+pub(super) struct EdgeBundle {
     pub(super) to: usize,
     pub(super) upwards: bool,
     pub(super) in_cycle: bool,
@@ -22,10 +22,10 @@ pub(super) struct Line {
 
 /// A piece of a line between two rows that follow each other; spots by their number.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Piece {
+pub(super) struct EdgeSegment {
     pub(super) upper: usize,
     pub(super) lower: usize,
-    pub(super) line: Line,
+    pub(super) line: EdgeBundle,
     /// Arrows that run over it, by their place in the list.
     pub(super) arrows: Vec<usize>,
 }
@@ -36,7 +36,7 @@ pub(super) struct Lines {
     pub(super) spots: Vec<Spot>,
     /// Numbers of spots, row by row from the top.
     pub(super) rows: Vec<Vec<usize>>,
-    pub(super) pieces: Vec<Piece>,
+    pub(super) pieces: Vec<EdgeSegment>,
 }
 
 impl Lines {
@@ -51,10 +51,10 @@ impl Lines {
             lines.spots.push(Spot::Item(module));
         }
         let mut passing = BTreeMap::new();
-        let mut pieces: BTreeMap<(usize, usize, Line), Vec<usize>> = BTreeMap::new();
+        let mut pieces: BTreeMap<(usize, usize, EdgeBundle), Vec<usize>> = BTreeMap::new();
         for (number, arrow) in arrows.iter().enumerate() {
             let (start, end) = (rows[arrow.from], rows[arrow.to]);
-            let line = Line {
+            let line = EdgeBundle {
                 to: arrow.to,
                 upwards: arrow.upwards,
                 in_cycle: arrow.in_cycle,
@@ -84,7 +84,7 @@ impl Lines {
         }
         let pieces = pieces
             .into_iter()
-            .map(|((upper, lower, line), arrows)| Piece {
+            .map(|((upper, lower, line), arrows)| EdgeSegment {
                 upper,
                 lower,
                 line,

@@ -2,7 +2,7 @@
 
 use super::Arrow;
 use super::cycles::{closing, parts};
-use super::items::{Frame, Items};
+use super::nodes::{GroupReason, Items};
 use std::collections::BTreeMap;
 
 /// Arrows among modules that lead to each other; with more of them they are a knot.
@@ -46,7 +46,7 @@ impl Items {
             .iter()
             .map(|part| (inner[*part] > KNOT_ARROWS).then_some(*part));
         let marks: Vec<Option<usize>> = marks.collect();
-        self.framed(&marks, Frame::Knot)
+        self.framed(&marks, GroupReason::Knot)
     }
 
     /// Frames around modules that are connected with the same others.
@@ -72,7 +72,7 @@ impl Items {
         for (number, group) in groups.enumerate() {
             group.iter().for_each(|item| marks[*item] = Some(number));
         }
-        self.framed(&marks, Frame::Alike)
+        self.framed(&marks, GroupReason::Alike)
     }
 }
 

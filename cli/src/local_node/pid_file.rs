@@ -2,7 +2,7 @@
 
 use super::settings::Settings;
 use crate::error::Error;
-use crate::state::replace_file;
+use crate::project_state::replace_file;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::Path;
