@@ -26,10 +26,10 @@ use crate::{
 /// [`Error::Unavailable`].
 #[derive(Clone)]
 pub struct Handle {
-    inner: Arc<Inner>,
+    inner: Arc<HandleState>,
 }
 
-struct Inner {
+struct HandleState {
     node: NodeId,
     cluster: Uuid,
     // Outlives the node, so that whoever holds the handle can still say where a key belongs.
@@ -63,7 +63,7 @@ pub struct ClusterStatus {
 impl Handle {
     pub(crate) fn new(local: Arc<LocalNode>) -> Self {
         Self {
-            inner: Arc::new(Inner {
+            inner: Arc::new(HandleState {
                 node: local.node,
                 cluster: local.cluster,
                 table: local.watch_table(),

@@ -48,7 +48,7 @@ pub(crate) enum MetadataCommand {
     /// Sets or removes a registry entry.
     Register(Registration),
     /// Changes the quota ledger, which gives answers of its own.
-    Quota(quota::Entry),
+    Quota(quota::QuotaEntry),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

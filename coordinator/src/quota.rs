@@ -19,7 +19,7 @@ use bytes::Bytes;
 pub(crate) use admission::Admission;
 pub(crate) use lease_refresh::{refresh_leases, refresh_limits, watch_limits};
 pub(crate) use ledger_clock::run_ledger_clock;
-pub(crate) use ledger_state::{Entry, apply, read_usage};
+pub(crate) use ledger_state::{QuotaEntry, apply, read_usage};
 pub use running_sums::{Addition, SUMS_PER_ADDITION, SUMS_READ_MAX, Sum};
 
 use crate::{Error, Handle, group_factory::METADATA, local_node::LocalNode, metadata};
@@ -259,16 +259,18 @@ async fn propose(local: &Arc<LocalNode>, command: &LedgerCommand) -> Result<Ledg
 
 /// Returns a number above all that were returned before, in the whole cluster.
 async fn next_number(local: &Arc<LocalNode>) -> Result<u64, Error> {
-    let answer = local.propose_once(METADATA, entry(Entry::Draw)?).await?;
+    let answer = local
+        .propose_once(METADATA, entry(QuotaEntry::Draw)?)
+        .await?;
     let number = answer[..].try_into().map(u64::from_be_bytes);
     number.map_err(|_| aiex_quota::Error::Unreadable.into())
 }
 
 fn encode(command: &LedgerCommand) -> Result<Bytes, Error> {
-    entry(Entry::Change(command.encode()))
+    entry(QuotaEntry::Change(command.encode()))
 }
 
-fn entry(entry: Entry) -> Result<Bytes, Error> {
+fn entry(entry: QuotaEntry) -> Result<Bytes, Error> {
     let encoded = postcard::to_stdvec(&metadata::MetadataCommand::Quota(entry));
     encoded.map(Bytes::from).map_err(|e| Error::Storage {
         reason: format!("a change of the quota cannot be written: {e}"),

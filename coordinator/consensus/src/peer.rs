@@ -130,10 +130,10 @@ struct Peer {
 /// The running peer link of a node. Cheap to clone; all clones are the same link.
 #[derive(Clone)]
 pub struct PeerLink {
-    inner: Arc<Inner>,
+    inner: Arc<LinkState>,
 }
 
-struct Inner {
+struct LinkState {
     config: PeerConfig,
     address: SocketAddr,
     groups: Arc<LocalGroups>,
@@ -161,7 +161,7 @@ impl PeerLink {
         let address = listener.local_addr().map_err(|e| failed(&e))?;
         // Found out here, not at the first connection.
         config.security.endpoint("localhost:1")?;
-        let inner = Inner {
+        let inner = LinkState {
             address,
             groups: Arc::default(),
             peers: Mutex::default(),

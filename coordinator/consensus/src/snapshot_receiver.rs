@@ -44,7 +44,7 @@ struct Transfer {
 }
 
 #[derive(Default)]
-struct Slot {
+struct ReceiverState {
     /// The newest generation that was begun, so that none is used twice while one is being adopted.
     newest: u32,
     transfer: Option<Transfer>,
@@ -55,7 +55,7 @@ struct Slot {
 pub(crate) struct SnapshotReceiver {
     group: GroupId,
     state: Arc<dyn StateStore>,
-    slot: Mutex<Slot>,
+    slot: Mutex<ReceiverState>,
 }
 
 impl SnapshotReceiver {
@@ -72,7 +72,7 @@ impl SnapshotReceiver {
         self.state.never_blocks()
     }
 
-    fn slot(&self) -> MutexGuard<'_, Slot> {
+    fn slot(&self) -> MutexGuard<'_, ReceiverState> {
         self.slot.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

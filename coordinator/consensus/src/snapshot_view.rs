@@ -14,7 +14,7 @@ const CHUNK_BYTES: usize = if cfg!(test) { 32 << 10 } else { 1 << 20 };
 
 /// A chunk of a state, in key order.
 #[derive(Debug)]
-pub(crate) struct Chunk {
+pub(crate) struct StateChunk {
     /// For [`aiex_storage::state::decode_chunk`].
     pub(crate) packed: Vec<u8>,
     /// Size before packing, without overhead.
@@ -25,7 +25,7 @@ pub(crate) struct Chunk {
 
 struct ChunkRequest {
     after: Option<Vec<u8>>,
-    reply: oneshot::Sender<Result<Option<Chunk>, Error>>,
+    reply: oneshot::Sender<Result<Option<StateChunk>, Error>>,
 }
 
 /// The handle of a view.
@@ -60,7 +60,7 @@ impl SnapshotView {
     }
 
     /// Returns the chunk behind key `after`, the first one for `None`; nothing when there is no more.
-    pub(crate) async fn chunk(&self, after: Option<Vec<u8>>) -> Result<Option<Chunk>, Error> {
+    pub(crate) async fn chunk(&self, after: Option<Vec<u8>>) -> Result<Option<StateChunk>, Error> {
         let (reply, answer) = oneshot::channel();
         let ordered = self.requests.send(ChunkRequest { after, reply }).await;
         ordered.map_err(|_| closed())?;
@@ -79,14 +79,14 @@ impl SnapshotViewTask {
     }
 }
 
-fn read(view: &dyn KeyValueReader, after: Option<Vec<u8>>) -> Result<Option<Chunk>, Error> {
+fn read(view: &dyn KeyValueReader, after: Option<Vec<u8>>) -> Result<Option<StateChunk>, Error> {
     // The next possible key is the same one with a zero byte more.
     let from = after.map_or_else(Vec::new, |key| [&key[..], &[0]].concat());
     let pairs = view.page(&from, CHUNK_BYTES)?;
     let Some((last, _)) = pairs.last() else {
         return Ok(None);
     };
-    Ok(Some(Chunk {
+    Ok(Some(StateChunk {
         packed: encode_chunk(&pairs)?,
         plain_bytes: pairs.iter().map(|(k, v)| k.len() + v.len()).sum(),
         last: last.clone(),

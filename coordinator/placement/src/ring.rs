@@ -40,9 +40,9 @@ impl Hash for VirtualNode {
     }
 }
 
-struct Key<'a>(&'a [u8]);
+struct RingKey<'a>(&'a [u8]);
 
-impl Hash for Key<'_> {
+impl Hash for RingKey<'_> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         state.write(self.0);
     }
@@ -87,7 +87,7 @@ impl Ring {
         // `len - 1` replicas means the whole ring once; `len` would repeat the first.
         let walk = self
             .ring
-            .get_with_replicas(&Key(key), self.ring.len().saturating_sub(1))
+            .get_with_replicas(&RingKey(key), self.ring.len().saturating_sub(1))
             .unwrap_or_default();
         let mut met = Vec::with_capacity(self.node_count);
         for virtual_node in walk {

@@ -2,18 +2,18 @@
 //!
 //! `AIEX_SEED` names the first seed and `AIEX_SEEDS` how many are played; without them the same few are, every time.
 
-mod dice;
 mod faults;
-mod ideal;
 pub(crate) mod ledger_fixture;
 mod load;
 mod node;
-mod world;
+mod oracle;
+mod seeded_random;
+mod simulated_cluster;
 
-use dice::Dice;
 use faults::{Fault, Trouble};
 use load::Load;
-use world::World;
+use seeded_random::Dice;
+use simulated_cluster::World;
 
 use std::{collections::BTreeMap, time::Instant};
 

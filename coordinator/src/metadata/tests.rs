@@ -189,12 +189,15 @@ fn quota_has_its_own_records_answers_and_numbers() {
     let mut map = Map::default();
     put(&mut map, "a", None, Some("1"), "r1");
     let others = map.0.clone();
-    let send = |map: &mut Map, entry: quota::Entry| {
+    let send = |map: &mut Map, entry: quota::QuotaEntry| {
         let bytes = postcard::to_stdvec(&MetadataCommand::Quota(entry)).unwrap();
         MetadataStateMachine.apply(map, 1, &bytes)
     };
     for number in 1..=3_u64 {
-        assert_eq!(send(&mut map, quota::Entry::Draw), number.to_be_bytes());
+        assert_eq!(
+            send(&mut map, quota::QuotaEntry::Draw),
+            number.to_be_bytes()
+        );
     }
     let kind = LimitKind::Budget { cap: 10 };
     let limit = Limit {
@@ -207,7 +210,7 @@ fn quota_has_its_own_records_answers_and_numbers() {
             key: key.to_vec(),
             limit,
         };
-        let told = send(&mut map, quota::Entry::Change(set.encode()));
+        let told = send(&mut map, quota::QuotaEntry::Change(set.encode()));
         assert_eq!(LedgerReply::decode(&told), Ok(LedgerReply::Done));
     }
     let used = quota::read_usage(&map, None);
@@ -230,5 +233,5 @@ fn entries_of_older_releases_keep_their_meaning() {
         request_id: String::new(),
     };
     assert_eq!(first(&MetadataCommand::Register(registration)), 1);
-    assert_eq!(first(&MetadataCommand::Quota(quota::Entry::Draw)), 2);
+    assert_eq!(first(&MetadataCommand::Quota(quota::QuotaEntry::Draw)), 2);
 }

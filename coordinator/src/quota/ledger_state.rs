@@ -15,7 +15,7 @@ const NUMBER: &[u8] = b"qn";
 
 /// A quota entry of the metadata log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Entry {
+pub(crate) enum QuotaEntry {
     /// An encoded command of the ledger; the answer is the ledger's.
     Change(Vec<u8>),
     /// Returns a number above all that were returned before, as eight bytes: the id of a run, of a clock source or of a
@@ -49,16 +49,16 @@ impl RecordStore for BlobStatus<'_> {
     }
 }
 
-pub(crate) fn apply(tx: &mut dyn StateTx, entry: &Entry) -> Vec<u8> {
+pub(crate) fn apply(tx: &mut dyn StateTx, entry: &QuotaEntry) -> Vec<u8> {
     match entry {
-        Entry::Change(command) => Ledger::over(BlobStatus(tx)).apply_bytes(command),
-        Entry::Draw => {
+        QuotaEntry::Change(command) => Ledger::over(BlobStatus(tx)).apply_bytes(command),
+        QuotaEntry::Draw => {
             let last = tx.get(NUMBER).and_then(|number| number.try_into().ok());
             let next = last.map_or(0, u64::from_be_bytes) + 1;
             tx.put(NUMBER, &next.to_be_bytes());
             next.to_be_bytes().to_vec()
         }
-        Entry::Add(addition) => running_sums::apply(tx, addition),
+        QuotaEntry::Add(addition) => running_sums::apply(tx, addition),
     }
 }
 

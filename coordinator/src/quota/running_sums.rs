@@ -9,7 +9,7 @@ use aiex_consensus::{StateReader, StateTx};
 use aiex_quota::LedgerReply;
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, LEVEL, Quota, done, entry};
+use super::{LEVEL, Quota, QuotaEntry, done, entry};
 use crate::{Error, group_factory::METADATA};
 
 /// Most sums that one addition changes.
@@ -56,7 +56,7 @@ impl Quota {
         if local.table().feature_level < LEVEL {
             local.reach_level(LEVEL).await?;
         }
-        let added = entry(Entry::Add(addition.clone()))?;
+        let added = entry(QuotaEntry::Add(addition.clone()))?;
         done(LedgerReply::decode(
             &local.propose_once(METADATA, added).await?,
         )?)

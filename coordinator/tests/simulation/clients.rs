@@ -6,9 +6,9 @@ use rand::{Rng, rngs::StdRng, seq::IndexedRandom};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use crate::{
-    fate,
     node::Node,
     notes::{self, Book},
+    seeded_clock_and_random,
     trace::Trace,
 };
 
@@ -99,7 +99,7 @@ impl Clients {
         let mut clients = std::mem::take(&mut self.clients);
         for client in &mut clients {
             self.hear(client, trace);
-            if client.asked.is_none() && client.rested <= fate::now_ms() {
+            if client.asked.is_none() && client.rested <= seeded_clock_and_random::now_ms() {
                 ask(client, nodes, more, chance, trace);
             }
         }
@@ -107,7 +107,7 @@ impl Clients {
     }
 
     fn hear(&mut self, client: &mut Client, trace: &Trace) {
-        let now = fate::now_ms();
+        let now = seeded_clock_and_random::now_ms();
         let Some(asked) = &mut client.asked else {
             return;
         };
@@ -210,7 +210,7 @@ fn ask(client: &mut Client, nodes: &[Node], more: bool, chance: &mut StdRng, tra
             node.run(async move { tell(sender, notes::read(handle, book).await, Got::Book) });
         }
     }
-    let since = fate::now_ms();
+    let since = seeded_clock_and_random::now_ms();
     client.rested = since + chance.random_range(0..REST_MS);
     client.asked = Some(Asked {
         wish,

@@ -15,19 +15,19 @@
 #![allow(clippy::print_stdout, reason = "a run tells its parent what happened")]
 
 mod clients;
-mod fate;
+mod fault_schedule;
 mod network;
 mod node;
 mod notes;
-mod storm;
+mod seeded_clock_and_random;
+mod simulator;
 mod trace;
-mod world;
 
 use std::process::Command;
 
-use storm::Storm;
+use fault_schedule::Storm;
+use simulator::World;
 use tracing_subscriber::EnvFilter;
-use world::World;
 
 /// Names the seed of a process.
 const SEED: &str = "AIEX_SEED";
@@ -66,7 +66,7 @@ fn run() {
 }
 
 fn simulate(seed: u64) {
-    fate::begin(seed);
+    seeded_clock_and_random::begin(seed);
     // A panic anywhere in a node is a failure of the run; the runtime would keep it to itself.
     let tell = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

@@ -23,7 +23,7 @@ use tokio::{
     time::sleep,
 };
 
-use crate::{fate, network::Network, notes::Notes};
+use crate::{network::Network, notes::Notes, seeded_clock_and_random};
 
 /// Hosts of a run at most.
 pub(crate) const HOSTS: u8 = 5;
@@ -84,7 +84,9 @@ pub(crate) struct Life {
 impl Life {
     pub(crate) fn new() -> Self {
         let mut builder = Builder::new_current_thread();
-        builder.enable_time().on_thread_park(fate::idle);
+        builder
+            .enable_time()
+            .on_thread_park(seeded_clock_and_random::idle);
         // What comes from other threads has to wait for what is under way here.
         builder.global_queue_interval(u32::MAX);
         Self {
@@ -95,7 +97,7 @@ impl Life {
 
     /// Lives through a moment.
     pub(crate) fn go_on(&mut self) {
-        fate::live(&mut self.clock, |moment| {
+        seeded_clock_and_random::live(&mut self.clock, |moment| {
             // Timers end at full milliseconds, never early.
             let moment = moment.saturating_sub(Duration::from_micros(500));
             self.runtime.block_on(async { sleep(moment).await });
@@ -181,9 +183,9 @@ impl Node {
     pub(crate) fn live(&mut self) -> Option<Error> {
         let process = self.process.as_mut().filter(|_| !self.frozen)?;
         // Only a start and a stop have work for other threads.
-        fate::expect_blocking(process.running.is_none());
+        seeded_clock_and_random::expect_blocking(process.running.is_none());
         process.life.go_on();
-        fate::expect_blocking(false);
+        seeded_clock_and_random::expect_blocking(false);
         if let Some(starting) = process.starting.take_if(|task| task.is_finished()) {
             match process.life.runtime.block_on(starting).unwrap() {
                 Ok((handle, coordinator)) => {

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::fate;
+use crate::seeded_clock_and_random;
 
 /// Clones write into the same trace.
 #[derive(Clone, Default)]
@@ -17,7 +17,11 @@ impl Trace {
 
     /// Tells something worth reading.
     pub(crate) fn say(&self, line: impl AsRef<str>) {
-        let line = format!("{:>8} ms  {}", fate::now_ms(), line.as_ref());
+        let line = format!(
+            "{:>8} ms  {}",
+            seeded_clock_and_random::now_ms(),
+            line.as_ref()
+        );
         self.lock().update(line.as_bytes());
         println!("{line}");
     }
@@ -25,7 +29,7 @@ impl Trace {
     /// Notes what went over a wire.
     pub(crate) fn carried(&self, way: (u8, u8), bytes: &[u8]) {
         let mut hash = self.lock();
-        hash.update(&fate::now_ms().to_le_bytes());
+        hash.update(&seeded_clock_and_random::now_ms().to_le_bytes());
         hash.update(&[way.0, way.1]);
         hash.update(bytes);
     }

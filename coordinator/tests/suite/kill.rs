@@ -6,8 +6,8 @@ use aiex_coordinator::{Config, Coordinator};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::{
-    child::{Node, WRITERS, key},
     counter::{Counter, count_of},
+    node_process::{Node, WRITERS, key},
 };
 
 /// Kills on one and the same directory, one after another.

@@ -5,8 +5,8 @@ use std::{fs, path::Path, sync::Arc};
 use aiex_coordinator::{Config, Coordinator, Error};
 
 use crate::{
-    child::{Node, WRITERS, key},
     counter::{Counter, count_of},
+    node_process::{Node, WRITERS, key},
 };
 
 /// Runs a node until each writer has some acknowledged totals, and kills it.

@@ -7,12 +7,12 @@
 )]
 
 mod backup;
-mod child;
 mod cluster;
 mod counter;
 mod disk_full;
 mod kill;
 mod lost_files;
+mod node_process;
 mod one_node;
 mod quota;
 mod refusals;

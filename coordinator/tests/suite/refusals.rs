@@ -9,7 +9,7 @@ use std::{
 
 use aiex_coordinator::{Config, Coordinator, Error};
 
-use crate::{child::Node, counter::Counter};
+use crate::{counter::Counter, node_process::Node};
 
 async fn refused(dir: &std::path::Path) -> Error {
     match Coordinator::start(Config::new(dir), Arc::new(Counter)).await {

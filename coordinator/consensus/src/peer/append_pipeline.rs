@@ -16,16 +16,16 @@ use super::{
 };
 use crate::types::TypeConfig;
 
-type Answer = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+type AppendResponse = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 /// Sizes of the appends that have no answer yet.
 #[derive(Default)]
-struct Window {
+struct InFlightWindow {
     sizes: VecDeque<usize>,
     bytes: usize,
 }
 
-impl Window {
+impl InFlightWindow {
     fn open(&self) -> bool {
         self.sizes.len() < PIPELINE_APPENDS && self.bytes < PIPELINE_BYTES
     }
@@ -44,7 +44,7 @@ struct AppendPipeline<'a, S> {
     stream: AppendStream<'a>,
     /// Gone when it has ended.
     input: Option<S>,
-    window: Window,
+    window: InFlightWindow,
     /// When the last answer came, or nothing was left to wait for.
     heard: Instant,
 }
@@ -53,14 +53,14 @@ struct AppendPipeline<'a, S> {
 pub(super) fn run<'a, S>(
     stream: AppendStream<'a>,
     input: S,
-) -> impl Stream<Item = Answer> + Send + 'a
+) -> impl Stream<Item = AppendResponse> + Send + 'a
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
 {
     let run = AppendPipeline {
         stream,
         input: Some(input),
-        window: Window::default(),
+        window: InFlightWindow::default(),
         heard: Instant::now(),
     };
     stream::unfold(Some(run), |run| async move {
@@ -75,7 +75,7 @@ impl<S> AppendPipeline<'_, S>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
 {
-    async fn next(&mut self) -> Option<Answer> {
+    async fn next(&mut self) -> Option<AppendResponse> {
         match self.step().await {
             Ok(answer) => answer.map(Ok),
             Err(request_error) => Some(Err(unreachable(&request_error).into())),

@@ -88,12 +88,12 @@ pub(super) struct ConnectionHandle {
 }
 
 /// Removes a request from the pending ones when dropped.
-struct Slot<'a> {
+struct PendingGuard<'a> {
     pending: &'a PendingRequests,
     call: u64,
 }
 
-impl Drop for Slot<'_> {
+impl Drop for PendingGuard<'_> {
     fn drop(&mut self) {
         self.pending.remove(self.call);
     }
@@ -139,7 +139,7 @@ impl ConnectionHandle {
         let call = self.next.fetch_add(1, Ordering::Relaxed);
         let (sender, answer) = oneshot::channel();
         lock(&self.pending.0).insert(call, Waiter::Call(sender));
-        let _place = Slot {
+        let _place = PendingGuard {
             pending: &self.pending,
             call,
         };

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use aiex_placement::{GroupView, MAX_LAG, NodeId, Reconfiguration, ShardReport};
 
-use crate::dice::Dice;
+use crate::seeded_random::Dice;
 
 /// Entries that a leader writes in a tick, at most.
 const WRITES: u64 = 300;

@@ -12,7 +12,7 @@ use std::{
 
 use aiex_placement::{NodeId, NodeState};
 
-use crate::{dice::Dice, world::World};
+use crate::{seeded_random::Dice, simulated_cluster::World};
 
 /// Histories that are played unless told otherwise.
 const HISTORIES: u64 = 12;

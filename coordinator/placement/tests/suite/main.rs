@@ -2,15 +2,15 @@
 
 #![allow(clippy::unwrap_used, reason = "a test suite")]
 
-mod dice;
 mod group;
 mod history;
-mod world;
+mod seeded_random;
+mod simulated_cluster;
 
 use aiex_placement::{NodeId, NodeState};
 
 use history::Faults;
-use world::World;
+use simulated_cluster::World;
 
 /// A cluster of so many nodes, at rest.
 fn cluster(seed: u64, nodes: u64) -> World {

@@ -1,6 +1,6 @@
 //! What goes wrong between nodes and in them.
 
-use super::dice::Dice;
+use super::seeded_random::Dice;
 
 /// Something that is wrong for a while.
 #[derive(Clone, Copy, Debug)]

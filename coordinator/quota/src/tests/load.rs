@@ -1,6 +1,6 @@
 //! What clients ask for, and the oracles of the limits that bind them.
 
-use super::{dice::Dice, ideal::Ideal, node::Request};
+use super::{node::Request, oracle::Ideal, seeded_random::Dice};
 use crate::{IsolationPolicy, Limit, LimitKind};
 
 /// A limit, and what really became of it.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::dice::Dice;
+use super::seeded_random::Dice;
 use crate::{LeaseHolder, Reservation};
 
 /// One request of a client.

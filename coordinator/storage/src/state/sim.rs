@@ -11,19 +11,19 @@ use crate::{Error, GroupId};
 /// The simulated state of a node. Clones are the same disk.
 #[derive(Clone, Default)]
 pub struct SimState {
-    inner: Arc<Mutex<Inner>>,
+    inner: Arc<Mutex<SimDisk>>,
     non_blocking: bool,
 }
 
 #[derive(Clone, Default)]
-struct Inner {
+struct SimDisk {
     replicas: BTreeMap<(GroupId, u32), SimContent>,
     /// The generations that count; durable at once.
     current: BTreeMap<GroupId, u32>,
     full: bool,
 }
 
-impl Inner {
+impl SimDisk {
     fn current(&self, group: GroupId) -> u32 {
         self.current.get(&group).copied().unwrap_or(0)
     }
@@ -31,12 +31,12 @@ impl Inner {
 
 #[derive(Clone, Default)]
 struct SimContent {
-    live: Contents,
-    flushed: Contents,
+    live: ReplicaData,
+    flushed: ReplicaData,
 }
 
 #[derive(Clone, Default)]
-struct Contents {
+struct ReplicaData {
     pairs: BTreeMap<Vec<u8>, Vec<u8>>,
     applied_state: Option<Vec<u8>>,
 }
@@ -83,7 +83,7 @@ impl SimState {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
+    fn lock(&self) -> MutexGuard<'_, SimDisk> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -138,7 +138,7 @@ impl SimReplica {
     }
 }
 
-impl KeyValueReader for Contents {
+impl KeyValueReader for ReplicaData {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         Ok(self.pairs.get(key).cloned())
     }

@@ -46,7 +46,7 @@ pub(crate) struct OutgoingSnapshot {
 }
 
 /// An open stream.
-struct Stream {
+struct SnapshotStream {
     parcels: mpsc::Sender<v1::Parcel>,
     receipts: Streaming<v1::Receipt>,
 }
@@ -112,7 +112,7 @@ impl OutgoingSnapshot {
         outcome(stream.receipt(INSTALL).await?)
     }
 
-    async fn open(&self) -> Result<Stream, String> {
+    async fn open(&self) -> Result<SnapshotStream, String> {
         let inner = &self.link.inner;
         let transport = transport(&inner.config, &inner.addresses, self.node, &self.address);
         let mut client = v1::bulk_client::BulkClient::new(transport.await?)
@@ -125,14 +125,14 @@ impl OutgoingSnapshot {
         let response = timeout(STALL, client.ship(request)).await;
         let response = response.map_err(|_| "no answer".to_owned())?;
         let receipts = response.map_err(|status| status.message().to_owned())?;
-        Ok(Stream {
+        Ok(SnapshotStream {
             parcels,
             receipts: receipts.into_inner(),
         })
     }
 }
 
-impl Stream {
+impl SnapshotStream {
     /// Sends a message, unless the receiver answers first: before the end that can only be a refusal.
     async fn send(&mut self, parcel: Parcel) -> Result<(), String> {
         let parcel = v1::Parcel { body: Some(parcel) };

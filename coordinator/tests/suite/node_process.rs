@@ -75,7 +75,7 @@ impl Node {
     pub(crate) fn start_with(mut program: Command, directory: &Path) -> Self {
         let mut process = program
             .args([
-                "child::child",
+                "node_process::child",
                 "--exact",
                 "--ignored",
                 "--nocapture",

@@ -4,16 +4,16 @@
 //! would bear it if everything that the nodes hold and the ledger has left were spent at once: what could go wrong counts,
 //! not only what did.
 
-mod breakage;
+mod node_failures;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use super::{
-    dice::Dice,
     faults::{Fault, Network, Trouble},
-    ideal::Ideal,
     load::{Kept, Load},
     node::{Node, Request},
+    oracle::Ideal,
+    seeded_random::Dice,
 };
 use crate::{
     LeaseResponse, Ledger, LedgerCommand, LedgerReply, Outcome, ReservationId, Retry, TICK_MAX_US,

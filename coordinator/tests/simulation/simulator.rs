@@ -11,10 +11,9 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::{
     clients::{BOOKS, Clients},
-    fate,
     network::Network,
     node::{Life, Node},
-    notes,
+    notes, seeded_clock_and_random,
     trace::Trace,
 };
 
@@ -80,7 +79,7 @@ impl World {
 
     /// Lets a moment pass.
     pub(crate) fn tick(&mut self) {
-        fate::pass();
+        seeded_clock_and_random::pass();
         self.carriers.go_on();
         for index in 0..self.nodes.len() {
             if let Some(error) = self.nodes[index].live() {
@@ -91,7 +90,7 @@ impl World {
         }
         self.clients
             .act(&self.nodes, self.busy, &mut self.chance, &self.trace);
-        if fate::now_ms().is_multiple_of(LOOK_MS) {
+        if seeded_clock_and_random::now_ms().is_multiple_of(LOOK_MS) {
             self.look_at_leaders();
             self.stop_who_left();
         }
@@ -117,8 +116,8 @@ impl World {
     }
 
     pub(crate) fn pass(&mut self, ms: u64) {
-        let end = fate::now_ms() + ms;
-        while fate::now_ms() < end {
+        let end = seeded_clock_and_random::now_ms() + ms;
+        while seeded_clock_and_random::now_ms() < end {
             self.tick();
         }
     }
@@ -130,9 +129,9 @@ impl World {
         what: &str,
         reached: impl Fn(&Self) -> bool,
     ) -> u64 {
-        let begun = fate::now_ms();
+        let begun = seeded_clock_and_random::now_ms();
         while !reached(self) {
-            let waited = fate::now_ms() - begun;
+            let waited = seeded_clock_and_random::now_ms() - begun;
             assert!(
                 waited < limit_ms,
                 "not within {limit_ms} ms: {what}\n{}",
@@ -140,7 +139,7 @@ impl World {
             );
             self.pass(LOOK_MS);
         }
-        fate::now_ms() - begun
+        seeded_clock_and_random::now_ms() - begun
     }
 
     /// Returns what every running node says of its groups.

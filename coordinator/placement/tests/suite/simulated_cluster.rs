@@ -14,7 +14,7 @@ use aiex_placement::{
     metadata_members, next_placement, next_reconfiguration,
 };
 
-use crate::{dice::Dice, group::Group};
+use crate::{group::Group, seeded_random::Dice};
 
 /// Seconds until a dead node is replaced; ten minutes would only take longer to compute.
 const REPLACE_AFTER: u64 = 40;

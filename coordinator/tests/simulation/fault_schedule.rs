@@ -9,10 +9,10 @@ use rand::{
 };
 
 use crate::{
-    fate,
     network::{Way, Weather},
     node::HOSTS,
-    world::World,
+    seeded_clock_and_random,
+    simulator::World,
 };
 
 /// Time between two faults, in milliseconds.
@@ -100,14 +100,14 @@ impl Storm {
 
     /// Lets faults come and go for `ms`, then ends them all.
     pub(crate) fn rage(&mut self, world: &mut World, ms: u64) {
-        let end = fate::now_ms() + ms;
-        let mut next = fate::now_ms();
-        while fate::now_ms() < end {
-            if fate::now_ms() >= next {
+        let end = seeded_clock_and_random::now_ms() + ms;
+        let mut next = seeded_clock_and_random::now_ms();
+        while seeded_clock_and_random::now_ms() < end {
+            if seeded_clock_and_random::now_ms() >= next {
                 self.strike(world);
-                next = fate::now_ms() + world.chance.random_range(CALM_MS);
+                next = seeded_clock_and_random::now_ms() + world.chance.random_range(CALM_MS);
             }
-            self.cure(world, fate::now_ms());
+            self.cure(world, seeded_clock_and_random::now_ms());
             world.tick();
         }
         self.cure(world, u64::MAX);
@@ -154,7 +154,7 @@ impl Storm {
             hit
         });
         let fault = fault.map_or(Fault::Kill, |(fault, _)| *fault);
-        let until = fate::now_ms() + world.chance.random_range(LASTS_MS);
+        let until = seeded_clock_and_random::now_ms() + world.chance.random_range(LASTS_MS);
         let victim = world.chance.random_range(0..world.nodes.len());
         if self.happens(world, fault, victim, until) {
             *self.counts.entry(fault).or_default() += 1;
