@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::frame_queue::frame_queue;
 use crate::frames::{AttachmentNumbers, ExecutorInfo};
 use crate::session_actor::{
-    ActorParts, MAILBOX_MAX, Message, NewNote, Note, NoteAdded, SessionActor,
+    ActorMessage, ActorParts, MAILBOX_MAX, NewNote, Note, NoteAdded, SessionActor,
 };
 use crate::sessions::denied;
 use crate::tasks;
@@ -112,13 +112,13 @@ impl Dependencies {
 /// The cheap handle to the agent.
 #[derive(Clone)]
 pub struct Agent {
-    inner: Arc<Inner>,
+    inner: Arc<AgentState>,
 }
 
-struct Inner {
+struct AgentState {
     dependencies: Arc<Dependencies>,
     /// Mailboxes of the sessions at work. An entry ends with its actor.
-    at_work: Mutex<BTreeMap<SessionId, mpsc::Sender<Message>>>,
+    at_work: Mutex<BTreeMap<SessionId, mpsc::Sender<ActorMessage>>>,
     numbers: AttachmentNumbers,
     stopping: CancellationToken,
     tracker: TaskTracker,
@@ -133,7 +133,7 @@ impl Agent {
     /// Makes an agent with nothing at work.
     pub fn new(dependencies: Dependencies) -> Self {
         Self {
-            inner: Arc::new(Inner {
+            inner: Arc::new(AgentState {
                 dependencies: Arc::new(dependencies),
                 at_work: Mutex::new(BTreeMap::new()),
                 numbers: AttachmentNumbers::default(),
@@ -198,7 +198,7 @@ impl Agent {
         let id = self.inner.numbers.next();
         let (frames, live) = frame_queue();
         let (actor, head) = self
-            .ask(session, |reply| Message::Attach {
+            .ask(session, |reply| ActorMessage::Attach {
                 attachment: id,
                 executor: executor.clone(),
                 frames: frames.clone(),
@@ -242,7 +242,7 @@ impl Agent {
     ) -> Result<(), Error> {
         self.check_owner(permit, session).await?;
         let user = permit.principal().user.clone();
-        let message = |reply| Message::Archive {
+        let message = |reply| ActorMessage::Archive {
             user: user.clone(),
             reply,
         };
@@ -261,7 +261,7 @@ impl Agent {
         note: Note,
     ) -> Result<NoteAdded, Error> {
         let message = |reply| {
-            Message::Note(NewNote {
+            ActorMessage::Note(NewNote {
                 permit: permit.clone(),
                 note: note.clone(),
                 reply,
@@ -291,8 +291,8 @@ impl Agent {
     async fn ask<T>(
         &self,
         session: SessionId,
-        message: impl Fn(oneshot::Sender<Result<T, Error>>) -> Message,
-    ) -> Result<(mpsc::Sender<Message>, T), Error> {
+        message: impl Fn(oneshot::Sender<Result<T, Error>>) -> ActorMessage,
+    ) -> Result<(mpsc::Sender<ActorMessage>, T), Error> {
         const ATTEMPTS: usize = 3;
         for _ in 0..ATTEMPTS {
             if self.inner.stopping.is_cancelled() {
@@ -312,7 +312,7 @@ impl Agent {
         ))
     }
 
-    fn actor(&self, session: SessionId) -> Result<mpsc::Sender<Message>, Error> {
+    fn actor(&self, session: SessionId) -> Result<mpsc::Sender<ActorMessage>, Error> {
         let mut at_work = self
             .inner
             .at_work
@@ -349,7 +349,7 @@ impl Agent {
     }
 
     /// Forgets an actor that ended, unless another has taken its place.
-    pub(crate) fn forget(&self, session: SessionId, ended: &mpsc::Sender<Message>) {
+    pub(crate) fn forget(&self, session: SessionId, ended: &mpsc::Sender<ActorMessage>) {
         let mut at_work = self
             .inner
             .at_work
@@ -383,7 +383,7 @@ impl Agent {
 fn start_actor(
     agent: Agent,
     parts: ActorParts,
-    mailbox: (mpsc::Sender<Message>, mpsc::Receiver<Message>),
+    mailbox: (mpsc::Sender<ActorMessage>, mpsc::Receiver<ActorMessage>),
 ) {
     let (sender, receiver) = mailbox;
     let session = parts.session;
@@ -403,17 +403,17 @@ fn start_actor(
 }
 
 /// Tells everyone who was waiting for the session why it could not be loaded.
-async fn refuse_waiting(mut mailbox: mpsc::Receiver<Message>, error: Error) {
+async fn refuse_waiting(mut mailbox: mpsc::Receiver<ActorMessage>, error: Error) {
     mailbox.close();
     while let Some(message) = mailbox.recv().await {
         match message {
-            Message::Attach { reply, .. } => {
+            ActorMessage::Attach { reply, .. } => {
                 let _ = reply.send(Err(error.clone()));
             }
-            Message::Archive { reply, .. } => {
+            ActorMessage::Archive { reply, .. } => {
                 let _ = reply.send(Err(error.clone()));
             }
-            Message::Note(note) => {
+            ActorMessage::Note(note) => {
                 let _ = note.reply.send(Err(error.clone()));
             }
             _ => {}

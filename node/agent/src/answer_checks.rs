@@ -6,10 +6,10 @@
 use crate::config::{Config, Tools};
 use crate::fallback::{self, speaker};
 use crate::grounding::Doubts;
+use crate::prompt_context::HOW_TO_CHANGE;
 use crate::proposed_tests;
-use crate::request;
+use crate::request_intent;
 use crate::session_actor::told;
-use crate::shown::HOW_TO_CHANGE;
 use crate::turn::call_id;
 use aiex_llm::OFFLINE;
 use aiex_session::{
@@ -185,7 +185,7 @@ fn objections(answer: &Answer<'_>, tools: Tools) -> Vec<Objection> {
         objections.push(Objection::Unfounded(unfounded.clone()));
     }
     objections.extend(failing(turn).map(Objection::Failing));
-    let untouched = request::untouched_files(turn);
+    let untouched = request_intent::untouched_files(turn);
     if !unwritten.is_empty() {
         objections.push(Objection::Unwritten(unwritten.clone()));
     } else if !untouched.is_empty() {
@@ -209,11 +209,11 @@ fn only_shows_code(answer: &Answer<'_>) -> bool {
             .any(|word| line.starts_with(word))
     };
     let shows = |block: &ContentBlock| matches!(block, ContentBlock::Text { text } if text.lines().map(str::trim).any(is_code));
-    request::asks_for_change(text) && !tried && answer.content.iter().any(shows)
+    request_intent::asks_for_change(text) && !tried && answer.content.iter().any(shows)
 }
 
 fn wants_change(turn: &Turn) -> bool {
-    matches!(&turn.task, Task::Ask { text } if request::asks_for_change(text))
+    matches!(&turn.task, Task::Ask { text } if request_intent::asks_for_change(text))
 }
 
 /// True when the verdict of the last change ends the turn of a model without tools. Such a model has nothing to look up, so
@@ -227,7 +227,7 @@ pub(crate) fn ends_with_verdict(turn: &Turn, limits: &Config) -> bool {
         return false;
     }
     if verdict.passed() {
-        return request::untouched_files(turn).is_empty()
+        return request_intent::untouched_files(turn).is_empty()
             && turn.last_stop != Some(StopReason::MaxTokens);
     }
     let verdicts = calls.iter().filter_map(|call| call.verdict.as_ref());

@@ -6,7 +6,7 @@
 use crate::error::Error;
 use crate::frame_queue::FrameReceiver;
 use crate::frames::{AttachmentId, Incoming, Outgoing};
-use crate::session_actor::Message;
+use crate::session_actor::ActorMessage;
 use aiex_session::{EventStore, Recorded, Seq, SessionId};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ pub struct Attachment {
     pub(crate) caught_up: bool,
     pub(crate) replayed: VecDeque<Recorded>,
     pub(crate) live: FrameReceiver,
-    pub(crate) actor: mpsc::Sender<Message>,
+    pub(crate) actor: mpsc::Sender<ActorMessage>,
     pub(crate) store: Arc<dyn EventStore>,
 }
 
@@ -36,7 +36,7 @@ pub struct Attachment {
 pub struct AttachmentSender {
     id: AttachmentId,
     user: String,
-    actor: mpsc::Sender<Message>,
+    actor: mpsc::Sender<ActorMessage>,
 }
 
 impl AttachmentSender {
@@ -45,7 +45,7 @@ impl AttachmentSender {
     /// # Errors
     /// [`Error::ShuttingDown`] when the session's actor has ended.
     pub async fn send(&self, incoming: Incoming) -> Result<(), Error> {
-        let message = Message::FromClient {
+        let message = ActorMessage::FromClient {
             attachment: self.id,
             user: self.user.clone(),
             incoming,
@@ -137,7 +137,7 @@ impl Attachment {
 impl Drop for Attachment {
     fn drop(&mut self) {
         // a full mailbox is not worth waiting for here: the actor notices the closed channel on its next frame
-        let _ = self.actor.try_send(Message::Detach {
+        let _ = self.actor.try_send(ActorMessage::Detach {
             attachment: self.id,
         });
     }

@@ -2,8 +2,8 @@
 //!
 //! What becomes of the names is said in [`crate::answer_checks`].
 
+use crate::calls_in_text::{self, AnswerFiles, ChangedFiles};
 use crate::offline_engine::IndexedSources;
-use crate::written_calls::{self, AnswerFiles, ChangedFiles};
 use aiex_analysis::unfounded;
 use aiex_context::{ProjectIndex, WorkspaceStore};
 use aiex_llm::{ModelRequest, OFFLINE, Reply};
@@ -48,7 +48,7 @@ impl Reading {
         let mut doubts = Doubts::default();
         let index = self.index(workspaces);
         let tools: Vec<&str> = self.tools.iter().map(String::as_str).collect();
-        reply.content = written_calls::understood(reply.content, &tools);
+        reply.content = calls_in_text::understood(reply.content, &tools);
         if let Some(index) = &index {
             let files = AnswerFiles {
                 task: &self.task,

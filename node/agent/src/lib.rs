@@ -6,30 +6,30 @@
 mod agent;
 mod answer_checks;
 mod attachment;
+mod calls_in_text;
 mod clock;
 mod config;
 mod context_windows;
 mod error;
-mod facts;
 mod fallback;
 mod frame_queue;
 mod frames;
 mod grounding;
 mod metrics;
 mod offline_engine;
-mod outcome;
-mod own_answers;
 mod prompt;
+mod prompt_context;
+mod prompt_facts;
 mod proposed_tests;
-mod request;
+mod rejected_calls;
+mod request_intent;
 mod session_actor;
 mod sessions;
-mod shown;
 mod tasks;
+mod tool_outcome;
 mod turn;
 mod turn_log;
 mod undo;
-mod written_calls;
 
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,7 @@ mod create_module;
 mod create_tests;
 mod explain;
 mod large_edits;
-mod outside;
+mod path_dependencies;
 mod refactor;
 mod replay;
 mod unique_edits;
@@ -42,12 +42,12 @@ impl AnalysisEngine {
 
 /// Why the engine cannot go on, for the person.
 #[derive(Debug)]
-pub(crate) struct Refusal {
+pub(crate) struct EngineRefusal {
     pub(crate) message: String,
     pub(crate) hint: String,
 }
 
-impl Refusal {
+impl EngineRefusal {
     pub(crate) fn new(message: impl Into<String>, hint: impl Into<String>) -> Self {
         Self {
             message: message.into(),
@@ -73,7 +73,7 @@ impl SourceText for IndexedSources<'_> {
 impl OfflineEngine for AnalysisEngine {
     fn reply(&self, request: &ModelRequest) -> Result<Reply, Error> {
         if request.workspace_id.is_empty() {
-            return Err(refused(Refusal::new(
+            return Err(refused(EngineRefusal::new(
                 "the offline engine has no project to look at",
                 "run aiex inside a project; it sends the sources by itself",
             )));
@@ -81,7 +81,7 @@ impl OfflineEngine for AnalysisEngine {
         let index = self
             .workspaces
             .index(&request.workspace_id)
-            .map_err(|error| refused(Refusal::new(error.to_string(), error.hint())))?;
+            .map_err(|error| refused(EngineRefusal::new(error.to_string(), error.hint())))?;
         let mut replay = Replay::of_turn(&request.messages);
         let (content, stop) = match run(&request.task, &index, &mut replay) {
             Ok(text) => (vec![ContentBlock::Text { text }], StopReason::EndTurn),
@@ -156,13 +156,13 @@ fn run(task: &Task, index: &ProjectIndex, replay: &mut Replay) -> Result<String,
                 };
                 refactor::run(index, &request, *dry_run, replay)
             }
-            Operation::Unknown(name) => Err(Refusal::new(
+            Operation::Unknown(name) => Err(EngineRefusal::new(
                 format!("this node knows no refactoring {name:?}"),
                 "the node may be older than this program; see: aiex refactor code --help",
             )
             .into()),
         },
-        Task::Undo { .. } => Err(Refusal::new(
+        Task::Undo { .. } => Err(EngineRefusal::new(
             "undo needs no engine",
             "this is a defect: the turn plans an undo itself",
         )
@@ -227,7 +227,7 @@ fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{ending}")
 }
 
-fn refused(refusal: Refusal) -> Error {
+fn refused(refusal: EngineRefusal) -> Error {
     Error::new(ErrorKind::Offline, refusal.message).with_hint(refusal.hint)
 }
 

@@ -3,19 +3,19 @@
 //! Deterministic in the session's state and the workspace: a repeated call sends the same bytes.
 
 use crate::agent::Dependencies;
+use crate::calls_in_text::as_written;
 use crate::config::Tools;
 use crate::fallback;
+use crate::prompt_context::{LookUp, Seen, ShownWith, take_standing};
 use crate::proposed_tests::{self, Proposed};
 use crate::session_actor::ModelFailure;
-use crate::shown::{LookUp, Seen, ShownWith, take_standing};
-use crate::written_calls::as_written;
 use aiex_context::{AssembleInput, Assembled, Budget, ProjectIndex, Rules, Tokenizer, assemble};
 use aiex_llm::{ModelRequest, OFFLINE, Payer, ToolSpec};
 use aiex_session::{ErrorCode, Message, Shown, State, Task};
 use std::sync::Arc;
 
 /// A request ready to be sent, with what is recorded about it.
-pub(crate) struct Prepared {
+pub(crate) struct PreparedCall {
     pub(crate) request: ModelRequest,
     pub(crate) prompt_tokens: u64,
     /// BLAKE3 of system, tools and messages, lower-case hex.
@@ -25,7 +25,7 @@ pub(crate) struct Prepared {
 }
 
 /// What one call is made from.
-pub(crate) struct Call {
+pub(crate) struct PromptInput {
     pub(crate) call_id: String,
     pub(crate) model: String,
     pub(crate) task: Task,
@@ -42,7 +42,7 @@ pub(crate) struct Call {
     pub(crate) is_first: bool,
 }
 
-impl Call {
+impl PromptInput {
     /// The call the running turn makes next; `None` when no turn runs.
     pub(crate) fn of_turn(state: &State, call_id: String) -> Option<Self> {
         let turn = state.turn.as_ref()?;
@@ -78,7 +78,10 @@ impl Call {
 }
 
 /// Assembles a call. Blocks: it may build an index and counts tokens.
-pub(crate) fn prepare(dependencies: &Dependencies, call: Call) -> Result<Prepared, ModelFailure> {
+pub(crate) fn prepare(
+    dependencies: &Dependencies,
+    call: PromptInput,
+) -> Result<PreparedCall, ModelFailure> {
     if call.model == OFFLINE {
         return Ok(for_offline(dependencies, call));
     }
@@ -106,7 +109,7 @@ pub(crate) fn prepare(dependencies: &Dependencies, call: Call) -> Result<Prepare
         },
         prompt_tokens,
     };
-    Ok(Prepared {
+    Ok(PreparedCall {
         prompt_tokens,
         digest: digest(&request),
         request,
@@ -117,7 +120,7 @@ pub(crate) fn prepare(dependencies: &Dependencies, call: Call) -> Result<Prepare
 /// Puts the prompt of a call together, item by item, and gives what the turn's request is shown with from now on.
 pub(crate) fn assembled(
     dependencies: &Dependencies,
-    call: &Call,
+    call: &PromptInput,
 ) -> Result<(Assembled, Vec<Shown>), ModelFailure> {
     let tokenizer = Tokenizer::o200k().map_err(context_failure)?;
     let limits = dependencies.limits_of(&call.model);
@@ -151,7 +154,7 @@ pub(crate) fn assembled(
 
 /// What all prompts of a call are assembled from.
 struct Input<'a> {
-    call: &'a Call,
+    call: &'a PromptInput,
     tools: &'a [String],
     prompt_tokens: u32,
 }
@@ -214,7 +217,7 @@ pub(crate) fn announced(tools: Tools) -> Vec<ToolSpec> {
 }
 
 /// The engine reads the task and the turn's own transcript; it has no window to fit.
-fn for_offline(dependencies: &Dependencies, call: Call) -> Prepared {
+fn for_offline(dependencies: &Dependencies, call: PromptInput) -> PreparedCall {
     let messages = call
         .messages
         .get(call.turn_begins..)
@@ -233,7 +236,7 @@ fn for_offline(dependencies: &Dependencies, call: Call) -> Prepared {
         payer: Payer::default(),
         prompt_tokens: 0,
     };
-    Prepared {
+    PreparedCall {
         prompt_tokens: 0,
         digest: digest(&request),
         request,

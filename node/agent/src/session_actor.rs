@@ -18,7 +18,7 @@ use crate::frame_queue::FrameSender;
 use crate::frames::{AttachmentId, ExecutorInfo, Incoming, Prompt};
 use crate::grounding::Doubts;
 use crate::metrics::{self, Counted};
-use crate::prompt::Prepared;
+use crate::prompt::PreparedCall;
 use crate::sessions::read_all;
 use aiex_llm::{Reply, StreamEvent};
 use aiex_session::{
@@ -45,7 +45,7 @@ pub(crate) const MAILBOX_MAX: usize = 256;
 const TICK: Duration = Duration::from_secs(2);
 
 /// What an actor is told.
-pub(crate) enum Message {
+pub(crate) enum ActorMessage {
     Attach {
         attachment: AttachmentId,
         executor: Option<ExecutorInfo>,
@@ -70,7 +70,7 @@ pub(crate) enum Message {
     Note(NewNote),
     ModelPrepared {
         call_id: String,
-        prepared: Result<Prepared, ModelFailure>,
+        prepared: Result<PreparedCall, ModelFailure>,
     },
     ModelSpoke {
         call_id: String,
@@ -105,7 +105,7 @@ pub(crate) struct ModelFailure {
 pub(crate) struct ActorParts {
     pub(crate) dependencies: Arc<Dependencies>,
     pub(crate) session: SessionId,
-    pub(crate) own_mailbox: mpsc::WeakSender<Message>,
+    pub(crate) own_mailbox: mpsc::WeakSender<ActorMessage>,
     pub(crate) stopping: CancellationToken,
     pub(crate) tracker: TaskTracker,
 }
@@ -117,10 +117,10 @@ pub(crate) struct SessionActor {
     /// This node's claim to the session; every append carries it.
     epoch: OwnerEpoch,
     state: State,
-    mailbox: mpsc::Receiver<Message>,
+    mailbox: mpsc::Receiver<ActorMessage>,
     /// Taken from the mailbox too early; the next to be received.
-    held_back: Option<Message>,
-    own_mailbox: mpsc::WeakSender<Message>,
+    held_back: Option<ActorMessage>,
+    own_mailbox: mpsc::WeakSender<ActorMessage>,
     clients: BTreeMap<AttachmentId, Client>,
     model_call: Option<ModelCall>,
     /// Which executor was handed a call of the running turn.
@@ -141,7 +141,7 @@ impl SessionActor {
     /// [`LoadFailed`] with [`Error::SessionNotFound`], [`Error::Elsewhere`] or the store's error, and the mailbox to answer.
     pub(crate) async fn load(
         parts: ActorParts,
-        mailbox: mpsc::Receiver<Message>,
+        mailbox: mpsc::Receiver<ActorMessage>,
     ) -> Result<Self, LoadFailed> {
         let ActorParts {
             dependencies,
@@ -232,9 +232,9 @@ impl SessionActor {
         }
     }
 
-    async fn receive(&mut self, message: Message) -> Result<(), Error> {
+    async fn receive(&mut self, message: ActorMessage) -> Result<(), Error> {
         match message {
-            Message::Attach {
+            ActorMessage::Attach {
                 attachment,
                 executor,
                 frames,
@@ -243,11 +243,11 @@ impl SessionActor {
                 self.attach(attachment, executor, frames, reply);
                 Ok(())
             }
-            Message::Detach { attachment } => {
+            ActorMessage::Detach { attachment } => {
                 self.forget_client(attachment);
                 Ok(())
             }
-            Message::FromClient {
+            ActorMessage::FromClient {
                 attachment,
                 user,
                 incoming,
@@ -256,25 +256,27 @@ impl SessionActor {
                 let outcome = self.obey(attachment, &user, incoming, &caller).await;
                 self.refuse_or_fail(attachment, outcome)
             }
-            Message::Archive { user, reply } => self.archive(user, reply).await,
-            Message::Note(note) => self.add_notes(note).await,
-            Message::ModelPrepared { call_id, prepared } => {
+            ActorMessage::Archive { user, reply } => self.archive(user, reply).await,
+            ActorMessage::Note(note) => self.add_notes(note).await,
+            ActorMessage::ModelPrepared { call_id, prepared } => {
                 self.model_prepared(&call_id, prepared).await
             }
-            Message::ModelSpoke { call_id, event } => {
+            ActorMessage::ModelSpoke { call_id, event } => {
                 self.model_spoke(&call_id, event);
                 Ok(())
             }
-            Message::ModelReplied {
+            ActorMessage::ModelReplied {
                 call_id,
                 reply,
                 doubts,
             } => self.model_replied(&call_id, reply, &doubts).await,
-            Message::PromptTooLong { call_id } => {
+            ActorMessage::PromptTooLong { call_id } => {
                 self.ask_again(&call_id);
                 Ok(())
             }
-            Message::ModelFailed { call_id, failure } => self.model_failed(&call_id, failure).await,
+            ActorMessage::ModelFailed { call_id, failure } => {
+                self.model_failed(&call_id, failure).await
+            }
         }
     }
 
@@ -394,7 +396,7 @@ impl SessionActor {
 /// Why an actor did not start, with the messages that were waiting for it.
 pub(crate) struct LoadFailed {
     pub(crate) error: Error,
-    pub(crate) mailbox: mpsc::Receiver<Message>,
+    pub(crate) mailbox: mpsc::Receiver<ActorMessage>,
 }
 
 async fn claim_and_load(

@@ -2,7 +2,7 @@
 
 use crate::agent::{Agent, Dependencies};
 use crate::error::Error;
-use crate::prompt::{Call, assembled};
+use crate::prompt::{PromptInput, assembled};
 use crate::tasks;
 use aiex_context::Assembled;
 use aiex_security::{
@@ -279,7 +279,7 @@ pub(crate) async fn read_all(
 }
 
 /// The call that would be made: the given prompt, or the session's last one.
-fn context_call(state: &State, wanted: ContextQuestion) -> Call {
+fn context_call(state: &State, wanted: ContextQuestion) -> PromptInput {
     let mut messages = state.messages.clone();
     let is_prompt = |message: &Message| {
         message.role == Role::User
@@ -310,7 +310,7 @@ fn context_call(state: &State, wanted: ContextQuestion) -> Call {
             messages.len() - 1
         }
     };
-    Call {
+    PromptInput {
         call_id: String::new(),
         model: wanted.model,
         task,

@@ -1,15 +1,15 @@
 //! The agent as a whole, over a store in memory and a scripted model. Time is paused: no test waits for a clock.
 
+mod append_only_prompts;
 mod approvals;
 mod attaching;
 mod failures;
 mod fallback;
 mod grounding;
-mod growing;
+mod harness;
 mod limits;
 mod misbehaving;
 mod notes;
 mod ownership;
 mod takeover;
 mod turns;
-mod world;

@@ -6,8 +6,8 @@
 use crate::answer_checks::ends_with_verdict;
 use crate::config::Config;
 use crate::fallback::speaker;
-use crate::own_answers::{self, Asked};
 use crate::proposed_tests;
+use crate::rejected_calls::{self, RequestedCall};
 use crate::undo::UndoPlan;
 use aiex_llm::OFFLINE;
 use aiex_session::{
@@ -82,7 +82,7 @@ pub(crate) fn next_step(
 
 fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: &Config) -> Step {
     let asked = state.unanswered_tool_uses();
-    let unanswered: &[Asked<'_>] = match may_run(state, turn) {
+    let unanswered: &[RequestedCall<'_>] = match may_run(state, turn) {
         true => &asked,
         false => &[],
     };
@@ -117,7 +117,7 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
 }
 
 /// The offline engine asks for what it means; a model may be told that it did not.
-fn step_of_calls(state: &State, turn: &Turn, asked: &[Asked<'_>]) -> Step {
+fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>]) -> Step {
     let messages = state.turn_messages();
     let by_engine = speaker(turn) == OFFLINE || proposed_tests::of_turn(turn, messages).is_some();
     if by_engine {
@@ -129,8 +129,8 @@ fn step_of_calls(state: &State, turn: &Turn, asked: &[Asked<'_>]) -> Step {
         });
         return Step::IntendTools(intents.collect());
     }
-    let sorted = own_answers::sorted(turn, asked);
-    if let Some(end) = own_answers::given_up(turn, messages, &sorted) {
+    let sorted = rejected_calls::sorted(turn, asked);
+    if let Some(end) = rejected_calls::given_up(turn, messages, &sorted) {
         return Step::Finish(end);
     }
     match sorted.answered.is_empty() {

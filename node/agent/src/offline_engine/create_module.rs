@@ -1,7 +1,7 @@
 //! A new module and its first test, from templates in the project's own layout.
 
 use super::replay::{Halt, Replay, ToolRequest};
-use super::{IndexedSources, Refusal, roll_back_if_failed};
+use super::{EngineRefusal, IndexedSources, roll_back_if_failed};
 use aiex_analysis::module_gen::{
     Field, GeneratedModule, ModuleKind, ModuleRequest, ProjectConventions, create,
 };
@@ -24,7 +24,7 @@ pub(super) fn run(
 ) -> Result<String, Halt> {
     let kind = ModuleKind::parse(order.kind).ok_or_else(|| {
         let known: Vec<&str> = ModuleKind::ALL.iter().map(|kind| kind.name()).collect();
-        Refusal::new(
+        EngineRefusal::new(
             format!("there is no module kind {:?}", order.kind),
             format!("kinds: {}", known.join(", ")),
         )
@@ -54,7 +54,7 @@ pub(super) fn run(
         }),
     })?;
     if written.was_refused() {
-        return Err(Refusal::new(
+        return Err(EngineRefusal::new(
             format!(
                 "the module was not written: {}",
                 first_line(&written.output)
@@ -85,8 +85,8 @@ pub(super) fn run(
     Ok(done)
 }
 
-fn refused(error: aiex_analysis::GenerationError) -> Refusal {
-    Refusal::new(error.to_string(), error.hint())
+fn refused(error: aiex_analysis::GenerationError) -> EngineRefusal {
+    EngineRefusal::new(error.to_string(), error.hint())
 }
 
 fn preview(generated: &GeneratedModule) -> String {

@@ -6,9 +6,9 @@
 mod report;
 
 use super::create_module::first_line;
-use super::outside::or_outside;
+use super::path_dependencies::or_outside;
 use super::replay::{Halt, Replay, ToolRequest, ToolResult};
-use super::{IndexedSources, Refusal, counted, roll_back_if_failed};
+use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_analysis::test_gen::{
     Filtered, Score, TestProposal, TestResult, filter, judge, probe_script, propose,
@@ -55,8 +55,10 @@ pub(super) fn run(
         };
         remark = format!("The tests that the model proposed were left out: {reason}\n\n");
     }
-    let mut proposal = propose(index.graph(), &IndexedSources(index), &module)
-        .map_err(|error| Refusal::new(error.to_string(), "name a module with public functions"))?;
+    let mut proposal =
+        propose(index.graph(), &IndexedSources(index), &module).map_err(|error| {
+            EngineRefusal::new(error.to_string(), "name a module with public functions")
+        })?;
     if !(proposal.calls.is_empty() && proposal.searched.is_empty()) {
         let probed = report_of(&replay.call("run_tests", || probe(&proposal))?)?;
         proposal = with_observations(proposal, &read_observations(&probed.printed));
@@ -127,7 +129,7 @@ fn write(
         arguments: json!({ "path": proposal.path, "content": content, "put_back": true }),
     })?;
     if written.was_refused() {
-        return Err(Refusal::new(
+        return Err(EngineRefusal::new(
             format!(
                 "the tests were not written: {}",
                 first_line(&written.output)
@@ -142,12 +144,12 @@ fn write(
 }
 
 /// The one module a target means.
-pub(crate) fn module_of(index: &ProjectIndex, target: &str) -> Result<String, Refusal> {
+pub(crate) fn module_of(index: &ProjectIndex, target: &str) -> Result<String, EngineRefusal> {
     let resolved = index
         .graph()
         .resolve(target)
         .map_err(|unresolved: Unresolved| {
-            Refusal::new(
+            EngineRefusal::new(
                 unresolved.to_string(),
                 or_outside(
                     index,
@@ -170,7 +172,7 @@ pub(crate) fn module_of(index: &ProjectIndex, target: &str) -> Result<String, Re
                 })
                 .unwrap_or_default();
             match modules.as_slice() {
-                [] => Err(Refusal::new(
+                [] => Err(EngineRefusal::new(
                     format!("{path} defines no module"),
                     "name a file with a module",
                 )),
@@ -178,7 +180,7 @@ pub(crate) fn module_of(index: &ProjectIndex, target: &str) -> Result<String, Re
                 [first, ..] if modules.iter().all(|module| module.starts_with(first)) => {
                     Ok((*first).to_owned())
                 }
-                _ => Err(Refusal::new(
+                _ => Err(EngineRefusal::new(
                     format!("{path} defines several modules"),
                     format!("name one of: {}", modules.join(", ")),
                 )),
@@ -272,10 +274,10 @@ impl Worth {
     }
 }
 
-fn parsed_report(result: &ToolResult) -> Result<TestReport, Refusal> {
+fn parsed_report(result: &ToolResult) -> Result<TestReport, EngineRefusal> {
     // a run with failing tests is an error for a model, and a report for us
     serde_json::from_str(&result.output).map_err(|_| {
-        Refusal::new(
+        EngineRefusal::new(
             format!("the tests could not be run: {}", first_line(&result.output)),
             "aiex doctor shows whether Elixir and a sandbox are at hand",
         )
@@ -283,10 +285,10 @@ fn parsed_report(result: &ToolResult) -> Result<TestReport, Refusal> {
 }
 
 /// The report of a run whose tests compiled.
-pub(super) fn report_of(result: &ToolResult) -> Result<TestReport, Refusal> {
+pub(super) fn report_of(result: &ToolResult) -> Result<TestReport, EngineRefusal> {
     let report = parsed_report(result)?;
     if report.did_not_compile() {
-        return Err(Refusal::new(
+        return Err(EngineRefusal::new(
             format!(
                 "the project or the proposed tests do not compile: {}",
                 first_line(&report.diagnostics)

@@ -2,10 +2,10 @@
 
 use super::create_module::first_line;
 use super::large_edits;
-use super::outside::or_outside;
+use super::path_dependencies::or_outside;
 use super::replay::{Halt, Replay, ToolRequest, ToolResult};
 use super::unique_edits::unique_edits;
-use super::{IndexedSources, Refusal, counted, roll_back_if_failed};
+use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
 use aiex_analysis::SourceText;
 use aiex_analysis::refactor::{FileEdit, Plan, Refactoring, Request, Warning, Weight, apply, plan};
 use aiex_context::ProjectIndex;
@@ -43,7 +43,7 @@ pub(super) fn run(
         } else {
             error.hint().to_owned()
         };
-        Refusal::new(error.to_string(), hint)
+        EngineRefusal::new(error.to_string(), hint)
     })?;
     let unproved = |plan: &Plan| plan.unproved(index.graph(), &sources).map_err(refused);
     if dry_run {
@@ -66,7 +66,9 @@ pub(super) fn run(
     let edited = replay.try_call("edit_files", || edit_request(&plan, &sources))?;
     if edited.was_refused() {
         let message = format!("nothing was changed: {}", first_line(&edited.output));
-        return Err(Refusal::new(message, "the files may have changed since; run it again").into());
+        return Err(
+            EngineRefusal::new(message, "the files may have changed since; run it again").into(),
+        );
     }
     if let Some(rollback) = roll_back_if_failed(&edited, &originals(&plan, &sources), replay)? {
         return match without_read_variables(request, &plan, &edited) {
@@ -85,7 +87,7 @@ pub(super) fn run(
     Ok(done)
 }
 
-fn edit_request(plan: &Plan, sources: &IndexedSources<'_>) -> Result<ToolRequest, Refusal> {
+fn edit_request(plan: &Plan, sources: &IndexedSources<'_>) -> Result<ToolRequest, EngineRefusal> {
     Ok(ToolRequest {
         text: format!(
             "To {}: {} in {}.\n",
@@ -124,7 +126,7 @@ fn without_read_variables(request: &Request, plan: &Plan, tried: &ToolResult) ->
     (!rest.name.is_empty()).then_some(rest)
 }
 
-fn files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Refusal> {
+fn files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, EngineRefusal> {
     let mut files = Vec::with_capacity(plan.edits.len());
     for file in &plan.edits {
         let (before, after) = before_and_after(file, sources)?;
@@ -145,12 +147,12 @@ fn files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Refusa
     Ok(files)
 }
 
-fn refused(error: aiex_analysis::refactor::Error) -> Refusal {
-    Refusal::new(error.to_string(), error.hint())
+fn refused(error: aiex_analysis::refactor::Error) -> EngineRefusal {
+    EngineRefusal::new(error.to_string(), error.hint())
 }
 
 /// The files of a call, which the session keeps: with places for texts where those are too large to be written out.
-fn recorded_files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Refusal> {
+fn recorded_files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, EngineRefusal> {
     let files = files(plan, sources)?;
     match large_edits::fit(&files) {
         true => Ok(files),
@@ -158,7 +160,7 @@ fn recorded_files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value
     }
 }
 
-fn by_place(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Refusal> {
+fn by_place(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, EngineRefusal> {
     let mut files = Vec::with_capacity(plan.edits.len());
     for file in &plan.edits {
         if file.is_new() {
@@ -177,7 +179,7 @@ fn by_place(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Ref
     Ok(files)
 }
 
-fn diff(plan: &Plan, sources: &IndexedSources<'_>) -> Result<String, Refusal> {
+fn diff(plan: &Plan, sources: &IndexedSources<'_>) -> Result<String, EngineRefusal> {
     let mut diffs = String::new();
     for file in &plan.edits {
         let (before, after) = before_and_after(file, sources)?;
@@ -190,7 +192,7 @@ fn diff(plan: &Plan, sources: &IndexedSources<'_>) -> Result<String, Refusal> {
 fn before_and_after(
     file: &FileEdit,
     sources: &IndexedSources<'_>,
-) -> Result<(String, String), Refusal> {
+) -> Result<(String, String), EngineRefusal> {
     if file.is_new() {
         let text = apply("", &file.splices).unwrap_or_default();
         let origin = file.made_from.as_ref().and_then(|path| sources.text(path));
@@ -198,13 +200,13 @@ fn before_and_after(
         return Ok((String::new(), text));
     }
     let before = sources.text(&file.path).ok_or_else(|| {
-        Refusal::new(
+        EngineRefusal::new(
             format!("the text of {} is not available", file.path),
             "run it again",
         )
     })?;
     let after = apply(&before, &file.splices).ok_or_else(|| {
-        Refusal::new(
+        EngineRefusal::new(
             format!("{} is not what the plan was made for", file.path),
             "run it again",
         )

@@ -1,7 +1,7 @@
 //! Lets a task be written as a procedure although the engine remembers nothing (ADR 0005): it runs from its beginning for
 //! every reply, gets the recorded result of each call that it made before, and stops at the first new one.
 
-use super::Refusal;
+use super::EngineRefusal;
 use aiex_session::{ContentBlock, Message, Role};
 use aiex_tools::PutBack;
 use serde_json::Value;
@@ -60,11 +60,11 @@ pub(super) struct ToolRequest {
 pub(super) enum Halt {
     /// It needs the result of this tool first.
     Call(&'static str, ToolRequest),
-    Refused(Refusal),
+    Refused(EngineRefusal),
 }
 
-impl From<Refusal> for Halt {
-    fn from(refusal: Refusal) -> Self {
+impl From<EngineRefusal> for Halt {
+    fn from(refusal: EngineRefusal) -> Self {
         Self::Refused(refusal)
     }
 }
@@ -133,7 +133,7 @@ impl Replay {
     pub(super) fn try_call(
         &mut self,
         tool: &'static str,
-        request: impl FnOnce() -> Result<ToolRequest, Refusal>,
+        request: impl FnOnce() -> Result<ToolRequest, EngineRefusal>,
     ) -> Result<ToolResult, Halt> {
         if let Some(at) = self.results.iter().position(|result| result.tool == tool) {
             return Ok(self.results.remove(at));

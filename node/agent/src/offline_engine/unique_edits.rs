@@ -14,7 +14,7 @@ pub(super) struct Edit {
 
 /// A run of lines `first..end` that changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Block {
+struct LineRange {
     first: usize,
     end: usize,
 }
@@ -27,7 +27,7 @@ pub(super) fn unique_edits(before: &str, splices: &[Splice]) -> Vec<Edit> {
         let after = starts[..lines].partition_point(|start| *start <= byte as usize);
         after.saturating_sub(1)
     };
-    let touched = splices.iter().map(|splice| Block {
+    let touched = splices.iter().map(|splice| LineRange {
         first: line_of(splice.start),
         end: line_of(splice.end.saturating_sub(1).max(splice.start)) + 1,
     });
@@ -59,8 +59,8 @@ fn line_starts(text: &str) -> Vec<usize> {
     starts
 }
 
-fn merged(blocks: impl Iterator<Item = Block>) -> Vec<Block> {
-    let mut merged: Vec<Block> = Vec::new();
+fn merged(blocks: impl Iterator<Item = LineRange>) -> Vec<LineRange> {
+    let mut merged: Vec<LineRange> = Vec::new();
     for block in blocks {
         match merged.last_mut() {
             Some(last) if block.first <= last.end => last.end = last.end.max(block.end),
@@ -71,14 +71,14 @@ fn merged(blocks: impl Iterator<Item = Block>) -> Vec<Block> {
 }
 
 /// One line more on both sides while the text of the block stands in more than one place.
-fn widened(before: &str, starts: &[usize], block: Block) -> Block {
+fn widened(before: &str, starts: &[usize], block: LineRange) -> LineRange {
     let lines = starts.len() - 1;
     let text = &before[starts[block.first]..starts[block.end]];
     let whole = block.first == 0 && block.end == lines;
     if whole || stands_once(before, text) {
         return block;
     }
-    Block {
+    LineRange {
         first: block.first.saturating_sub(1),
         end: (block.end + 1).min(lines),
     }
@@ -93,7 +93,7 @@ fn stands_once(text: &str, part: &str) -> bool {
     !text[first + next..].contains(part)
 }
 
-fn edit(before: &str, starts: &[usize], block: Block, splices: &[Splice]) -> Edit {
+fn edit(before: &str, starts: &[usize], block: LineRange, splices: &[Splice]) -> Edit {
     let (start, end) = (starts[block.first], starts[block.end]);
     let mut new = String::new();
     let mut at = start;

@@ -4,7 +4,7 @@
 use super::create_module::first_line;
 use super::create_tests::{module_of, report_of};
 use super::replay::{Halt, Replay, ToolRequest};
-use super::{IndexedSources, Refusal, counted};
+use super::{EngineRefusal, IndexedSources, counted};
 use aiex_analysis::measurement::application;
 use aiex_analysis::refactor::apply;
 use aiex_analysis::test_gen::{
@@ -67,8 +67,9 @@ pub(super) fn run(
     let mut diff = String::new();
     for (path, splices) in updates(&compared, all) {
         let before = index.source(&path).unwrap_or_default();
-        let after = apply(&before, &splices)
-            .ok_or_else(|| Refusal::new(format!("{path} is not what was read"), "run it again"))?;
+        let after = apply(&before, &splices).ok_or_else(|| {
+            EngineRefusal::new(format!("{path} is not what was read"), "run it again")
+        })?;
         diff.push_str(&line_diff(&path, Some(&before), Some(&after)).unified);
         files.push(json!({ "path": path, "content": after }));
     }
@@ -87,7 +88,7 @@ pub(super) fn run(
         arguments: json!({ "files": files, "verify": false }),
     })?;
     if edited.is_error {
-        return Err(Refusal::new(
+        return Err(EngineRefusal::new(
             format!("nothing was changed: {}", first_line(&edited.output)),
             "the files may have changed since; run it again",
         )

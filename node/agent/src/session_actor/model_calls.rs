@@ -11,7 +11,7 @@ use crate::fallback;
 use crate::frames::{DeltaKind, Outgoing};
 use crate::grounding::{Doubts, Reading};
 use crate::metrics;
-use crate::prompt::{Call, Prepared};
+use crate::prompt::{PreparedCall, PromptInput};
 use crate::turn::with_own_call_ids;
 use aiex_llm::{Reply, StreamEvent};
 use aiex_session::{Actor, Command, TurnEnd};
@@ -58,7 +58,7 @@ impl SessionActor {
 
     /// Begins a call by assembling its prompt; its intent is recorded when that is done.
     pub(super) fn begin_model_call(&mut self, call_id: String) {
-        let Some(call) = Call::of_turn(&self.state, call_id.clone()) else {
+        let Some(call) = PromptInput::of_turn(&self.state, call_id.clone()) else {
             return;
         };
         let token = CancellationToken::new();
@@ -79,7 +79,7 @@ impl SessionActor {
     pub(super) async fn model_prepared(
         &mut self,
         call_id: &str,
-        prepared: Result<Prepared, ModelFailure>,
+        prepared: Result<PreparedCall, ModelFailure>,
     ) -> Result<(), Error> {
         if !self.calls_model(call_id) {
             return Ok(());

@@ -2,8 +2,8 @@
 
 use crate::agent::Dependencies;
 use crate::grounding::{Doubts, Reading};
-use crate::prompt::{Call, prepare};
-use crate::session_actor::{Message, ModelFailure};
+use crate::prompt::{PromptInput, prepare};
+use crate::session_actor::{ActorMessage, ModelFailure};
 use crate::tasks;
 use aiex_llm::{ErrorKind, ModelRequest, Reply, StreamEvent};
 use aiex_session::ErrorCode;
@@ -18,7 +18,7 @@ use tracing::Span;
 /// What a task of a model call tells its actor with, and what ends it.
 pub(super) struct ModelTask {
     pub(super) call_id: String,
-    pub(super) mailbox: mpsc::Sender<Message>,
+    pub(super) mailbox: mpsc::Sender<ActorMessage>,
     pub(super) cancel: CancellationToken,
     /// The span of the turn.
     pub(super) turn: Span,
@@ -30,7 +30,7 @@ pub(super) fn model_preparation(
     tracker: &TaskTracker,
     task: ModelTask,
     dependencies: Arc<Dependencies>,
-    call: Call,
+    call: PromptInput,
 ) {
     let span = tracing::info_span!(parent: &task.turn, "model_prompt", call = %task.call_id);
     tasks::spawn(tracker, span, async move {
@@ -41,7 +41,7 @@ pub(super) fn model_preparation(
         };
         let prepared = prepared.unwrap_or_else(|error| Err(defect(&error.to_string())));
         let call_id = task.call_id;
-        let message = Message::ModelPrepared { call_id, prepared };
+        let message = ActorMessage::ModelPrepared { call_id, prepared };
         let _ = task.mailbox.send(message).await;
     });
 }
@@ -71,7 +71,7 @@ pub(super) fn model_call(
         };
         if let Err(failure) = outcome {
             let call_id = task.call_id;
-            let message = Message::ModelFailed { call_id, failure };
+            let message = ActorMessage::ModelFailed { call_id, failure };
             let _ = task.mailbox.send(message).await;
         }
     });
@@ -91,7 +91,7 @@ async fn read_answer(
     request: ModelRequest,
     reading: Option<Reading>,
     call_id: &str,
-    mailbox: &mpsc::Sender<Message>,
+    mailbox: &mpsc::Sender<ActorMessage>,
 ) -> Result<(), ModelFailure> {
     let model = request.model.clone();
     let asked = request.prompt_tokens + u64::from(request.output_tokens_max);
@@ -99,7 +99,7 @@ async fn read_answer(
         Ok(stream) => stream,
         Err(error) if fits_when_smaller(dependencies, &model, asked, &error) => {
             let call_id = call_id.to_owned();
-            let _ = mailbox.send(Message::PromptTooLong { call_id }).await;
+            let _ = mailbox.send(ActorMessage::PromptTooLong { call_id }).await;
             return Ok(());
         }
         Err(error) => return Err(model_failure(error)),
@@ -109,7 +109,7 @@ async fn read_answer(
         let message = match event.map_err(model_failure)? {
             StreamEvent::Finished(reply) => {
                 let (reply, doubts) = read_through(reading, dependencies, reply).await;
-                let message = Message::ModelReplied {
+                let message = ActorMessage::ModelReplied {
                     call_id,
                     reply,
                     doubts,
@@ -118,7 +118,7 @@ async fn read_answer(
                 let _ = mailbox.send(message).await;
                 return Ok(());
             }
-            event => Message::ModelSpoke { call_id, event },
+            event => ActorMessage::ModelSpoke { call_id, event },
         };
         if mailbox.send(message).await.is_err() {
             return Ok(());

@@ -3,7 +3,7 @@
 //! The session's state is at hand and knows the requests of the past, so a note costs one append and no read. Notes
 //! that came while an append was under way share the next one.
 
-use super::{Message, SessionActor};
+use super::{ActorMessage, SessionActor};
 use crate::error::Error;
 use crate::sessions::denied;
 use aiex_security::{Permit, SessionWrite};
@@ -101,7 +101,7 @@ impl SessionActor {
                 break;
             };
             match message {
-                Message::Note(next)
+                ActorMessage::Note(next)
                     if next.note.expected_seq.is_none()
                         && next.permit.principal().user == user
                         && bytes + next.note.text.len() <= NOTE_BYTES_PER_APPEND_MAX

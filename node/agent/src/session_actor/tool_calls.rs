@@ -5,7 +5,7 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::frames::{AttachmentId, Outgoing};
 use crate::metrics;
-use crate::outcome::{to_session_outcome, too_large_to_record};
+use crate::tool_outcome::{to_session_outcome, too_large_to_record};
 use aiex_session::{Actor, Command, OpenToolCall};
 use aiex_tools::TERMS;
 use serde_json::Value;

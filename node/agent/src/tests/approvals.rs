@@ -1,6 +1,6 @@
 //! Calls that a person is asked about.
 
-use super::world::{Client, Ledger, Line, World, says};
+use super::harness::{Client, Ledger, Line, World, says};
 use crate::Outgoing;
 use aiex_session::{ErrorCode, Event, TurnEnd};
 

@@ -1,6 +1,6 @@
 //! Clients come, go, fall behind and come again.
 
-use super::world::{Client, Ledger, Line, World, outcome, permit, says};
+use super::harness::{Client, Ledger, Line, World, outcome, permit, says};
 use crate::{Error, Incoming, Outgoing};
 use aiex_security::{SessionArchive, SessionWrite};
 use aiex_session::{Append, ErrorCode, Event, EventStore, ExpectedSeq, TurnEnd, UNCLAIMED};

@@ -1,6 +1,6 @@
 //! The log cannot be used for a while, or a client asks for the impossible: the session stays whole.
 
-use super::world::{Client, Fault, Ledger, Line, World, outcome, says};
+use super::harness::{Client, Fault, Ledger, Line, World, outcome, says};
 use crate::{Error, Outgoing};
 use aiex_session::{ErrorCode, Task, TurnEnd};
 use aiex_tools::{FileAccess, ToolOutcome};
@@ -43,7 +43,7 @@ async fn a_shard_without_leader_for_long_is_told_and_the_session_goes_on_after_i
                     let outcome = ledger.run(&call_id, &name);
                     client.result(&call_id, outcome).await;
                 }
-                Some(Outgoing::Event(event)) if super::world::end_of(&event.event).is_some() => {
+                Some(Outgoing::Event(event)) if super::harness::end_of(&event.event).is_some() => {
                     break true;
                 }
                 Some(_) => {}

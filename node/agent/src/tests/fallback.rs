@@ -1,6 +1,6 @@
 //! A model that cannot be asked: what the offline engine knows is answered all the same.
 
-use super::world::{Line, World};
+use super::harness::{Line, World};
 use crate::{Incoming, Prompt};
 use aiex_llm::ErrorKind;
 use aiex_session::{ContentBlock, Event, Task, TurnEnd};

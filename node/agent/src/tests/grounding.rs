@@ -1,6 +1,6 @@
 //! What a model is told of a project, and what becomes of an answer that names things the project does not have.
 
-use super::world::{Client, World, says};
+use super::harness::{Client, World, says};
 use crate::{Incoming, Prompt};
 use aiex_session::{ContentBlock, Event, Task, TurnEnd};
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Limits by the clock.
 
-use super::world::{Ledger, Line, World, says};
+use super::harness::{Ledger, Line, World, says};
 use aiex_session::TurnEnd;
 
 #[tokio::test(start_paused = true)]

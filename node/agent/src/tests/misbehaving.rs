@@ -1,6 +1,6 @@
 //! Models that misbehave: each is told once or stopped soon, and nothing passes for done that was not.
 
-use super::world::{Line, World, end_of, says};
+use super::harness::{Line, World, end_of, says};
 use crate::{Incoming, Outgoing, Prompt};
 use aiex_session::{ContentBlock, Event, Task, TurnEnd};
 use aiex_tools::{FileChange, ToolOutcome, ToolStatus, Verdict, VerdictStep};

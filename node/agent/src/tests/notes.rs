@@ -1,6 +1,6 @@
 //! Remarks left in a session: once per request, whoever else writes, with or without a turn.
 
-use super::world::{Fault, Line, World, permit, says};
+use super::harness::{Fault, Line, World, permit, says};
 use crate::{Agent, Error, Note, NoteAdded, Outgoing};
 use aiex_security::{SessionArchive, SessionWrite};
 use aiex_session::{ErrorCode, Event, Seq, SessionId, TurnEnd};

@@ -1,6 +1,6 @@
 //! Another node owns the session from one moment to the next: the turn goes on there, and nothing is done twice.
 
-use super::world::{Client, Ledger, Line, World, outcome, says};
+use super::harness::{Client, Ledger, Line, World, outcome, says};
 use crate::{Error, Outgoing};
 use aiex_session::{ErrorCode, Recorded, TurnEnd};
 

@@ -1,6 +1,6 @@
 //! A node dies at every boundary between two appends of a turn; the next one finishes the turn.
 
-use super::world::{Client, Ledger, Line, World, says};
+use super::harness::{Client, Ledger, Line, World, says};
 use crate::{ExecutorInfo, Outgoing};
 use aiex_session::{Event, Recorded, TurnEnd};
 use std::collections::BTreeMap;

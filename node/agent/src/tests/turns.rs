@@ -1,6 +1,6 @@
 //! From prompt to answer.
 
-use super::world::{Ledger, Line, World, permit, says};
+use super::harness::{Ledger, Line, World, permit, says};
 use crate::{Error, Incoming};
 use aiex_llm::ErrorKind;
 use aiex_security::SessionArchive;

@@ -3,18 +3,18 @@
 //! Looked up once, when a turn begins, and recorded with the turn's first call: from then on it stands there in every
 //! prompt. So a later question finds the code of an earlier one, and no prompt rewrites the beginning of the one before.
 
-mod relevant;
-mod seen;
+mod relevant_files;
+mod seen_files;
 
 use crate::config::Tools;
-use crate::facts::{self, Facts};
-use crate::prompt::{Call, refused, template_failure};
-use crate::request::asks_for_change;
+use crate::prompt::{PromptInput, refused, template_failure};
+use crate::prompt_facts::{self, Facts};
+use crate::request_intent::asks_for_change;
 use crate::session_actor::ModelFailure;
 use aiex_context::{FileView, Hit, ProjectIndex, Tokenizer};
 use aiex_llm::{PromptContext, Templates};
 use aiex_session::{Content, Shown, Task};
-pub(crate) use seen::Seen;
+pub(crate) use seen_files::Seen;
 use std::collections::BTreeMap;
 
 /// What requests were shown with, by their place in the conversation.
@@ -38,7 +38,7 @@ pub(crate) const HOW_TO_CHANGE: &str = "To change files, write each one whole in
 
 /// What stands before the conversation, the same in all prompts until a new beginning.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Standing {
+pub(crate) struct Preamble {
     pub(crate) system: String,
     /// File and text.
     pub(crate) rules: Option<(String, String)>,
@@ -46,8 +46,8 @@ pub(crate) struct Standing {
 
 /// Takes what stands before the conversation out of what was shown. `begins` is the first message that is still there: rules
 /// that came before it stand for all.
-pub(crate) fn take_standing(shown: &mut ShownWith, begins: usize) -> Standing {
-    let mut standing = Standing::default();
+pub(crate) fn take_standing(shown: &mut ShownWith, begins: usize) -> Preamble {
+    let mut standing = Preamble::default();
     for (index, with) in shown.iter_mut() {
         with.retain(|shown| match shown.kind.as_str() {
             SYSTEM if standing.system.is_empty() || *index < begins => {
@@ -68,7 +68,7 @@ pub(crate) fn take_standing(shown: &mut ShownWith, begins: usize) -> Standing {
 pub(crate) struct LookUp<'a> {
     pub(crate) templates: &'a Templates,
     pub(crate) index: Option<&'a ProjectIndex>,
-    pub(crate) call: &'a Call,
+    pub(crate) call: &'a PromptInput,
     pub(crate) tokenizer: Tokenizer,
     /// Tokens of the whole prompt.
     pub(crate) prompt_tokens: u32,
@@ -82,11 +82,11 @@ impl LookUp<'_> {
     /// # Errors
     /// The engine's refusal when the task is about something that is not there, and a template's failure.
     pub(crate) fn look(&self) -> Result<Vec<Shown>, ModelFailure> {
-        let question = relevant::question_of(self.call);
+        let question = relevant_files::question_of(self.call);
         let facts = self.index.map_or_else(
             || Ok(Facts::default()),
             |index| {
-                facts::of_task(
+                prompt_facts::of_task(
                     index,
                     &self.call.task,
                     &question,
@@ -132,7 +132,7 @@ impl LookUp<'_> {
 
     /// The words that all tasks share, and those of this one.
     fn rendered(&self, facts: &Facts) -> Result<(String, String), ModelFailure> {
-        let (target, description) = relevant::target(&self.call.task);
+        let (target, description) = relevant_files::target(&self.call.task);
         let context = PromptContext {
             // `shop@41b0f644`: the digits tell two folders apart, not the model
             project: self
@@ -215,7 +215,7 @@ impl LookUp<'_> {
         }
         let paths: Vec<&str> = index
             .paths()
-            .filter(|path| !relevant::is_configuration(path))
+            .filter(|path| !relevant_files::is_configuration(path))
             .collect();
         let mut text = "The project's files:\n".to_owned();
         let mut room = self.prompt_tokens / SHARE;
@@ -233,16 +233,23 @@ impl LookUp<'_> {
         if more > 0 {
             text.push_str(&format!("and {more} more: `list_files` names them\n"));
         }
-        (!paths.is_empty()).then(|| item(seen::LIST, "project", "once", text.trim_end().to_owned()))
+        (!paths.is_empty()).then(|| {
+            item(
+                seen_files::LIST,
+                "project",
+                "once",
+                text.trim_end().to_owned(),
+            )
+        })
     }
 
     /// Files that matter to the request and that the model has not seen as they are now.
     fn files(&self, index: &ProjectIndex, question: &str) -> Vec<Shown> {
         let hits = index.search(question, HITS_MAX);
-        let mut wanted = relevant::paths(index, question, &hits);
+        let mut wanted = relevant_files::paths(index, question, &hits);
         if self.tools == Tools::None {
             // such a model cannot look them up
-            wanted.extend(relevant::neighbours(index, question, &wanted));
+            wanted.extend(relevant_files::neighbours(index, question, &wanted));
         }
         let mut room = self.prompt_tokens / 4;
         let mut files: Vec<Shown> = Vec::new();
@@ -291,7 +298,7 @@ impl LookUp<'_> {
             (
                 Shown {
                     version,
-                    ..item(seen::FILE, path, &reason, text)
+                    ..item(seen_files::FILE, path, &reason, text)
                 },
                 tokens,
             )

@@ -1,7 +1,7 @@
 //! Whole files that a model writes into its answer, each fenced below its path, where a change was asked for.
 
 use super::new_text::{Rewrite, is_elixir};
-use crate::request::{asks_for_change, is_file};
+use crate::request_intent::{asks_for_change, is_file};
 use aiex_context::ProjectIndex;
 use aiex_session::{ContentBlock, Task, Turn};
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,8 @@
 //! What a model's prompt stands on: the explanation of what a task is about, facts of the project, and modules that show
 //! how it writes such things.
 
-use crate::offline_engine::{IndexedSources, Refusal, module_of, resolve};
-use crate::shown::item;
+use crate::offline_engine::{EngineRefusal, IndexedSources, module_of, resolve};
+use crate::prompt_context::item;
 use aiex_analysis::module_gen::{self, ModuleKind, ModuleRequest, ProjectConventions};
 use aiex_analysis::{Target, explain, read_mix_file, render_markdown};
 use aiex_context::{ProjectIndex, Tokenizer};
@@ -30,7 +30,7 @@ pub(crate) struct Facts {
 /// earlier ones included.
 ///
 /// # Errors
-/// A [`Refusal`] as the offline engine gives it, when the task is about something that is not there or there already: a
+/// A [`EngineRefusal`] as the offline engine gives it, when the task is about something that is not there or there already: a
 /// model would make something up.
 pub(crate) fn of_task(
     index: &ProjectIndex,
@@ -38,7 +38,7 @@ pub(crate) fn of_task(
     question: &str,
     tokenizer: Tokenizer,
     prompt_tokens: u32,
-) -> Result<Facts, Refusal> {
+) -> Result<Facts, EngineRefusal> {
     let mut facts = of_project(index);
     let text = match task {
         // a file that is no code has no facts, and is read by the model
@@ -134,7 +134,7 @@ fn of_project(index: &ProjectIndex) -> Facts {
 }
 
 /// Where a new module belongs.
-fn place_of(index: &ProjectIndex, name: &str) -> Result<String, Refusal> {
+fn place_of(index: &ProjectIndex, name: &str) -> Result<String, EngineRefusal> {
     let wanted = ModuleRequest {
         kind: ModuleKind::Plain,
         name,
@@ -143,7 +143,7 @@ fn place_of(index: &ProjectIndex, name: &str) -> Result<String, Refusal> {
     };
     let surroundings = ProjectConventions::read(index.graph(), &IndexedSources(index));
     let made = module_gen::create(&wanted, &surroundings);
-    let made = made.map_err(|error| Refusal::new(error.to_string(), error.hint()))?;
+    let made = made.map_err(|error| EngineRefusal::new(error.to_string(), error.hint()))?;
     Ok(format!(
         "`{name}` belongs in {}, its test in {}.",
         made.path, made.test_path

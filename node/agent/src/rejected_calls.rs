@@ -18,7 +18,7 @@ const FRUITLESS_REPLIES_MAX: usize = 2;
 const SAME_ANSWERS_MAX: usize = 2;
 
 /// A call as a model asked for it: id, tool, arguments.
-pub(crate) type Asked<'a> = (&'a str, &'a str, &'a str);
+pub(crate) type RequestedCall<'a> = (&'a str, &'a str, &'a str);
 
 /// What becomes of the calls of one reply.
 #[derive(Debug, Default)]
@@ -30,7 +30,7 @@ pub(crate) struct Sorted {
 }
 
 /// Sorts the calls that a model asked for in its last reply.
-pub(crate) fn sorted(turn: &Turn, asked: &[Asked<'_>]) -> Sorted {
+pub(crate) fn sorted(turn: &Turn, asked: &[RequestedCall<'_>]) -> Sorted {
     let mut sorted = Sorted::default();
     for (id, name, arguments) in asked {
         let intent = |arguments: String| ToolCallIntent {

@@ -1,7 +1,7 @@
 //! Which files matter to a request: those it names, those that a search finds, and the tests of both when tests are meant.
 
-use crate::prompt::Call;
-use crate::request::{asks_for_change, is_file, names_given_up};
+use crate::prompt::PromptInput;
+use crate::request_intent::{asks_for_change, is_file, names_given_up};
 use aiex_context::{Hit, ProjectIndex};
 use aiex_session::{ContentBlock, Task};
 
@@ -28,7 +28,7 @@ fn question(task: &Task) -> String {
 }
 
 /// The same, and what a short question refers to: "who calls it?" says nothing by itself.
-pub(super) fn question_of(call: &Call) -> String {
+pub(super) fn question_of(call: &PromptInput) -> String {
     let question = question(&call.task);
     let is_short = question.split_whitespace().count() < WORDS_MIN;
     let asked = call

@@ -1,7 +1,7 @@
 //! The text that a file gets when a model writes it into its answer: whole, with a garbled line, or only in part.
 
-use super::garbled::without_broken_change;
-use crate::request::gives_up_function;
+use super::garbled_lines::without_broken_change;
+use crate::request_intent::gives_up_function;
 use aiex_analysis::{merge_definitions, syntax_errors};
 
 /// What begins something that a whole file must not lose.

@@ -1,14 +1,14 @@
 //! Calls that a model writes as text: small models, and servers that do not know a model's own format, leave them in the
 //! answer. They are taken for what they are; approval and verification stay as they are for any call.
 
-mod as_written;
 mod files;
-mod garbled;
+mod garbled_lines;
 mod json;
 mod new_text;
+mod plain_transcript;
 
-pub(crate) use as_written::as_written;
 pub(crate) use files::{AnswerFiles, ChangedFiles};
+pub(crate) use plain_transcript::as_written;
 
 use aiex_session::ContentBlock;
 use serde_json::{Map, Value};

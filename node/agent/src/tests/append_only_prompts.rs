@@ -1,6 +1,6 @@
 //! A conversation only grows: what a model was shown stays where it stood, and what changed since is said.
 
-use super::world::{Client, Line, World, says};
+use super::harness::{Client, Line, World, says};
 use crate::{ContextQuestion, Incoming, Prompt};
 use aiex_security::SessionRead;
 use aiex_session::{Task, TurnEnd};
@@ -144,7 +144,7 @@ async fn files_are_shown_whole_with_the_task_last_and_without_configuration() {
         workspace_id: world.project(&shop(CART)),
         model: "scripted".to_owned(),
     };
-    let read = super::world::permit("ana", SessionRead);
+    let read = super::harness::permit("ana", SessionRead);
     let shown = agent.show_context(&read, None, question).await.unwrap();
     let items: Vec<(&str, &str, u32)> = shown
         .items
@@ -221,7 +221,7 @@ async fn a_small_model_gets_a_small_prompt() {
         workspace_id: world.project(&shop(CART)),
         model: "scripted".to_owned(),
     };
-    let read = super::world::permit("ana", SessionRead);
+    let read = super::harness::permit("ana", SessionRead);
     let shown = agent.show_context(&read, None, question).await.unwrap();
     assert_eq!(shown.budget_tokens, 6_992);
     assert!(shown.total_tokens < 900, "{:?}", shown.items);
@@ -263,7 +263,7 @@ async fn a_model_without_tools_is_shown_what_the_code_calls() {
         workspace_id: world.project(&files),
         model: "scripted".to_owned(),
     };
-    let read = super::world::permit("ana", SessionRead);
+    let read = super::harness::permit("ana", SessionRead);
     let shown = agent.show_context(&read, None, question).await.unwrap();
     let reason = |path: &str| {
         let item = shown.items.iter().find(|item| item.source == path);
