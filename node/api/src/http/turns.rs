@@ -33,7 +33,7 @@ use tokio_stream::wrappers::ReceiverStream;
 const LINES_WAITING_MAX: usize = 64;
 
 /// What all questions share.
-struct Desk {
+struct TurnEndpoint {
     services: Arc<Services>,
     contract: Router,
     /// KiB of bodies that may be held at once, those of the gateway among them.
@@ -43,7 +43,7 @@ struct Desk {
 /// A question with everything that it is about.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Question {
+struct TurnRequest {
     project: String,
     /// Contents by path, relative to the project's root.
     files: BTreeMap<String, String>,
@@ -55,7 +55,7 @@ struct Question {
 
 /// The route. `contract` is the router of the client contract, with its layers.
 pub(crate) fn router(services: Arc<Services>, contract: Router, bodies: Arc<Semaphore>) -> Router {
-    let desk = Desk {
+    let desk = TurnEndpoint {
         services,
         contract,
         bodies,
@@ -65,7 +65,7 @@ pub(crate) fn router(services: Arc<Services>, contract: Router, bodies: Arc<Sema
         .with_state(Arc::new(desk))
 }
 
-async fn turn(State(desk): State<Arc<Desk>>, request: Request) -> Response {
+async fn turn(State(desk): State<Arc<TurnEndpoint>>, request: Request) -> Response {
     match begin(&desk, request).await {
         Ok(lines) => {
             let lines = ReceiverStream::new(lines).map(Ok::<_, Infallible>);
@@ -80,7 +80,7 @@ async fn turn(State(desk): State<Arc<Desk>>, request: Request) -> Response {
 }
 
 /// Takes a question in and gives the lines of its answer.
-async fn begin(desk: &Desk, request: Request) -> Result<mpsc::Receiver<String>, Refusal> {
+async fn begin(desk: &TurnEndpoint, request: Request) -> Result<mpsc::Receiver<String>, Refusal> {
     let (parts, mut body) = request.into_parts();
     let admitted = async {
         desk.services
@@ -97,7 +97,7 @@ async fn begin(desk: &Desk, request: Request) -> Result<mpsc::Receiver<String>, 
             return Err(refusal);
         }
     };
-    let question: Question = serde_json::from_slice(&held.bytes).map_err(|error| {
+    let question: TurnRequest = serde_json::from_slice(&held.bytes).map_err(|error| {
         Refusal::invalid(
             format!("the question cannot be read: {error}"),
             "docs/serve-stdio.md describes it",

@@ -37,7 +37,7 @@ pub(crate) async fn trace(request: Request, next: Next) -> Response {
         shard = field::Empty,
     );
     aiex_telemetry::adopt_parent(&span, request.headers());
-    let mut call = Call::begin(span.clone(), method);
+    let mut call = CallGuard::begin(span.clone(), method);
     let (parts, body) = next.run(request).instrument(span).await.into_parts();
     call.look_at(&parts.headers);
     Response::from_parts(parts, Body::new(Watched { body, call }))
@@ -90,14 +90,14 @@ fn code_of(headers: &HeaderMap) -> Option<&'static str> {
 }
 
 /// A call being served; dropped before its end, the client has gone away.
-struct Call {
+struct CallGuard {
     span: Span,
     method: Cow<'static, str>,
     begun: Instant,
     told: bool,
 }
 
-impl Call {
+impl CallGuard {
     fn begin(span: Span, method: Cow<'static, str>) -> Self {
         Self {
             span,
@@ -125,7 +125,7 @@ impl Call {
     }
 }
 
-impl Drop for Call {
+impl Drop for CallGuard {
     fn drop(&mut self) {
         self.tell("cancelled");
     }
@@ -134,7 +134,7 @@ impl Drop for Call {
 /// A reply's body, watched for the status in its trailers.
 struct Watched {
     body: Body,
-    call: Call,
+    call: CallGuard,
 }
 
 impl HttpBody for Watched {

@@ -6,5 +6,5 @@
 )]
 
 mod relay;
-mod town;
+mod two_nodes;
 mod workspaces;

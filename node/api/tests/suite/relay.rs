@@ -1,6 +1,6 @@
 //! A client at one node, its session at another.
 
-use crate::town::{NEAR, OWNER, Town};
+use crate::two_nodes::{NEAR, OWNER, Town};
 use aiex_proto::code::CODE_HEADER;
 use aiex_proto::v1::client_frame::Frame as Says;
 use aiex_proto::v1::server_frame::Frame;

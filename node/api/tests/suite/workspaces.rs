@@ -1,6 +1,6 @@
 //! A project sent to one node is there on the others.
 
-use crate::town::Town;
+use crate::two_nodes::Town;
 use aiex_proto::peer::v1::ReadFilesRequest;
 use aiex_proto::peer::v1::workspace_copies_client::WorkspaceCopiesClient;
 use aiex_proto::v1::workspaces_client::WorkspacesClient;

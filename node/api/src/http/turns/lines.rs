@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 const NO_TOOLS: &str = "there are no tools here: answer from what you were given";
 
 /// An answer so far.
-pub(super) struct Answer {
+pub(super) struct AnswerLines {
     session_id: String,
     text: String,
     usage: Usage,
@@ -27,7 +27,7 @@ pub(super) enum Heard {
     Nothing,
 }
 
-impl Answer {
+impl AnswerLines {
     pub(super) fn new(session_id: String) -> Self {
         Self {
             session_id,
@@ -192,7 +192,7 @@ mod tests {
         ))
     }
 
-    fn last(answer: &mut Answer, end: &str) -> Value {
+    fn last(answer: &mut AnswerLines, end: &str) -> Value {
         let end = event(&format!(
             r#"{{"type":"turn_finished","turn":1,"end":{end}}}"#
         ));
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn the_last_reply_is_the_answer() {
-        let mut answer = Answer::new("s".to_owned());
+        let mut answer = AnswerLines::new("s".to_owned());
         answer.hear(replied("let me look", "tool_use"));
         answer.hear(replied("it adds", "end_turn"));
         assert!(matches!(
@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn a_failure_tells_code_hint_and_exit_code() {
-        let mut answer = Answer::new("s".to_owned());
+        let mut answer = AnswerLines::new("s".to_owned());
         let end = r#"{"end":"failed","code":"not_found","message":"no such module","hint":"look"}"#;
         let last = last(&mut answer, end);
         assert_eq!(last["error"]["code"], "not_found");
@@ -235,7 +235,7 @@ mod tests {
             call_id: "c".to_owned(),
             ..ToolCall::default()
         });
-        let heard = Answer::new("s".to_owned()).hear(ServerFrame { frame: Some(call) });
+        let heard = AnswerLines::new("s".to_owned()).hear(ServerFrame { frame: Some(call) });
         let Heard::Reply(Reply::ToolResult(result)) = heard else {
             panic!("no answer to the call");
         };

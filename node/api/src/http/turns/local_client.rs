@@ -1,7 +1,7 @@
 //! The client contract, called from inside the node in the name of somebody outside.
 
-use super::Question;
-use super::lines::{Answer, Heard};
+use super::TurnRequest;
+use super::lines::{AnswerLines, Heard};
 use crate::convert::error::Refusal;
 use crate::server::MESSAGE_BYTES_MAX;
 use aiex_proto::code::ErrorCode;
@@ -47,7 +47,7 @@ impl Contract {
     }
 
     /// Sends the sources, opens a session and asks.
-    pub(super) async fn ask(&self, question: Question) -> Result<Conversation, Refusal> {
+    pub(super) async fn ask(&self, question: TurnRequest) -> Result<RunningTurn, Refusal> {
         let task_json = serde_json::to_string(&question.task).map_err(|error| {
             tracing::error!(%error, "a task cannot be written");
             Refusal::new(ErrorCode::Internal, "the task cannot be written", "")
@@ -85,10 +85,10 @@ impl Contract {
             let _ = say.try_send(ClientFrame { frame: Some(frame) });
         }
         let frames = sessions.attach(self.request(ReceiverStream::new(said)));
-        Ok(Conversation {
+        Ok(RunningTurn {
             frames: frames.await.map_err(told)?.into_inner(),
             say,
-            answer: Answer::new(session_id),
+            answer: AnswerLines::new(session_id),
         })
     }
 
@@ -153,13 +153,13 @@ fn told(status: Status) -> Refusal {
 }
 
 /// A turn that is under way.
-pub(super) struct Conversation {
+pub(super) struct RunningTurn {
     frames: Streaming<ServerFrame>,
     say: mpsc::Sender<ClientFrame>,
-    answer: Answer,
+    answer: AnswerLines,
 }
 
-impl Conversation {
+impl RunningTurn {
     /// Tells the turn line by line until it ends. It is cancelled when nobody reads any more.
     pub(super) async fn tell(mut self, lines: mpsc::Sender<String>) {
         while !self.answer.has_ended() {
