@@ -5,11 +5,11 @@ use tokio::time::Instant;
 
 /// Milliseconds since the gateway was built; never goes back.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Clock {
+pub(crate) struct MonotonicClock {
     origin: Instant,
 }
 
-impl Clock {
+impl MonotonicClock {
     pub(crate) fn start() -> Self {
         Self {
             origin: Instant::now(),

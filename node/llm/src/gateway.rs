@@ -10,11 +10,11 @@ mod call_kind;
 mod target;
 mod token_scale;
 
-use self::affinity::{Affinity, Conversation};
+use self::affinity::{Affinity, ConversationKey};
 use crate::OFFLINE;
 use crate::client_answer::{self, ClientAnswer};
 use crate::client_call::ClientCall;
-use crate::clock::Clock;
+use crate::clock::MonotonicClock;
 use crate::config::{Config, Dialect, split_target};
 use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::{Error, ErrorKind};
@@ -23,8 +23,8 @@ use crate::meter::{Meter, Unlimited};
 use crate::offline::OfflineProvider;
 use crate::provider::{OfflineEngine, Provider};
 use crate::request::ModelRequest;
-use crate::retry::{RetryBudget, Verdict, verdict};
-use crate::secret::{ClusterKeys, KeySource, SecretResolver, SecretString};
+use crate::retry::{RetryBudget, RetryDecision, verdict};
+use crate::secret::{KeySource, ProviderKeys, SecretResolver, SecretString};
 use crate::stream::ReplyStream;
 use futures_util::future::{self, BoxFuture, Either};
 use futures_util::{FutureExt, StreamExt};
@@ -47,19 +47,19 @@ pub struct ModelRoute {
 /// Calls models by route. Cheap to clone; clones share breakers, pauses and retries.
 #[derive(Clone)]
 pub struct Gateway {
-    inner: Arc<Inner>,
+    inner: Arc<GatewayState>,
     meter: Arc<dyn Meter>,
 }
 
-struct Inner {
+struct GatewayState {
     config: Config,
     routes: Vec<ModelRoute>,
     default_model: String,
     targets: HashMap<String, Arc<Target>>,
     retries: Mutex<RetryBudget>,
     affinity: Affinity,
-    clock: Clock,
-    keys: ClusterKeys,
+    clock: MonotonicClock,
+    keys: ProviderKeys,
 }
 
 impl std::fmt::Debug for Gateway {
@@ -81,7 +81,7 @@ impl Gateway {
         secrets: &dyn SecretResolver,
     ) -> Result<Self, Error> {
         config.check()?;
-        let keys = ClusterKeys::default();
+        let keys = ProviderKeys::default();
         let mut clients: [Option<reqwest::Client>; 2] = [None, None];
         let mut providers: Vec<Arc<dyn Provider>> = Vec::with_capacity(config.provider.len() + 1);
         for (index, options) in config.provider.iter().enumerate() {
@@ -123,13 +123,13 @@ impl Gateway {
         config: Config,
         providers: Vec<Arc<dyn Provider>>,
     ) -> Result<Self, Error> {
-        Self::assembled(config, providers, ClusterKeys::default())
+        Self::assembled(config, providers, ProviderKeys::default())
     }
 
     fn assembled(
         config: Config,
         providers: Vec<Arc<dyn Provider>>,
-        keys: ClusterKeys,
+        keys: ProviderKeys,
     ) -> Result<Self, Error> {
         let mut routes: Vec<ModelRoute> = config
             .route
@@ -154,8 +154,8 @@ impl Gateway {
         let default_model = config.default_model.clone().or(first).unwrap_or_default();
         let targets = build_targets(&config, &routes, &providers)?;
         let retries = Mutex::new(RetryBudget::new(&config.retry));
-        let clock = Clock::start();
-        let inner = Inner {
+        let clock = MonotonicClock::start();
+        let inner = GatewayState {
             config,
             routes,
             default_model,
@@ -219,7 +219,7 @@ impl Gateway {
             return Ok(answer);
         }
         let first = targets[0].name.clone();
-        let (conversation, affinity) = (Conversation::of(&request), &self.inner.affinity);
+        let (conversation, affinity) = (ConversationKey::of(&request), &self.inner.affinity);
         let targets = affinity.order(conversation, targets, self.inner.clock.now_ms());
         let (target, answer) = attempt::run(&self.inner, &*self.meter, targets, &request).await?;
         let now_ms = self.inner.clock.now_ms();
@@ -287,7 +287,7 @@ impl Gateway {
         }
         match target.provider.count_input(&target.model, call).await {
             Ok(counted) => Ok(counted.unwrap_or(expected)),
-            Err(error) if verdict(&error) == Verdict::GiveUp => Err(error),
+            Err(error) if verdict(&error) == RetryDecision::GiveUp => Err(error),
             Err(error) => {
                 tracing::debug!(target = %target.name, code = error.code(), "tokens are estimated");
                 Ok(expected)
@@ -296,7 +296,7 @@ impl Gateway {
     }
 }
 
-impl Inner {
+impl GatewayState {
     fn targets_of(&self, model: &str) -> Result<Vec<Arc<Target>>, Error> {
         let route = self.routes.iter().find(|route| route.model == model);
         let route = route.ok_or_else(|| {

@@ -5,7 +5,7 @@
 mod body;
 mod connect_errors;
 mod embeddings_and_counts;
-mod learned;
+mod model_quirks;
 mod passthrough;
 
 use crate::client_call::{ClientCall, ClientSteps};
@@ -17,7 +17,7 @@ use crate::provider::Provider;
 use crate::request::ModelRequest;
 use crate::secret::KeySource;
 use crate::stream::{Reply, ReplyStream, StreamEvent};
-use crate::translate::{self, Answer, Shown, written_tools};
+use crate::translate::{self, UnnamedReply, VisibleBlock, written_tools};
 use aiex_dialect::{Assembly, Dialect, Event, Misdirected, Quirks, Refusal, StreamReader};
 use body::Body;
 use bytes::Bytes;
@@ -26,7 +26,7 @@ use futures_util::stream;
 use futures_util::{FutureExt, StreamExt};
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue};
-use learned::Learned;
+use model_quirks::Learned;
 use secrecy::{ExposeSecret, SecretString};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -346,7 +346,7 @@ impl Attempt {
         Err(translate::refused(refusal))
     }
 
-    fn reply(&self, answer: Answer) -> Reply {
+    fn reply(&self, answer: UnnamedReply) -> Reply {
         Reply {
             provider: self.provider.clone(),
             model: self.model.clone(),
@@ -382,7 +382,7 @@ struct Streaming {
     body: Body,
     reader: StreamReader,
     assembly: Assembly,
-    shown: Shown,
+    shown: VisibleBlock,
     ready: VecDeque<Result<StreamEvent, Error>>,
     over: bool,
 }
@@ -394,7 +394,7 @@ impl Streaming {
             attempt,
             body,
             assembly: Assembly::default(),
-            shown: Shown::default(),
+            shown: VisibleBlock::default(),
             ready: VecDeque::new(),
             over: false,
         }

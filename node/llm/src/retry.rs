@@ -15,7 +15,7 @@ const LOADING_MS: u64 = 1_000;
 
 /// What a failure asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum RetryDecision {
     /// The same request fails everywhere: tell the caller.
     GiveUp,
     /// This target cannot do it, another may. Says nothing of the target's health.
@@ -31,24 +31,24 @@ pub(crate) enum Verdict {
 }
 
 /// Decides by the kind alone.
-pub(crate) fn verdict(error: &Error) -> Verdict {
+pub(crate) fn verdict(error: &Error) -> RetryDecision {
     match error.kind {
-        ErrorKind::Auth | ErrorKind::Quota => Verdict::Quarantine {
+        ErrorKind::Auth | ErrorKind::Quota => RetryDecision::Quarantine {
             for_ms: QUARANTINE_MS,
         },
-        ErrorKind::RateLimited { retry_after_ms } => Verdict::Pause {
+        ErrorKind::RateLimited { retry_after_ms } => RetryDecision::Pause {
             for_ms: retry_after_ms.unwrap_or(PAUSE_MS),
         },
-        ErrorKind::Loading => Verdict::Wait { for_ms: LOADING_MS },
+        ErrorKind::Loading => RetryDecision::Wait { for_ms: LOADING_MS },
         ErrorKind::Unsupported
         | ErrorKind::Retired
         | ErrorKind::Misdirected
         | ErrorKind::Limit { .. }
         | ErrorKind::Budget {
             elsewhere: true, ..
-        } => Verdict::Elsewhere,
-        _ if error.retryable() => Verdict::Failed,
-        _ => Verdict::GiveUp,
+        } => RetryDecision::Elsewhere,
+        _ if error.retryable() => RetryDecision::Failed,
+        _ => RetryDecision::GiveUp,
     }
 }
 
@@ -107,27 +107,27 @@ mod tests {
     #[test]
     fn verdicts() {
         let cases = [
-            (ErrorKind::BadRequest, Verdict::GiveUp),
+            (ErrorKind::BadRequest, RetryDecision::GiveUp),
             (
                 ErrorKind::ContextTooLong {
                     window_tokens: None,
                 },
-                Verdict::GiveUp,
+                RetryDecision::GiveUp,
             ),
-            (ErrorKind::Unknown { status: 302 }, Verdict::GiveUp),
-            (ErrorKind::Offline, Verdict::GiveUp),
-            (ErrorKind::Unsupported, Verdict::Elsewhere),
-            (ErrorKind::Misdirected, Verdict::Elsewhere),
-            (ErrorKind::Retired, Verdict::Elsewhere),
+            (ErrorKind::Unknown { status: 302 }, RetryDecision::GiveUp),
+            (ErrorKind::Offline, RetryDecision::GiveUp),
+            (ErrorKind::Unsupported, RetryDecision::Elsewhere),
+            (ErrorKind::Misdirected, RetryDecision::Elsewhere),
+            (ErrorKind::Retired, RetryDecision::Elsewhere),
             (
                 ErrorKind::Auth,
-                Verdict::Quarantine {
+                RetryDecision::Quarantine {
                     for_ms: QUARANTINE_MS,
                 },
             ),
             (
                 ErrorKind::Quota,
-                Verdict::Quarantine {
+                RetryDecision::Quarantine {
                     for_ms: QUARANTINE_MS,
                 },
             ),
@@ -135,29 +135,32 @@ mod tests {
                 ErrorKind::RateLimited {
                     retry_after_ms: Some(5),
                 },
-                Verdict::Pause { for_ms: 5 },
+                RetryDecision::Pause { for_ms: 5 },
             ),
             (
                 ErrorKind::RateLimited {
                     retry_after_ms: None,
                 },
-                Verdict::Pause { for_ms: PAUSE_MS },
+                RetryDecision::Pause { for_ms: PAUSE_MS },
             ),
-            (ErrorKind::Loading, Verdict::Wait { for_ms: LOADING_MS }),
-            (ErrorKind::Server, Verdict::Failed),
+            (
+                ErrorKind::Loading,
+                RetryDecision::Wait { for_ms: LOADING_MS },
+            ),
+            (ErrorKind::Server, RetryDecision::Failed),
             (
                 ErrorKind::Overloaded {
                     retry_after_ms: None,
                 },
-                Verdict::Failed,
+                RetryDecision::Failed,
             ),
-            (ErrorKind::Cut, Verdict::Failed),
-            (ErrorKind::Malformed, Verdict::Failed),
+            (ErrorKind::Cut, RetryDecision::Failed),
+            (ErrorKind::Malformed, RetryDecision::Failed),
             (
                 ErrorKind::Timeout {
                     stage: Stage::Silence,
                 },
-                Verdict::Failed,
+                RetryDecision::Failed,
             ),
         ];
         for (kind, expected) in cases {

@@ -67,9 +67,9 @@ pub fn check_key(key: &SecretString) -> Result<(), String> {
 
 /// The keys that the cluster keeps, by name, as a node has heard of them last. Clones are the same.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ClusterKeys(Arc<RwLock<BTreeMap<String, SecretString>>>);
+pub(crate) struct ProviderKeys(Arc<RwLock<BTreeMap<String, SecretString>>>);
 
-impl ClusterKeys {
+impl ProviderKeys {
     /// Takes new keys in, and gives the names of those that differ.
     pub(crate) fn replace(&self, keys: BTreeMap<String, SecretString>) -> Vec<String> {
         let mut known = self.0.write().unwrap_or_else(PoisonError::into_inner);
@@ -97,7 +97,7 @@ impl ClusterKeys {
 #[derive(Debug, Clone)]
 pub(crate) enum KeySource {
     Fixed(SecretString),
-    Cluster { name: String, keys: ClusterKeys },
+    Cluster { name: String, keys: ProviderKeys },
 }
 
 impl KeySource {
@@ -106,7 +106,7 @@ impl KeySource {
         reference: &str,
         key_path: &str,
         secrets: &dyn SecretResolver,
-        keys: &ClusterKeys,
+        keys: &ProviderKeys,
     ) -> Result<Self, Error> {
         let parsed = reference.parse();
         let parsed = parsed.map_err(|message: String| Error::config(key_path, message))?;
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn a_kept_key_is_the_newest_one() {
-        let keys = ClusterKeys::default();
+        let keys = ProviderKeys::default();
         let nowhere = |_: &SecretRef| Err("not asked".to_owned());
         let source = KeySource::of("cluster:a", "k", &nowhere, &keys).unwrap();
         let missing = source.key().unwrap_err();

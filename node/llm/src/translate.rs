@@ -22,7 +22,7 @@ const THINKING_TOKENS_MIN: u32 = 1_024;
 
 /// What a model said, before the provider puts its name on it.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Answer {
+pub(crate) struct UnnamedReply {
     pub(crate) content: Vec<ContentBlock>,
     pub(crate) stop: StopReason,
     pub(crate) usage: Usage,
@@ -156,10 +156,10 @@ pub(crate) fn withdrawn(stop: &Stop) -> Result<(), Error> {
 }
 
 /// A whole answer as a session keeps it.
-pub(crate) fn answer(reply: Reply) -> Result<Answer, Error> {
+pub(crate) fn answer(reply: Reply) -> Result<UnnamedReply, Error> {
     withdrawn(&reply.stop)?;
     let content: Result<Vec<_>, Error> = reply.content.into_iter().map(kept).collect();
-    Ok(Answer {
+    Ok(UnnamedReply {
         content: content?,
         stop: match reply.stop {
             Stop::End => StopReason::EndTurn,
@@ -217,14 +217,14 @@ fn kept(block: Block) -> Result<ContentBlock, Error> {
 
 /// What a person sees of the block under way.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) enum Shown {
+pub(crate) enum VisibleBlock {
     Text,
     Thinking,
     #[default]
     Nothing,
 }
 
-impl Shown {
+impl VisibleBlock {
     /// The step a person sees, if any.
     pub(crate) fn step(&mut self, event: &Event) -> Option<StreamEvent> {
         match event {

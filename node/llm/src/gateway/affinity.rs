@@ -14,9 +14,9 @@ const CONVERSATIONS_MAX: usize = 10_000;
 
 /// A conversation by its beginning, which never changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) struct Conversation(u64);
+pub(super) struct ConversationKey(u64);
 
-impl Conversation {
+impl ConversationKey {
     pub(super) fn of(request: &ModelRequest) -> Self {
         let mut hasher = DefaultHasher::new();
         (&request.model, &request.system).hash(&mut hasher);
@@ -31,14 +31,14 @@ impl Conversation {
 #[derive(Debug, Default)]
 pub(super) struct Affinity {
     /// Name of the target, and when it answered last.
-    elsewhere: Mutex<HashMap<Conversation, (String, u64)>>,
+    elsewhere: Mutex<HashMap<ConversationKey, (String, u64)>>,
 }
 
 impl Affinity {
     /// Puts the target first that answered last.
     pub(super) fn order(
         &self,
-        conversation: Conversation,
+        conversation: ConversationKey,
         mut targets: Vec<Arc<Target>>,
         now_ms: u64,
     ) -> Vec<Arc<Target>> {
@@ -55,7 +55,7 @@ impl Affinity {
     /// Notes who answered; `first` is the target that the route prefers.
     pub(super) fn answered(
         &self,
-        conversation: Conversation,
+        conversation: ConversationKey,
         first: &str,
         target: &str,
         now_ms: u64,
@@ -74,7 +74,7 @@ impl Affinity {
         elsewhere.insert(conversation, (target.to_owned(), now_ms));
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<Conversation, (String, u64)>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<ConversationKey, (String, u64)>> {
         self.elsewhere
             .lock()
             .unwrap_or_else(PoisonError::into_inner)

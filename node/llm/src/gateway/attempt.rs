@@ -1,6 +1,6 @@
 //! The loop of one call: pick, attempt, decide, until the commit point; then watch the stream.
 
-use super::Inner;
+use super::GatewayState;
 use super::billing::Account;
 use super::call_kind::{CallKind, Steps};
 use super::target::{Rest, Target, Ticket, lock};
@@ -9,7 +9,7 @@ use crate::config::RetryConfig;
 use crate::error::{Error, ErrorKind, Stage};
 use crate::meter::{Meter, Unlimited};
 use crate::metrics;
-use crate::retry::{Verdict, backoff_ms, verdict};
+use crate::retry::{RetryDecision, backoff_ms, verdict};
 use aiex_dialect::Usage;
 use futures_util::{StreamExt, stream};
 use std::sync::Arc;
@@ -31,26 +31,26 @@ struct Candidate {
 impl Candidate {
     fn failed(
         &mut self,
-        verdict: Verdict,
+        verdict: RetryDecision,
         error: &Error,
         now_ms: u64,
         config: &RetryConfig,
         seed: u64,
     ) {
         match verdict {
-            Verdict::Elsewhere | Verdict::Quarantine { .. } => self.excluded = true,
-            Verdict::Failed => {
+            RetryDecision::Elsewhere | RetryDecision::Quarantine { .. } => self.excluded = true,
+            RetryDecision::Failed => {
                 self.failures += 1;
                 let wait_ms = backoff_ms(config, self.failures, seed, error.retry_after_ms());
                 self.not_before_ms = now_ms.saturating_add(wait_ms);
             }
-            Verdict::Pause { .. } | Verdict::Wait { .. } | Verdict::GiveUp => {}
+            RetryDecision::Pause { .. } | RetryDecision::Wait { .. } | RetryDecision::GiveUp => {}
         }
     }
 }
 
 /// What to do next.
-enum Next {
+enum NextAttempt {
     Attempt { index: usize, ticket: Ticket },
     Wait { until_ms: u64 },
     Fail(Error),
@@ -59,7 +59,7 @@ enum Next {
 /// Runs attempts until one commits, or until no target, no budget or no time is left. Gives the target that
 /// answers, and its answer.
 pub(super) async fn run<Q: CallKind>(
-    inner: &Arc<Inner>,
+    inner: &Arc<GatewayState>,
     meter: &dyn Meter,
     targets: Vec<Arc<Target>>,
     question: &Q,
@@ -86,12 +86,12 @@ pub(super) async fn run<Q: CallKind>(
     loop {
         let now_ms = inner.clock.now_ms();
         let (index, ticket) = match next(inner, &candidates, last.as_ref(), now_ms, deadline_ms) {
-            Next::Fail(error) => return Err(error),
-            Next::Wait { until_ms } => {
+            NextAttempt::Fail(error) => return Err(error),
+            NextAttempt::Wait { until_ms } => {
                 sleep_until(inner.clock.instant(until_ms)).await;
                 continue;
             }
-            Next::Attempt { index, ticket } => (index, ticket),
+            NextAttempt::Attempt { index, ticket } => (index, ticket),
         };
         if attempts > 0 {
             if !lock(&inner.retries).withdraw() {
@@ -118,9 +118,9 @@ pub(super) async fn run<Q: CallKind>(
         }
         let now_ms = inner.clock.now_ms();
         match verdict(&error) {
-            Verdict::GiveUp => return Err(error),
+            RetryDecision::GiveUp => return Err(error),
             // neither an attempt nor a retry: others may answer meanwhile
-            Verdict::Wait { for_ms } if now_ms < deadline_ms => {
+            RetryDecision::Wait { for_ms } if now_ms < deadline_ms => {
                 candidate.not_before_ms = now_ms.saturating_add(for_ms);
                 (attempts, last) = (attempts - 1, Some(error));
                 continue;
@@ -136,12 +136,12 @@ pub(super) async fn run<Q: CallKind>(
 
 /// The first target that may be asked now, else the shortest wait worth waiting for.
 fn next(
-    inner: &Inner,
+    inner: &GatewayState,
     candidates: &[Candidate],
     last: Option<&Error>,
     now_ms: u64,
     deadline_ms: u64,
-) -> Next {
+) -> NextAttempt {
     let mut soonest: Option<(u64, Rest, &Target)> = None;
     for (index, candidate) in candidates.iter().enumerate().filter(|(_, it)| !it.excluded) {
         let (mut wait_ms, mut rest) = candidate.target.wait(now_ms);
@@ -151,7 +151,7 @@ fn next(
         }
         if wait_ms == 0 {
             match candidate.target.begin(now_ms) {
-                Some(ticket) => return Next::Attempt { index, ticket },
+                Some(ticket) => return NextAttempt::Attempt { index, ticket },
                 None => wait_ms = 1, // somebody was quicker
             }
         }
@@ -160,14 +160,14 @@ fn next(
         }
     }
     let Some((wait_ms, rest, target)) = soonest else {
-        return Next::Fail(last.cloned().unwrap_or_else(no_target));
+        return NextAttempt::Fail(last.cloned().unwrap_or_else(no_target));
     };
     let until_ms = now_ms.saturating_add(wait_ms);
     if wait_ms <= inner.config.retry.wait_max_ms && until_ms < deadline_ms {
-        return Next::Wait { until_ms };
+        return NextAttempt::Wait { until_ms };
     }
     let reason = target.reason();
-    Next::Fail(match rest {
+    NextAttempt::Fail(match rest {
         // who waits for this waits in vain
         Rest::Limited if reason.as_ref().is_some_and(is_quarantined) => {
             reason.unwrap_or_else(no_target)
@@ -191,7 +191,7 @@ fn next(
 }
 
 fn is_quarantined(reason: &Error) -> bool {
-    matches!(verdict(reason), Verdict::Quarantine { .. })
+    matches!(verdict(reason), RetryDecision::Quarantine { .. })
 }
 
 fn no_target() -> Error {
@@ -216,7 +216,7 @@ async fn open_account<Q: CallKind>(
 
 /// One attempt up to its first output.
 async fn commit<Q: CallKind>(
-    inner: &Arc<Inner>,
+    inner: &Arc<GatewayState>,
     target: &Arc<Target>,
     (ticket, mut account): (Ticket, Account),
     question: &Q,
@@ -249,7 +249,9 @@ async fn commit<Q: CallKind>(
             account.refused(error.clone());
             target.remember(Some(&error));
             settle(ticket, Some(&error), now_ms);
-            if let Verdict::Pause { for_ms } | Verdict::Quarantine { for_ms } = verdict(&error) {
+            if let RetryDecision::Pause { for_ms } | RetryDecision::Quarantine { for_ms } =
+                verdict(&error)
+            {
                 target.pause(now_ms.saturating_add(for_ms));
             }
             Err(error)
@@ -279,13 +281,13 @@ fn settle(ticket: Ticket, error: Option<&Error>, now_ms: u64) {
         .increment(1);
     match error.map(verdict) {
         None => ticket.succeeded(now_ms),
-        Some(Verdict::Failed) => ticket.failed(now_ms),
+        Some(RetryDecision::Failed) => ticket.failed(now_ms),
         // neither health nor sickness: the ticket is dropped
         Some(_) => {}
     }
 }
 
-fn out_of_time(inner: &Inner) -> Error {
+fn out_of_time(inner: &GatewayState) -> Error {
     let total_ms = inner.config.timeouts.total_ms;
     let message = format!("the call took more than {total_ms} ms");
     Error::new(
@@ -298,7 +300,7 @@ fn out_of_time(inner: &Inner) -> Error {
 
 /// A committed answer on its way to the caller. Dropping it cancels the call.
 struct Watch<Q: CallKind> {
-    inner: Arc<Inner>,
+    inner: Arc<GatewayState>,
     rest: Steps<Q>,
     /// Taken when the answer ended.
     open: Option<(Ticket, Account)>,

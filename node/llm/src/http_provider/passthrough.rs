@@ -4,7 +4,7 @@
 
 use super::{ANSWER_BYTES_MAX, Attempt, Body, HttpProvider};
 use crate::client_call::{ClientCall, ClientStep, ClientSteps};
-use crate::clock::Clock;
+use crate::clock::MonotonicClock;
 use crate::error::Error;
 use crate::translate;
 use aiex_dialect::{Block, Event, Relay, StreamReader, ToolNames, without_half_characters};
@@ -113,7 +113,7 @@ pub(super) struct Passing {
     reading: Reading,
     committed: bool,
     /// Runs since the last step.
-    quiet: Clock,
+    quiet: MonotonicClock,
     /// Comes behind the step that was read before it.
     failure: Option<Error>,
     over: bool,
@@ -125,7 +125,7 @@ impl Passing {
             body,
             reading,
             committed: false,
-            quiet: Clock::start(),
+            quiet: MonotonicClock::start(),
             failure: None,
             over: false,
         }
@@ -181,7 +181,7 @@ impl Passing {
             // what came is a sign of life, though it may say nothing in the client's dialect
             let says = self.over || waits || !held.is_empty() || !events.is_empty();
             if self.committed && says {
-                self.quiet = Clock::start();
+                self.quiet = MonotonicClock::start();
                 return Ok(match &self.reading {
                     Reading::Relay(_) => ClientStep::Untouched {
                         bytes: held,

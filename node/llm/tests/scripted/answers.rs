@@ -1,6 +1,6 @@
 //! What the model said arrives, and what it said before goes back, byte by byte.
 
-use crate::world::*;
+use crate::harness::*;
 use aiex_llm::StreamEvent;
 use aiex_scripted_provider::{Fault, Part, Script, Step, Stop};
 use aiex_session::{ContentBlock, Message, Role, StopReason};

@@ -1,6 +1,6 @@
 //! What the gateway tells and what the provider charges.
 
-use crate::world::*;
+use crate::harness::*;
 use aiex_scripted_provider::{Fault, Outcome, Script, Step, UsageOverride};
 use futures_util::StreamExt;
 use serde_json::json;

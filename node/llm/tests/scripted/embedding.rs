@@ -1,6 +1,6 @@
 //! Vectors of many texts, from a provider that takes few at once.
 
-use crate::world::*;
+use crate::harness::*;
 use aiex_llm::{EmbeddingCall, Payer};
 use aiex_scripted_provider::Script;
 use bytes::Bytes;

@@ -1,6 +1,6 @@
 //! One conversation in each dialect a provider may speak. The scripted provider checks every request.
 
-use crate::world::*;
+use crate::harness::*;
 use aiex_llm::ErrorKind;
 use aiex_scripted_provider::{Fault, Script, Step};
 use aiex_session::{ContentBlock, Message, Role, StopReason};

@@ -1,6 +1,6 @@
 //! Every fault is recognised; before the first output another target is asked, after it none.
 
-use crate::world::*;
+use crate::harness::*;
 use aiex_llm::{ErrorKind, ModelRequest, Stage, StreamEvent};
 use aiex_scripted_provider::{Fault, Script, ScriptedProvider, Step};
 use aiex_session::ContentBlock;

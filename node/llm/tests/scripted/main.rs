@@ -4,13 +4,13 @@
     reason = "a failed step of a test is a failed test"
 )]
 
-mod amended;
 mod answers;
 mod bills;
 mod embedding;
 mod every_dialect;
 mod faults;
-mod passing;
-mod reaching;
+mod harness;
+mod model_quirks;
+mod passthrough;
 mod rules;
-mod world;
+mod unreachable_providers;

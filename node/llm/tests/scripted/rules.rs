@@ -1,7 +1,7 @@
 //! What clients of one dialect send, kept within the rules of the provider's: the scripted provider checks them all.
 
-use crate::passing::{CHAT, MESSAGES, received};
-use crate::world::*;
+use crate::harness::*;
+use crate::passthrough::{CHAT, MESSAGES, received};
 use aiex_llm::{ClientAnswer, ClientCall, Error};
 use aiex_scripted_provider::{Script, Step};
 use bytes::Bytes;

@@ -1,6 +1,6 @@
 //! Calls of people's own tools: untouched where the dialect is the same, and never two providers in one answer.
 
-use crate::world::*;
+use crate::harness::*;
 use aiex_llm::{ClientAnswer, ClientBody, ClientCall, Error, ErrorKind};
 use aiex_scripted_provider::{Fault, Outcome, Script, Step};
 use bytes::Bytes;

@@ -1,6 +1,6 @@
 //! Who answers in a provider's place: the true reason reaches the person who asked.
 
-use crate::world::*;
+use crate::harness::*;
 use aiex_llm::{Config, Error, ErrorKind, ProviderConfig, RouteConfig};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

@@ -1,7 +1,7 @@
 //! Models of 2026 over every dialect: what they refuse is asked otherwise, once, and known from then on.
 
-use crate::passing::{CHAT, MESSAGES, received};
-use crate::world::*;
+use crate::harness::*;
+use crate::passthrough::{CHAT, MESSAGES, received};
 use aiex_llm::{ClientCall, StreamEvent};
 use aiex_scripted_provider::{Part, Script, Step};
 use aiex_session::{ContentBlock, Message, Role};
