@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-const SOURCE: &str = "src/elsewhere/clock.c";
+const SOURCE: &str = "src/fake_environment/clock.c";
 
 #[allow(
     clippy::disallowed_methods,

@@ -4,7 +4,7 @@ use crate::output::printable;
 use crate::present::diff::unified;
 use crate::project::tree;
 use crate::theme::Theme;
-use aiex_tools::Places;
+use aiex_tools::ByteRanges;
 use serde::Deserialize;
 use std::path::{Component, Path};
 
@@ -19,7 +19,7 @@ struct Arguments {
     content: Option<String>,
     delete: bool,
     edits: Vec<Edit>,
-    places: Vec<Places>,
+    places: Vec<ByteRanges>,
     from: Option<String>,
     content_hash: Option<String>,
     patch: Option<String>,
@@ -69,7 +69,7 @@ fn file_preview(file: &Arguments, root: &Path, theme: Theme) -> Option<String> {
     }
     if !file.places.is_empty() {
         let before = current(root, file.from.as_ref().unwrap_or(&file.path)).unwrap_or_default();
-        let after = Places::apply(&file.places, &before)?;
+        let after = ByteRanges::apply(&file.places, &before)?;
         return unified(&file.path, &before, &after, "", theme);
     }
     if file.content_hash.is_some() {

@@ -1,14 +1,14 @@
 //! The JSON each tool takes, read strictly: an unknown key is an error the model can mend.
 
-mod meaning;
+mod lenient;
 
 use std::collections::BTreeMap;
 
-pub use meaning::understood;
+pub use lenient::understood;
 use serde::{Deserialize, de::DeserializeOwned};
 
 use crate::{
-    Places, ToolCall,
+    ByteRanges, ToolCall,
     edit::Replacement,
     error::{Error, Result},
 };
@@ -128,7 +128,7 @@ pub(crate) struct FileChangeArguments {
     pub(crate) expected_hash: Option<String>,
     /// Replacements in the text that `expected_hash` names. As the next two, for changes too large to be written out;
     /// no model is asked for these.
-    pub(crate) places: Option<Vec<Places>>,
+    pub(crate) places: Option<Vec<ByteRanges>>,
     /// The file whose text `places` are about, when it moves here.
     pub(crate) from: Option<String>,
     /// The whole new text, by the hash of one that was there before a change.

@@ -5,8 +5,8 @@
 //! last line alone. Bytes that no splice covers stay as they are; what is written gets the line ends of its file.
 
 mod diff;
-mod ends;
 mod format;
+mod line_endings;
 mod locate;
 mod merge;
 mod mismatch;
@@ -19,8 +19,8 @@ use std::{fmt, ops::Range};
 use serde::{Deserialize, Serialize};
 
 pub use diff::unified_diff;
-pub use ends::with_ends_of;
 pub use format::{FileEdit, FileEditKind, parse_patch};
+pub use line_endings::with_ends_of;
 pub use merge::three_way;
 
 use crate::error::Error;
@@ -123,8 +123,8 @@ pub fn apply(text: &str, change: &Change) -> Result<Applied, Error> {
                 grades: vec![Grade::Exact],
             });
         }
-        Change::Replace(pairs) => place_all(text, pairs.iter().map(Wanted::Pair))?,
-        Change::Hunks(hunks) => place_all(text, hunks.iter().map(Wanted::Hunk))?,
+        Change::Replace(pairs) => place_all(text, pairs.iter().map(EditItem::Pair))?,
+        Change::Hunks(hunks) => place_all(text, hunks.iter().map(EditItem::Hunk))?,
     };
     let grades = splices.iter().map(|splice| splice.grade).collect();
     let content = splice_all(text, splices)?;
@@ -134,14 +134,14 @@ pub fn apply(text: &str, change: &Change) -> Result<Applied, Error> {
     Ok(Applied { content, grades })
 }
 
-enum Wanted<'a> {
+enum EditItem<'a> {
     Pair(&'a Replacement),
     Hunk(&'a Hunk),
 }
 
 fn place_all<'a>(
     text: &str,
-    wanted: impl ExactSizeIterator<Item = Wanted<'a>>,
+    wanted: impl ExactSizeIterator<Item = EditItem<'a>>,
 ) -> Result<Vec<Splice>, Error> {
     let count = wanted.len();
     if count == 0 || count > EDITS_MAX {
@@ -155,8 +155,8 @@ fn place_all<'a>(
         .enumerate()
         .map(|(index, wanted)| {
             let splice = match wanted {
-                Wanted::Pair(pair) => locate::pair(&source, pair),
-                Wanted::Hunk(hunk) => locate::hunk(&source, hunk),
+                EditItem::Pair(pair) => locate::pair(&source, pair),
+                EditItem::Hunk(hunk) => locate::hunk(&source, hunk),
             };
             splice.map_err(|problem| problem.into_error(&source, index, count))
         })

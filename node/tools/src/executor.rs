@@ -3,15 +3,15 @@
 //! Blocking; the caller gives it a thread. An executor has no running part: dropping it ends it. Several
 //! executors of one project, in one process or more, may share a state directory.
 
-mod answer;
 mod apply;
 mod changes;
 mod commands;
-mod conclude;
 mod files;
-mod meant_file;
+mod finish_write;
+mod guess_path;
+mod interrupted_calls;
 mod new_text;
-mod recall;
+mod outcome_builder;
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -21,9 +21,9 @@ use std::{
 
 use crate::{
     Cancellation, ToolCall, ToolOutcome, ToolSpec,
-    contents::Contents,
+    access_log::AccessLog,
+    content_store::Contents,
     error::{Error, Result},
-    ladder::warnings::Warning,
     ledger::{CallKey, Intent, Known, Ledger},
     lock::Lock,
     output::bounded,
@@ -33,10 +33,10 @@ use crate::{
     specs::{Effect, effect_of, specs},
     syntax::SyntaxCheck,
     toolchain::Toolchain,
-    trail::Trail,
+    verification_plan::warnings::CompilerWarning,
     workspace::Workspace,
 };
-use answer::Answer;
+use outcome_builder::OutcomeBuilder;
 
 /// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
 const CALL_LOCKS: u64 = 1024;
@@ -81,7 +81,7 @@ pub struct Executor {
     formatted: Mutex<HashMap<String, bool>>,
     cancellation: Cancellation,
     /// Warnings for which the last change of a project was refused, while they last.
-    refused: Mutex<BTreeMap<WorkspacePath, Vec<Warning>>>,
+    refused: Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>,
 }
 
 impl Executor {
@@ -130,7 +130,7 @@ impl Executor {
         match self.answer_once(call) {
             Ok(outcome) => outcome,
             // the ledger itself failed or refused: nothing was recorded and nothing done
-            Err(error) => Answer::error(&error, Trail::default()),
+            Err(error) => OutcomeBuilder::error(&error, AccessLog::default()),
         }
     }
 
@@ -168,11 +168,11 @@ impl Executor {
             }
             Known::Nothing => self.carry_out(call, &key)?,
             Known::Intended(Intent::Command { repeatable: true }) => self.carry_out(call, &key)?,
-            Known::Intended(Intent::Command { repeatable: false }) => Answer::error(
+            Known::Intended(Intent::Command { repeatable: false }) => OutcomeBuilder::error(
                 &Error::Interrupted {
                     call_id: call.call_id.clone(),
                 },
-                Trail::default(),
+                AccessLog::default(),
             ),
             Known::Intended(intent @ Intent::Write { .. }) => {
                 let lock = Lock::wait(&self.tree_lock())?;
@@ -196,7 +196,7 @@ impl Executor {
         key: &CallKey,
         intent: &Intent,
     ) -> Result<ToolOutcome> {
-        let mut outcome = self.conclude(call, key, intent, Trail::default())?;
+        let mut outcome = self.conclude(call, key, intent, AccessLog::default())?;
         let told = "(completed after an interruption; applied once)\n";
         outcome.output = bounded(outcome.output + told);
         Ok(outcome)
@@ -204,11 +204,11 @@ impl Executor {
 
     fn carry_out(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
         Ok(match effect_of(&call.name) {
-            None => Answer::error(
+            None => OutcomeBuilder::error(
                 &Error::UnknownTool {
                     name: call.name.clone(),
                 },
-                Trail::default(),
+                AccessLog::default(),
             ),
             Some(Effect::Read) => self.read(call),
             Some(Effect::Write) => self.write(call, key)?,

@@ -24,8 +24,8 @@ use crate::{
     error::{Error, Result},
     lock::Lock,
 };
-use index::{Entry, Index, Slot, Spot};
-use line::{Kind, Line};
+use index::{CallStage, Index, IndexEntry, Spot};
+use line::{LedgerLine, RecordKind};
 
 /// Size at which a segment is closed, in bytes.
 pub(crate) const SEGMENT_BYTES_MAX: u64 = 16 << 20;
@@ -132,10 +132,10 @@ impl Ledger {
                 return Ok(Known::OtherArguments);
             }
             Ok(match &entry.slot {
-                Slot::Forgotten => Known::Forgotten,
-                Slot::Intended(spot) => Known::Intended(self.load(index, *spot)?),
-                Slot::Applied(spot) => Known::Applied(self.load(index, *spot)?),
-                Slot::Answered(spot) => Known::Answered(Box::new(self.load(index, *spot)?)),
+                CallStage::Forgotten => Known::Forgotten,
+                CallStage::Intended(spot) => Known::Intended(self.load(index, *spot)?),
+                CallStage::Applied(spot) => Known::Applied(self.load(index, *spot)?),
+                CallStage::Answered(spot) => Known::Answered(Box::new(self.load(index, *spot)?)),
             })
         })
     }
@@ -143,7 +143,7 @@ impl Ledger {
     /// Every write that was intended and not completed.
     pub(crate) fn unfinished_writes(&self) -> Result<Vec<(CallKey, Intent)>> {
         self.writes(|slot| match slot {
-            Slot::Intended(spot) => Some(spot),
+            CallStage::Intended(spot) => Some(spot),
             _ => None,
         })
     }
@@ -151,24 +151,24 @@ impl Ledger {
     /// Every write whose files are changed and whose answer is not recorded.
     pub(crate) fn unanswered_writes(&self) -> Result<Vec<(CallKey, Intent)>> {
         self.writes(|slot| match slot {
-            Slot::Applied(spot) => Some(spot),
+            CallStage::Applied(spot) => Some(spot),
             _ => None,
         })
     }
 
     pub(crate) fn intend(&self, key: &CallKey, intent: &Intent) -> Result<()> {
-        self.append(key, Kind::Intent, &to_json(intent)?)
+        self.append(key, RecordKind::Intent, &to_json(intent)?)
     }
 
     pub(crate) fn applied(&self, key: &CallKey, intent: &Intent) -> Result<()> {
-        self.append(key, Kind::Applied, &to_json(intent)?)
+        self.append(key, RecordKind::Applied, &to_json(intent)?)
     }
 
     pub(crate) fn answer(&self, key: &CallKey, outcome: &ToolOutcome) -> Result<()> {
-        self.append(key, Kind::Outcome, &to_json(outcome)?)
+        self.append(key, RecordKind::Outcome, &to_json(outcome)?)
     }
 
-    fn writes(&self, spot: impl Fn(Slot) -> Option<Spot>) -> Result<Vec<(CallKey, Intent)>> {
+    fn writes(&self, spot: impl Fn(CallStage) -> Option<Spot>) -> Result<Vec<(CallKey, Intent)>> {
         self.synced(|index| {
             let mut found = Vec::new();
             for (id, entry) in &index.entries {
@@ -188,11 +188,11 @@ impl Ledger {
         })
     }
 
-    fn append(&self, key: &CallKey, kind: Kind, json: &str) -> Result<()> {
+    fn append(&self, key: &CallKey, kind: RecordKind, json: &str) -> Result<()> {
         self.synced(|index| {
             self.append_line(
                 index,
-                &Line {
+                &LedgerLine {
                     kind,
                     id: &key.id,
                     arguments: &key.arguments,
@@ -206,7 +206,7 @@ impl Ledger {
         })
     }
 
-    fn append_line(&self, index: &mut Index, line: &Line<'_>) -> Result<()> {
+    fn append_line(&self, index: &mut Index, line: &LedgerLine<'_>) -> Result<()> {
         let failed = |error| Error::io(format!("writing {}", self.current.display()), error);
         let text = line.encode();
         let file = index.current()?;
@@ -231,8 +231,8 @@ impl Ledger {
             .age(FORGOTTEN_CALLS_MAX)
             .iter()
             .map(|(id, arguments)| {
-                Line {
-                    kind: Kind::Forgotten,
+                LedgerLine {
+                    kind: RecordKind::Forgotten,
                     id,
                     arguments,
                     json: "{}",
@@ -262,7 +262,7 @@ impl Ledger {
             .read_exact_at(&mut bytes, spot.offset)
             .map_err(|error| Error::io("reading the ledger", error))?;
         let text = std::str::from_utf8(&bytes).map_err(|_| damaged())?;
-        let line = Line::decode(text).ok_or_else(damaged)?;
+        let line = LedgerLine::decode(text).ok_or_else(damaged)?;
         serde_json::from_str(line.json).map_err(|_| damaged())
     }
 
@@ -321,7 +321,7 @@ impl Ledger {
                 .map(|at| done + at + 1);
             let line = end
                 .and_then(|end| std::str::from_utf8(&bytes[done..end]).ok())
-                .and_then(Line::decode);
+                .and_then(LedgerLine::decode);
             let (Some(line), Some(end)) = (line, end) else {
                 let offset = index.end;
                 if end.is_some_and(|end| end < bytes.len()) {
@@ -358,10 +358,10 @@ fn sync_directory(file: &Path) -> Result<()> {
 }
 
 impl Index {
-    fn remember(&mut self, line: &Line<'_>, slot: Slot) {
+    fn remember(&mut self, line: &LedgerLine<'_>, slot: CallStage) {
         self.entries.insert(
             line.id.to_owned(),
-            Entry {
+            IndexEntry {
                 arguments: line.arguments.to_owned(),
                 slot,
             },

@@ -7,10 +7,10 @@
 mod bubblewrap;
 mod job;
 mod landlock;
+mod output_buffer;
 mod probe;
 mod process;
 mod seccomp;
-mod window;
 
 use std::path::{Path, PathBuf};
 
@@ -150,7 +150,7 @@ impl Sandbox {
                 bubblewrap::command(program, job, &self.home)?
             }
             Tier::Landlock => landlock::command(job, &self.home, &self.scratch)?,
-            Tier::Unsandboxed => process::Prepared::plain(job),
+            Tier::Unsandboxed => process::PreparedCommand::plain(job),
             Tier::None => {
                 return Err(Error::NoSandbox {
                     reason: self.note.clone(),

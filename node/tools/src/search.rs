@@ -5,9 +5,9 @@ use grep_regex::{RegexMatcher, RegexMatcherBuilder};
 use grep_searcher::{Searcher, SearcherBuilder, sinks::Lossy};
 
 use crate::{
+    confined_directory::Root,
     error::{Error, Result},
     path::WorkspacePath,
-    root::Root,
     walk::Walk,
 };
 

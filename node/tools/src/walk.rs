@@ -9,9 +9,9 @@ use ignore::gitignore::{Gitignore, GitignoreBuilder};
 use rustix::fs::{Dir, FileType};
 
 use crate::{
+    confined_directory::{Root, translate},
     error::{Error, Result},
     path::WorkspacePath,
-    root::{Root, translate},
 };
 
 /// Most entries one walk looks at.
@@ -42,7 +42,7 @@ pub(crate) struct Walk {
 
 /// Which directories a walk leaves out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Scope {
+pub(crate) enum WalkFilter {
     /// Source only: no ignored files, no build output, no dependencies.
     Sources,
     /// Everything but the named directories.
@@ -50,7 +50,7 @@ pub(crate) enum Scope {
 }
 
 /// Lists the regular files beneath `start`.
-pub(crate) fn walk(root: &Root, start: &WorkspacePath, scope: Scope) -> Result<Walk> {
+pub(crate) fn walk(root: &Root, start: &WorkspacePath, scope: WalkFilter) -> Result<Walk> {
     let mut found = Walk::default();
     let mut walker = Walker {
         root,
@@ -59,7 +59,7 @@ pub(crate) fn walk(root: &Root, start: &WorkspacePath, scope: Scope) -> Result<W
         ignores: Vec::new(),
         found: &mut found,
     };
-    if scope == Scope::Sources {
+    if scope == WalkFilter::Sources {
         walker.load_parent_ignores(start);
     }
     walker.enter(start, 0)?;
@@ -69,7 +69,7 @@ pub(crate) fn walk(root: &Root, start: &WorkspacePath, scope: Scope) -> Result<W
 
 struct Walker<'a> {
     root: &'a Root,
-    scope: Scope,
+    scope: WalkFilter,
     seen: usize,
     ignores: Vec<Gitignore>,
     found: &'a mut Walk,
@@ -93,7 +93,7 @@ impl Walker<'_> {
             }
             other => other?,
         };
-        let loaded = self.scope == Scope::Sources && self.load_ignore(directory);
+        let loaded = self.scope == WalkFilter::Sources && self.load_ignore(directory);
         let mut directories = Vec::new();
         for entry in Dir::new(handle).map_err(|errno| translate(errno, directory.for_kernel()))? {
             let entry = entry.map_err(|errno| translate(errno, directory.for_kernel()))?;
@@ -131,19 +131,19 @@ impl Walker<'_> {
 
     fn enters(&self, name: &str, path: &WorkspacePath) -> bool {
         match self.scope {
-            Scope::Sources => !SKIPPED.contains(&name) && !self.is_ignored(path, true),
-            Scope::AllBut(names) => !names.contains(&name),
+            WalkFilter::Sources => !SKIPPED.contains(&name) && !self.is_ignored(path, true),
+            WalkFilter::AllBut(names) => !names.contains(&name),
         }
     }
 
     fn lists(&self, name: &str, path: &WorkspacePath) -> bool {
         match self.scope {
             // our own temporaries after a crash are nobody's source
-            Scope::Sources => {
+            WalkFilter::Sources => {
                 let leftover = name.starts_with(".aiex-") && name.ends_with(".tmp");
                 !(leftover || self.is_ignored(path, false))
             }
-            Scope::AllBut(names) => !names.contains(&name),
+            WalkFilter::AllBut(names) => !names.contains(&name),
         }
     }
 
@@ -201,7 +201,7 @@ mod tests {
 
     fn listed(root: &Root, start: &str) -> Vec<String> {
         let start = WorkspacePath::parse(start).unwrap();
-        walk(root, &start, Scope::Sources)
+        walk(root, &start, WalkFilter::Sources)
             .unwrap()
             .files
             .iter()

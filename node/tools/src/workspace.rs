@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use crate::{
+    confined_directory::Root,
     error::{Error, Result},
     path::WorkspacePath,
     policy::OutsideDirectory,
-    root::Root,
 };
 
 /// All directories the file tools reach.
@@ -18,7 +18,7 @@ pub(crate) struct Workspace {
 
 /// A path text, resolved to the root it lies beneath.
 #[derive(Debug, Clone)]
-pub(crate) struct Place<'w> {
+pub(crate) struct ResolvedPath<'w> {
     pub(crate) root: &'w Root,
     pub(crate) path: WorkspacePath,
     /// As shown to people: relative for the project, absolute for outside directories.
@@ -54,7 +54,7 @@ impl Workspace {
     }
 
     /// Resolves a path text: relative to the project, or absolute beneath an allowed directory.
-    pub(crate) fn place(&self, text: &str) -> Result<Place<'_>> {
+    pub(crate) fn place(&self, text: &str) -> Result<ResolvedPath<'_>> {
         if text.starts_with('/') {
             for root in &self.outside {
                 // compared name by name, so that /data-evil is not taken for /data
@@ -66,7 +66,7 @@ impl Workspace {
                     "" => WorkspacePath::root(),
                     rest => WorkspacePath::parse_beneath(rest)?,
                 };
-                return Ok(Place {
+                return Ok(ResolvedPath {
                     root,
                     path,
                     shown: text.to_owned(),
@@ -74,7 +74,7 @@ impl Workspace {
             }
         }
         let path = WorkspacePath::parse(self.relative(text))?;
-        Ok(Place {
+        Ok(ResolvedPath {
             root: &self.project,
             shown: path.to_string(),
             path,
@@ -99,7 +99,7 @@ impl Workspace {
     }
 }
 
-impl Place<'_> {
+impl ResolvedPath<'_> {
     /// Puts the shown path into an error that knows only the path beneath its root.
     pub(crate) fn check_writable(&self) -> Result<()> {
         match self.root.check_writable(&self.path) {

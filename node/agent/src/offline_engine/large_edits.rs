@@ -1,7 +1,7 @@
 //! Keeps the record of a change within what a session's log takes at once: above a size, places stand for texts.
 
 use aiex_analysis::refactor::Splice;
-use aiex_tools::{Places, edit};
+use aiex_tools::{ByteRanges, edit};
 use serde_json::Value;
 
 /// Bytes of the files of one call that are written out. The log takes a call twice, as asked for and as intended, each
@@ -16,11 +16,11 @@ pub(super) fn fit(files: &[Value]) -> bool {
 }
 
 /// Splices, ascending and apart from each other, as the edit tools take places.
-pub(super) fn places(splices: &[Splice]) -> Vec<Places> {
+pub(super) fn places(splices: &[Splice]) -> Vec<ByteRanges> {
     let replaced = |splice: &'_ Splice| (splice.start as usize, splice.end as usize);
     let texts = splices.iter().map(|splice| splice.text.as_str());
     let ends = splices.iter().map(replaced);
-    Places::gather(
+    ByteRanges::gather(
         ends.zip(texts)
             .map(|((start, end), text)| (start, end, text)),
     )

@@ -5,7 +5,7 @@
 
 use super::{
     Grade, Hunk, HunkLine, Replacement, Splice,
-    ends::{adopted, differ_in_ends},
+    line_endings::{adopted, differ_in_ends},
     mismatch::Problem,
     source::{Source, bare},
 };

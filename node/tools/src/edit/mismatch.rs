@@ -56,7 +56,7 @@ impl Problem {
     }
 }
 
-struct Candidate {
+struct NearMatch {
     start: usize,
     equal: usize,
 }
@@ -93,10 +93,10 @@ fn explain(source: &Source<'_>, old: &[String]) -> String {
     text
 }
 
-fn candidates(source: &Source<'_>, old: &[String]) -> Vec<Candidate> {
+fn candidates(source: &Source<'_>, old: &[String]) -> Vec<NearMatch> {
     let lines = source.line_count().min(LINES_SEARCHED_MAX);
     let windows = (COMPARISONS_MAX / old.len().max(1)).min(lines);
-    let mut found: Vec<(f32, Candidate)> = (0..windows)
+    let mut found: Vec<(f32, NearMatch)> = (0..windows)
         .filter_map(|start| {
             let (mut score, mut equal) = (0.0, 0);
             for (index, old) in old.iter().enumerate() {
@@ -112,7 +112,7 @@ fn candidates(source: &Source<'_>, old: &[String]) -> Vec<Candidate> {
                     score += likeness(file, old) * 0.8;
                 }
             }
-            (score >= 0.45).then_some((score, Candidate { start, equal }))
+            (score >= 0.45).then_some((score, NearMatch { start, equal }))
         })
         .collect();
     found.sort_by(|a, b| b.0.total_cmp(&a.0).then(a.1.start.cmp(&b.1.start)));

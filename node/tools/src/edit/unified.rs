@@ -8,7 +8,7 @@ use crate::error::Error;
 /// Reads all files of a diff. A diff without `---`/`+++` lines has one file with an empty path.
 pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
     let lines: Vec<&str> = text.split_inclusive('\n').map(bare).collect();
-    let mut files: Vec<Section> = Vec::new();
+    let mut files: Vec<FileDiff> = Vec::new();
     let mut index = 0;
     while index < lines.len() {
         let line = lines[index];
@@ -18,7 +18,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
                 .and_then(|next| next.strip_prefix("+++ ")),
         );
         if let Some((old, new)) = header {
-            files.push(Section {
+            files.push(FileDiff {
                 old: file_name(old),
                 new: file_name(new),
                 hunks: Vec::new(),
@@ -28,7 +28,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
         }
         if let Some(rest) = line.strip_prefix("@@") {
             if files.is_empty() {
-                files.push(Section::default());
+                files.push(FileDiff::default());
             }
             if let Some(file) = files.last_mut() {
                 file.hunks.push(Hunk {
@@ -53,17 +53,17 @@ pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
         }
         index += 1;
     }
-    files.into_iter().map(Section::finish).collect()
+    files.into_iter().map(FileDiff::finish).collect()
 }
 
 #[derive(Default)]
-struct Section {
+struct FileDiff {
     old: Option<String>,
     new: Option<String>,
     hunks: Vec<Hunk>,
 }
 
-impl Section {
+impl FileDiff {
     fn finish(mut self) -> Result<FileEdit, Error> {
         for hunk in &mut self.hunks {
             // an empty last line is the end of the text, not a blank context line

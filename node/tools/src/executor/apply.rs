@@ -5,23 +5,23 @@
 
 use super::{
     Executor,
-    answer::Answer,
-    changes::{Plan, PlannedFile},
+    changes::{PlannedFile, WritePlan},
+    outcome_builder::OutcomeBuilder,
 };
 use crate::{
     ToolCall, ToolOutcome,
-    contents::Keep,
+    access_log::AccessLog,
+    content_store::Keep,
     digest::parts_hash,
     error::{Error, Result},
     ledger::{CallKey, IntendedFile, Intent},
     lock::Lock,
-    trail::Trail,
 };
 
 impl Executor {
     /// Plans and carries out a write.
     pub(super) fn write(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
-        let mut trail = Trail::default();
+        let mut trail = AccessLog::default();
         let intent = {
             let lock = Lock::wait_unless(&self.tree_lock(), &self.cancellation)?;
             self.recover(&lock)?;
@@ -30,10 +30,10 @@ impl Executor {
                 .and_then(|plan| self.formatted(plan, &mut trail))
             {
                 Ok(plan) => plan,
-                Err(error) => return Ok(Answer::error(&error, trail)),
+                Err(error) => return Ok(OutcomeBuilder::error(&error, trail)),
             };
             if let Err(cancelled) = self.cancellation.check() {
-                return Ok(Answer::error(&cancelled, trail));
+                return Ok(OutcomeBuilder::error(&cancelled, trail));
             }
             let intent = self.keep_texts(&plan)?;
             self.ledger.intend(key, &intent)?;
@@ -42,7 +42,7 @@ impl Executor {
             };
             if let Err(error) = self.apply_all(key, files) {
                 trail.refused("write", files.first().map_or("", |file| &file.path), &error);
-                return Ok(Answer::error(&error, trail));
+                return Ok(OutcomeBuilder::error(&error, trail));
             }
             self.ledger.applied(key, &intent)?;
             intent
@@ -72,17 +72,18 @@ impl Executor {
             Ok(()) => self.ledger.applied(key, intent),
             Err(error) => {
                 tracing::warn!(%error, "an interrupted write could not be completed");
-                let mut trail = Trail::default();
+                let mut trail = AccessLog::default();
                 for file in files {
                     trail.refused("write", &file.path, &error);
                 }
-                self.ledger.answer(key, &Answer::error(&error, trail))
+                self.ledger
+                    .answer(key, &OutcomeBuilder::error(&error, trail))
             }
         }
     }
 
     /// Puts every text a crash might need in safety.
-    fn keep_texts(&self, plan: &Plan) -> Result<Intent> {
+    fn keep_texts(&self, plan: &WritePlan) -> Result<Intent> {
         let keep = |text: &Option<String>| {
             text.as_deref()
                 .map(|text| self.contents.put(text, Keep::Durably))

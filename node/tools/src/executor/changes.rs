@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::{Executor, new_text::NewText};
 use crate::{
     ToolCall,
+    access_log::AccessLog,
     arguments::{self, EditFile, EditFiles, FILES_MAX, FileChangeArguments, WriteFile},
+    confined_directory::TEXT_BYTES_MAX,
     digest::{content_hash, names, short},
     edit::{Applied, Change, FileEditKind, Grade, apply, parse_patch, three_way},
     error::{Error, Result},
-    root::TEXT_BYTES_MAX,
-    trail::Trail,
-    workspace::Place,
+    workspace::ResolvedPath,
 };
 
 /// One file before and after; `None` where it does not exist.
@@ -26,13 +26,13 @@ pub(super) struct PlannedFile {
 
 /// All files of one call.
 #[derive(Debug)]
-pub(super) struct Plan {
+pub(super) struct WritePlan {
     pub(super) files: Vec<PlannedFile>,
     pub(super) verify: bool,
 }
 
 /// What a call wants of one file.
-struct Wish {
+struct FileRequest {
     path: String,
     /// `None` deletes.
     change: Option<NewText>,
@@ -42,7 +42,7 @@ struct Wish {
 }
 
 impl Executor {
-    pub(super) fn plan(&self, call: &ToolCall, trail: &mut Trail) -> Result<Plan> {
+    pub(super) fn plan(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<WritePlan> {
         let (wishes, verify) = match call.name.as_str() {
             "write_file" => write_wish(arguments::parse(call)?),
             "edit_file" => edit_wish(arguments::parse(call)?)?,
@@ -69,12 +69,12 @@ impl Executor {
             );
             files.push(planned);
         }
-        Ok(Plan { files, verify })
+        Ok(WritePlan { files, verify })
     }
 
-    fn plan_file(&self, wish: &Wish) -> Result<PlannedFile> {
+    fn plan_file(&self, wish: &FileRequest) -> Result<PlannedFile> {
         let mut place = self.workspace.place(&wish.path)?;
-        let present = |place: &Place<'_>| {
+        let present = |place: &ResolvedPath<'_>| {
             place.check_writable()?;
             let file = place.root.read_text_if_any(&place.path)?;
             Ok(file.map(|file| file.content))
@@ -138,7 +138,7 @@ impl Executor {
     /// Applies a change to the present text, or to the version it was made for and merges.
     fn change_text(
         &self,
-        place: &Place<'_>,
+        place: &ResolvedPath<'_>,
         present: &str,
         change: &Change,
         expected: Option<&str>,
@@ -192,7 +192,7 @@ fn exact(text: &str) -> Applied {
     }
 }
 
-fn check_hash(place: &Place<'_>, present: &str, expected: Option<&str>) -> Result<()> {
+fn check_hash(place: &ResolvedPath<'_>, present: &str, expected: Option<&str>) -> Result<()> {
     let actual = content_hash(present);
     match expected {
         Some(expected) if !names(expected, &actual) => Err(Error::Stale {
@@ -204,8 +204,8 @@ fn check_hash(place: &Place<'_>, present: &str, expected: Option<&str>) -> Resul
     }
 }
 
-fn write_wish(wanted: WriteFile) -> (Vec<Wish>, bool) {
-    let wish = Wish {
+fn write_wish(wanted: WriteFile) -> (Vec<FileRequest>, bool) {
+    let wish = FileRequest {
         path: wanted.path,
         change: Some(NewText::Change(Change::Whole(wanted.content))),
         must_exist: wanted.expected_hash.is_some(),
@@ -215,14 +215,14 @@ fn write_wish(wanted: WriteFile) -> (Vec<Wish>, bool) {
     (vec![wish], wanted.verify.unwrap_or(true))
 }
 
-fn edit_wish(wanted: EditFile) -> Result<(Vec<Wish>, bool)> {
+fn edit_wish(wanted: EditFile) -> Result<(Vec<FileRequest>, bool)> {
     let verify = wanted.verify.unwrap_or(true);
     wanted.check()?;
     let (change, is_new) = match wanted.patch {
         Some(patch) => one_file_change(&wanted.path, &patch)?,
         None => (Change::Replace(wanted.edits.unwrap_or_default()), false),
     };
-    let wish = Wish {
+    let wish = FileRequest {
         path: wanted.path,
         change: Some(NewText::Change(change)),
         expected_hash: wanted.expected_hash,
@@ -259,18 +259,18 @@ fn one_file_change(path: &str, patch: &str) -> Result<(Change, bool)> {
     ))
 }
 
-fn edit_wishes(wanted: EditFiles) -> Result<(Vec<Wish>, bool)> {
+fn edit_wishes(wanted: EditFiles) -> Result<(Vec<FileRequest>, bool)> {
     let wrong = |reason: String| Error::Arguments {
         tool: "edit_files".into(),
         reason,
     };
-    let wishes: Vec<Wish> = match (wanted.files, wanted.patch) {
+    let wishes: Vec<FileRequest> = match (wanted.files, wanted.patch) {
         (Some(files), None) => files.into_iter().map(file_wish).collect::<Result<_>>()?,
         (None, Some(patch)) => parse_patch(&patch)?
             .into_iter()
             .map(|edit| {
                 let is_new = matches!(edit.kind, FileEditKind::Create(_));
-                Wish {
+                FileRequest {
                     path: edit.path,
                     change: edit.kind.into_change().map(NewText::Change),
                     expected_hash: None,
@@ -290,7 +290,7 @@ fn edit_wishes(wanted: EditFiles) -> Result<(Vec<Wish>, bool)> {
     Ok((wishes, wanted.verify.unwrap_or(true)))
 }
 
-fn file_wish(file: FileChangeArguments) -> Result<Wish> {
+fn file_wish(file: FileChangeArguments) -> Result<FileRequest> {
     let makes_files = file.content.is_some() || file.content_hash.is_some() || file.from.is_some();
     let edits = file
         .edits
@@ -315,7 +315,7 @@ fn file_wish(file: FileChangeArguments) -> Result<Wish> {
             });
         }
     };
-    Ok(Wish {
+    Ok(FileRequest {
         path: file.path,
         change,
         expected_hash: file.expected_hash,

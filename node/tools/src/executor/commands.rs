@@ -1,26 +1,26 @@
 //! The tools that run programs: `run_command`, `verify`, `run_tests`.
 
-mod copy;
 mod effects;
-mod elsewhere_run;
+mod fake_environment_run;
 mod jobs;
 mod mix;
+mod project_copy;
 mod tests_run;
 mod verification;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{Executor, answer::Answer};
+use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
     ToolCall, ToolOutcome, ToolStatus,
+    access_log::AccessLog,
     arguments::{self, RunCommand},
     error::{Error, Result},
     ledger::{CallKey, Intent},
     lock::Lock,
     path::WorkspacePath,
     sandbox::Finished,
-    trail::Trail,
 };
 use effects::Snapshot;
 use jobs::Start;
@@ -35,7 +35,7 @@ const REPEATABLE_TASKS: [&str; 6] = ["test", "compile", "format", "xref", "help"
 
 impl Executor {
     pub(super) fn execute(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
-        let mut trail = Trail::default();
+        let mut trail = AccessLog::default();
         let outcome = match call.name.as_str() {
             "run_command" => return self.run_command(call, key, trail),
             "verify" => self.verify_paths(call, &mut trail),
@@ -44,13 +44,18 @@ impl Executor {
         // both are read-only for the project: an interrupted one simply runs again, no intent needed
         Ok(match outcome {
             Ok((status, output, verdict)) => {
-                Answer::with(status, output, trail, Vec::new(), verdict)
+                OutcomeBuilder::with(status, output, trail, Vec::new(), verdict)
             }
-            Err(error) => Answer::error(&error, trail),
+            Err(error) => OutcomeBuilder::error(&error, trail),
         })
     }
 
-    fn run_command(&self, call: &ToolCall, key: &CallKey, mut trail: Trail) -> Result<ToolOutcome> {
+    fn run_command(
+        &self,
+        call: &ToolCall,
+        key: &CallKey,
+        mut trail: AccessLog,
+    ) -> Result<ToolOutcome> {
         let checked = arguments::parse::<RunCommand>(call).and_then(|wanted| {
             let line = wanted.argv.join(" ");
             match self.check_command(&wanted) {
@@ -63,7 +68,7 @@ impl Executor {
         });
         let (wanted, program, line) = match checked {
             Ok(checked) => checked,
-            Err(error) => return Ok(Answer::error(&error, trail)),
+            Err(error) => return Ok(OutcomeBuilder::error(&error, trail)),
         };
         let repeatable = wanted.argv[0] == "mix"
             && wanted
@@ -85,11 +90,11 @@ impl Executor {
                 } else {
                     ToolStatus::Failed
                 };
-                Answer::with(status, output, trail, effects.changes, None)
+                OutcomeBuilder::with(status, output, trail, effects.changes, None)
             }
             Err(error) => {
                 trail.refused("execute", &line, &error);
-                Answer::error(&error, trail)
+                OutcomeBuilder::error(&error, trail)
             }
         })
     }

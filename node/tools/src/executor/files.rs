@@ -1,16 +1,16 @@
 //! The tools that only look: read, list, search.
 
-use super::{Executor, answer::Answer};
+use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
     OUTPUT_BYTES_MAX, ToolCall, ToolOutcome,
+    access_log::AccessLog,
     arguments::{self, ListFiles, ReadFile, SearchText},
+    confined_directory::TextFile,
     digest::short,
     error::{Error, Result},
     output::floor_boundary,
-    root::TextFile,
     search::{glob, glob_matches, matcher, search},
-    trail::Trail,
-    walk::{Scope, walk},
+    walk::{WalkFilter, walk},
 };
 
 /// Entries listed unless the call says otherwise, and at most.
@@ -24,19 +24,19 @@ const HEADER_BYTES: usize = 4_400;
 
 impl Executor {
     pub(super) fn read(&self, call: &ToolCall) -> ToolOutcome {
-        let mut trail = Trail::default();
+        let mut trail = AccessLog::default();
         let result = match call.name.as_str() {
             "read_file" => self.read_file(call, &mut trail),
             "list_files" => self.list_files(call, &mut trail),
             _ => self.search_text(call, &mut trail),
         };
         match result {
-            Ok(output) => Answer::ok(output, trail),
-            Err(error) => Answer::error(&error, trail),
+            Ok(output) => OutcomeBuilder::ok(output, trail),
+            Err(error) => OutcomeBuilder::error(&error, trail),
         }
     }
 
-    fn read_file(&self, call: &ToolCall, trail: &mut Trail) -> Result<String> {
+    fn read_file(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<String> {
         let wanted: ReadFile = arguments::parse(call)?;
         let read = |path: &str| {
             let place = self.workspace.place(path)?;
@@ -52,7 +52,7 @@ impl Executor {
         show_lines(&shown, &file, &wanted)
     }
 
-    fn list_files(&self, call: &ToolCall, trail: &mut Trail) -> Result<String> {
+    fn list_files(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<String> {
         let wanted: ListFiles = arguments::parse(call)?;
         let start = directory(wanted.path.as_deref());
         let pattern = wanted
@@ -63,7 +63,7 @@ impl Executor {
         let found = self
             .workspace
             .place(start)
-            .and_then(|place| Ok((walk(place.root, &place.path, Scope::Sources)?, place)));
+            .and_then(|place| Ok((walk(place.root, &place.path, WalkFilter::Sources)?, place)));
         let (found, place) = found.inspect_err(|error| trail.refused("list", start, error))?;
         trail.allowed("list", &place.shown, 0);
         let limit = wanted.limit.unwrap_or(LIST_DEFAULT).clamp(1, LIST_MAX);
@@ -97,7 +97,7 @@ impl Executor {
         })
     }
 
-    fn search_text(&self, call: &ToolCall, trail: &mut Trail) -> Result<String> {
+    fn search_text(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<String> {
         let wanted: SearchText = arguments::parse(call)?;
         let matcher = matcher(&wanted.pattern, wanted.fixed)?;
         let pattern = wanted
@@ -109,7 +109,7 @@ impl Executor {
         let found = self
             .workspace
             .place(start)
-            .and_then(|place| Ok((walk(place.root, &place.path, Scope::Sources)?, place)));
+            .and_then(|place| Ok((walk(place.root, &place.path, WalkFilter::Sources)?, place)));
         let (found, place) = found.inspect_err(|error| trail.refused("search", start, error))?;
         let limit = wanted
             .limit

@@ -4,11 +4,11 @@ use std::borrow::Cow;
 
 use super::Executor;
 use crate::{
-    Places,
+    ByteRanges,
     digest::content_hash,
     edit::Change,
     error::{Error, Result},
-    workspace::Place,
+    workspace::ResolvedPath,
 };
 
 /// Where a new text comes from.
@@ -17,7 +17,7 @@ pub(super) enum NewText {
     /// From this file's text, or that of the file which moves here.
     Places {
         from: Option<String>,
-        places: Vec<Places>,
+        places: Vec<ByteRanges>,
     },
     /// One that was there before a change, by its hash.
     Kept(String),
@@ -28,7 +28,7 @@ impl Executor {
     pub(super) fn written_out<'w>(
         &self,
         new: &'w NewText,
-        place: &Place<'_>,
+        place: &ResolvedPath<'_>,
         present: Option<&str>,
         expected: Option<&'w str>,
     ) -> Result<(Cow<'w, Change>, Option<&'w str>)> {
@@ -63,15 +63,15 @@ impl Executor {
         path: &str,
         there: &str,
         expected: Option<&str>,
-        places: &[Places],
+        places: &[ByteRanges],
     ) -> Result<String> {
         let actual = content_hash(there);
         let expected = expected.unwrap_or(&actual);
         let text = match expected == actual {
-            true => Places::apply(places, there),
+            true => ByteRanges::apply(places, there),
             false => {
                 let base = self.contents.get(expected);
-                base.and_then(|base| Places::apply(places, &base))
+                base.and_then(|base| ByteRanges::apply(places, &base))
             }
         };
         text.ok_or_else(|| match expected == actual {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{ToolStatus, content_hash, policy::OutsideDirectory};
 
-mod meant_file;
+mod guess_path;
 mod once_only;
 
 struct Kit {

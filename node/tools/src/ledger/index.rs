@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use super::line::{Kind, Line};
+use super::line::{LedgerLine, RecordKind};
 use crate::error::{Error, Result};
 
 /// Place of a line.
@@ -19,7 +19,7 @@ pub(super) struct Spot {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Slot {
+pub(super) enum CallStage {
     Intended(Spot),
     Applied(Spot),
     Answered(Spot),
@@ -27,14 +27,14 @@ pub(super) enum Slot {
 }
 
 #[derive(Debug)]
-pub(super) struct Entry {
+pub(super) struct IndexEntry {
     pub(super) arguments: String,
-    pub(super) slot: Slot,
+    pub(super) slot: CallStage,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Index {
-    pub(super) entries: HashMap<String, Entry>,
+    pub(super) entries: HashMap<String, IndexEntry>,
     /// Bytes of the file under scan that are accounted for.
     pub(super) end: u64,
     current: Option<File>,
@@ -85,14 +85,16 @@ impl Index {
         let mut forgotten = Vec::new();
         self.entries.retain(|id, entry| {
             let spot = match &mut entry.slot {
-                Slot::Intended(spot) | Slot::Applied(spot) | Slot::Answered(spot) => Some(spot),
-                Slot::Forgotten => None,
+                CallStage::Intended(spot)
+                | CallStage::Applied(spot)
+                | CallStage::Answered(spot) => Some(spot),
+                CallStage::Forgotten => None,
             };
             match spot {
                 Some(spot) if !spot.previous => spot.previous = true,
                 _ if forgotten.len() < forgotten_max => {
                     forgotten.push((id.clone(), entry.arguments.clone()));
-                    entry.slot = Slot::Forgotten;
+                    entry.slot = CallStage::Forgotten;
                 }
                 _ => return false,
             }
@@ -103,7 +105,7 @@ impl Index {
     }
 
     /// Takes a line in that ends `length` bytes after what was known.
-    pub(super) fn note(&mut self, line: &Line<'_>, length: usize) {
+    pub(super) fn note(&mut self, line: &LedgerLine<'_>, length: usize) {
         let spot = Spot {
             offset: self.end,
             length,
@@ -111,10 +113,10 @@ impl Index {
         };
         self.end += length as u64;
         let slot = match line.kind {
-            Kind::Intent => Slot::Intended(spot),
-            Kind::Applied => Slot::Applied(spot),
-            Kind::Outcome => Slot::Answered(spot),
-            Kind::Forgotten => Slot::Forgotten,
+            RecordKind::Intent => CallStage::Intended(spot),
+            RecordKind::Applied => CallStage::Applied(spot),
+            RecordKind::Outcome => CallStage::Answered(spot),
+            RecordKind::Forgotten => CallStage::Forgotten,
         };
         self.remember(line, slot);
     }

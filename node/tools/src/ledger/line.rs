@@ -2,14 +2,14 @@
 
 /// What a line records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum RecordKind {
     Intent,
     Applied,
     Outcome,
     Forgotten,
 }
 
-impl Kind {
+impl RecordKind {
     const ALL: [(Self, &'static str); 4] = [
         (Self::Intent, "intent"),
         (Self::Applied, "applied"),
@@ -26,14 +26,14 @@ impl Kind {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Line<'l> {
-    pub(super) kind: Kind,
+pub(super) struct LedgerLine<'l> {
+    pub(super) kind: RecordKind,
     pub(super) id: &'l str,
     pub(super) arguments: &'l str,
     pub(super) json: &'l str,
 }
 
-impl<'l> Line<'l> {
+impl<'l> LedgerLine<'l> {
     /// The line with its ending.
     pub(super) fn encode(&self) -> String {
         let body = format!(
@@ -54,7 +54,9 @@ impl<'l> Line<'l> {
         }
         let mut parts = body.splitn(4, ' ');
         let kind = parts.next()?;
-        let (kind, _) = Kind::ALL.into_iter().find(|(_, name)| *name == kind)?;
+        let (kind, _) = RecordKind::ALL
+            .into_iter()
+            .find(|(_, name)| *name == kind)?;
         Some(Self {
             kind,
             id: parts.next()?,

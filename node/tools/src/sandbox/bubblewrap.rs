@@ -9,7 +9,7 @@ use std::{
 
 use super::{
     job::{Access, Job},
-    process::{Prepared, memory_file},
+    process::{PreparedCommand, memory_file},
     seccomp::{Sockets, bytes, filters},
 };
 use crate::error::{Error, Result};
@@ -46,7 +46,7 @@ const FENCE: [&str; 12] = [
 ];
 
 /// Builds the command that runs a job.
-pub(super) fn command(bubblewrap: &Path, job: &Job, home: &Path) -> Result<Prepared> {
+pub(super) fn command(bubblewrap: &Path, job: &Job, home: &Path) -> Result<PreparedCommand> {
     let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
     let mut words = Words::default();
     words.add(FENCE);
@@ -83,7 +83,7 @@ pub(super) fn command(bubblewrap: &Path, job: &Job, home: &Path) -> Result<Prepa
         .args(&job.arguments)
         .env_clear()
         .current_dir("/");
-    Ok(Prepared { command, inherited })
+    Ok(PreparedCommand { command, inherited })
 }
 
 /// The read-only system and the private directories every command has.

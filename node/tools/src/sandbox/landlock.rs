@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     job::{self, Job},
-    process::{Prepared, limit_resources},
+    process::{PreparedCommand, limit_resources},
     seccomp::{Sockets, filters},
 };
 use crate::{
@@ -87,7 +87,7 @@ pub fn reexec_main_if_child() {
 }
 
 /// Builds the command that runs a job.
-pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared> {
+pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<PreparedCommand> {
     let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
     if !READY.load(Ordering::Relaxed) {
         return Err(Error::NoSandbox {
@@ -131,7 +131,7 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
         .env_clear()
         .envs(job.env.iter().cloned())
         .current_dir(&job.directory);
-    Ok(Prepared {
+    Ok(PreparedCommand {
         command,
         inherited: Vec::new(),
     })

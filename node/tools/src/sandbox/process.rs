@@ -23,7 +23,7 @@ use rustix::{
 
 use super::{
     job::{Finished, Job},
-    window::{WINDOW_BYTES, Window},
+    output_buffer::{OutputBuffer, WINDOW_BYTES},
 };
 use crate::{
     cancellation::Cancellation,
@@ -42,12 +42,12 @@ const ADDRESS_BYTES_MAX: u64 = 16 << 30;
 const LINGER: Duration = Duration::from_millis(200);
 
 /// A command ready to start, with the descriptors it must inherit.
-pub(super) struct Prepared {
+pub(super) struct PreparedCommand {
     pub(super) command: Command,
     pub(super) inherited: Vec<OwnedFd>,
 }
 
-impl Prepared {
+impl PreparedCommand {
     /// The job with no boundary but limits and a clean environment.
     pub(super) fn plain(job: &Job) -> Self {
         let mut command = Command::new(&job.program);
@@ -65,13 +65,13 @@ impl Prepared {
 
 /// Runs to the end, to the limit, or until that is cancelled. Afterwards nothing of the command's process group lives.
 pub(super) fn run(
-    prepared: Prepared,
+    prepared: PreparedCommand,
     stdin: Option<&str>,
     limit: Duration,
     cancelled: &Cancellation,
 ) -> Result<Finished> {
     cancelled.check()?;
-    let Prepared {
+    let PreparedCommand {
         mut command,
         inherited,
     } = prepared;
@@ -163,7 +163,7 @@ fn collect(
     stopwatch: Stopwatch,
     limit: Duration,
     cancelled: &Cancellation,
-) -> std::io::Result<(Window, Window, bool)> {
+) -> std::io::Result<(OutputBuffer, OutputBuffer, bool)> {
     let group = Pid::from_child(child);
     let ended = pidfd_open(group, PidfdFlags::empty())?;
     let mut streams = [
@@ -220,7 +220,7 @@ struct Ready {
 }
 
 fn wait(
-    streams: &[Stream; 2],
+    streams: &[OutputPipe; 2],
     open: &[usize],
     ended: Option<&OwnedFd>,
     cancelled: &Cancellation,
@@ -259,23 +259,23 @@ fn wait(
     Ok(ready)
 }
 
-struct Stream {
+struct OutputPipe {
     open: Option<std::fs::File>,
-    window: Window,
+    window: OutputBuffer,
 }
 
-fn take(pipe: Option<OwnedFd>) -> std::io::Result<Stream> {
+fn take(pipe: Option<OwnedFd>) -> std::io::Result<OutputPipe> {
     let open = pipe.map(std::fs::File::from);
     if let Some(file) = &open {
         rustix::io::ioctl_fionbio(file, true)?;
     }
-    Ok(Stream {
+    Ok(OutputPipe {
         open,
-        window: Window::new(WINDOW_BYTES),
+        window: OutputBuffer::new(WINDOW_BYTES),
     })
 }
 
-impl Stream {
+impl OutputPipe {
     /// Takes what is there now.
     fn drain(&mut self) -> std::io::Result<()> {
         const CHUNK: usize = 64 << 10;
@@ -315,7 +315,7 @@ mod tests {
     ) -> Result<Finished> {
         let mut command = Command::new("/bin/sh");
         command.args(["-c", script]);
-        let prepared = Prepared {
+        let prepared = PreparedCommand {
             command,
             inherited: Vec::new(),
         };

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use crate::{
     FileChange,
+    access_log::AccessLog,
+    confined_directory::Root,
     path::WorkspacePath,
-    root::Root,
-    trail::Trail,
-    walk::{Scope, walk},
+    walk::{WalkFilter, walk},
 };
 
 /// Files and bytes of one snapshot; what is beyond is not compared, and the answer says so.
@@ -41,7 +41,7 @@ impl Snapshot {
             complete: false,
             has_git: root.kind(&WorkspacePath::root().child(".git")).is_ok(),
         };
-        let Ok(found) = walk(root, &WorkspacePath::root(), Scope::Sources) else {
+        let Ok(found) = walk(root, &WorkspacePath::root(), WalkFilter::Sources) else {
             return snapshot;
         };
         let mut bytes = 0;
@@ -104,7 +104,7 @@ impl Snapshot {
 
 impl Effects {
     /// One access record per changed file.
-    pub(super) fn record(&self, trail: &mut Trail) {
+    pub(super) fn record(&self, trail: &mut AccessLog) {
         for change in &self.changes {
             let operation = operation(change);
             let bytes = change.after.as_ref().map_or(0, String::len) as u64;

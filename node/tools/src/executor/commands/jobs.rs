@@ -10,10 +10,10 @@ use super::super::{Executor, create_private};
 use crate::{
     digest::parts_hash,
     error::Result,
-    ladder::mixfile,
     path::WorkspacePath,
     sandbox::{Access, Job, Mount},
-    walk::{Scope, walk},
+    verification_plan::mixfile,
+    walk::{WalkFilter, walk},
 };
 
 /// Not searched for protected entries: build output that commands own.
@@ -41,7 +41,7 @@ impl Executor {
         let hidden = root.hidden().filter(|directory| directory.is_dir());
         mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         if self.sandbox().can_move_mounts() {
-            let found = walk(root, &WorkspacePath::root(), Scope::AllBut(UNSEARCHED))?;
+            let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
                 found
                     .protected

@@ -2,14 +2,14 @@
 
 use std::{fs, path::PathBuf, time::Duration};
 
-use super::{super::Executor, copy::Copy, jobs::Start};
+use super::{super::Executor, jobs::Start, project_copy::Copy};
 use crate::{
+    access_log::AccessLog,
+    confined_directory::Root,
     error::{Error, Result},
-    ladder::MIX_TASKS,
     path::WorkspacePath,
-    root::Root,
     sandbox::{Access, Finished, Mount},
-    trail::Trail,
+    verification_plan::MIX_TASKS,
 };
 
 /// The file with our own tasks in an exchange.
@@ -69,7 +69,7 @@ impl Executor {
         &self,
         task: &MixTask<'_>,
         copy: Option<&Copy>,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> Result<Finished> {
         let line = shown_line(task);
         let run = self.mix_command(task).and_then(|(program, words)| {

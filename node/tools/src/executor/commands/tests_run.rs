@@ -2,17 +2,17 @@
 
 use std::{io::Read as _, time::Duration};
 
-use super::{super::Executor, copy::Copy, jobs::Start};
+use super::{super::Executor, jobs::Start, project_copy::Copy};
 use crate::{
     ToolCall, ToolStatus, Verdict,
+    access_log::AccessLog,
     arguments::{self, RunTests},
-    elsewhere::{self, Place, Variables},
     error::{Error, Result},
+    fake_environment::{self, FakeMachine, Variables},
     lock::Lock,
     output::{clip, without_controls},
     path::WorkspacePath,
     test_run::{FORMATTER, FORMATTER_MODULE, RawRun, TestReport},
-    trail::Trail,
 };
 
 /// Time one run gets unless the call says otherwise; the first one may compile the project.
@@ -28,7 +28,7 @@ impl Executor {
     pub(super) fn run_tests(
         &self,
         call: &ToolCall,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> Result<(ToolStatus, String, Option<Verdict>)> {
         let wanted: RunTests = arguments::parse(call)?;
         let path = self
@@ -59,7 +59,7 @@ impl Executor {
                 moves_clock: wanted.elsewhere,
             };
             let goes = wanted.elsewhere && number > 0 && nowhere_else.is_none();
-            let away = goes.then(|| self.try_elsewhere(&trial, Place::of_run(number)));
+            let away = goes.then(|| self.try_elsewhere(&trial, FakeMachine::of_run(number)));
             let run = match away.transpose() {
                 Ok(Some(run)) => Ok(run),
                 Ok(None) => self.run_here(&trial),
@@ -116,7 +116,7 @@ impl Executor {
     fn try_elsewhere(
         &self,
         trial: &Trial<'_>,
-        place: Place,
+        place: FakeMachine,
     ) -> std::result::Result<RawRun, String> {
         match self.run_elsewhere(trial, place) {
             Ok(run) if run.is_usable() => Ok(run),
@@ -130,7 +130,7 @@ impl Executor {
         let copy = self.copy_project()?;
         copy.put(trial.path, trial.content)?;
         let variables = match trial.moves_clock {
-            true => elsewhere::clock(&copy.side(), 0).map_err(preparing)?,
+            true => fake_environment::clock(&copy.side(), 0).map_err(preparing)?,
             false => Vec::new(),
         };
         let words = ["-S", "mix", "test"].map(str::to_owned);

@@ -1,7 +1,7 @@
 //! Climbs the ladder for a change: parse, format, compile, affected tests; a step not taken says why.
 
-mod affected;
-mod broken;
+mod affected_tests;
+mod broken_project;
 mod compile;
 mod format;
 mod scope;
@@ -9,12 +9,12 @@ mod scope;
 use super::super::Executor;
 use crate::{
     FileChange, ToolCall, ToolStatus, Verdict, VerdictStep,
+    access_log::AccessLog,
     arguments::{self, FILES_MAX, Terms, Verify},
     error::{Error, Result},
-    ladder::{self, is_compiled, skip_rest},
     lock::Lock,
     sandbox::Tier,
-    trail::Trail,
+    verification_plan::{self, is_compiled, skip_rest},
 };
 
 /// What Mix says when dependencies, not the change, are the trouble.
@@ -30,7 +30,7 @@ impl Executor {
     pub(super) fn verify_paths(
         &self,
         call: &ToolCall,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> Result<(ToolStatus, String, Option<Verdict>)> {
         let wanted: Verify = arguments::parse(call)?;
         if wanted.paths.is_empty() || wanted.paths.len() > FILES_MAX {
@@ -60,7 +60,7 @@ impl Executor {
         } else {
             ToolStatus::Ok
         };
-        Ok((status, ladder::describe(&verdict), Some(verdict)))
+        Ok((status, verification_plan::describe(&verdict), Some(verdict)))
     }
 
     /// Takes the steps in order; after a failed parse or compile the later ones make no sense.
@@ -68,14 +68,17 @@ impl Executor {
         &self,
         changes: &[FileChange],
         terms: &Terms,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> Verdict {
         let mut steps: Vec<VerdictStep> = Vec::new();
         if !changes.iter().any(|change| is_compiled(&change.path)) {
             skip_rest(&mut steps, "no Elixir source was changed");
             return Verdict { steps };
         }
-        steps.push(ladder::parse(changes, self.config.syntax.as_deref()));
+        steps.push(verification_plan::parse(
+            changes,
+            self.config.syntax.as_deref(),
+        ));
         if steps[0].status == "failed" {
             skip_rest(&mut steps, "the source does not parse");
         } else if self.toolchain().mix().is_none() {
@@ -101,7 +104,7 @@ impl Executor {
         changes: &[FileChange],
         terms: &Terms,
         steps: &mut Vec<VerdictStep>,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) {
         let builds = match self.reached(changes) {
             Ok(builds) if builds.is_empty() => return skip_rest(steps, "there is no mix.exs"),

@@ -46,7 +46,7 @@ fn an_interrupted_write_is_completed_at_the_next_start() {
         Some(
             kit.executor
                 .contents
-                .put(text, crate::contents::Keep::Durably)
+                .put(text, crate::content_store::Keep::Durably)
                 .unwrap(),
         )
     };
@@ -91,7 +91,7 @@ fn an_interrupted_write_stops_at_a_file_someone_else_changed() {
         Some(
             kit.executor
                 .contents
-                .put(text, crate::contents::Keep::Durably)
+                .put(text, crate::content_store::Keep::Durably)
                 .unwrap(),
         )
     };
@@ -188,7 +188,7 @@ fn a_change_that_nobody_answered_for_is_known_to_the_next_start() {
     };
     let key = CallKey::new(&call.call_id, &call.name, &call.arguments);
     let keep = |text: &str| {
-        let durably = crate::contents::Keep::Durably;
+        let durably = crate::content_store::Keep::Durably;
         Some(kit.executor.contents.put(text, durably).unwrap())
     };
     let intent = Intent::Write {
@@ -228,7 +228,7 @@ fn a_large_change_is_a_small_call() {
     let kit = kit();
     let text = "ping\n".repeat(300);
     kit.put("a", &text);
-    let places = crate::Places::gather((0..300).map(|line| (line * 5, line * 5 + 4, "pong")));
+    let places = crate::ByteRanges::gather((0..300).map(|line| (line * 5, line * 5 + 4, "pong")));
     let file = json!({"path": "a", "places": places, "expected_hash": content_hash(&text)});
     let outcome = kit.run("edit_files", json!({"files": [file]}));
     assert_eq!(outcome.status, ToolStatus::Ok, "{}", outcome.output);

@@ -5,24 +5,24 @@ use std::{collections::BTreeMap, fs, path::PathBuf, sync::MutexGuard, time::Dura
 use super::{
     super::{
         super::{Executor, create_private},
-        copy::Copy,
         mix::MixTask,
+        project_copy::Copy,
     },
     NOT_THE_CHANGE,
-    scope::{Build, Member},
+    scope::{AffectedProject, Build},
 };
 use crate::{
     FileChange, VerdictStep,
+    access_log::AccessLog,
     arguments::Terms,
     clock::Stopwatch,
     digest::parts_hash,
     error::Result,
-    ladder::{
-        mentions, module_names, step,
-        warnings::{self, Warning, new_since},
-    },
     path::WorkspacePath,
-    trail::Trail,
+    verification_plan::{
+        mentions, module_names, step,
+        warnings::{self, CompilerWarning, new_since},
+    },
 };
 
 /// Time for all projects of one change.
@@ -35,7 +35,7 @@ pub(super) enum Stopped {
     Failed(String),
 }
 
-pub(super) type Outcome<T> = std::result::Result<T, Stopped>;
+pub(super) type StepResult<T> = std::result::Result<T, Stopped>;
 
 /// What does not change from project to project.
 pub(super) struct Pass<'p> {
@@ -58,11 +58,11 @@ pub(super) enum Extent {
 #[derive(Debug, Default)]
 pub(super) struct Compiled {
     /// Of all files, old and new.
-    pub(super) warnings: Vec<Warning>,
+    pub(super) warnings: Vec<CompilerWarning>,
     /// What speaks against the claim of the change.
-    pub(super) against: Vec<Warning>,
+    pub(super) against: Vec<CompilerWarning>,
     /// Of files that were left out.
-    pub(super) errors: Vec<Warning>,
+    pub(super) errors: Vec<CompilerWarning>,
     /// The project takes warnings as errors.
     is_strict: bool,
 }
@@ -74,7 +74,7 @@ impl Executor {
         builds: Vec<Build>,
         changes: &[FileChange],
         terms: &Terms,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> (VerdictStep, Vec<Build>) {
         let several = builds.len() > 1 || builds.iter().any(|build| build.members.len() > 1);
         let pass = Pass {
@@ -117,15 +117,15 @@ impl Executor {
         &self,
         build: &mut Build,
         pass: &Pass<'_>,
-        trail: &mut Trail,
-    ) -> Outcome<String> {
+        trail: &mut AccessLog,
+    ) -> StepResult<String> {
         let whole = Extent::Whole;
         let stopped = match self.compile(&build.directory, whole, pass, None, trail) {
             Ok(found) => return self.judge(&build.directory, found, pass, trail),
             Err(stopped) => stopped,
         };
         if let [
-            Member {
+            AffectedProject {
                 is_changed: true, ..
             },
         ] = build.members.as_slice()
@@ -173,8 +173,8 @@ impl Executor {
         extent: Extent,
         pass: &Pass<'_>,
         copy: Option<&Copy>,
-        trail: &mut Trail,
-    ) -> Outcome<Compiled> {
+        trail: &mut AccessLog,
+    ) -> StepResult<Compiled> {
         let skipped = |error: crate::Error| Stopped::Skipped(error.to_string());
         let limit = COMPILE_LIMIT.saturating_sub(pass.stopwatch.elapsed());
         if limit.is_zero() {
@@ -240,8 +240,8 @@ impl Executor {
         project: &WorkspacePath,
         compiled: Compiled,
         pass: &Pass<'_>,
-        trail: &mut Trail,
-    ) -> Outcome<String> {
+        trail: &mut AccessLog,
+    ) -> StepResult<String> {
         if !compiled.against.is_empty() {
             return Err(Stopped::Failed(warnings::list(&compiled.against)));
         }
@@ -250,7 +250,8 @@ impl Executor {
         let refused = self.refused_warnings().get(project).cloned();
         let refused = refused.unwrap_or_default();
         let unknown = new_since(known.as_deref().unwrap_or_default(), &found);
-        let is_changed = |it: &Warning| pass.changes.iter().any(|change| change.path == it.file);
+        let is_changed =
+            |it: &CompilerWarning| pass.changes.iter().any(|change| change.path == it.file);
         // compiling the project as it was costs time, so only where what is known does not decide
         let undecided = new_since(&refused, &unknown)
             .iter()
@@ -261,10 +262,11 @@ impl Executor {
                 None => about_the_change(unknown, pass.changes),
             }
         } else {
-            let shown = |it: &Warning| known.is_some() || it.breaks();
+            let shown = |it: &CompilerWarning| known.is_some() || it.breaks();
             unknown.into_iter().filter(shown).collect()
         };
-        let (breaking, others): (Vec<_>, Vec<_>) = new.into_iter().partition(Warning::breaks);
+        let (breaking, others): (Vec<_>, Vec<_>) =
+            new.into_iter().partition(CompilerWarning::breaks);
         self.keep_warnings(project, &new_since(&breaking, &found));
         self.refused_warnings()
             .insert(project.clone(), breaking.clone());
@@ -288,10 +290,10 @@ impl Executor {
     fn warnings_before(
         &self,
         project: &WorkspacePath,
-        found: &[Warning],
+        found: &[CompilerWarning],
         pass: &Pass<'_>,
-        trail: &mut Trail,
-    ) -> Option<Vec<Warning>> {
+        trail: &mut AccessLog,
+    ) -> Option<Vec<CompilerWarning>> {
         if pass
             .changes
             .iter()
@@ -307,13 +309,13 @@ impl Executor {
     }
 
     /// What the compiler said of the project last time, but for what was refused; `None` the first time.
-    fn known_warnings(&self, project: &WorkspacePath) -> Option<Vec<Warning>> {
+    fn known_warnings(&self, project: &WorkspacePath) -> Option<Vec<CompilerWarning>> {
         let lines = fs::read_to_string(self.warnings_file(project)).ok()?;
         Some(warnings::read(&lines, self.workspace.project().location()))
     }
 
     /// Losing them costs the next change a comparison, no more.
-    fn keep_warnings(&self, project: &WorkspacePath, known: &[Warning]) {
+    fn keep_warnings(&self, project: &WorkspacePath, known: &[CompilerWarning]) {
         let kept: Result<_> = create_private(&self.config.state_dir.join("warnings"));
         if kept.is_ok() {
             fs::write(self.warnings_file(project), warnings::write(known)).ok();
@@ -326,7 +328,7 @@ impl Executor {
     }
 
     /// What this executor refused, by project: a later change of something else does not make it old.
-    fn refused_warnings(&self) -> MutexGuard<'_, BTreeMap<WorkspacePath, Vec<Warning>>> {
+    fn refused_warnings(&self) -> MutexGuard<'_, BTreeMap<WorkspacePath, Vec<CompilerWarning>>> {
         self.refused
             .lock()
             .unwrap_or_else(std::sync::PoisonError::into_inner)
@@ -344,7 +346,10 @@ fn left_out(project: &WorkspacePath, reason: &str) -> String {
 }
 
 /// Those in a changed file or about a changed module: all that can be told without a comparison.
-fn about_the_change(mut found: Vec<Warning>, changes: &[FileChange]) -> Vec<Warning> {
+fn about_the_change(
+    mut found: Vec<CompilerWarning>,
+    changes: &[FileChange],
+) -> Vec<CompilerWarning> {
     let texts = changes
         .iter()
         .flat_map(|change| [&change.before, &change.after]);

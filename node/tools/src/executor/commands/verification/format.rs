@@ -3,18 +3,18 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::super::{
-    super::{Executor, changes::Plan},
+    super::{Executor, changes::WritePlan},
     mix::MixTask,
 };
 use crate::{
     FileChange, VerdictStep,
+    access_log::AccessLog,
     clock::Stopwatch,
     digest::parts_hash,
     error::Result,
-    ladder::{is_elixir, step},
     path::WorkspacePath,
     sandbox::Tier,
-    trail::Trail,
+    verification_plan::{is_elixir, step},
 };
 
 /// Time for all files of one project.
@@ -24,7 +24,7 @@ const FORMAT_LIMIT: Duration = Duration::from_secs(60);
 const RULES: [&str; 2] = [".formatter.exs", "mix.exs"];
 
 /// A path with a text for it.
-type Named<'t> = (&'t str, &'t str);
+type PathAndText<'t> = (&'t str, &'t str);
 
 /// Why a text has no format.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +39,11 @@ type Formatted<T> = std::result::Result<T, Complaint>;
 
 impl Executor {
     /// Formats the new texts of a plan, where the project's files are formatted at all.
-    pub(in crate::executor) fn formatted(&self, mut plan: Plan, trail: &mut Trail) -> Result<Plan> {
+    pub(in crate::executor) fn formatted(
+        &self,
+        mut plan: WritePlan,
+        trail: &mut AccessLog,
+    ) -> Result<WritePlan> {
         if !plan.verify || self.toolchain().mix().is_none() || self.sandbox().tier() == Tier::None {
             return Ok(plan);
         }
@@ -47,7 +51,7 @@ impl Executor {
             let check = self.config.syntax.as_deref();
             check.is_none_or(|check| check.check(path, text).is_empty())
         };
-        let mut texts: Vec<Named<'_>> = Vec::new();
+        let mut texts: Vec<PathAndText<'_>> = Vec::new();
         for file in plan.files.iter().filter(|file| is_elixir(&file.path)) {
             match &file.after {
                 // the formatter knows one line ending only
@@ -84,7 +88,7 @@ impl Executor {
         Ok(plan)
     }
 
-    pub(super) fn format_step(&self, changes: &[FileChange], trail: &mut Trail) -> VerdictStep {
+    pub(super) fn format_step(&self, changes: &[FileChange], trail: &mut AccessLog) -> VerdictStep {
         let stopwatch = Stopwatch::start();
         let (mut wrong, mut remarks) = (Vec::new(), Vec::new());
         let mut files = Vec::new();
@@ -98,7 +102,7 @@ impl Executor {
                 None => {}
             }
         }
-        let texts: Vec<Named<'_>> = files
+        let texts: Vec<PathAndText<'_>> = files
             .iter()
             .flat_map(|(change, after)| {
                 let before = change.before.as_ref().filter(|before| before != after);
@@ -157,11 +161,11 @@ impl Executor {
     /// Says of each text, by the hash of its path and content, whether it is formatted, or what the formatter complains of.
     fn are_formatted(
         &self,
-        texts: &[Named<'_>],
-        trail: &mut Trail,
+        texts: &[PathAndText<'_>],
+        trail: &mut AccessLog,
     ) -> Result<BTreeMap<String, Formatted<bool>>> {
-        let hash = |(path, text): &Named<'_>| parts_hash(&[path, text]);
-        let unknown: Vec<Named<'_>> = {
+        let hash = |(path, text): &PathAndText<'_>| parts_hash(&[path, text]);
+        let unknown: Vec<PathAndText<'_>> = {
             let known = self.formatted_texts();
             let asked = texts.iter().filter(|text| !known.contains_key(&hash(text)));
             asked.copied().collect()
@@ -183,8 +187,8 @@ impl Executor {
     /// Formats texts by their projects' own rules.
     fn format_texts(
         &self,
-        texts: &[Named<'_>],
-        trail: &mut Trail,
+        texts: &[PathAndText<'_>],
+        trail: &mut AccessLog,
     ) -> Result<Vec<Formatted<String>>> {
         let outside = Complaint::Formatter("it stands outside of the project".to_owned());
         let mut answers = vec![Err(outside); texts.len()];

@@ -6,20 +6,20 @@ use super::super::super::Executor;
 use crate::{
     FileChange,
     error::Result,
-    ladder::{is_compiled, is_elixir, mentions, mixfile, module_names},
     path::WorkspacePath,
-    walk::{Scope, walk},
+    verification_plan::{is_compiled, is_elixir, mentions, mixfile, module_names},
+    walk::{WalkFilter, walk},
 };
 
 /// What one run of the compiler covers: a project, or several applications of an umbrella.
 pub(super) struct Build {
     pub(super) directory: WorkspacePath,
     /// Those with a changed file first.
-    pub(super) members: Vec<Member>,
+    pub(super) members: Vec<AffectedProject>,
 }
 
 /// A Mix project that a change reaches.
-pub(super) struct Member {
+pub(super) struct AffectedProject {
     pub(super) project: WorkspacePath,
     /// Has a changed file itself.
     pub(super) is_changed: bool,
@@ -43,13 +43,13 @@ impl Executor {
             let modules = texts.flat_map(|text| module_names(text));
             changed.entry(project).or_default().extend(modules);
         }
-        let mut builds: BTreeMap<WorkspacePath, Vec<Member>> = BTreeMap::new();
+        let mut builds: BTreeMap<WorkspacePath, Vec<AffectedProject>> = BTreeMap::new();
         for member in self.members(&changed)? {
             let umbrella = self.umbrella(&member.project);
             let home = umbrella.unwrap_or_else(|| member.project.clone());
             builds.entry(home).or_default().push(member);
         }
-        let build = |(home, mut members): (WorkspacePath, Vec<Member>)| {
+        let build = |(home, mut members): (WorkspacePath, Vec<AffectedProject>)| {
             members.sort_by_key(|member| !member.is_changed);
             let directory = match members.as_slice() {
                 [only] => only.project.clone(),
@@ -62,13 +62,13 @@ impl Executor {
         Ok(builds)
     }
 
-    fn members(&self, changed: &Changed) -> Result<Vec<Member>> {
+    fn members(&self, changed: &Changed) -> Result<Vec<AffectedProject>> {
         let mut members = Vec::new();
         if changed.is_empty() {
             return Ok(members);
         }
         let root = self.workspace.project();
-        let sources = walk(root, &WorkspacePath::root(), Scope::Sources)?.files;
+        let sources = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
         let mut projects: BTreeSet<WorkspacePath> = sources
             .iter()
             .filter_map(WorkspacePath::split_last)
@@ -96,7 +96,7 @@ impl Executor {
             }
             let mut modules = users.unwrap_or_default();
             modules.extend(changed.values().flatten().cloned());
-            members.push(Member {
+            members.push(AffectedProject {
                 project: project.clone(),
                 is_changed: own.is_some(),
                 modules,

@@ -10,9 +10,9 @@ use std::{fs, io, path::Path};
 const CLOCK: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/clock.so"));
 /// The Mix task that runs tests there.
 const PRETEND: &str = concat!(
-    include_str!("elsewhere/map_order.exs"),
+    include_str!("fake_environment/map_order.exs"),
     "\n",
-    include_str!("elsewhere/pretend.exs")
+    include_str!("fake_environment/pretend.exs")
 );
 /// Its name.
 pub(crate) const TASK: &str = "aiex.elsewhere";
@@ -23,7 +23,7 @@ pub(crate) type Variables = Vec<(String, String)>;
 
 /// A machine and a moment.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Place {
+pub(crate) struct FakeMachine {
     /// Of the user, the home and the host.
     name: &'static str,
     /// As POSIX writes it: without a table of zones, and at an hour and minute that no real one has.
@@ -38,8 +38,8 @@ pub(crate) struct Place {
 }
 
 /// The project is built at the first: in the other half of the day, the week and the year.
-const PLACES: [Place; 2] = [
-    Place {
+const PLACES: [FakeMachine; 2] = [
+    FakeMachine {
         name: "away",
         zone: "AWY-13:37",
         language: "tr_TR.UTF-8",
@@ -48,7 +48,7 @@ const PLACES: [Place; 2] = [
         hours_ahead: 12,
         weekday: |today| if today < 5 { 5 } else { 2 },
     },
-    Place {
+    FakeMachine {
         name: "yonder",
         zone: "YND+9:23",
         language: "ja_JP.UTF-8",
@@ -59,7 +59,7 @@ const PLACES: [Place; 2] = [
     },
 ];
 
-impl Place {
+impl FakeMachine {
     /// The place of a run after the first, which is made here; further runs take turns.
     pub(crate) fn of_run(number: usize) -> Self {
         PLACES[(number + 1) % PLACES.len()]
@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn the_project_is_built_in_the_other_half_of_day_and_week() {
         for now_s in (0..400).map(|day| 1_790_000_000 + day * (DAY_S + 1_234)) {
-            let moment_s = now_s + Place::of_run(1).ahead_s(now_s);
+            let moment_s = now_s + FakeMachine::of_run(1).ahead_s(now_s);
             let is_weekend = |moment_s| weekday(moment_s) >= 5;
             assert_ne!(is_weekend(now_s), is_weekend(moment_s), "from {now_s}");
             let is_morning = |moment_s: i64| moment_s.rem_euclid(DAY_S) < DAY_S / 2;

@@ -32,12 +32,12 @@ const RACE_RETRIES_MAX: usize = 8;
 pub struct TextFile {
     pub content: String,
     pub hash: String,
-    pub(crate) owner: Owner,
+    pub(crate) owner: FileOwner,
 }
 
 /// Owner and mode of a file that is about to be replaced.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Owner {
+pub(crate) struct FileOwner {
     mode: u32,
     user: u32,
     group: u32,
@@ -133,7 +133,7 @@ impl Root {
         Ok(TextFile {
             hash: content_hash(&content),
             content,
-            owner: Owner {
+            owner: FileOwner {
                 mode: stat.st_mode & MODE_KEPT,
                 user: stat.st_uid,
                 group: stat.st_gid,
@@ -198,7 +198,7 @@ impl Root {
         &self,
         path: &WorkspacePath,
         content: &str,
-        owner: Option<Owner>,
+        owner: Option<FileOwner>,
         temporary: &str,
     ) -> Result<()> {
         self.check_writable(path)?;
@@ -328,7 +328,7 @@ fn real_path(path: &Path) -> PathBuf {
         .unwrap_or_else(|| path.to_owned())
 }
 
-fn fill(file: &mut std::fs::File, content: &str, owner: Option<Owner>) -> std::io::Result<()> {
+fn fill(file: &mut std::fs::File, content: &str, owner: Option<FileOwner>) -> std::io::Result<()> {
     file.write_all(content.as_bytes())?;
     if let Some(owner) = owner {
         let stat = fs::fstat(&*file)?;

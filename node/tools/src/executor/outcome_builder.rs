@@ -1,17 +1,18 @@
 //! Puts outcomes together, each within its bounds.
 
 use crate::{
-    FileChange, ToolOutcome, ToolStatus, Verdict, error::Error, output::bounded, trail::Trail,
+    FileChange, ToolOutcome, ToolStatus, Verdict, access_log::AccessLog, error::Error,
+    output::bounded,
 };
 
-pub(super) struct Answer;
+pub(super) struct OutcomeBuilder;
 
-impl Answer {
-    pub(super) fn ok(output: String, trail: Trail) -> ToolOutcome {
+impl OutcomeBuilder {
+    pub(super) fn ok(output: String, trail: AccessLog) -> ToolOutcome {
         Self::with(ToolStatus::Ok, output, trail, Vec::new(), None)
     }
 
-    pub(super) fn error(error: &Error, trail: Trail) -> ToolOutcome {
+    pub(super) fn error(error: &Error, trail: AccessLog) -> ToolOutcome {
         let output = format!("{error}\nhint: {}", error.hint());
         Self::with(error.status(), output, trail, Vec::new(), None)
     }
@@ -19,7 +20,7 @@ impl Answer {
     pub(super) fn with(
         status: ToolStatus,
         output: String,
-        trail: Trail,
+        trail: AccessLog,
         changes: Vec<FileChange>,
         verdict: Option<Verdict>,
     ) -> ToolOutcome {

@@ -4,7 +4,7 @@ use super::Executor;
 use crate::{
     error::{Error, Result},
     path::WorkspacePath,
-    walk::{Scope, walk},
+    walk::{WalkFilter, walk},
 };
 
 /// Paths alike in this many of a hundred letters are taken for one and its slip.
@@ -17,7 +17,7 @@ impl Executor {
     /// [`Error::Misnamed`] with a path much like it, else [`Error::Missing`].
     pub(super) fn meant_file(&self, path: String) -> Result<String> {
         let root = self.workspace.project();
-        let files = walk(root, &WorkspacePath::root(), Scope::Sources)?.files;
+        let files = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
         let ending = format!("/{}", path.trim_start_matches("./"));
         let is_meant = |file: &&WorkspacePath| match is_module(&path) {
             true => root

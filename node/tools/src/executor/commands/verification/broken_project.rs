@@ -1,25 +1,25 @@
 //! A project that does not compile: whether the change is to blame, and what can be judged all the same.
 
 use super::{
-    super::{super::Executor, copy::Copy},
+    super::{super::Executor, project_copy::Copy},
     compile::{Extent, Pass, Stopped, leaves},
 };
 use crate::{
     FileChange,
-    ladder::{
-        telling_line,
-        warnings::{self, Warning, new_since},
-    },
+    access_log::AccessLog,
     path::WorkspacePath,
-    trail::Trail,
+    verification_plan::{
+        telling_line,
+        warnings::{self, CompilerWarning, new_since},
+    },
 };
 
 /// What the files that do compile say.
-enum Part {
+enum PartialBuild {
     /// The change brought this.
     Worse(String),
     /// With the first error, which is an old one.
-    AsBefore(Option<Warning>),
+    AsBefore(Option<CompilerWarning>),
     /// None of them compiles by itself.
     Unknown,
 }
@@ -32,7 +32,7 @@ impl Executor {
         project: &WorkspacePath,
         stopped: Stopped,
         pass: &Pass<'_>,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> Stopped {
         let text = match stopped {
             // dependencies are missing, or time: more is only worth it for who claims to change no meaning
@@ -42,7 +42,7 @@ impl Executor {
             Stopped::Skipped(reason) => {
                 let copy = self.copy_before(pass.changes, project, "test").ok();
                 return match copy.map(|copy| self.judge_part(project, &copy, pass, trail)) {
-                    Some(Part::Worse(text)) => Stopped::Failed(text),
+                    Some(PartialBuild::Worse(text)) => Stopped::Failed(text),
                     _ => Stopped::Skipped(reason),
                 };
             }
@@ -62,10 +62,12 @@ impl Executor {
             return Stopped::Failed(text);
         };
         match self.judge_part(project, &copy, pass, trail) {
-            Part::Worse(text) => Stopped::Failed(text),
-            Part::AsBefore(Some(error)) => as_before(&format!("{}:{}", error.file, error.line)),
+            PartialBuild::Worse(text) => Stopped::Failed(text),
+            PartialBuild::AsBefore(Some(error)) => {
+                as_before(&format!("{}:{}", error.file, error.line))
+            }
             // not the fault of any Elixir file: the same words are all there is to go by
-            Part::AsBefore(None) | Part::Unknown => match telling_line(&text) {
+            PartialBuild::AsBefore(None) | PartialBuild::Unknown => match telling_line(&text) {
                 told if told == telling_line(&before) => {
                     as_before(told.unwrap_or("no reason given"))
                 }
@@ -79,27 +81,27 @@ impl Executor {
         project: &WorkspacePath,
         copy: &Copy,
         pass: &Pass<'_>,
-        trail: &mut Trail,
-    ) -> Part {
+        trail: &mut AccessLog,
+    ) -> PartialBuild {
         let Ok(now) = self.compile(project, Extent::WhatDoes, pass, None, trail) else {
-            return Part::Unknown;
+            return PartialBuild::Unknown;
         };
         if !now.against.is_empty() {
-            return Part::Worse(warnings::list(&now.against));
+            return PartialBuild::Worse(warnings::list(&now.against));
         }
         let Ok(before) = self.compile(project, Extent::WhatDoes, pass, Some(copy), trail) else {
-            return Part::Unknown;
+            return PartialBuild::Unknown;
         };
         let errors = new_since(&before.errors, &now.errors);
         if !errors.is_empty() {
-            return Part::Worse(warnings::list(&errors));
+            return PartialBuild::Worse(warnings::list(&errors));
         }
         let mut breaking = new_since(&before.warnings, &now.warnings);
-        breaking.retain(Warning::breaks);
+        breaking.retain(CompilerWarning::breaks);
         if !breaking.is_empty() {
-            return Part::Worse(leaves(&warnings::list(&breaking)));
+            return PartialBuild::Worse(leaves(&warnings::list(&breaking)));
         }
-        Part::AsBefore(now.errors.into_iter().next())
+        PartialBuild::AsBefore(now.errors.into_iter().next())
     }
 }
 

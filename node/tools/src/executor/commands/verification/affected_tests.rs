@@ -3,19 +3,19 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use super::{
-    super::{super::Executor, copy::Copy, mix::MixTask},
-    scope::{Build, Member},
+    super::{super::Executor, mix::MixTask, project_copy::Copy},
+    scope::{AffectedProject, Build},
 };
 use crate::{
     FileChange, VerdictStep,
+    access_log::AccessLog,
     arguments::Terms,
     clock::Stopwatch,
     error::Result,
-    ladder::{mentions, mirrored_test, step, telling_line},
     path::WorkspacePath,
     sandbox::Finished,
-    trail::Trail,
-    walk::{Scope, walk},
+    verification_plan::{mentions, mirrored_test, step, telling_line},
+    walk::{WalkFilter, walk},
 };
 
 /// Time for all tests of one change.
@@ -41,7 +41,7 @@ impl Executor {
         builds: &[Build],
         changes: &[FileChange],
         terms: &Terms,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> VerdictStep {
         let mut rounds = Rounds {
             changes,
@@ -75,10 +75,10 @@ impl Executor {
     /// Runs the files of one project, the nearest first; the error is the first failure that the change brought.
     fn run_affected(
         &self,
-        member: &Member,
+        member: &AffectedProject,
         files: &[String],
         rounds: &mut Rounds<'_>,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> std::result::Result<(), String> {
         let place = match member.project.as_str() {
             "" => String::new(),
@@ -140,11 +140,11 @@ impl Executor {
     /// Says whether tests fail in the same way in the project as it was.
     fn failed_before(
         &self,
-        member: &Member,
+        member: &AffectedProject,
         files: &[String],
         output: &str,
         rounds: &Rounds<'_>,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> bool {
         let limit = TESTS_LIMIT.saturating_sub(rounds.stopwatch.elapsed());
         let before = self
@@ -162,7 +162,7 @@ impl Executor {
         files: &[String],
         limit: Duration,
         copy: Option<&Copy>,
-        trail: &mut Trail,
+        trail: &mut AccessLog,
     ) -> Result<Finished> {
         let exchange = self.exchange()?;
         let words = std::iter::once("aiex.test".to_owned()).chain(files.iter().cloned());
@@ -177,7 +177,11 @@ impl Executor {
     }
 
     /// Changed test files, mirrored test files, and test files that name a changed module; relative to the project.
-    fn affected_tests(&self, member: &Member, changes: &[FileChange]) -> Result<Vec<String>> {
+    fn affected_tests(
+        &self,
+        member: &AffectedProject,
+        changes: &[FileChange],
+    ) -> Result<Vec<String>> {
         let (root, project) = (self.workspace.project(), &member.project);
         let inside = |path: &WorkspacePath| {
             let rest = path.as_str().strip_prefix(project.as_str());
@@ -204,7 +208,7 @@ impl Executor {
         if member.modules.is_empty() || root.kind(&tests).is_err() {
             return Ok(affected);
         }
-        for path in walk(root, &tests, Scope::Sources)?.files {
+        for path in walk(root, &tests, WalkFilter::Sources)?.files {
             let name = inside(&path);
             if !name.ends_with("_test.exs") || first.contains(&name) {
                 continue;

@@ -12,7 +12,7 @@ use crate::{
     error::{Error, Result},
     path::WorkspacePath,
     sandbox::{Access, Job, Mount},
-    walk::{Scope, walk},
+    walk::{WalkFilter, walk},
 };
 
 /// Files and bytes one copy may have.
@@ -188,7 +188,7 @@ impl Executor {
             .and_then(|()| fs::create_dir(copy.side()))
             .map_err(failed)?;
         let root = self.workspace.project();
-        let found = walk(root, &WorkspacePath::root(), Scope::AllBut(LEFT_OUT))?;
+        let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(LEFT_OUT))?;
         if found.truncated || found.files.len() > COPY_FILES_MAX {
             let bytes = found.files.len() as u64;
             return Err(Error::TooLarge {

@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 /// Stretches of one length that get the same new text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Places {
+pub struct ByteRanges {
     /// Bytes from the start of each stretch to the start of the next; the first counts from the start of the text.
     pub steps: Vec<usize>,
     pub length: usize,
     pub text: String,
 }
 
-impl Places {
+impl ByteRanges {
     /// Gathers replacements: start, end and new text, ascending and apart from each other.
     pub fn gather<'t>(replacements: impl Iterator<Item = (usize, usize, &'t str)>) -> Vec<Self> {
         let mut gathered: BTreeMap<(usize, &str), (usize, Vec<usize>)> = BTreeMap::new();
@@ -69,9 +69,9 @@ mod tests {
             (11, 12, ""),
             (22, 22, "!"),
         ];
-        let places = Places::gather(replacements.into_iter());
+        let places = ByteRanges::gather(replacements.into_iter());
         assert_eq!(places.len(), 3, "{places:?}");
-        let new = Places::apply(&places, old);
+        let new = ByteRanges::apply(&places, old);
         assert_eq!(new.as_deref(), Some("answer(answer, ) größe !ping"));
         let json = serde_json::to_string(&places[2]).unwrap();
         assert_eq!(json, r#"{"steps":[0,5],"length":4,"text":"answer"}"#);
@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn refuses_places_that_do_not_fit() {
-        let one = |steps: &[usize], length| Places {
+        let one = |steps: &[usize], length| ByteRanges {
             steps: steps.to_vec(),
             length,
             text: String::new(),
@@ -91,11 +91,14 @@ mod tests {
             one(&[1, usize::MAX], 1),
         ] {
             assert_eq!(
-                Places::apply(std::slice::from_ref(&places), "xyß"),
+                ByteRanges::apply(std::slice::from_ref(&places), "xyß"),
                 None,
                 "{places:?}"
             );
         }
-        assert_eq!(Places::apply(&[one(&[1], 3)], "xyß").as_deref(), Some("x"));
+        assert_eq!(
+            ByteRanges::apply(&[one(&[1], 3)], "xyß").as_deref(),
+            Some("x")
+        );
     }
 }

@@ -28,14 +28,14 @@ const WRITTEN_BY_COMPILER: &str = ").";
 
 /// One warning.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Warning {
+pub(crate) struct CompilerWarning {
     /// Relative to the workspace.
     pub(crate) file: String,
     pub(crate) line: usize,
     pub(crate) message: String,
 }
 
-impl Warning {
+impl CompilerWarning {
     /// Says whether the code it is about fails when it runs.
     pub(crate) fn breaks(&self) -> bool {
         LEADS_NOWHERE.iter().any(|said| self.message.contains(said)) || self.unkept().is_some()
@@ -70,12 +70,12 @@ impl Warning {
 }
 
 /// Reads lines of file, line number and message, with tabs between; files come out relative to `root`.
-pub(crate) fn read(lines: &str, root: &Path) -> Vec<Warning> {
+pub(crate) fn read(lines: &str, root: &Path) -> Vec<CompilerWarning> {
     let warning = |line: &str| {
         let mut fields = line.splitn(3, '\t');
         let file = Path::new(fields.next()?);
         let number = fields.next()?.parse().ok()?;
-        Some(Warning {
+        Some(CompilerWarning {
             file: file.strip_prefix(root).unwrap_or(file).to_str()?.to_owned(),
             line: number,
             message: clip(fields.next()?.to_owned(), MESSAGE_BYTES_MAX),
@@ -85,34 +85,37 @@ pub(crate) fn read(lines: &str, root: &Path) -> Vec<Warning> {
 }
 
 /// Writes what [`read`] reads.
-pub(crate) fn write(warnings: &[Warning]) -> String {
-    let line = |it: &Warning| format!("{}\t{}\t{}\n", it.file, it.line, it.message);
+pub(crate) fn write(warnings: &[CompilerWarning]) -> String {
+    let line = |it: &CompilerWarning| format!("{}\t{}\t{}\n", it.file, it.line, it.message);
     warnings.iter().map(line).collect()
 }
 
 /// One line for each, for people.
-pub(crate) fn list(warnings: &[Warning]) -> String {
-    let line = |it: &Warning| format!("{}:{}: {}", it.file, it.line, it.message);
+pub(crate) fn list(warnings: &[CompilerWarning]) -> String {
+    let line = |it: &CompilerWarning| format!("{}:{}: {}", it.file, it.line, it.message);
     warnings.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// The warnings that were not there before, wherever their lines, files and modules went since.
-pub(crate) fn new_since(before: &[Warning], after: &[Warning]) -> Vec<Warning> {
+pub(crate) fn new_since(
+    before: &[CompilerWarning],
+    after: &[CompilerWarning],
+) -> Vec<CompilerWarning> {
     let (mut before, mut after) = (before.iter().collect(), after.iter().collect());
     cancel(&mut before, &mut after, |it| {
         format!("{}\t{}", it.file, it.text())
     });
-    cancel(&mut before, &mut after, Warning::subject);
+    cancel(&mut before, &mut after, CompilerWarning::subject);
     after.into_iter().cloned().collect()
 }
 
 /// Takes out of both lists what has the same name in each, one for one.
 fn cancel<'w>(
-    before: &mut Vec<&'w Warning>,
-    after: &mut Vec<&'w Warning>,
-    name: impl Fn(&Warning) -> String,
+    before: &mut Vec<&'w CompilerWarning>,
+    after: &mut Vec<&'w CompilerWarning>,
+    name: impl Fn(&CompilerWarning) -> String,
 ) {
-    let count = |list: &[&Warning]| {
+    let count = |list: &[&CompilerWarning]| {
         let mut counts: HashMap<String, usize> = HashMap::new();
         for warning in list {
             *counts.entry(name(warning)).or_default() += 1;
@@ -209,7 +212,7 @@ mod tests {
             ("variable \"x\" is unused", false),
             ("Old.run/0 is deprecated. Use New.run/0", false),
         ] {
-            let warning = Warning {
+            let warning = CompilerWarning {
                 file: "lib/a.ex".into(),
                 line: 1,
                 message: message.into(),

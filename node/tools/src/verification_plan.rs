@@ -11,8 +11,8 @@ pub(crate) const DETAIL_BYTES_MAX: usize = 4_000;
 const PROBLEMS_MAX: usize = 5;
 /// The Mix tasks that format and compile for the verification.
 pub(crate) const MIX_TASKS: &str = concat!(
-    include_str!("ladder/claim.exs"),
-    include_str!("ladder/steps.exs")
+    include_str!("verification_plan/claim.exs"),
+    include_str!("verification_plan/steps.exs")
 );
 
 /// The four steps, in order.

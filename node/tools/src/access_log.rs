@@ -4,11 +4,11 @@ use crate::{FileAccess, ToolStatus, error::Error};
 
 /// The records of one call, in the order things were tried.
 #[derive(Debug, Default)]
-pub(crate) struct Trail {
+pub(crate) struct AccessLog {
     records: Vec<FileAccess>,
 }
 
-impl Trail {
+impl AccessLog {
     pub(crate) fn allowed(&mut self, operation: &str, path: &str, size_bytes: u64) {
         self.push(operation, path, "allowed", String::new(), size_bytes);
     }

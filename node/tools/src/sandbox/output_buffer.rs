@@ -7,14 +7,14 @@ pub(super) const WINDOW_BYTES: usize = 1 << 20;
 
 /// Keeps the first half and the last half of the window.
 #[derive(Debug)]
-pub(super) struct Window {
+pub(super) struct OutputBuffer {
     half: usize,
     head: Vec<u8>,
     tail: VecDeque<u8>,
     dropped: u64,
 }
 
-impl Window {
+impl OutputBuffer {
     pub(super) fn new(bytes: usize) -> Self {
         Self {
             half: bytes / 2,
@@ -64,12 +64,12 @@ mod tests {
 
     #[test]
     fn keeps_head_and_tail() {
-        let mut window = Window::new(8);
+        let mut window = OutputBuffer::new(8);
         for byte in b"abcdefghijklmnop" {
             window.push(&[*byte]);
         }
         assert_eq!(window.into_text(), "abcd\n[… 8 bytes left out …]\nmnop");
-        let mut window = Window::new(8);
+        let mut window = OutputBuffer::new(8);
         window.push("né".as_bytes());
         window.push("abc".as_bytes());
         assert_eq!(

@@ -6,13 +6,13 @@ use std::{fs, io, path::Path, time::SystemTime};
 
 use super::{
     super::{Executor, create_private},
-    copy::copy_directory,
+    project_copy::copy_directory,
     tests_run::{Trial, preparing},
 };
 use crate::{
     clock::{today, today_s},
-    elsewhere::{Place, SCRIPT, TASK, other_commit},
     error::Result,
+    fake_environment::{FakeMachine, SCRIPT, TASK, other_commit},
     path::WorkspacePath,
     test_run::RawRun,
 };
@@ -21,7 +21,7 @@ use crate::{
 const BUILD: &str = "elsewhere";
 
 impl Executor {
-    pub(super) fn run_elsewhere(&self, trial: &Trial<'_>, place: Place) -> Result<RawRun> {
+    pub(super) fn run_elsewhere(&self, trial: &Trial<'_>, place: FakeMachine) -> Result<RawRun> {
         let copy = self.copy_project_elsewhere()?;
         copy.put(trial.path, trial.content)?;
         other_commit(&copy.tree()).map_err(preparing)?;

@@ -1,17 +1,17 @@
 //! The end of a write: its files are changed; now it is verified, put back if it was asked to prove itself and does
 //! not, and answered. An interrupted end begins again from the ledger.
 
-use super::{Executor, answer::Answer, apply::no_write};
+use super::{Executor, apply::no_write, outcome_builder::OutcomeBuilder};
 use crate::{
     FileChange, PutBack, ToolCall, ToolOutcome, ToolStatus, Verdict,
+    access_log::AccessLog,
     arguments::Terms,
     digest::{content_hash, short},
     edit::unified_diff,
     error::Result,
-    ladder::{self, failure},
     ledger::{CallKey, IntendedFile, Intent},
     lock::Lock,
-    trail::Trail,
+    verification_plan::{self, failure},
 };
 
 impl Executor {
@@ -21,7 +21,7 @@ impl Executor {
         call: &ToolCall,
         key: &CallKey,
         intent: &Intent,
-        mut trail: Trail,
+        mut trail: AccessLog,
     ) -> Result<ToolOutcome> {
         let terms = Terms::of(call);
         let (output, changes) = self.written(intent, &mut trail);
@@ -55,7 +55,7 @@ impl Executor {
 
     /// The answer to a write whose executor ended before it was verified: what it changed, and no verdict.
     pub(super) fn conclude_unverified(&self, intent: &Intent) -> ToolOutcome {
-        let mut trail = Trail::default();
+        let mut trail = AccessLog::default();
         let (output, changes) = self.written(intent, &mut trail);
         if let Some(reason) = put_back_for(intent) {
             return put_back(reason, None, trail);
@@ -65,7 +65,7 @@ impl Executor {
     }
 
     /// Gives the files before and after, and the lines about them.
-    fn written(&self, intent: &Intent, trail: &mut Trail) -> (String, Vec<FileChange>) {
+    fn written(&self, intent: &Intent, trail: &mut AccessLog) -> (String, Vec<FileChange>) {
         let Intent::Write { files, summary, .. } = intent else {
             return (no_write().to_string(), Vec::new());
         };
@@ -137,22 +137,25 @@ fn answer(
     mut output: String,
     changes: Vec<FileChange>,
     verdict: Option<Verdict>,
-    trail: Trail,
+    trail: AccessLog,
 ) -> ToolOutcome {
     if let Some(verdict) = &verdict {
-        output.push_str(&ladder::describe(verdict));
+        output.push_str(&verification_plan::describe(verdict));
     }
-    Answer::with(ToolStatus::Ok, output, trail, changes, verdict)
+    OutcomeBuilder::with(ToolStatus::Ok, output, trail, changes, verdict)
 }
 
 /// The answer of a change that did not stay.
-fn put_back(reason: &str, verdict: Option<Verdict>, trail: Trail) -> ToolOutcome {
-    let told = verdict.as_ref().map(ladder::describe).unwrap_or_default();
+fn put_back(reason: &str, verdict: Option<Verdict>, trail: AccessLog) -> ToolOutcome {
+    let told = verdict
+        .as_ref()
+        .map(verification_plan::describe)
+        .unwrap_or_default();
     let output = PutBack::Done(reason).line() + &told;
-    Answer::with(ToolStatus::Failed, output, trail, Vec::new(), verdict)
+    OutcomeBuilder::with(ToolStatus::Failed, output, trail, Vec::new(), verdict)
 }
 
-fn record(trail: &mut Trail, file: &IntendedFile, after: Option<&str>) {
+fn record(trail: &mut AccessLog, file: &IntendedFile, after: Option<&str>) {
     let operation = match (&file.before, &file.after) {
         (None, _) => "create",
         (Some(_), None) => "delete",
