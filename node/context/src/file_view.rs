@@ -2,7 +2,7 @@
 
 use crate::contents::hex;
 use crate::project_index::{Hit, ProjectIndex};
-use crate::terms::{Term, terms};
+use crate::search_terms::{Term, terms};
 use aiex_syntax::chunk::Span;
 use aiex_syntax::chunk_splitting::parts;
 use std::cmp::Reverse;

@@ -4,7 +4,7 @@
 //! what came before, the running request, and the newest steps as they are. That is decided step by step from the start, so a
 //! longer conversation repeats what a shorter one decided.
 
-use crate::ledger::ledger;
+use crate::compaction_summary::ledger;
 use crate::tokens::Tokenizer;
 use aiex_session::{ContentBlock, Message, Role};
 use std::ops::Range;

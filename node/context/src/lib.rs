@@ -5,19 +5,19 @@
 
 mod analyses;
 mod assemble;
+mod compaction_summary;
 mod contents;
 mod error;
 mod file_view;
 mod history;
-mod ledger;
 mod manifest;
 mod metrics;
 mod postings;
 mod project_index;
 mod ranking;
+mod search_terms;
 mod symbols;
-mod terms;
-mod texts;
+mod text_cache;
 mod tokens;
 mod worker_threads;
 mod workspace_store;
@@ -30,4 +30,6 @@ pub use manifest::{FILES_MAX, ManifestEntry};
 pub use project_index::{Hit, IndexSize, ProjectIndex};
 pub use ranking::{FEATURES, Features, HITS_MAX, LEVELS, Question, Tree, VALUE_ONE};
 pub use tokens::Tokenizer;
-pub use workspace_store::{Config, Elsewhere, SyncResult, Usage, WorkspaceFiles, WorkspaceStore};
+pub use workspace_store::{
+    Config, Elsewhere, StoreSize, SyncResult, WorkspaceFiles, WorkspaceStore,
+};

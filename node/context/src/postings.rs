@@ -3,7 +3,7 @@
 //! A project's index is nothing but the list of these, so an edit replaces one of them, and the
 //! statistics of ranking (document counts, lengths) are exact sums.
 
-use crate::terms::{Term, for_each_term};
+use crate::search_terms::{Term, for_each_term};
 use aiex_reading::module::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
 use std::collections::HashMap;
@@ -16,14 +16,14 @@ const WEIGHT_TEXT: f32 = 1.0;
 pub(crate) struct FilePostings {
     /// Sorted by term; each gives a range of `entries`.
     terms: Box<[(Term, u32)]>,
-    entries: Box<[Entry]>,
+    entries: Box<[Posting]>,
     /// Weighted length of each chunk, by its place in the analysis.
     lengths: Box<[f32]>,
 }
 
 /// A term's weighted count in one chunk.
 #[derive(Clone, Copy)]
-pub(crate) struct Entry {
+pub(crate) struct Posting {
     pub(crate) chunk: u32,
     pub(crate) weight: f32,
 }
@@ -31,7 +31,7 @@ pub(crate) struct Entry {
 impl FilePostings {
     /// Builds the postings of a file from its analysis and text.
     pub(crate) fn build(analysis: &FileAnalysis, text: &str) -> Self {
-        let mut collected: Vec<(Term, Entry)> = Vec::new();
+        let mut collected: Vec<(Term, Posting)> = Vec::new();
         let mut lengths = Vec::with_capacity(analysis.chunks.len());
         let mut counts: HashMap<Term, f32> = HashMap::new();
         for (place, chunk) in analysis.chunks.iter().enumerate() {
@@ -42,7 +42,7 @@ impl FilePostings {
             collected.extend(counts.iter().map(|(term, weight)| {
                 (
                     *term,
-                    Entry {
+                    Posting {
                         chunk,
                         weight: *weight,
                     },
@@ -64,7 +64,7 @@ impl FilePostings {
     }
 
     /// Gives the chunks that hold a term.
-    pub(crate) fn of(&self, term: Term) -> &[Entry] {
+    pub(crate) fn of(&self, term: Term) -> &[Posting] {
         let Ok(at) = self.terms.binary_search_by_key(&term, |(term, _)| *term) else {
             return &[];
         };

@@ -4,7 +4,7 @@ use crate::analyses::IndexedFile;
 use crate::contents::{ContentHash, hex};
 use crate::metrics::SEARCH_SECONDS;
 use crate::ranking::{Chunks, Features, Question, RankedFile, measured, rank};
-use crate::texts::{TextRead, Texts};
+use crate::text_cache::{TextRead, Texts};
 use aiex_graph::{CodeGraph, TRACED_CALLS_PATH, TracedCalls};
 use aiex_reading::module::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Span};

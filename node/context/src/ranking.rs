@@ -14,8 +14,8 @@ pub use features::{FEATURES, Features};
 pub use forest::{LEVELS, Tree, VALUE_ONE};
 
 use crate::postings::FilePostings;
+use crate::search_terms::{Term, joined, terms};
 use crate::symbols::{Mention, mentions};
-use crate::terms::{Term, joined, terms};
 use aiex_graph::CodeGraph;
 use aiex_reading::module::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind};

@@ -163,7 +163,7 @@ mod tests {
             for mention in mentions(&query) {
                 proptest::prop_assert!(mention.module.is_some() || mention.function.is_some());
             }
-            crate::terms::terms(&query);
+            crate::search_terms::terms(&query);
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::contents::{self, ContentHash, Contents, HashFolder};
 use crate::manifest::{Manifest, ManifestEntry};
 use crate::metrics::{DISK_BYTES, HOT_BYTES, INDEX_SECONDS};
 use crate::project_index::{ProjectFile, ProjectIndex};
-use crate::texts::{TextRead, Texts};
+use crate::text_cache::{TextRead, Texts};
 use crate::{Error, worker_threads};
 use metrics::{gauge, histogram};
 use moka::policy::EvictionPolicy;
@@ -70,7 +70,7 @@ pub struct SyncResult {
 
 /// What the store takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct Usage {
+pub struct StoreSize {
     pub content_disk_bytes: u64,
     pub analysis_disk_bytes: u64,
     pub hot_analysis_bytes: u64,
@@ -186,8 +186,8 @@ impl WorkspaceStore {
     }
 
     /// Gives what the store takes in memory and on disk.
-    pub fn usage(&self) -> Usage {
-        Usage {
+    pub fn usage(&self) -> StoreSize {
+        StoreSize {
             content_disk_bytes: self.texts.contents().folder().used_bytes(),
             analysis_disk_bytes: self.analyses.folder().used_bytes(),
             hot_analysis_bytes: self.analyses.hot_bytes(),

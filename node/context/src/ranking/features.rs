@@ -8,7 +8,7 @@ use super::chunks::Chunks;
 use super::matches::Matches;
 use super::query_kind::QueryKind;
 use super::trigrams::Trigrams;
-use crate::terms::{Term, parts};
+use crate::search_terms::{Term, parts};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{Chunk, Doc};
 use std::collections::HashMap;
@@ -37,7 +37,7 @@ pub(super) struct Measure<'a> {
     matches: &'a Matches,
     /// Of identifiers that neighbouring words of the question could stand for.
     joined: &'a Matches,
-    asked: Asked,
+    asked: QueryFeatures,
     /// The candidates, best words first.
     candidates: Vec<usize>,
     best_score: f32,
@@ -50,7 +50,7 @@ pub(super) struct Measure<'a> {
 }
 
 /// What is known of the question itself.
-struct Asked {
+struct QueryFeatures {
     /// Every word with its first place, also those that are in nearly every text.
     words: HashMap<Term, usize>,
     letters: Trigrams,
@@ -93,7 +93,7 @@ impl<'a> Measure<'a> {
             graph,
             matches,
             joined,
-            asked: Asked::new(question, matches),
+            asked: QueryFeatures::new(question, matches),
             best_score: candidates.first().map_or(1.0, |best| matches.scores[*best]),
             candidates,
             best_file_sum: files.iter().map(|(_, sum)| *sum).fold(1.0, f32::max),
@@ -266,7 +266,7 @@ impl<'a> Measure<'a> {
     }
 }
 
-impl Asked {
+impl QueryFeatures {
     fn new(question: Question<'_>, matches: &Matches) -> Self {
         let mut words = HashMap::new();
         for (place, term) in parts(question.text).into_iter().enumerate() {

@@ -1,8 +1,8 @@
 //! BM25 of all chunks for the terms of a question.
 
 use super::chunks::Chunks;
-use crate::postings::Entry;
-use crate::terms::Term;
+use crate::postings::Posting;
+use crate::search_terms::Term;
 use std::collections::BTreeMap;
 
 /// Term saturation and length normalisation. Fields are summed with weights, so counts are higher
@@ -51,7 +51,7 @@ impl Matches {
     }
 
     fn add(&mut self, chunks: &Chunks<'_>, term: Term, repeats: f32) {
-        let found: Vec<(usize, &[Entry])> = chunks
+        let found: Vec<(usize, &[Posting])> = chunks
             .files
             .iter()
             .enumerate()

@@ -101,7 +101,7 @@ impl QueryKind {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::terms::terms;
+    use crate::search_terms::terms;
 
     #[test]
     fn the_first_word_tells() {

@@ -3,12 +3,12 @@
 //!
 //! Made of the messages alone, each time of all of them: nothing is lost by summing up summaries.
 
+mod file_activity;
 mod function_heads;
-mod work;
 
 use crate::tokens::Tokenizer;
 use aiex_session::{ContentBlock, Message, Role};
-use work::Work;
+use file_activity::Work;
 
 const HEAD: &str = "What happened before in this session, in short. It still counts; read files again before you rely on them.";
 /// Most tokens of what the person and of what the model said, tried in this order until all fits: a rule may stand in any
