@@ -1,6 +1,6 @@
 //! The five dialects and the door to their codecs.
 
-use crate::client_words::in_words_of_client;
+use crate::client_field_names::in_words_of_client;
 use crate::error::Error;
 use crate::event::Assembly;
 use crate::frames::Framing;

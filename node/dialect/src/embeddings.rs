@@ -5,10 +5,10 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::glance::Glance;
 use crate::json::{Fields, elements};
 use crate::json_text::JsonText;
 use crate::reply::Usage;
+use crate::request_preview::Glance;
 use crate::{gemini, ollama};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -31,12 +31,12 @@ pub struct Embedding {
     /// More than one where the provider takes fewer texts at once than the client sends.
     bodies: Vec<Bytes>,
     /// None where the provider's answer is the client's.
-    wanted: Option<Wanted>,
+    wanted: Option<VectorFormat>,
 }
 
 /// What the client makes of vectors in another dialect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Wanted {
+struct VectorFormat {
     vectors: usize,
     /// As base64 of 32-bit floats, little-endian: what OpenAI's SDKs ask for by themselves.
     base64: bool,
@@ -59,13 +59,13 @@ impl Embedding {
                 (vec![glance.splice(body, model)], None)
             }
             Dialect::Gemini => {
-                let asked = Asked::read(body)?;
+                let asked = ParsedRequest::read(body)?;
                 let batches = asked.texts.chunks(GEMINI_BATCH_MAX);
                 let bodies = batches.map(|texts| Bytes::from(asked.for_gemini(model, texts)));
                 (bodies.collect(), Some(asked.wanted()))
             }
             Dialect::Ollama => {
-                let asked = Asked::read(body)?;
+                let asked = ParsedRequest::read(body)?;
                 let body = Bytes::from(asked.for_ollama(model));
                 (vec![body], Some(asked.wanted()))
             }
@@ -159,14 +159,14 @@ fn usage(input_tokens: Option<u64>) -> Usage {
 }
 
 /// A client's request taken apart.
-struct Asked {
+struct ParsedRequest {
     texts: Vec<String>,
     /// How long each vector is to be; the model's own length when none.
     dimensions: Option<u64>,
     base64: bool,
 }
 
-impl Asked {
+impl ParsedRequest {
     fn read(body: &[u8]) -> Result<Self, Error> {
         let mut fields = Fields::from_body(body)?;
         let _spliced = fields.take("model");
@@ -201,8 +201,8 @@ impl Asked {
         }
     }
 
-    fn wanted(&self) -> Wanted {
-        Wanted {
+    fn wanted(&self) -> VectorFormat {
+        VectorFormat {
             vectors: self.texts.len(),
             base64: self.base64,
         }

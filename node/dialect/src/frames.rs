@@ -5,7 +5,7 @@
 //! Knows nothing of what a frame means, not even of `[DONE]`.
 
 use crate::error::Error;
-use crate::half_characters::mend;
+use crate::lone_surrogates::mend;
 
 /// Most bytes of one frame's data, and of one line.
 pub(crate) const FRAME_BYTES_MAX: usize = 8 << 20;

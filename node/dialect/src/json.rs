@@ -4,8 +4,8 @@
 
 use crate::defaults::asks_nothing;
 use crate::dialect::Dialect;
+use crate::droppable_fields::is_hint;
 use crate::error::Error;
-use crate::hints::is_hint;
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use std::borrow::Cow;

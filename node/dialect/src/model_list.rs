@@ -1,7 +1,7 @@
 //! The body of `GET /v1/models`: one object that clients of OpenAI, Anthropic and Codex all accept. Google's clients have a list
 //! of their own.
 
-use crate::calendar::to_rfc3339;
+use crate::http_dates::to_rfc3339;
 use crate::json_text::JsonText;
 
 /// A model as a client may choose it.

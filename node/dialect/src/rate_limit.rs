@@ -1,7 +1,7 @@
 //! Rate limits in headers: a provider's read, ours written. Names are found by prefix, as providers add new ones.
 
-use crate::calendar::{from_http, from_rfc3339, to_rfc3339};
 use crate::dialect::Dialect;
+use crate::http_dates::{from_http, from_rfc3339, to_rfc3339};
 use http::{HeaderMap, HeaderName, HeaderValue};
 
 /// The longest wait believed; a provider that says more is asked again after this.

@@ -5,7 +5,7 @@ use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
 use crate::frames::{Frame, Frames};
-use crate::half_characters::mend;
+use crate::lone_surrogates::mend;
 use crate::refusal::Refusal;
 use crate::reply::{Stop, Usage};
 

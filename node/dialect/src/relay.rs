@@ -4,7 +4,7 @@ use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
 use crate::frames::Frame;
-use crate::half_characters::without_half_characters;
+use crate::lone_surrogates::without_half_characters;
 use crate::reader::StreamReader;
 use bytes::Bytes;
 use serde::Deserialize;
@@ -90,7 +90,7 @@ impl Relay {
 }
 
 #[derive(Deserialize)]
-struct Chunk {
+struct UsageChunk {
     choices: Vec<IgnoredAny>,
     usage: Option<IgnoredAny>,
 }
@@ -99,7 +99,7 @@ struct Chunk {
 fn is_usage_alone(frame: &Frame) -> bool {
     frame.data.contains("\"usage\"")
         && serde_json::from_str(&frame.data)
-            .is_ok_and(|chunk: Chunk| chunk.choices.is_empty() && chunk.usage.is_some())
+            .is_ok_and(|chunk: UsageChunk| chunk.choices.is_empty() && chunk.usage.is_some())
 }
 
 #[cfg(test)]

@@ -10,12 +10,12 @@ use std::collections::HashMap;
 #[derive(Debug, PartialEq)]
 pub(crate) struct Turn<'a> {
     pub(crate) role: Role,
-    pub(crate) blocks: Vec<Piece<'a>>,
+    pub(crate) blocks: Vec<CacheableBlock<'a>>,
 }
 
 /// A block, and whether everything up to it is worth caching.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Piece<'a> {
+pub(crate) struct CacheableBlock<'a> {
     pub(crate) block: &'a Block,
     pub(crate) cache: Option<&'a Option<String>>,
     /// Where it stands in the request, for errors.
@@ -23,7 +23,7 @@ pub(crate) struct Piece<'a> {
     pub(crate) index: usize,
 }
 
-impl Piece<'_> {
+impl CacheableBlock<'_> {
     /// The path of the block in errors.
     pub(crate) fn path(&self) -> String {
         format!("messages[{}].content[{}]", self.message, self.index)
@@ -63,7 +63,7 @@ pub(crate) fn turns_where(
                 }
                 continue;
             }
-            turn.blocks.push(Piece {
+            turn.blocks.push(CacheableBlock {
                 block,
                 cache: None,
                 message: number,

@@ -16,13 +16,13 @@ pub(crate) trait WriteReply: Send {
 
 /// What many frames of an answer repeat.
 #[derive(Debug, Default)]
-pub(crate) struct Head {
+pub(crate) struct ReplyHeader {
     pub(crate) id: String,
     pub(crate) model: String,
     pub(crate) created_s: u64,
 }
 
-impl Head {
+impl ReplyHeader {
     pub(crate) fn new(id: &str, model: &str, created_s: u64) -> Self {
         Self {
             id: id.to_owned(),

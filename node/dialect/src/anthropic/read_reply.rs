@@ -18,7 +18,7 @@ const SELF: Dialect = Dialect::Anthropic;
 const BROKEN: Error = Error::Malformed("a block is not the JSON it should be");
 
 #[derive(Deserialize)]
-struct Wire<'a> {
+struct AnthropicEvent<'a> {
     #[serde(rename = "type")]
     kind: String,
     #[serde(default)]
@@ -30,7 +30,7 @@ struct Wire<'a> {
     #[serde(default)]
     delta: Option<WireDelta>,
     #[serde(default)]
-    usage: Option<WireUsage>,
+    usage: Option<AnthropicUsage>,
 }
 
 /// A whole message, and what a stream says of it at its start.
@@ -47,7 +47,7 @@ struct WireMessage<'a> {
     #[serde(default)]
     stop_sequence: Option<String>,
     #[serde(default)]
-    usage: Option<WireUsage>,
+    usage: Option<AnthropicUsage>,
 }
 
 #[derive(Default, Deserialize)]
@@ -65,7 +65,7 @@ struct WireDelta {
 
 #[derive(Clone, Copy, Default, Deserialize)]
 #[serde(default)]
-struct WireUsage {
+struct AnthropicUsage {
     input_tokens: Option<u64>,
     cache_creation_input_tokens: Option<u64>,
     cache_read_input_tokens: Option<u64>,
@@ -86,7 +86,7 @@ struct CacheCreation {
     ephemeral_1h_input_tokens: Option<u64>,
 }
 
-impl WireUsage {
+impl AnthropicUsage {
     /// Later figures are cumulative and replace earlier ones; absent ones do not.
     fn update(&mut self, later: Self) {
         self.input_tokens = later.input_tokens.or(self.input_tokens);
@@ -122,7 +122,7 @@ impl WireUsage {
 }
 
 /// A block under way, by the server's index.
-struct Open {
+struct OpenBlock {
     index: usize,
     state: State,
     /// The input given at the start, used when no fragment follows.
@@ -141,14 +141,14 @@ enum State {
 /// Reads message events.
 #[derive(Default)]
 pub(super) struct Reader {
-    blocks: Vec<Open>,
+    blocks: Vec<OpenBlock>,
     stop: Option<Stop>,
-    usage: WireUsage,
+    usage: AnthropicUsage,
 }
 
 impl ReadReply for Reader {
     fn frame(&mut self, frame: &Frame, blocks: &mut BlockOrder) -> Result<bool, Error> {
-        let wire: Wire<'_> = parse(&frame.data)?;
+        let wire: AnthropicEvent<'_> = parse(&frame.data)?;
         match wire.kind.as_str() {
             "message_start" => {
                 if let Some(message) = wire.message {
@@ -183,7 +183,7 @@ impl ReadReply for Reader {
     }
 
     fn end(&mut self, _calls: usize) -> Result<(Stop, Usage), Error> {
-        let ended = |block: &Open| matches!(block.state, State::Ended);
+        let ended = |block: &OpenBlock| matches!(block.state, State::Ended);
         match self.stop.take() {
             Some(stop) if self.blocks.iter().all(ended) => Ok((stop, self.usage.normalised())),
             _ => Err(Error::Cut),
@@ -209,7 +209,7 @@ impl Reader {
         blocks: &mut BlockOrder,
     ) -> Result<(), Error> {
         // some servers number every block 0, one behind another
-        let open = |block: &Open| !matches!(block.state, State::Ended);
+        let open = |block: &OpenBlock| !matches!(block.state, State::Ended);
         if self.find(index).is_some_and(|block| open(block)) {
             return Err(Error::Malformed("a block begins twice"));
         }
@@ -271,13 +271,13 @@ impl Reader {
     }
 
     /// The block that has this index now.
-    fn find(&mut self, index: usize) -> Option<&mut Open> {
+    fn find(&mut self, index: usize) -> Option<&mut OpenBlock> {
         let mut blocks = self.blocks.iter_mut().rev();
         blocks.find(|block| block.index == index)
     }
 
     fn open(&mut self, index: usize, state: State, input: &str) {
-        self.blocks.push(Open {
+        self.blocks.push(OpenBlock {
             index,
             state,
             input: input.to_owned(),

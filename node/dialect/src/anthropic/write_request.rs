@@ -2,16 +2,16 @@
 
 use crate::arguments::{NO_PARAMETERS, as_object, parameters};
 use crate::dialect::{Dialect, Quirks};
+use crate::droppable_fields::{put_extra, refuse, refuse_penalties};
 use crate::error::Error;
-use crate::hints::{put_extra, refuse, refuse_penalties};
 use crate::json_text::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
-use crate::results::told;
 use crate::schema::closed;
+use crate::tool_results::told;
 use crate::tools::put_tools;
 use crate::turns::{
-    Piece, Turn, says_something, system_count, turns, turns_where, with_one_prompt,
+    CacheableBlock, Turn, says_something, system_count, turns, turns_where, with_one_prompt,
 };
 use crate::wire_id::wire_id;
 
@@ -87,7 +87,7 @@ fn put_messages(messages: &[Message], out: &mut JsonText) -> Result<(), Error> {
 /// Leaves out thinking that led to nothing, as when an answer was cut off: the provider refuses it at the end of a turn. False
 /// for a turn of nothing else.
 fn ends_with_words(turn: &mut Turn<'_>) -> bool {
-    let is_thought = |piece: &Piece<'_>| {
+    let is_thought = |piece: &CacheableBlock<'_>| {
         let thinks = matches!(
             piece.block,
             Block::Thinking { .. } | Block::RedactedThinking { .. }
@@ -139,7 +139,7 @@ fn put_content(turn: &Turn<'_>, is_last: bool, out: &mut JsonText) -> Result<(),
                 let block = Block::text(text.trim_end());
                 put_block(
                     turn.role,
-                    &Piece {
+                    &CacheableBlock {
                         block: &block,
                         ..*piece
                     },
@@ -153,7 +153,7 @@ fn put_content(turn: &Turn<'_>, is_last: bool, out: &mut JsonText) -> Result<(),
     Ok(())
 }
 
-fn put_block(role: Role, piece: &Piece<'_>, out: &mut JsonText) -> Result<(), Error> {
+fn put_block(role: Role, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Result<(), Error> {
     if let Block::Other { dialect, value } = piece.block {
         if *dialect != SELF {
             return Err(Error::peculiar(piece.path(), *dialect));
@@ -230,7 +230,11 @@ fn put_cache_mark(ttl: Option<&str>, out: &mut JsonText) {
     out.put_some("ttl", ttl).close();
 }
 
-fn put_source(source: &Source, piece: &Piece<'_>, out: &mut JsonText) -> Result<(), Error> {
+fn put_source(
+    source: &Source,
+    piece: &CacheableBlock<'_>,
+    out: &mut JsonText,
+) -> Result<(), Error> {
     out.key("source").open();
     match source {
         Source::Base64 { media_type, data } => {
@@ -266,7 +270,11 @@ const fn is_told(block: &Block) -> bool {
 }
 
 /// One text is written plainly, as most clients do.
-fn put_result(content: &[Block], piece: &Piece<'_>, out: &mut JsonText) -> Result<(), Error> {
+fn put_result(
+    content: &[Block],
+    piece: &CacheableBlock<'_>,
+    out: &mut JsonText,
+) -> Result<(), Error> {
     let all_told = content.iter().all(is_told);
     let others;
     let content = if all_told {

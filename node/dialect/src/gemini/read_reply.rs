@@ -1,17 +1,17 @@
 //! generateContent answers: each frame is a whole one, and so is an answer that was not streamed.
 
 use crate::block_order::BlockOrder;
-use crate::calendar::from_rfc3339;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
 use crate::frames::Frame;
+use crate::http_dates::from_rfc3339;
 use crate::json::Json;
 use crate::message::{Block, Source};
 use crate::reader::{ReadReply, parse};
 use crate::reply::{Stop, Usage};
 use crate::signature::Signature;
-use crate::speech::{Kind, Speech};
+use crate::text_deltas::{DeltaKind, Speech};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
@@ -19,13 +19,13 @@ const SELF: Dialect = Dialect::Gemini;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Wire<'a> {
+struct GeminiResponse<'a> {
     #[serde(default, borrow)]
     candidates: Vec<Candidate<'a>>,
     #[serde(default)]
     prompt_feedback: Option<Feedback>,
     #[serde(default)]
-    usage_metadata: Option<WireUsage>,
+    usage_metadata: Option<GeminiUsage>,
     #[serde(default)]
     model_version: Option<String>,
     #[serde(default)]
@@ -68,13 +68,13 @@ struct Part<'a> {
     #[serde(default)]
     thought_signature: Option<String>,
     #[serde(default, borrow)]
-    function_call: Option<Call<'a>>,
+    function_call: Option<FunctionCall<'a>>,
     #[serde(default)]
     inline_data: Option<Inline>,
 }
 
 #[derive(Deserialize)]
-struct Call<'a> {
+struct FunctionCall<'a> {
     #[serde(default)]
     id: Option<String>,
     #[serde(default)]
@@ -92,7 +92,7 @@ struct Inline {
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct WireUsage {
+struct GeminiUsage {
     prompt_token_count: u64,
     tool_use_prompt_token_count: u64,
     cached_content_token_count: u64,
@@ -100,9 +100,9 @@ struct WireUsage {
     thoughts_token_count: u64,
 }
 
-impl From<WireUsage> for Usage {
+impl From<GeminiUsage> for Usage {
     /// This dialect counts thoughts, and the prompts of its own tools, beside the totals; ours counts them inside.
-    fn from(wire: WireUsage) -> Self {
+    fn from(wire: GeminiUsage) -> Self {
         Self {
             input: wire
                 .prompt_token_count
@@ -129,7 +129,7 @@ pub(super) struct Reader {
 
 impl ReadReply for Reader {
     fn frame(&mut self, frame: &Frame, blocks: &mut BlockOrder) -> Result<bool, Error> {
-        let wire: Wire<'_> = parse(&frame.data)?;
+        let wire: GeminiResponse<'_> = parse(&frame.data)?;
         if !std::mem::replace(&mut self.started, true) {
             let created_s = wire.create_time.as_deref().and_then(from_rfc3339);
             blocks.push(Event::Started {
@@ -195,8 +195,8 @@ impl Reader {
         });
         if let Some(text) = part.text {
             let kind = match part.thought {
-                Some(true) => Kind::Thinking,
-                _ => Kind::Text,
+                Some(true) => DeltaKind::Thinking,
+                _ => DeltaKind::Text,
             };
             self.speech.say(kind, &text, blocks)?;
             if let Some(signed) = signed {

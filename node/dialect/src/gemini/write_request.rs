@@ -2,15 +2,15 @@
 
 use crate::arguments::{as_object, parameters};
 use crate::dialect::Dialect;
+use crate::droppable_fields::put_extra;
 use crate::error::Error;
-use crate::hints::put_extra;
 use crate::json_text::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::request::{Effort, OutputFormat, Request, Thinking, Tool, ToolChoice};
-use crate::results::told;
+use crate::tool_results::told;
 use crate::tools::{Offer, offers};
 use crate::turns::{
-    Piece, Turn, called_names, says_something, system_count, turns_where, with_one_prompt,
+    CacheableBlock, Turn, called_names, says_something, system_count, turns_where, with_one_prompt,
 };
 use crate::wire_id::wire_id;
 use std::collections::HashMap;
@@ -21,7 +21,7 @@ const ID_BYTES_MAX: usize = 64;
 const FOREIGN_CALL: &str = "skip_thought_signature_validator";
 
 /// The tools of calls by id.
-type Names<'a> = HashMap<&'a str, &'a str>;
+type ToolsByCall<'a> = HashMap<&'a str, &'a str>;
 
 pub(super) fn write(request: &Request) -> Result<Vec<u8>, Error> {
     let names = called_names(&request.messages);
@@ -75,7 +75,7 @@ fn is_silent(block: &Block) -> bool {
     }
 }
 
-fn put_parts(names: &Names<'_>, turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
+fn put_parts(names: &ToolsByCall<'_>, turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
     out.key("parts").open_list();
     let (mut signature, mut calls) = (None, 0);
     for piece in &turn.blocks {
@@ -107,9 +107,9 @@ pub(super) fn put_signature(signature: Option<&str>, out: &mut JsonText) {
 }
 
 fn put_part(
-    names: &Names<'_>,
+    names: &ToolsByCall<'_>,
     role: Role,
-    piece: &Piece<'_>,
+    piece: &CacheableBlock<'_>,
     signature: Option<&str>,
     out: &mut JsonText,
 ) -> Result<(), Error> {
@@ -167,7 +167,7 @@ pub(super) fn put_call(
 fn put_result(
     content: &[Block],
     is_error: bool,
-    piece: &Piece<'_>,
+    piece: &CacheableBlock<'_>,
     out: &mut JsonText,
 ) -> Result<(), Error> {
     let (mut texts, mut files) = (Vec::new(), Vec::new());
@@ -204,7 +204,11 @@ const fn is_told(block: &Block) -> bool {
     }
 }
 
-fn put_source(source: &Source, piece: &Piece<'_>, out: &mut JsonText) -> Result<(), Error> {
+fn put_source(
+    source: &Source,
+    piece: &CacheableBlock<'_>,
+    out: &mut JsonText,
+) -> Result<(), Error> {
     out.open();
     match source {
         Source::Base64 { media_type, data } => {

@@ -1,19 +1,19 @@
 //! Chat lines as an answer; an answer that is not streamed is one line.
 
 use crate::block_order::BlockOrder;
-use crate::calendar::from_rfc3339;
 use crate::error::Error;
 use crate::event::Event;
 use crate::frames::Frame;
+use crate::http_dates::from_rfc3339;
 use crate::message::Block;
 use crate::reader::{ReadReply, parse};
 use crate::reply::{Stop, Usage};
-use crate::speech::{Kind, Speech};
+use crate::text_deltas::{DeltaKind, Speech};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
 #[derive(Deserialize)]
-struct Line<'a> {
+struct OllamaLine<'a> {
     #[serde(default)]
     model: Option<String>,
     #[serde(default)]
@@ -37,19 +37,19 @@ struct WireMessage<'a> {
     #[serde(default)]
     thinking: Option<String>,
     #[serde(default, borrow)]
-    tool_calls: Option<Vec<Call<'a>>>,
+    tool_calls: Option<Vec<OllamaCall<'a>>>,
 }
 
 #[derive(Deserialize)]
-struct Call<'a> {
+struct OllamaCall<'a> {
     #[serde(default)]
     id: Option<String>,
     #[serde(borrow)]
-    function: Function<'a>,
+    function: OllamaFunction<'a>,
 }
 
 #[derive(Deserialize)]
-struct Function<'a> {
+struct OllamaFunction<'a> {
     name: String,
     #[serde(default, borrow)]
     arguments: Option<&'a RawValue>,
@@ -65,7 +65,7 @@ pub(super) struct Reader {
 
 impl ReadReply for Reader {
     fn frame(&mut self, frame: &Frame, blocks: &mut BlockOrder) -> Result<bool, Error> {
-        let line: Line<'_> = parse(&frame.data)?;
+        let line: OllamaLine<'_> = parse(&frame.data)?;
         if !std::mem::replace(&mut self.started, true) {
             let created_s = line.created_at.as_deref().and_then(from_rfc3339);
             blocks.push(Event::Started {
@@ -77,9 +77,9 @@ impl ReadReply for Reader {
         }
         if let Some(message) = line.message {
             let thinking = message.thinking.unwrap_or_default();
-            self.speech.say(Kind::Thinking, &thinking, blocks)?;
+            self.speech.say(DeltaKind::Thinking, &thinking, blocks)?;
             let text = message.content.unwrap_or_default();
-            self.speech.say(Kind::Text, &text, blocks)?;
+            self.speech.say(DeltaKind::Text, &text, blocks)?;
             for call in message.tool_calls.unwrap_or_default() {
                 self.call(call, blocks)?;
             }
@@ -111,7 +111,7 @@ impl ReadReply for Reader {
 }
 
 impl Reader {
-    fn call(&mut self, call: Call<'_>, blocks: &mut BlockOrder) -> Result<(), Error> {
+    fn call(&mut self, call: OllamaCall<'_>, blocks: &mut BlockOrder) -> Result<(), Error> {
         self.speech.end(blocks);
         let number = blocks.begin(Block::ToolUse {
             id: call.id.unwrap_or_default(),

@@ -1,10 +1,10 @@
 //! An answer as chat lines; an answer that is not streamed is one line.
 
 use super::write_request::put_calls;
-use crate::calendar::to_rfc3339;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
+use crate::http_dates::to_rfc3339;
 use crate::json_text::JsonText;
 use crate::message::Block;
 use crate::reply::{Reply, Stop, Usage};

@@ -2,16 +2,16 @@
 
 use crate::arguments::as_object;
 use crate::dialect::Dialect;
+use crate::droppable_fields::{put_extra, refuse};
 use crate::error::Error;
-use crate::glance::InputSize;
-use crate::hints::{put_extra, refuse};
 use crate::json_text::JsonText;
 use crate::message::{Block, Role, Source};
 use crate::openai_chat::put_function;
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
-use crate::results::told;
+use crate::request_preview::InputSize;
+use crate::tool_results::told;
 use crate::tools::put_tools;
-use crate::turns::{Piece, Turn, called_names, turns};
+use crate::turns::{CacheableBlock, Turn, called_names, turns};
 use std::collections::HashMap;
 
 const SELF: Dialect = Dialect::Ollama;
@@ -21,7 +21,7 @@ const WINDOW_MIN: u64 = 8_192;
 const OUTPUT_TOKENS_DEFAULT: u64 = 4_096;
 
 /// The tools of calls by id.
-type Names<'a> = HashMap<&'a str, &'a str>;
+type ToolsByCall<'a> = HashMap<&'a str, &'a str>;
 
 pub(super) fn write(request: &Request) -> Result<Vec<u8>, Error> {
     let names = called_names(&request.messages);
@@ -81,7 +81,7 @@ pub(super) fn write(request: &Request) -> Result<Vec<u8>, Error> {
 }
 
 fn put_turn(
-    names: &Names<'_>,
+    names: &ToolsByCall<'_>,
     turn: &Turn<'_>,
     thinks_on: bool,
     out: &mut JsonText,
@@ -140,7 +140,7 @@ const fn is_told(block: &Block) -> bool {
 
 /// Texts become one, as the dialect has one field for them; images stand beside it.
 fn put_said<'a>(
-    blocks: impl Iterator<Item = (&'a Block, Piece<'a>)>,
+    blocks: impl Iterator<Item = (&'a Block, CacheableBlock<'a>)>,
     out: &mut JsonText,
 ) -> Result<(), Error> {
     let (mut texts, mut images) = (Vec::new(), Vec::new());

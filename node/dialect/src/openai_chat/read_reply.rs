@@ -9,7 +9,7 @@ use crate::json::Json;
 use crate::message::Block;
 use crate::reader::{ReadReply, parse};
 use crate::reply::{Stop, Usage};
-use crate::speech::{Kind, Speech};
+use crate::text_deltas::{DeltaKind, Speech};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
@@ -18,7 +18,7 @@ use serde_json::value::RawValue;
 const TOOL_CALLS_MAX: usize = 128;
 
 #[derive(Deserialize)]
-struct Chunk<'a> {
+struct CompletionChunk<'a> {
     #[serde(default)]
     id: Option<String>,
     #[serde(default)]
@@ -28,7 +28,7 @@ struct Chunk<'a> {
     #[serde(default, borrow)]
     choices: Option<Vec<Choice<'a>>>,
     #[serde(default)]
-    usage: Option<WireUsage>,
+    usage: Option<ChatUsage>,
 }
 
 #[derive(Deserialize)]
@@ -74,7 +74,7 @@ struct FunctionDelta<'a> {
 
 #[derive(Clone, Copy, Default, Deserialize)]
 #[serde(default)]
-struct WireUsage {
+struct ChatUsage {
     prompt_tokens: Option<u64>,
     completion_tokens: Option<u64>,
     prompt_tokens_details: Option<PromptDetails>,
@@ -94,8 +94,8 @@ struct CompletionDetails {
     reasoning_tokens: Option<u64>,
 }
 
-impl From<WireUsage> for Usage {
-    fn from(wire: WireUsage) -> Self {
+impl From<ChatUsage> for Usage {
+    fn from(wire: ChatUsage) -> Self {
         let prompt = wire.prompt_tokens_details.unwrap_or_default();
         let completion = wire.completion_tokens_details.unwrap_or_default();
         Self {
@@ -129,7 +129,7 @@ impl OpenCall {
 }
 
 /// A piece of a call, or all of it.
-struct Piece {
+struct CallFragment {
     index: Option<usize>,
     id: String,
     name: String,
@@ -154,7 +154,7 @@ impl ReadReply for Reader {
         if frame.data.trim() == "[DONE]" {
             return Ok(true);
         }
-        let chunk: Chunk<'_> = parse(&frame.data)?;
+        let chunk: CompletionChunk<'_> = parse(&frame.data)?;
         if !std::mem::replace(&mut self.started, true) {
             blocks.push(Event::Started {
                 id: chunk.id.unwrap_or_default(),
@@ -205,14 +205,14 @@ impl Reader {
         // servers that know both names send the same text under both
         let reasoning = delta.reasoning_content.or(delta.reasoning);
         let parts = [
-            (Kind::Thinking, reasoning),
-            (Kind::Text, delta.content),
-            (Kind::Refusal, delta.refusal),
+            (DeltaKind::Thinking, reasoning),
+            (DeltaKind::Text, delta.content),
+            (DeltaKind::Refusal, delta.refusal),
         ];
         for (kind, text) in parts {
             let text = text.unwrap_or_default();
             if !text.is_empty() {
-                self.refused |= kind == Kind::Refusal;
+                self.refused |= kind == DeltaKind::Refusal;
                 self.end_call(blocks);
                 self.speech.say(kind, &text, blocks)?;
             }
@@ -250,7 +250,7 @@ impl Reader {
         let arguments = function.arguments.map_or("null", RawValue::get);
         let text: Option<String> =
             serde_json::from_str(arguments).unwrap_or_else(|_| Some(arguments.to_owned()));
-        let mut piece = Piece {
+        let mut piece = CallFragment {
             index: call.index,
             id: call.id.unwrap_or_default(),
             name: function.name.unwrap_or_default(),
@@ -267,7 +267,7 @@ impl Reader {
 
     /// The call that a piece goes on with; none when it begins another one. Not every server tells calls apart by
     /// index and id: some leave both out, or give all the same.
-    fn continued(&mut self, piece: &mut Piece, before: usize) -> Option<usize> {
+    fn continued(&mut self, piece: &mut CallFragment, before: usize) -> Option<usize> {
         let at = self.calls.iter().rposition(|open| {
             // an index is taken at its word unless a new id comes with it, as some servers number
             // every parallel call 0
@@ -286,7 +286,11 @@ impl Reader {
         Some(at)
     }
 
-    fn begin_call(&mut self, piece: &Piece, blocks: &mut BlockOrder) -> Result<usize, Error> {
+    fn begin_call(
+        &mut self,
+        piece: &CallFragment,
+        blocks: &mut BlockOrder,
+    ) -> Result<usize, Error> {
         let count = self.calls.len();
         if count == TOOL_CALLS_MAX {
             return Err(Error::too_large("tool_calls", TOOL_CALLS_MAX, "calls"));

@@ -8,7 +8,7 @@ use crate::json_text::JsonText;
 use crate::message::Block;
 use crate::reply::{Reply, Stop, Usage};
 use crate::wire_id::wire_id;
-use crate::writer::{Head, WriteReply, frame};
+use crate::writer::{ReplyHeader, WriteReply, frame};
 
 const SELF: Dialect = Dialect::OpenaiChat;
 const ID_BYTES_MAX: usize = 40;
@@ -29,7 +29,7 @@ pub(super) fn whole(reply: &Reply) -> Result<Vec<u8>, Error> {
     }
     let some = |text: String| Some(text).filter(|text| !text.is_empty());
     let mut out = JsonText::object();
-    let head = Head::new(&reply.id, &reply.model, reply.created_s);
+    let head = ReplyHeader::new(&reply.id, &reply.model, reply.created_s);
     put_head(&head, "chat.completion", &mut out);
     out.key("choices").open_list().open().put("index", 0);
     out.key("message").open().put("role", "assistant");
@@ -78,7 +78,7 @@ fn put_usage(usage: &Usage, out: &mut JsonText) {
     out.put("reasoning_tokens", usage.thinking).close().close();
 }
 
-fn put_head(head: &Head, object: &str, out: &mut JsonText) {
+fn put_head(head: &ReplyHeader, object: &str, out: &mut JsonText) {
     out.put("id", &head.id).put("object", object);
     out.put("created", head.created_s).put("model", &head.model);
 }
@@ -86,7 +86,7 @@ fn put_head(head: &Head, object: &str, out: &mut JsonText) {
 /// Writes chunks.
 #[derive(Debug)]
 pub(super) struct Writer {
-    head: Head,
+    head: ReplyHeader,
     /// Whether the client asked for a last chunk with the usage.
     usage: bool,
     /// The field of the open block's deltas; none for a call.
@@ -98,7 +98,7 @@ pub(super) struct Writer {
 impl Writer {
     pub(super) const fn new(usage: bool) -> Self {
         Self {
-            head: Head {
+            head: ReplyHeader {
                 id: String::new(),
                 model: String::new(),
                 created_s: 0,
@@ -146,7 +146,7 @@ impl WriteReply for Writer {
                 created_s,
                 ..
             } => {
-                self.head = Head::new(id, model, *created_s);
+                self.head = ReplyHeader::new(id, model, *created_s);
                 self.chunk(None, out, |delta| {
                     delta.put("role", "assistant").put("content", "");
                 });

@@ -2,14 +2,14 @@
 
 use crate::arguments::parameters;
 use crate::dialect::{Dialect, Quirks};
+use crate::droppable_fields::put_extra;
 use crate::error::Error;
-use crate::hints::put_extra;
 use crate::json_text::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::request::{Function, OutputFormat, Request, Thinking, ToolChoice};
-use crate::results::{part_media, told};
+use crate::tool_results::{part_media, told};
 use crate::tools::put_tools;
-use crate::turns::{Piece, Turn, turns};
+use crate::turns::{CacheableBlock, Turn, turns};
 use crate::wire_id::wire_id;
 
 const SELF: Dialect = Dialect::OpenaiChat;
@@ -121,8 +121,8 @@ fn put_user(turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
             said => put_said("user", said, out),
         };
     };
-    let shown = shown.iter().map(|block| Piece { block, ..*first });
-    let all: Vec<Piece<'_>> = shown.chain(said.iter().copied()).collect();
+    let shown = shown.iter().map(|block| CacheableBlock { block, ..*first });
+    let all: Vec<CacheableBlock<'_>> = shown.chain(said.iter().copied()).collect();
     put_said("user", &all, out)
 }
 
@@ -145,14 +145,14 @@ const fn is_told(block: &Block) -> bool {
     }
 }
 
-fn put_said(role: &str, pieces: &[Piece<'_>], out: &mut JsonText) -> Result<(), Error> {
+fn put_said(role: &str, pieces: &[CacheableBlock<'_>], out: &mut JsonText) -> Result<(), Error> {
     out.open().put("role", role).key("content");
     put_texts(role, pieces, out)?;
     out.close();
     Ok(())
 }
 
-fn put_part(role: &str, piece: &Piece<'_>, out: &mut JsonText) -> Result<(), Error> {
+fn put_part(role: &str, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Result<(), Error> {
     if is_media(piece.block) && role != "user" {
         let hint = "send images and documents in a message of the user";
         return Err(Error::unsupported(piece.path(), SELF, hint));
@@ -197,7 +197,7 @@ pub(crate) const fn is_openai(dialect: Dialect) -> bool {
     matches!(dialect, Dialect::OpenaiChat | Dialect::OpenaiResponses)
 }
 
-fn foreign_file(piece: &Piece<'_>, source: &Source) -> Error {
+fn foreign_file(piece: &CacheableBlock<'_>, source: &Source) -> Error {
     let hint = match source {
         Source::File { .. } => "send the file itself: it was uploaded elsewhere",
         _ => "send the file itself: this dialect fetches images alone",
@@ -206,13 +206,13 @@ fn foreign_file(piece: &Piece<'_>, source: &Source) -> Error {
 }
 
 /// One text stays a string, as every server reads it; several stay several.
-fn put_texts(role: &str, pieces: &[Piece<'_>], out: &mut JsonText) -> Result<(), Error> {
+fn put_texts(role: &str, pieces: &[CacheableBlock<'_>], out: &mut JsonText) -> Result<(), Error> {
     match pieces {
         [] => {
             out.push("");
         }
         [
-            Piece {
+            CacheableBlock {
                 block: Block::Text { text },
                 ..
             },

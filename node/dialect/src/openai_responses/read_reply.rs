@@ -19,7 +19,7 @@ const SELF: Dialect = Dialect::OpenaiResponses;
 const BROKEN: Error = Error::Malformed("an item is not the JSON it should be");
 
 #[derive(Deserialize)]
-struct Wire<'a> {
+struct ResponsesEvent<'a> {
     #[serde(rename = "type")]
     kind: String,
     #[serde(default)]
@@ -49,7 +49,7 @@ struct Response<'a> {
     #[serde(default)]
     incomplete_details: Option<Incomplete>,
     #[serde(default)]
-    usage: Option<WireUsage>,
+    usage: Option<ResponsesUsage>,
     #[serde(default, borrow)]
     output: Option<&'a RawValue>,
 }
@@ -62,7 +62,7 @@ struct Incomplete {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct WireUsage {
+struct ResponsesUsage {
     input_tokens: u64,
     input_tokens_details: Option<InputDetails>,
     output_tokens: u64,
@@ -89,8 +89,8 @@ struct OutputDetails {
     reasoning_tokens: Option<u64>,
 }
 
-impl From<WireUsage> for Usage {
-    fn from(wire: WireUsage) -> Self {
+impl From<ResponsesUsage> for Usage {
+    fn from(wire: ResponsesUsage) -> Self {
         let input = wire.input_tokens_details.unwrap_or_default();
         let output = wire.output_tokens_details.unwrap_or_default();
         let written = input.cache_write_tokens_details.unwrap_or_default();
@@ -106,7 +106,7 @@ impl From<WireUsage> for Usage {
 }
 
 /// A part of an item under way: the server's two indexes, and its number here.
-struct Open {
+struct OpenPart {
     place: (usize, usize),
     number: usize,
     /// Whether anything of its text has come.
@@ -118,7 +118,7 @@ struct Open {
 /// Reads response events.
 #[derive(Default)]
 pub(super) struct Reader {
-    open: Vec<Open>,
+    open: Vec<OpenPart>,
     refused: bool,
     end: Option<(Stop, Usage)>,
 }
@@ -128,7 +128,7 @@ impl ReadReply for Reader {
         if frame.data.trim() == "[DONE]" {
             return Ok(true); // some servers that resemble this dialect send it
         }
-        let wire: Wire<'_> = parse(&frame.data)?;
+        let wire: ResponsesEvent<'_> = parse(&frame.data)?;
         let place = (wire.output_index, wire.content_index);
         let item = (wire.output_index, 0);
         let text = wire.delta.unwrap_or_default();
@@ -258,7 +258,7 @@ impl Reader {
         let at = match self.open.iter().position(|open| open.place == place) {
             Some(at) => at,
             None => {
-                self.open.push(Open {
+                self.open.push(OpenPart {
                     place,
                     number: blocks.begin(new)?,
                     fed: false,
@@ -277,7 +277,8 @@ impl Reader {
     fn done(&mut self, index: usize, item: &str, blocks: &mut BlockOrder) -> Result<(), Error> {
         let mut fields = Fields::read(item, "").map_err(|_| BROKEN)?;
         let kind = fields.need("type").map_err(|_| BROKEN)?;
-        let fed = |open: &[Open], place| open.iter().any(|open| open.place == place && open.fed);
+        let fed =
+            |open: &[OpenPart], place| open.iter().any(|open| open.place == place && open.fed);
         match kind.as_str() {
             "message" => {
                 for (part, text) in fields

@@ -7,7 +7,7 @@ use crate::json_text::JsonText;
 use crate::message::Block;
 use crate::refusal::Refusal;
 use crate::reply::{Reply, Stop, Usage};
-use crate::writer::{Head, WriteReply, frame};
+use crate::writer::{ReplyHeader, WriteReply, frame};
 
 /// Writes a whole response.
 pub(super) fn whole(reply: &Reply) -> Result<Vec<u8>, Error> {
@@ -15,7 +15,7 @@ pub(super) fn whole(reply: &Reply) -> Result<Vec<u8>, Error> {
     for (index, block) in reply.content.iter().enumerate() {
         put_item(block, &item_id(block, &reply.id, index), true, &mut items)?;
     }
-    let head = Head::new(&reply.id, &reply.model, reply.created_s);
+    let head = ReplyHeader::new(&reply.id, &reply.model, reply.created_s);
     let mut out = JsonText::object();
     put_response(
         &head,
@@ -54,7 +54,7 @@ fn missing(stop: &Stop) -> Option<&str> {
 
 /// Writes the fields of a response. What the client asked for is not repeated: SDKs want the
 /// fields to be there, and nobody reads them.
-fn put_response(head: &Head, state: State<'_>, items: &JsonText, out: &mut JsonText) {
+fn put_response(head: &ReplyHeader, state: State<'_>, items: &JsonText, out: &mut JsonText) {
     out.put("id", &head.id).put("object", "response");
     out.put("created_at", head.created_s);
     let (status, reason) = match &state {
@@ -112,7 +112,7 @@ fn put_usage(usage: &Usage, out: &mut JsonText) {
 /// Writes events. Keeps the items that are done, as the last event repeats them all.
 #[derive(Debug, Default)]
 pub(super) struct Writer {
-    head: Head,
+    head: ReplyHeader,
     sequence: u64,
     index: usize,
     items: JsonText,
@@ -270,7 +270,7 @@ impl WriteReply for Writer {
                 created_s,
                 ..
             } => {
-                self.head = Head::new(id, model, *created_s);
+                self.head = ReplyHeader::new(id, model, *created_s);
                 self.send_response("response.created", State::Under, out);
                 self.send_response("response.in_progress", State::Under, out);
             }

@@ -3,15 +3,15 @@
 use super::items::{put_call, sealed_item};
 use crate::arguments::NO_PARAMETERS;
 use crate::dialect::Dialect;
+use crate::droppable_fields::{put_extra, refuse, refuse_penalties};
 use crate::error::Error;
-use crate::hints::{put_extra, refuse, refuse_penalties};
 use crate::json_text::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::openai_chat::{choice_name, is_openai, put_function, put_schema};
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
-use crate::results::told;
+use crate::tool_results::told;
 use crate::tools::put_tools;
-use crate::turns::{Piece, Turn, system_count, turns, turns_where};
+use crate::turns::{CacheableBlock, Turn, system_count, turns, turns_where};
 use crate::wire_id::wire_id;
 
 const SELF: Dialect = Dialect::OpenaiResponses;
@@ -165,7 +165,7 @@ fn is_item(value: &str) -> bool {
     kind.is_ok_and(|kind| !kind.starts_with("input_"))
 }
 
-fn put_part(block: &Block, piece: &Piece<'_>, out: &mut JsonText) -> Result<(), Error> {
+fn put_part(block: &Block, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Result<(), Error> {
     let foreign = || {
         let hint = "send the file itself: it was uploaded elsewhere";
         Error::unsupported(piece.path(), SELF, hint)

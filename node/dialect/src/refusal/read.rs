@@ -2,8 +2,8 @@
 
 use super::{Refusal, RefusalKind};
 use crate::json::{Fields, elements};
-use crate::misdirected::page_title;
 use crate::rate_limit::{RateLimit, duration_ms, retry_after_ms};
+use crate::wrong_endpoint::page_title;
 use http::HeaderMap;
 
 /// Most characters shown of a provider's text.

@@ -3,10 +3,10 @@
 
 mod calls;
 mod conversions;
+mod current_models;
 mod frames;
 mod mutations;
-mod refused;
 mod replies;
 mod reply_samples;
 mod request_samples;
-mod today;
+mod untranslatable;

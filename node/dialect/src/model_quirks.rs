@@ -5,16 +5,16 @@
 //! never touched: messages, tools, the form of the answer, stop sequences. Pure: who asks again is the caller's business.
 
 mod fields;
-mod optional;
-mod seals;
+mod replacements;
+mod sealed_reasoning;
 
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::json_edit::{each_in, put_at, value_at};
 use crate::refusal::{Refusal, RefusalKind};
 use bytes::Bytes;
-use optional::Amendment;
-use seals::Seals;
+use replacements::Amendment;
+use sealed_reasoning::Seals;
 
 /// Most amendments kept of one model; the oldest is forgotten.
 const AMENDMENTS_MAX: usize = 32;
@@ -83,7 +83,7 @@ impl Lessons {
             self.ends_with_user = true;
             return;
         }
-        if seals::is_about(refusal) {
+        if sealed_reasoning::is_about(refusal) {
             self.seals.learn(provider, body);
             return;
         }

@@ -1,6 +1,6 @@
 //! What takes the place of an optional field that a model refuses.
 
-use super::fields::{Kind, OPTIONAL};
+use super::fields::{OPTIONAL, Substitute};
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::json::Fields;
@@ -28,11 +28,11 @@ const OUTPUT_TOKENS_MODEST: u64 = 32_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Amendment {
     path: &'static [&'static str],
-    change: Change,
+    change: FieldChange,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Change {
+enum FieldChange {
     Leave,
     /// Another value for this one; none leaves it out.
     Instead(String, Option<String>),
@@ -51,7 +51,7 @@ impl Amendment {
     pub(super) fn of(provider: Dialect, refusal: &Refusal, body: &str) -> Option<Self> {
         let message = refusal.message.as_str();
         if provider == Dialect::OpenaiChat && message.contains("set reasoning_effort to 'none'") {
-            let change = Change::BesideTools(r#""none""#);
+            let change = FieldChange::BesideTools(r#""none""#);
             return Some(Self {
                 path: &["reasoning_effort"],
                 change,
@@ -71,15 +71,17 @@ impl Amendment {
         });
         let (_, path, kind, value) = present.min_by_key(|(place, ..)| *place)?;
         let change = match kind {
-            Kind::Hint if NOT_THE_FIELD.iter().any(|words| message.contains(words)) => return None,
-            Kind::Hint => Change::Leave,
-            Kind::Effort => Change::Instead(value.to_owned(), nearest(value, message)),
-            Kind::Limit => limit(path, value, message)?,
+            Substitute::Hint if NOT_THE_FIELD.iter().any(|words| message.contains(words)) => {
+                return None;
+            }
+            Substitute::Hint => FieldChange::Leave,
+            Substitute::Effort => FieldChange::Instead(value.to_owned(), nearest(value, message)),
+            Substitute::Limit => limit(path, value, message)?,
             // anything else is wrong with the choice, not with the model
-            Kind::ToolChoice if !message.contains("not support") => return None,
-            Kind::ToolChoice => Change::ChooseFreely,
-            Kind::Thinking => Change::Think(value_at(value, &["type"])?.to_owned()),
-            Kind::Budget => Change::Instead(value.to_owned(), least_budget(value)),
+            Substitute::ToolChoice if !message.contains("not support") => return None,
+            Substitute::ToolChoice => FieldChange::ChooseFreely,
+            Substitute::Thinking => FieldChange::Think(value_at(value, &["type"])?.to_owned()),
+            Substitute::Budget => FieldChange::Instead(value.to_owned(), least_budget(value)),
         };
         Some(Self { path, change })
     }
@@ -87,7 +89,7 @@ impl Amendment {
     /// The body as it is asked for; none when it is so already.
     pub(super) fn apply(&self, body: &str) -> Result<Option<String>, Error> {
         let value = value_at(body, self.path);
-        if let Change::BesideTools(only) = self.change {
+        if let FieldChange::BesideTools(only) = self.change {
             let others = value_at(body, &["tools"]).is_some() && value != Some(only);
             return match others {
                 true => put_at(body, self.path, Some(only)).map(Some),
@@ -98,19 +100,19 @@ impl Amendment {
             return Ok(None);
         };
         match &self.change {
-            Change::Leave => put_at(body, self.path, None).map(Some),
-            Change::Instead(refused, new) if value == refused => {
+            FieldChange::Leave => put_at(body, self.path, None).map(Some),
+            FieldChange::Instead(refused, new) if value == refused => {
                 put_at(body, self.path, new.as_deref()).map(Some)
             }
-            Change::AtMost(most) if value.parse().is_ok_and(|figure: u64| figure > *most) => {
+            FieldChange::AtMost(most) if value.parse().is_ok_and(|figure: u64| figure > *most) => {
                 put_at(body, self.path, Some(&most.to_string())).map(Some)
             }
-            Change::Renamed(name) => {
+            FieldChange::Renamed(name) => {
                 let renamed = put_at(body, &[name], Some(value))?;
                 put_at(&renamed, self.path, None).map(Some)
             }
-            Change::ChooseFreely => choose_freely(body, value),
-            Change::Think(refused) if value_at(value, &["type"]) == Some(refused) => {
+            FieldChange::ChooseFreely => choose_freely(body, value),
+            FieldChange::Think(refused) if value_at(value, &["type"]) == Some(refused) => {
                 think(body, value).map(Some)
             }
             _ => Ok(None),
@@ -119,7 +121,7 @@ impl Amendment {
 }
 
 /// A name for a limit that only newer or only older servers know, or the limit itself.
-fn limit(path: &'static [&'static str], value: &str, message: &str) -> Option<Change> {
+fn limit(path: &'static [&'static str], value: &str, message: &str) -> Option<FieldChange> {
     let other = match path {
         ["max_tokens"] => "max_completion_tokens",
         _ => "max_tokens",
@@ -132,7 +134,7 @@ fn limit(path: &'static [&'static str], value: &str, message: &str) -> Option<Ch
         "nknown",
     ];
     if is_chat_name && unknown.iter().any(|words| message.contains(words)) {
-        return Some(Change::Renamed(other));
+        return Some(FieldChange::Renamed(other));
     }
     let asked: u64 = value.parse().ok()?;
     // what is left of the window is another figure with every request
@@ -140,13 +142,13 @@ fn limit(path: &'static [&'static str], value: &str, message: &str) -> Option<Ch
         .iter()
         .any(|words| message.contains(words))
     {
-        return (asked > OUTPUT_TOKENS_MODEST).then_some(Change::AtMost(OUTPUT_TOKENS_MODEST));
+        return (asked > OUTPUT_TOKENS_MODEST).then_some(FieldChange::AtMost(OUTPUT_TOKENS_MODEST));
     }
     let figures = message.split(|ch: char| !ch.is_ascii_digit() && ch != ',');
     let figures = figures.filter_map(|figure| figure.replace(',', "").parse::<u64>().ok());
     // a smaller one is a year in a model's name
     let accepted = figures.filter(|figure| (4_096..asked).contains(figure));
-    accepted.max().map(Change::AtMost)
+    accepted.max().map(FieldChange::AtMost)
 }
 
 /// The accepted effort that is nearest to a refused one, rather more than less; none where none is known.

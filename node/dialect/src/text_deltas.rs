@@ -6,7 +6,7 @@ use crate::message::Block;
 
 /// What a fragment is a part of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum DeltaKind {
     Text,
     Refusal,
     Thinking,
@@ -14,13 +14,13 @@ pub(crate) enum Kind {
 
 /// The text under way.
 #[derive(Debug, Default)]
-pub(crate) struct Speech(Option<(Kind, usize)>);
+pub(crate) struct Speech(Option<(DeltaKind, usize)>);
 
 impl Speech {
     /// Continues the text under way when it is of the same kind, else begins one. Empty fragments change nothing.
     pub(crate) fn say(
         &mut self,
-        kind: Kind,
+        kind: DeltaKind,
         text: &str,
         blocks: &mut BlockOrder,
     ) -> Result<(), Error> {
@@ -33,11 +33,11 @@ impl Speech {
         let number = match self.0 {
             Some((_, number)) => number,
             None => blocks.begin(match kind {
-                Kind::Text => Block::text(""),
-                Kind::Refusal => Block::Refusal {
+                DeltaKind::Text => Block::text(""),
+                DeltaKind::Refusal => Block::Refusal {
                     text: String::new(),
                 },
-                Kind::Thinking => Block::Thinking {
+                DeltaKind::Thinking => Block::Thinking {
                     text: String::new(),
                     signature: None,
                 },
