@@ -11,7 +11,7 @@ use crate::{
     Budgets, Error, Figures, Measure, Name, Price, Row, Subject,
     budgets::Inner,
     calendar::day_number,
-    journal::Entry,
+    journal::OpenAttempt,
     refusal::{Limited, to_llm},
     reporting::Pause,
     unpriced,
@@ -26,7 +26,7 @@ const USUAL_OUTPUT_TOKENS: u64 = 4_096;
 struct Admission {
     budgets: Arc<Inner>,
     /// Taken when it ends.
-    held: Option<(Reserved, Entry)>,
+    held: Option<(Reserved, OpenAttempt)>,
     /// The budgets that bind it.
     names: Vec<(Vec<u8>, Name)>,
     price: Price,

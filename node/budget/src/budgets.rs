@@ -9,7 +9,7 @@ use aiex_coordinator::{Handle, IsolationPolicy, LimitKind, LimitUsage, SUMS_READ
 use tokio::sync::{Notify, mpsc};
 
 use crate::{
-    DatedPrice, Error, Measure, Name, Price, Team, Unpriced, Usage,
+    DatedPrice, Error, Measure, Name, Price, Team, Unpriced, UsageRow,
     calendar::{Period, day_number, period},
     journal::Journal,
     prices_and_teams::{self, Book},
@@ -45,7 +45,7 @@ pub(crate) struct Inner {
 
 /// How a budget stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct BudgetStatus {
     /// Its name.
     pub name: Name,
     /// Most of it, in units of its measure.
@@ -133,7 +133,7 @@ impl Budgets {
     ///
     /// # Errors
     /// [`Error::Cluster`].
-    pub async fn list(&self) -> Result<Vec<Standing>, Error> {
+    pub async fn list(&self) -> Result<Vec<BudgetStatus>, Error> {
         let now = (self.inner.now_unix_ms)();
         let limits = self.inner.cluster.quota().limits().await?;
         let priced_only = prices_and_teams::priced_only(&self.inner.cluster).await?;
@@ -143,7 +143,7 @@ impl Budgets {
                 true => Unpriced::Refuse,
                 false => Unpriced::Free,
             };
-            Some(Standing {
+            Some(BudgetStatus {
                 unpriced,
                 ..standing(name, &used, now)
             })
@@ -189,14 +189,14 @@ impl Budgets {
     ///
     /// # Errors
     /// [`Error::TooMuch`] when there are more rows than fit one answer; [`Error::Cluster`].
-    pub async fn usage(&self, days: u32) -> Result<Vec<Usage>, Error> {
+    pub async fn usage(&self, days: u32) -> Result<Vec<UsageRow>, Error> {
         let tomorrow = day_number((self.inner.now_unix_ms)()).saturating_add(1);
         let (from, to) = (day_key(tomorrow.saturating_sub(days)), day_key(tomorrow));
         let sums = self.inner.cluster.quota().sums(&from, &to).await?;
         if sums.len() >= SUMS_READ_MAX {
             return Err(Error::TooMuch);
         }
-        Ok(sums.iter().filter_map(Usage::of_sum).collect())
+        Ok(sums.iter().filter_map(UsageRow::of_sum).collect())
     }
 
     /// Frees the money that a dead node held, before its time. Some of it may have been spent.
@@ -250,7 +250,7 @@ impl Budgets {
     }
 }
 
-pub(crate) fn standing(name: Name, used: &LimitUsage, now_unix_ms: i64) -> Standing {
+pub(crate) fn standing(name: Name, used: &LimitUsage, now_unix_ms: i64) -> BudgetStatus {
     let amount = match used.limit.kind {
         LimitKind::Rate { burst, .. } => burst,
         LimitKind::Budget { cap } => cap,
@@ -264,7 +264,7 @@ pub(crate) fn standing(name: Name, used: &LimitUsage, now_unix_ms: i64) -> Stand
             .saturating_sub(reserved)
             .saturating_sub(used.owned),
     };
-    Standing {
+    BudgetStatus {
         amount,
         policy: used.limit.policy,
         used: gone,

@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use crate::{
     tasks,
-    unreported_usage::{Line, Tally},
+    unreported_usage::{JournalLine, Tally},
     usage::{Figures, Row},
 };
 
@@ -25,20 +25,20 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 #[derive(Clone, Debug)]
 pub(crate) struct Journal {
     /// Unbounded, because ends of attempts cannot wait; there are never more than attempts under way.
-    wishes: mpsc::UnboundedSender<Wish>,
+    wishes: mpsc::UnboundedSender<JournalCommand>,
     last_id: std::sync::Arc<AtomicU64>,
 }
 
 /// An attempt that was written down. It has to be closed.
 #[derive(Debug)]
-pub(crate) struct Entry {
+pub(crate) struct OpenAttempt {
     pub(crate) id: u64,
     pub(crate) row: Row,
     pub(crate) expected: Figures,
 }
 
-enum Wish {
-    Write(Line, Option<oneshot::Sender<()>>),
+enum JournalCommand {
+    Write(JournalLine, Option<oneshot::Sender<()>>),
     /// Answered with what the cluster should hear next, and the file, which has to reach the disk before.
     Report(oneshot::Sender<Option<(Addition, File)>>),
 }
@@ -63,28 +63,35 @@ impl Journal {
     }
 
     /// Writes down an attempt that may be sent as soon as the receiver resolves.
-    pub(crate) fn begin(&self, row: Row, expected: Figures) -> (Entry, oneshot::Receiver<()>) {
+    pub(crate) fn begin(
+        &self,
+        row: Row,
+        expected: Figures,
+    ) -> (OpenAttempt, oneshot::Receiver<()>) {
         let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-        let line = Line::Opened {
+        let line = JournalLine::Opened {
             id,
             row: row.clone(),
             expected,
         };
         let (written, is_written) = oneshot::channel();
-        self.wish(Wish::Write(line, Some(written)));
-        (Entry { id, row, expected }, is_written)
+        self.wish(JournalCommand::Write(line, Some(written)));
+        (OpenAttempt { id, row, expected }, is_written)
     }
 
     /// Writes down what became of it.
-    pub(crate) fn end(&self, entry: Entry, figures: Figures) {
-        let Entry { id, row, .. } = entry;
-        self.wish(Wish::Write(Line::Closed { id, row, figures }, None));
+    pub(crate) fn end(&self, entry: OpenAttempt, figures: Figures) {
+        let OpenAttempt { id, row, .. } = entry;
+        self.wish(JournalCommand::Write(
+            JournalLine::Closed { id, row, figures },
+            None,
+        ));
     }
 
     /// Returns what the cluster should hear next, once it is safe on this disk.
     pub(crate) async fn next_report(&self) -> Option<Addition> {
         let (reply, told) = oneshot::channel();
-        self.wish(Wish::Report(reply));
+        self.wish(JournalCommand::Report(reply));
         let (report, file) = told.await.ok().flatten()?;
         match tasks::sync(file).await {
             Ok(()) => Some(report),
@@ -97,10 +104,10 @@ impl Journal {
 
     /// Notes that the cluster has the last report.
     pub(crate) fn reported(&self) {
-        self.wish(Wish::Write(Line::Reported, None));
+        self.wish(JournalCommand::Write(JournalLine::Reported, None));
     }
 
-    fn wish(&self, wish: Wish) {
+    fn wish(&self, wish: JournalCommand) {
         // The keeper outlives everybody who can ask, unless it panicked; then nothing can be written down.
         if self.wishes.send(wish).is_err() {
             tracing::error!("nobody keeps the journal of model calls");
@@ -141,7 +148,7 @@ impl Book {
             tally,
         };
         if bytes == 0 {
-            book.write(Line::Writer {
+            book.write(JournalLine::Writer {
                 id: Uuid::new_v4(),
                 reported: 0,
             });
@@ -152,9 +159,9 @@ impl Book {
         Ok(book)
     }
 
-    fn grant(&mut self, wish: Wish) {
+    fn grant(&mut self, wish: JournalCommand) {
         match wish {
-            Wish::Write(line, written) => {
+            JournalCommand::Write(line, written) => {
                 self.write(line);
                 if let Some(written) = written {
                     let _ = written.send(());
@@ -163,7 +170,7 @@ impl Book {
                     self.shorten();
                 }
             }
-            Wish::Report(reply) => {
+            JournalCommand::Report(reply) => {
                 if let Some(line) = self.tally.next_report() {
                     self.write(line);
                 }
@@ -174,7 +181,7 @@ impl Book {
     }
 
     /// Counts a line although it may not reach the file: then it is lost only if the process dies as well.
-    fn write(&mut self, line: Line) {
+    fn write(&mut self, line: JournalLine) {
         if let Err(error) = write(&mut self.file, &line).map(|bytes| self.bytes += bytes) {
             tracing::warn!(%error, "a model call cannot be written down");
         }
@@ -193,7 +200,7 @@ impl Book {
     }
 }
 
-fn write(file: &mut File, line: &Line) -> io::Result<u64> {
+fn write(file: &mut File, line: &JournalLine) -> io::Result<u64> {
     let mut text = serde_json::to_vec(line)?;
     text.push(b'\n');
     file.write_all(&text)?;
@@ -278,12 +285,12 @@ mod tests {
         let mut book = Book::open(&path).unwrap();
         for id in 1..50 {
             let (row, figures) = (row(), cost(id));
-            book.write(Line::Closed { id, row, figures });
+            book.write(JournalLine::Closed { id, row, figures });
         }
         let long = book.bytes;
         book.shorten();
         assert!(book.bytes < long / 10);
-        book.write(Line::Report { number: 1 });
+        book.write(JournalLine::Report { number: 1 });
         let report = book.tally.report();
         assert_eq!(Book::open(&path).unwrap().tally.report(), report);
     }

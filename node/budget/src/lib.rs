@@ -20,11 +20,11 @@ mod unpriced;
 mod unreported_usage;
 mod usage;
 
-pub use budgets::{Budgets, Clock, Standing};
+pub use budgets::{BudgetStatus, Budgets, Clock};
 pub use calendar::day_text;
 pub use error::Error;
 pub use name::{Measure, Name, Subject, Window};
 pub use price::Price;
 pub use prices_and_teams::{DatedPrice, Team};
 pub use unpriced::Unpriced;
-pub use usage::{Figures, Row, Usage};
+pub use usage::{Figures, Row, UsageRow};

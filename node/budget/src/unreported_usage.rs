@@ -14,7 +14,7 @@ use crate::usage::{Figures, Row};
 
 /// One line of the journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Line {
+pub(crate) enum JournalLine {
     /// Whose reports these are; the first line.
     Writer { id: Uuid, reported: u64 },
     /// An attempt is about to be sent.
@@ -43,19 +43,19 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    pub(crate) fn take(&mut self, line: Line) {
+    pub(crate) fn take(&mut self, line: JournalLine) {
         match line {
-            Line::Writer { id, reported } => (self.writer, self.number) = (id, reported),
-            Line::Opened { id, row, expected } => {
+            JournalLine::Writer { id, reported } => (self.writer, self.number) = (id, reported),
+            JournalLine::Opened { id, row, expected } => {
                 self.open.insert(id, (row, expected));
             }
-            Line::Closed { id, row, figures } => {
+            JournalLine::Closed { id, row, figures } => {
                 self.open.remove(&id);
                 if figures != Figures::default() {
                     *self.closed.entry(row).or_default() += figures;
                 }
             }
-            Line::Report { number } => {
+            JournalLine::Report { number } => {
                 self.number = number;
                 let mut report = std::mem::take(&mut self.closed);
                 if let Some((row, _)) = report.iter().nth(SUMS_PER_ADDITION) {
@@ -64,14 +64,14 @@ impl Tally {
                 }
                 self.report = Some(report);
             }
-            Line::Reported => self.report = None,
+            JournalLine::Reported => self.report = None,
         }
     }
 
     /// The line that begins the next report; `None` while there is nothing new, or one is on its way.
-    pub(crate) fn next_report(&self) -> Option<Line> {
+    pub(crate) fn next_report(&self) -> Option<JournalLine> {
         let is_due = self.report.is_none() && !self.closed.is_empty();
-        is_due.then_some(Line::Report {
+        is_due.then_some(JournalLine::Report {
             number: self.number + 1,
         })
     }
@@ -89,8 +89,8 @@ impl Tally {
     }
 
     /// Lines that close what a process left open that has died.
-    pub(crate) fn last_words(&self) -> Vec<Line> {
-        let close = |(id, (row, expected)): (&u64, &(Row, Figures))| Line::Closed {
+    pub(crate) fn last_words(&self) -> Vec<JournalLine> {
+        let close = |(id, (row, expected)): (&u64, &(Row, Figures))| JournalLine::Closed {
             id: *id,
             row: row.clone(),
             figures: Figures {
@@ -104,21 +104,27 @@ impl Tally {
     }
 
     /// The same in as few lines as possible; only between two reports.
-    pub(crate) fn short(&self) -> Vec<Line> {
-        let writer = Line::Writer {
+    pub(crate) fn short(&self) -> Vec<JournalLine> {
+        let writer = JournalLine::Writer {
             id: self.writer,
             reported: self.number,
         };
-        let open = self.open.iter().map(|(id, (row, expected))| Line::Opened {
-            id: *id,
-            row: row.clone(),
-            expected: *expected,
-        });
-        let closed = self.closed.iter().map(|(row, figures)| Line::Closed {
-            id: 0,
-            row: row.clone(),
-            figures: *figures,
-        });
+        let open = self
+            .open
+            .iter()
+            .map(|(id, (row, expected))| JournalLine::Opened {
+                id: *id,
+                row: row.clone(),
+                expected: *expected,
+            });
+        let closed = self
+            .closed
+            .iter()
+            .map(|(row, figures)| JournalLine::Closed {
+                id: 0,
+                row: row.clone(),
+                figures: *figures,
+            });
         std::iter::once(writer).chain(open).chain(closed).collect()
     }
 
@@ -146,17 +152,17 @@ mod tests {
         }
     }
 
-    fn closed(id: u64, user: &str, micro_usd: u64) -> Line {
+    fn closed(id: u64, user: &str, micro_usd: u64) -> JournalLine {
         let (row, figures) = (row(user), cost(micro_usd));
-        Line::Closed { id, row, figures }
+        JournalLine::Closed { id, row, figures }
     }
 
-    fn opened(id: u64, user: &str, micro_usd: u64) -> Line {
+    fn opened(id: u64, user: &str, micro_usd: u64) -> JournalLine {
         let (row, expected) = (row(user), cost(micro_usd));
-        Line::Opened { id, row, expected }
+        JournalLine::Opened { id, row, expected }
     }
 
-    fn after(lines: impl IntoIterator<Item = Line>) -> Tally {
+    fn after(lines: impl IntoIterator<Item = JournalLine>) -> Tally {
         let mut tally = Tally::default();
         for line in lines {
             tally.take(line);
@@ -171,13 +177,13 @@ mod tests {
             opened(1, "ana", 9),
             opened(2, "bob", 9),
             closed(1, "ana", 5),
-            Line::Report { number: 1 },
+            JournalLine::Report { number: 1 },
             opened(3, "ana", 9),
             closed(2, "bob", 2),
-            Line::Reported,
+            JournalLine::Reported,
             closed(3, "ana", 4),
-            Line::Report { number: 2 },
-            Line::Reported,
+            JournalLine::Report { number: 2 },
+            JournalLine::Reported,
         ];
         for end in 0..=lines.len() {
             let mut heard: BTreeMap<u64, Addition> = BTreeMap::new();
@@ -198,7 +204,7 @@ mod tests {
             }
             loop {
                 hear(&tally);
-                tally.take(Line::Reported);
+                tally.take(JournalLine::Reported);
                 match tally.next_report() {
                     Some(line) => tally.take(line),
                     None => break,
@@ -210,10 +216,10 @@ mod tests {
             };
             let begun = lines[..end]
                 .iter()
-                .filter(|line| matches!(line, Line::Opened { .. }));
+                .filter(|line| matches!(line, JournalLine::Opened { .. }));
             assert_eq!(figures(0), begun.count() as u64, "{end} lines");
             let ended = lines[..end].iter().map(|line| match line {
-                Line::Closed { figures, .. } => figures.micro_usd,
+                JournalLine::Closed { figures, .. } => figures.micro_usd,
                 _ => 0,
             });
             assert_eq!(figures(4), ended.sum::<u64>(), "{end} lines");
@@ -227,8 +233,8 @@ mod tests {
             opened(1, "ana", 9),
             closed(2, "bob", 2),
             closed(3, "bob", 2),
-            Line::Report { number: 1 },
-            Line::Reported,
+            JournalLine::Report { number: 1 },
+            JournalLine::Reported,
             closed(4, "bob", 3),
             closed(5, "bob", 4),
         ]);
@@ -244,7 +250,7 @@ mod tests {
         while let Some(line) = tally.next_report() {
             tally.take(line);
             sizes.push(tally.report().unwrap().sums.len());
-            tally.take(Line::Reported);
+            tally.take(JournalLine::Reported);
         }
         assert_eq!(sizes, [SUMS_PER_ADDITION, 3]);
     }

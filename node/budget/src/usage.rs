@@ -43,7 +43,7 @@ pub struct Figures {
 
 /// One row of what was used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Usage {
+pub struct UsageRow {
     /// By whom, of what, when.
     pub row: Row,
     /// How much.
@@ -124,7 +124,7 @@ impl AddAssign for Figures {
     }
 }
 
-impl Usage {
+impl UsageRow {
     /// Reads a sum of the cluster; `None` for one that a newer release wrote.
     pub(crate) fn of_sum((key, figures): &Sum) -> Option<Self> {
         Some(Self {
@@ -157,12 +157,12 @@ mod tests {
             uncertain_micro_usd: 7,
             margin_micro_usd: 8,
         };
-        let usage = Usage {
+        let usage = UsageRow {
             row: row(20_439, "ana"),
             figures,
         };
         assert_eq!(
-            Usage::of_sum(&figures.to_sum(&usage.row)),
+            UsageRow::of_sum(&figures.to_sum(&usage.row)),
             Some(usage.clone())
         );
         let keys = [row(255, "zoe"), row(256, "ana"), row(65_536, "")].map(|row| row.key());

@@ -1,7 +1,9 @@
 //! Budgets, prices and usage between the wire and `aiex-budget`.
 
 use crate::convert::error::Refusal;
-use aiex_budget::{DatedPrice, Error, Measure, Price, Standing, Team, Unpriced, Usage, day_text};
+use aiex_budget::{
+    BudgetStatus, DatedPrice, Error, Measure, Price, Team, Unpriced, UsageRow, day_text,
+};
 use aiex_coordinator::IsolationPolicy;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1;
@@ -36,7 +38,7 @@ pub(crate) fn unpriced_from_wire(name: &str) -> Result<Option<Unpriced>, Refusal
 }
 
 pub(crate) fn standing_to_wire(
-    standing: Standing,
+    standing: BudgetStatus,
     without_price: Vec<String>,
 ) -> v1::BudgetStanding {
     let unpriced = match standing.name.measure() {
@@ -91,7 +93,7 @@ pub(crate) fn team_to_wire(team: Team) -> v1::Team {
     }
 }
 
-pub(crate) fn usage_to_wire(usage: Usage) -> v1::UsageRow {
+pub(crate) fn usage_to_wire(usage: UsageRow) -> v1::UsageRow {
     let (row, figures) = (usage.row, usage.figures);
     v1::UsageRow {
         day: day_text(row.day),
