@@ -54,7 +54,7 @@ pub(crate) struct AppendEntry<'a> {
 
 /// What became of a proposal. The same on every replica.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Reply {
+pub(crate) enum ApplyResult {
     Appended {
         first_seq: u64,
         last_seq: u64,

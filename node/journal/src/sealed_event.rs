@@ -54,7 +54,7 @@ pub(crate) struct Opened {
 }
 
 /// An event that is ready to be sealed.
-pub(crate) struct Outgoing<'a> {
+pub(crate) struct PlainEvent<'a> {
     pub(crate) event: &'a Event,
     /// Its JSON, large contents moved out.
     pub(crate) payload: Cow<'a, [u8]>,
@@ -64,7 +64,7 @@ pub(crate) struct Outgoing<'a> {
 }
 
 /// Seals an event to its number.
-pub(crate) fn seal(keys: &SessionKeys, seq: Seq, out: &Outgoing<'_>) -> Result<Vec<u8>, Error> {
+pub(crate) fn seal(keys: &SessionKeys, seq: Seq, out: &PlainEvent<'_>) -> Result<Vec<u8>, Error> {
     let failed = |error: &dyn std::fmt::Display| Error::Seal(error.to_string());
     let plain = out.payload.as_ref();
     let packed = match plain.len() >= COMPRESS_BYTES_MIN {

@@ -5,7 +5,9 @@
 //! claim: one entry fences an old owner off every session, also off those the new one has not written yet; and which of
 //! the cluster's keys were retired.
 
-use crate::entry::{Answered, AppendEntry, Entry, Head, Reply, Wrapped, from_bytes, to_bytes};
+use crate::entry::{
+    Answered, AppendEntry, ApplyResult, Entry, Head, Wrapped, from_bytes, to_bytes,
+};
 use crate::record_key;
 use crate::session_keys::wrapper_of;
 use aiex_coordinator::{StateMachine, StateTx};
@@ -22,40 +24,40 @@ impl StateMachine for SessionMachine {
             Some(Entry::Claim { epoch }) => apply_claim(tx, epoch),
             Some(Entry::RetireKey { key }) => {
                 tx.put(&record_key::retired(&key), &[1]);
-                Reply::Done
+                ApplyResult::Done
             }
             Some(Entry::WrapAnew(keys)) => wrap_anew(tx, &keys),
-            None => Reply::Refused,
+            None => ApplyResult::Refused,
         };
         to_bytes(&reply)
     }
 }
 
-fn apply_claim(tx: &mut dyn StateTx, epoch: u64) -> Reply {
+fn apply_claim(tx: &mut dyn StateTx, epoch: u64) -> ApplyResult {
     let last = stored::<u64>(tx, record_key::OWNER).unwrap_or_default();
     if epoch < last {
-        return Reply::StaleOwner { epoch: last };
+        return ApplyResult::StaleOwner { epoch: last };
     }
     if epoch > last {
         tx.put(record_key::OWNER, &to_bytes(&epoch));
     }
-    Reply::Claimed
+    ApplyResult::Claimed
 }
 
-fn wrap_anew(tx: &mut dyn StateTx, keys: &[Wrapped<'_>]) -> Reply {
+fn wrap_anew(tx: &mut dyn StateTx, keys: &[Wrapped<'_>]) -> ApplyResult {
     for key in keys {
         let place = record_key::wrapped_key(SessionId::from_bytes(key.session));
         if tx.get(&place).as_deref() == Some(key.before) {
             tx.put(&place, key.after);
         }
     }
-    Reply::Done
+    ApplyResult::Done
 }
 
-fn apply_append(tx: &mut dyn StateTx, append: &AppendEntry<'_>) -> Reply {
+fn apply_append(tx: &mut dyn StateTx, append: &AppendEntry<'_>) -> ApplyResult {
     let session = SessionId::from_bytes(append.session);
     if append.events.is_empty() || append.events.len() > APPEND_EVENTS_MAX {
-        return Reply::Refused;
+        return ApplyResult::Refused;
     }
     // A repeat first: its answer must not depend on what happened since.
     let request = record_key::request(session, append.request_id);
@@ -64,16 +66,16 @@ fn apply_append(tx: &mut dyn StateTx, append: &AppendEntry<'_>) -> Reply {
     }
     let head: Head = stored(tx, &record_key::head(session)).unwrap_or_default();
     if append.expected_seq != head.seq {
-        return Reply::SeqConflict { actual: head.seq };
+        return ApplyResult::SeqConflict { actual: head.seq };
     }
     let epoch = last_claim(tx, append, &head);
     if append.owner_epoch < epoch {
-        return Reply::StaleOwner { epoch };
+        return ApplyResult::StaleOwner { epoch };
     }
     match (head.seq, append.key) {
-        (0, Some(key)) if is_retired(tx, key) => return Reply::KeyRetired,
+        (0, Some(key)) if is_retired(tx, key) => return ApplyResult::KeyRetired,
         (0, Some(key)) => tx.put(&record_key::wrapped_key(session), key),
-        (0, None) => return Reply::Refused,
+        (0, None) => return ApplyResult::Refused,
         (_, _) => {}
     }
     write_append(tx, session, append, &head)
@@ -93,11 +95,11 @@ fn last_claim(tx: &dyn StateTx, append: &AppendEntry<'_>, head: &Head) -> u64 {
     of_shard.max(head.owner_epoch)
 }
 
-fn repeated(answered: &Answered, append: &AppendEntry<'_>) -> Reply {
+fn repeated(answered: &Answered, append: &AppendEntry<'_>) -> ApplyResult {
     if answered.digest != append.digest {
-        return Reply::IdempotencyConflict;
+        return ApplyResult::IdempotencyConflict;
     }
-    Reply::Appended {
+    ApplyResult::Appended {
         first_seq: answered.first_seq,
         last_seq: answered.last_seq,
         repeated: true,
@@ -109,7 +111,7 @@ fn write_append(
     session: SessionId,
     append: &AppendEntry<'_>,
     head: &Head,
-) -> Reply {
+) -> ApplyResult {
     let mut seq = head.seq;
     for event in &append.events {
         seq += 1;
@@ -130,7 +132,7 @@ fn write_append(
         requests: head.requests + 1,
     };
     tx.put(&record_key::head(session), &to_bytes(&head));
-    Reply::Appended {
+    ApplyResult::Appended {
         first_seq: answered.first_seq,
         last_seq: answered.last_seq,
         repeated: false,

@@ -1,12 +1,12 @@
 //! Appending: large contents first, then one proposal, sealed to the numbers it will get.
 
 use super::{SessionStore, refused, stored_head, stored_keys};
-use crate::entry::{Answered, AppendEntry, Entry, Reply, from_bytes, to_bytes};
+use crate::entry::{Answered, AppendEntry, ApplyResult, Entry, from_bytes, to_bytes};
 use crate::error::Error;
 use crate::metrics as names;
 use crate::record_key;
 use crate::sealed_blob::put_sealed;
-use crate::sealed_event::{Moved, Outgoing, Record, hex, seal};
+use crate::sealed_event::{Moved, PlainEvent, Record, hex, seal};
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{MAX_ENTRY_BYTES, StateReader};
 use aiex_session::{
@@ -29,7 +29,7 @@ const SUMMARY_BYTES_MAX: usize = 32 << 10;
 const FRAME_BYTES: usize = 16;
 
 /// A session as it stands before an append.
-struct Standing {
+struct SessionHead {
     keys: Arc<SessionKeys>,
     /// The record of keys that were made just now, to be stored with the first events.
     new_key: Option<Vec<u8>>,
@@ -68,18 +68,18 @@ impl SessionStore {
             let reply = self.attempt(append, &payloads, &standing, expected).await?;
             let raced = matches!(
                 reply,
-                Reply::SeqConflict { .. } | Reply::IdempotencyConflict
+                ApplyResult::SeqConflict { .. } | ApplyResult::IdempotencyConflict
             ) && standing.new_key.is_some();
             match reply {
                 // Another writer opened the session: its keys count, and digests are made with them.
                 _ if raced => standing = self.standing(append).await.map_err(refused)?,
                 // The cluster's key was rotated since this node looked: the session begins under the new one.
-                Reply::KeyRetired => {
+                ApplyResult::KeyRetired => {
                     let looked = self.cluster_keys.refresh().await;
                     looked.map_err(refused)?;
                     standing = self.standing(append).await.map_err(refused)?;
                 }
-                Reply::SeqConflict { actual } if append.expected == ExpectedSeq::Any => {
+                ApplyResult::SeqConflict { actual } if append.expected == ExpectedSeq::Any => {
                     standing.head = actual;
                 }
                 reply => return answer(append, &reply),
@@ -94,9 +94,9 @@ impl SessionStore {
         &self,
         append: &Append,
         payloads: &[Vec<u8>],
-        standing: &Standing,
+        standing: &SessionHead,
         expected: Seq,
-    ) -> Result<Reply, StoreError> {
+    ) -> Result<ApplyResult, StoreError> {
         let keys = &standing.keys;
         let digest = keys.digest(payloads);
         if let Some(reply) = self.known(append, digest).await.map_err(refused)? {
@@ -124,9 +124,9 @@ impl SessionStore {
             }));
             let shard = self.shard_of(append.session);
             let reply = self.handle.propose(shard, Bytes::from(entry)).await?;
-            let reply: Reply = from_bytes(&reply).ok_or(Error::Refused)?;
+            let reply: ApplyResult = from_bytes(&reply).ok_or(Error::Refused)?;
             if let (
-                Reply::Appended {
+                ApplyResult::Appended {
                     repeated: false, ..
                 },
                 Some(summary),
@@ -140,7 +140,7 @@ impl SessionStore {
     }
 
     /// Answers a repeat that would otherwise put its blobs again; the shard judges all others.
-    async fn known(&self, append: &Append, digest: [u8; 32]) -> Result<Option<Reply>, Error> {
+    async fn known(&self, append: &Append, digest: [u8; 32]) -> Result<Option<ApplyResult>, Error> {
         if !append.events.iter().any(Event::has_large_content) {
             return Ok(None);
         }
@@ -153,8 +153,8 @@ impl SessionStore {
         };
         let known: Option<Answered> = from_bytes(&stored);
         Ok(known.map(|known| match known.digest == digest {
-            false => Reply::IdempotencyConflict,
-            true => Reply::Appended {
+            false => ApplyResult::IdempotencyConflict,
+            true => ApplyResult::Appended {
                 first_seq: known.first_seq,
                 last_seq: known.last_seq,
                 repeated: true,
@@ -162,12 +162,12 @@ impl SessionStore {
         }))
     }
 
-    async fn standing(&self, append: &Append) -> Result<Standing, Error> {
+    async fn standing(&self, append: &Append) -> Result<SessionHead, Error> {
         let session = append.session;
         let opened = self.keys.opened(session);
         if let (Some(keys), ExpectedSeq::Exact(head)) = (opened, append.expected) {
             // What the writer believes is judged by the shard; there is nothing to look up.
-            return Ok(Standing {
+            return Ok(SessionHead {
                 keys,
                 new_key: None,
                 head,
@@ -178,7 +178,7 @@ impl SessionStore {
             Ok((keys, stored_head(state, session)?))
         };
         match self.read_opened(self.shard_of(session), read).await? {
-            (Some(keys), head) => Ok(Standing {
+            (Some(keys), head) => Ok(SessionHead {
                 keys,
                 new_key: None,
                 head,
@@ -186,7 +186,7 @@ impl SessionStore {
             (None, head) => {
                 let (record, keys) = self.keys.create(session)?;
                 let (keys, new_key) = (Arc::new(keys), Some(record));
-                Ok(Standing {
+                Ok(SessionHead {
                     keys,
                     new_key,
                     head,
@@ -201,7 +201,7 @@ impl SessionStore {
         append: &'a Append,
         payloads: &'a [Vec<u8>],
         keys: &Arc<SessionKeys>,
-    ) -> Result<Vec<Outgoing<'a>>, Error> {
+    ) -> Result<Vec<PlainEvent<'a>>, Error> {
         let mut prepared = Vec::with_capacity(payloads.len());
         for (event, payload) in append.events.iter().zip(payloads) {
             let (payload, blobs) = if event.has_large_content() {
@@ -210,7 +210,7 @@ impl SessionStore {
             } else {
                 (Cow::Borrowed(payload.as_slice()), Vec::new())
             };
-            prepared.push(Outgoing {
+            prepared.push(PlainEvent {
                 event,
                 payload,
                 blobs,
@@ -252,7 +252,7 @@ impl SessionStore {
         append: &Append,
         keys: &SessionKeys,
         expected: Seq,
-        prepared: &[Outgoing<'_>],
+        prepared: &[PlainEvent<'_>],
     ) -> Result<Vec<Vec<u8>>, Error> {
         let mut sealed = Vec::with_capacity(prepared.len());
         for (event, offset) in prepared.iter().zip(1..) {
@@ -281,9 +281,9 @@ impl SessionStore {
     }
 }
 
-fn answer(append: &Append, reply: &Reply) -> Result<Appended, StoreError> {
+fn answer(append: &Append, reply: &ApplyResult) -> Result<Appended, StoreError> {
     match *reply {
-        Reply::Appended {
+        ApplyResult::Appended {
             first_seq,
             last_seq,
             repeated,
@@ -292,13 +292,14 @@ fn answer(append: &Append, reply: &Reply) -> Result<Appended, StoreError> {
             last_seq,
             repeated,
         }),
-        Reply::SeqConflict { actual } => Err(StoreError::SeqConflict { actual }),
-        Reply::IdempotencyConflict => Err(StoreError::IdempotencyConflict {
+        ApplyResult::SeqConflict { actual } => Err(StoreError::SeqConflict { actual }),
+        ApplyResult::IdempotencyConflict => Err(StoreError::IdempotencyConflict {
             request_id: append.request_id.clone(),
         }),
-        Reply::StaleOwner { .. } => Err(Error::StaleOwner.into()),
-        Reply::Refused | Reply::Claimed | Reply::KeyRetired | Reply::Done => {
-            Err(Error::Refused.into())
-        }
+        ApplyResult::StaleOwner { .. } => Err(Error::StaleOwner.into()),
+        ApplyResult::Refused
+        | ApplyResult::Claimed
+        | ApplyResult::KeyRetired
+        | ApplyResult::Done => Err(Error::Refused.into()),
     }
 }

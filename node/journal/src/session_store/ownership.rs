@@ -4,7 +4,7 @@
 //! it still has under way. Later claims of the term find it there and write nothing, however many sessions wake.
 
 use super::SessionStore;
-use crate::entry::{Entry, Reply, from_bytes, to_bytes};
+use crate::entry::{ApplyResult, Entry, from_bytes, to_bytes};
 use crate::error::Error;
 use aiex_coordinator::{ShardId, term_of_epoch};
 use aiex_session::{OwnerEpoch, SessionId};
@@ -41,11 +41,11 @@ impl SessionStore {
         let entry = Bytes::from(to_bytes(&Entry::Claim { epoch }));
         let reply = self.handle.propose(shard, entry).await?;
         match from_bytes(&reply) {
-            Some(Reply::Claimed) => {
+            Some(ApplyResult::Claimed) => {
                 self.claims.remember(shard, epoch);
                 Ok(epoch)
             }
-            Some(Reply::StaleOwner { .. }) => Err(Error::StaleOwner),
+            Some(ApplyResult::StaleOwner { .. }) => Err(Error::StaleOwner),
             _ => Err(Error::Refused),
         }
     }

@@ -5,7 +5,7 @@
 //! key before it is searched: behind the search nothing can appear under that key.
 
 use super::SessionStore;
-use crate::entry::{Entry, Reply, Wrapped, from_bytes, to_bytes};
+use crate::entry::{ApplyResult, Entry, Wrapped, from_bytes, to_bytes};
 use crate::error::Error;
 use crate::record_key;
 use crate::session_keys::{wrapped_anew, wrapper_of};
@@ -153,7 +153,7 @@ impl SessionStore {
     async fn done(&self, shard: ShardId, entry: &Entry<'_>) -> Result<(), Error> {
         let reply = self.handle.propose(shard, Bytes::from(to_bytes(entry)));
         match from_bytes(&reply.await?) {
-            Some(Reply::Done) => Ok(()),
+            Some(ApplyResult::Done) => Ok(()),
             _ => Err(Error::Refused),
         }
     }

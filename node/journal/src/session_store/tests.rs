@@ -6,7 +6,7 @@ use crate::entry::{Head, to_bytes};
 use crate::error::Error;
 use crate::map_state::Map;
 use crate::record_key;
-use crate::sealed_event::{Outgoing, open, seal};
+use crate::sealed_event::{PlainEvent, open, seal};
 use aiex_coordinator::StateTx;
 use aiex_security::MasterKey;
 use aiex_session::{Event, SessionId, encode};
@@ -79,7 +79,7 @@ fn an_event_opens_at_its_own_number_only() {
     let event = Event::SessionRetitled {
         title: "long enough to be compressed ".repeat(20),
     };
-    let out = Outgoing {
+    let out = PlainEvent {
         event: &event,
         payload: encode(&event).unwrap().into(),
         blobs: Vec::new(),
@@ -114,7 +114,7 @@ proptest! {
     fn whatever_is_sealed_opens_again(title in "\\PC{0,400}", at: i64, actor in "[a-z:]{0,9}", seq: u64) {
         let (_, keys) = ring(1).create(session()).unwrap();
         let event = Event::SessionRetitled { title };
-        let out = Outgoing { event: &event, payload: encode(&event).unwrap().into(), blobs: Vec::new(), at_unix_ms: at, actor: &actor };
+        let out = PlainEvent { event: &event, payload: encode(&event).unwrap().into(), blobs: Vec::new(), at_unix_ms: at, actor: &actor };
         let opened = open(&keys, seq, &seal(&keys, seq, &out).unwrap()).unwrap().recorded;
         prop_assert_eq!((opened.event, opened.at_unix_ms, opened.seq), (event, at, seq));
     }

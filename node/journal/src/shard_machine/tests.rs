@@ -2,7 +2,7 @@
 
 use super::SessionMachine;
 use crate::cluster_keys::KnownRing;
-use crate::entry::{AppendEntry, Entry, Head, Reply, Wrapped, from_bytes, to_bytes};
+use crate::entry::{AppendEntry, ApplyResult, Entry, Head, Wrapped, from_bytes, to_bytes};
 use crate::map_state::Map;
 use crate::record_key;
 use crate::session_keys::{OpenedKeys, wrapper_of};
@@ -28,17 +28,17 @@ fn append<'a>(expected_seq: u64, request_id: &'a str, events: &[&'a [u8]]) -> Ap
     }
 }
 
-fn apply(map: &mut Map, append: AppendEntry<'_>) -> Reply {
+fn apply(map: &mut Map, append: AppendEntry<'_>) -> ApplyResult {
     send(map, &Entry::Append(append))
 }
 
-fn send(map: &mut Map, entry: &Entry<'_>) -> Reply {
+fn send(map: &mut Map, entry: &Entry<'_>) -> ApplyResult {
     let entry = to_bytes(entry);
     from_bytes(&SessionMachine.apply(map, 1, &entry)).unwrap()
 }
 
-const fn appended(first_seq: u64, last_seq: u64, repeated: bool) -> Reply {
-    Reply::Appended {
+const fn appended(first_seq: u64, last_seq: u64, repeated: bool) -> ApplyResult {
+    ApplyResult::Appended {
         first_seq,
         last_seq,
         repeated,
@@ -93,7 +93,7 @@ fn a_repeat_is_answered_before_anything_else_is_looked_at() {
     );
     assert_eq!(
         apply(&mut map, append(0, "a", &[b"other"])),
-        Reply::IdempotencyConflict
+        ApplyResult::IdempotencyConflict
     );
     assert_eq!(map, before);
 }
@@ -109,21 +109,21 @@ fn a_stale_owner_and_a_wrong_number_change_nothing() {
     let before = map.clone();
     assert_eq!(
         apply(&mut map, owner(2, 1, "b")),
-        Reply::StaleOwner { epoch: 3 }
+        ApplyResult::StaleOwner { epoch: 3 }
     );
     assert_eq!(
         apply(&mut map, owner(3, 0, "b")),
-        Reply::SeqConflict { actual: 1 }
+        ApplyResult::SeqConflict { actual: 1 }
     );
     assert_eq!(
         apply(&mut map, owner(3, 5, "b")),
-        Reply::SeqConflict { actual: 1 }
+        ApplyResult::SeqConflict { actual: 1 }
     );
     assert_eq!(map, before);
     assert_eq!(apply(&mut map, owner(4, 1, "b")), appended(2, 2, false));
 }
 
-fn claim(map: &mut Map, epoch: u64) -> Reply {
+fn claim(map: &mut Map, epoch: u64) -> ApplyResult {
     let entry = to_bytes(&Entry::Claim { epoch });
     from_bytes(&SessionMachine.apply(map, 1, &entry)).unwrap()
 }
@@ -135,15 +135,19 @@ fn a_claim_fences_older_owners_off_sessions_it_never_touched() {
         owner_epoch,
         ..append(seq, id, &[b"x"])
     };
-    assert_eq!(claim(&mut map, 3), Reply::Claimed);
+    assert_eq!(claim(&mut map, 3), ApplyResult::Claimed);
     assert_eq!(apply(&mut map, owner(3, 0, "a")), appended(1, 1, false));
-    assert_eq!(claim(&mut map, 5), Reply::Claimed);
-    assert_eq!(claim(&mut map, 5), Reply::Claimed, "a repeat is harmless");
+    assert_eq!(claim(&mut map, 5), ApplyResult::Claimed);
+    assert_eq!(
+        claim(&mut map, 5),
+        ApplyResult::Claimed,
+        "a repeat is harmless"
+    );
     let before = map.clone();
-    assert_eq!(claim(&mut map, 4), Reply::StaleOwner { epoch: 5 });
+    assert_eq!(claim(&mut map, 4), ApplyResult::StaleOwner { epoch: 5 });
     assert_eq!(
         apply(&mut map, owner(3, 1, "b")),
-        Reply::StaleOwner { epoch: 5 }
+        ApplyResult::StaleOwner { epoch: 5 }
     );
     assert_eq!(
         apply(&mut map, owner(3, 0, "a")),
@@ -157,7 +161,7 @@ fn a_claim_fences_older_owners_off_sessions_it_never_touched() {
 #[test]
 fn a_writer_without_claim_writes_only_what_nobody_owned() {
     let mut map = Map::default();
-    assert_eq!(claim(&mut map, 3), Reply::Claimed);
+    assert_eq!(claim(&mut map, 3), ApplyResult::Claimed);
     assert_eq!(
         apply(&mut map, append(0, "a", &[b"x"])),
         appended(1, 1, false)
@@ -173,7 +177,7 @@ fn a_writer_without_claim_writes_only_what_nobody_owned() {
     assert_eq!(apply(&mut map, owned), appended(3, 3, false));
     assert_eq!(
         apply(&mut map, append(3, "d", &[b"x"])),
-        Reply::StaleOwner { epoch: 3 }
+        ApplyResult::StaleOwner { epoch: 3 }
     );
 }
 
@@ -197,7 +201,7 @@ fn entries_of_old_logs_are_still_read() {
     };
     assert_eq!(to_bytes(&Entry::Append(entry)), old);
     let mut map = Map::default();
-    let reply: Reply = from_bytes(&SessionMachine.apply(&mut map, 1, &old)).unwrap();
+    let reply: ApplyResult = from_bytes(&SessionMachine.apply(&mut map, 1, &old)).unwrap();
     assert_eq!(reply, appended(1, 1, false));
 }
 
@@ -209,17 +213,20 @@ fn what_is_no_entry_is_refused() {
     cut.push([good.as_slice(), b"more"].concat());
     cut.push([&[99], &good[1..]].concat());
     for entry in cut {
-        let reply: Reply = from_bytes(&SessionMachine.apply(&mut map, 1, &entry)).unwrap();
-        assert_eq!(reply, Reply::Refused);
+        let reply: ApplyResult = from_bytes(&SessionMachine.apply(&mut map, 1, &entry)).unwrap();
+        assert_eq!(reply, ApplyResult::Refused);
     }
     let events = vec![b"x".as_slice(); APPEND_EVENTS_MAX + 1];
-    assert_eq!(apply(&mut map, append(0, "a", &events)), Reply::Refused);
-    assert_eq!(apply(&mut map, append(0, "a", &[])), Reply::Refused);
+    assert_eq!(
+        apply(&mut map, append(0, "a", &events)),
+        ApplyResult::Refused
+    );
+    assert_eq!(apply(&mut map, append(0, "a", &[])), ApplyResult::Refused);
     let without_key = AppendEntry {
         key: None,
         ..append(0, "a", &[b"one"])
     };
-    assert_eq!(apply(&mut map, without_key), Reply::Refused);
+    assert_eq!(apply(&mut map, without_key), ApplyResult::Refused);
     assert_eq!(map, Map::default());
 }
 
@@ -249,7 +256,7 @@ fn the_window_of_results_does_not_grow() {
     );
     assert_eq!(
         apply(&mut map, append(0, &id(oldest - 1), &[b"x"])),
-        Reply::SeqConflict { actual: last }
+        ApplyResult::SeqConflict { actual: last }
     );
     let head: Head = from_bytes(
         &map.get(&record_key::head(SessionId::from_bytes(SESSION)))
@@ -271,11 +278,11 @@ proptest! {
             let reply = apply(&mut map, append(expected, &id, &[&payload]));
             match (accepted.get(&request).copied(), reply) {
                 (Some(seq), reply) => prop_assert_eq!(reply, appended(seq, seq, true)),
-                (None, Reply::Appended { first_seq, repeated: false, .. }) => {
+                (None, ApplyResult::Appended { first_seq, repeated: false, .. }) => {
                     prop_assert_eq!(first_seq, expected + 1);
                     accepted.insert(request, first_seq);
                 }
-                (None, reply) => prop_assert_eq!(reply, Reply::SeqConflict { actual: accepted.len() as u64 }),
+                (None, reply) => prop_assert_eq!(reply, ApplyResult::SeqConflict { actual: accepted.len() as u64 }),
             }
         }
         let mut wanted: Vec<(u64, Vec<u8>)> = accepted.iter().map(|(r, s)| (*s, vec![*r])).collect();
@@ -300,10 +307,10 @@ fn no_session_begins_under_a_retired_key_and_those_that_have_go_on() {
     assert_eq!(apply(&mut map, begin(SESSION)), appended(1, 1, false));
     let key = wrapper_of(&record).unwrap();
     for _ in 0..2 {
-        assert_eq!(send(&mut map, &Entry::RetireKey { key }), Reply::Done);
+        assert_eq!(send(&mut map, &Entry::RetireKey { key }), ApplyResult::Done);
     }
     let before = map.clone();
-    assert_eq!(apply(&mut map, begin([5; 16])), Reply::KeyRetired);
+    assert_eq!(apply(&mut map, begin([5; 16])), ApplyResult::KeyRetired);
     assert_eq!(map, before);
     let repeated = apply(&mut map, begin(SESSION));
     assert_eq!(repeated, appended(1, 1, true));
