@@ -33,14 +33,14 @@ struct Header {
 }
 
 #[derive(Serialize)]
-struct Line<'a> {
+struct ExportLine<'a> {
     schema_version: u32,
     #[serde(flatten)]
     recorded: &'a Recorded,
 }
 
 #[derive(Deserialize)]
-struct Place {
+struct EventHeader {
     schema_version: u32,
     seq: Seq,
     at_unix_ms: i64,
@@ -121,7 +121,7 @@ pub fn export(session: SessionId, events: &[Recorded]) -> Result<Vec<u8>, Error>
             let path = format!("event {} (BLAKE3 {})", recorded.seq, missing.hash());
             return Err(Error::ContentMissing { path });
         }
-        let line = Line {
+        let line = ExportLine {
             schema_version: recorded.event.schema_version(),
             recorded,
         };
@@ -216,7 +216,8 @@ fn read_event(bytes: &[u8], line: usize, expected: Seq) -> Result<Recorded, Impo
     let value: Value =
         serde_json::from_slice(bytes).map_err(|error| damaged(line, error.to_string()))?;
     verify_check(bytes, line)?;
-    let place = Place::deserialize(&value).map_err(|error| damaged(line, error.to_string()))?;
+    let place =
+        EventHeader::deserialize(&value).map_err(|error| damaged(line, error.to_string()))?;
     if place.seq != expected {
         let message = format!("event {} where {expected} belongs", place.seq);
         return Err(damaged(line, message));

@@ -32,11 +32,11 @@ struct Session {
     /// The claim of the last writer that had one.
     owner_epoch: OwnerEpoch,
     /// Oldest first; the oldest leaves when [`DEDUPE_REQUESTS_MAX`] is passed.
-    requests: VecDeque<Request>,
+    requests: VecDeque<SeenRequest>,
 }
 
 #[derive(Debug)]
-struct Request {
+struct SeenRequest {
     id: String,
     digest: [u8; 32],
     first_seq: Seq,
@@ -93,7 +93,7 @@ impl MemoryStore {
             last_seq: session.head(),
             repeated: false,
         };
-        session.remember(Request {
+        session.remember(SeenRequest {
             id: append.request_id,
             digest,
             first_seq: appended.first_seq,
@@ -123,7 +123,7 @@ impl Session {
         self.events.last().map_or(0, |event| event.seq)
     }
 
-    fn remember(&mut self, request: Request) {
+    fn remember(&mut self, request: SeenRequest) {
         self.requests.push_back(request);
         if self.requests.len() > DEDUPE_REQUESTS_MAX {
             self.requests.pop_front();
@@ -131,7 +131,7 @@ impl Session {
     }
 }
 
-impl Request {
+impl SeenRequest {
     fn repeated(&self, digest: [u8; 32]) -> Result<Appended, StoreError> {
         if self.digest != digest {
             let request_id = self.id.clone();

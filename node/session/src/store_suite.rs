@@ -39,13 +39,13 @@ pub async fn event_store_contract(
     named("lists", lists(store, fresh(), fresh()).await)
 }
 
-type Outcome = Result<(), String>;
+type CaseResult = Result<(), String>;
 
-fn named(case: &'static str, outcome: Outcome) -> Result<(), Violation> {
+fn named(case: &'static str, outcome: CaseResult) -> Result<(), Violation> {
     outcome.map_err(|what| Violation { case, what })
 }
 
-async fn missing_session(store: &dyn EventStore, session: SessionId) -> Outcome {
+async fn missing_session(store: &dyn EventStore, session: SessionId) -> CaseResult {
     equal("head", store.head(session).await, Ok(0))?;
     equal(
         "read",
@@ -59,7 +59,7 @@ async fn missing_session(store: &dyn EventStore, session: SessionId) -> Outcome 
     )
 }
 
-async fn numbers_and_order(store: &dyn EventStore, session: SessionId) -> Outcome {
+async fn numbers_and_order(store: &dyn EventStore, session: SessionId) -> CaseResult {
     let mut opened = append(session, ExpectedSeq::Exact(0), "r1", vec![created("one")]);
     opened.actor = "user:ana".to_owned();
     opened.at_unix_ms = -5;
@@ -97,7 +97,7 @@ async fn numbers_and_order(store: &dyn EventStore, session: SessionId) -> Outcom
     )
 }
 
-async fn expected_number(store: &dyn EventStore, session: SessionId) -> Outcome {
+async fn expected_number(store: &dyn EventStore, session: SessionId) -> CaseResult {
     let early = append(session, ExpectedSeq::Exact(3), "early", vec![created("x")]);
     let conflict = |actual| Err(StoreError::SeqConflict { actual });
     equal("before the session", store.append(early).await, conflict(0))?;
@@ -133,7 +133,7 @@ async fn expected_number(store: &dyn EventStore, session: SessionId) -> Outcome 
     )
 }
 
-async fn repeats(store: &dyn EventStore, session: SessionId, other: SessionId) -> Outcome {
+async fn repeats(store: &dyn EventStore, session: SessionId, other: SessionId) -> CaseResult {
     let first = append(session, ExpectedSeq::Exact(0), "first", vec![created("x")]);
     equal(
         "first",
@@ -186,7 +186,7 @@ async fn repeats(store: &dyn EventStore, session: SessionId, other: SessionId) -
     )
 }
 
-async fn window(store: &dyn EventStore, session: SessionId) -> Outcome {
+async fn window(store: &dyn EventStore, session: SessionId) -> CaseResult {
     let nth = |n: usize| {
         append(
             session,
@@ -219,7 +219,7 @@ async fn window(store: &dyn EventStore, session: SessionId) -> Outcome {
     )
 }
 
-async fn limits(store: &dyn EventStore, session: SessionId) -> Outcome {
+async fn limits(store: &dyn EventStore, session: SessionId) -> CaseResult {
     let any = ExpectedSeq::Any;
     let none = store.append(append(session, any, "none", Vec::new())).await;
     holds("no events", matches!(none, Err(StoreError::Invalid(_))))?;
@@ -257,7 +257,7 @@ async fn limits(store: &dyn EventStore, session: SessionId) -> Outcome {
     )
 }
 
-async fn large_contents(store: &dyn EventStore, session: SessionId) -> Outcome {
+async fn large_contents(store: &dyn EventStore, session: SessionId) -> CaseResult {
     let text = |letter: &str, bytes: usize| Content::Inline(letter.repeat(bytes / letter.len()));
     let change = |path: &str, before, after| FileChange {
         path: path.to_owned(),
@@ -307,7 +307,7 @@ async fn large_contents(store: &dyn EventStore, session: SessionId) -> Outcome {
     )
 }
 
-async fn waiting(store: &dyn EventStore, session: SessionId) -> Outcome {
+async fn waiting(store: &dyn EventStore, session: SessionId) -> CaseResult {
     let open = append(session, ExpectedSeq::Exact(0), "r1", vec![created("x")]);
     let (woken, opened) = join(store.wait_beyond(session, 0), store.append(open)).await;
     equal("opened", opened, Ok(appended(1, 1)))?;
@@ -330,7 +330,7 @@ async fn waiting(store: &dyn EventStore, session: SessionId) -> Outcome {
     equal("the second of two waiters", two, Ok(3))
 }
 
-async fn lists(store: &dyn EventStore, one: SessionId, two: SessionId) -> Outcome {
+async fn lists(store: &dyn EventStore, one: SessionId, two: SessionId) -> CaseResult {
     let start = Event::TurnStarted {
         turn: 1,
         request_id: "p1".to_owned(),
@@ -428,14 +428,14 @@ fn ok<T>(what: &str, result: Result<T, StoreError>) -> Result<T, String> {
     result.map_err(|error| format!("{what}: {error}"))
 }
 
-fn equal<T: PartialEq + Debug>(what: &str, found: T, wanted: T) -> Outcome {
+fn equal<T: PartialEq + Debug>(what: &str, found: T, wanted: T) -> CaseResult {
     if found == wanted {
         return Ok(());
     }
     Err(format!("{what}: found {found:?}, wanted {wanted:?}"))
 }
 
-fn holds(what: &str, condition: bool) -> Outcome {
+fn holds(what: &str, condition: bool) -> CaseResult {
     if condition {
         Ok(())
     } else {

@@ -1,12 +1,12 @@
 //! Who may write a session: anybody until it has an owner, then the owner alone.
 
-use super::{Outcome, append, appended, equal, holds, ok, retitled};
+use super::{CaseResult, append, appended, equal, holds, ok, retitled};
 use crate::event_store::{Append, EventStore, ExpectedSeq, OwnerEpoch, StoreError, UNCLAIMED};
 use aiex_contract::SessionId;
 use std::pin::pin;
 use std::task::Poll;
 
-pub(super) async fn judged(store: &dyn EventStore, session: SessionId) -> Outcome {
+pub(super) async fn judged(store: &dyn EventStore, session: SessionId) -> CaseResult {
     let write = |owner_epoch: OwnerEpoch, seq, id: &str| Append {
         owner_epoch,
         ..append(session, ExpectedSeq::Exact(seq), id, vec![retitled(id)])

@@ -1,6 +1,6 @@
 //! Opening, naming, turning and closing a session.
 
-use crate::given::{Given, ana};
+use crate::given_when_then::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
     Actor, Command, ErrorCode, Event, NAME_BYTES_MAX, Status, TITLE_CHARS_MAX, Task, TurnEnd,

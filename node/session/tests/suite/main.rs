@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that panics has failed")]
 
 mod export_document;
-mod given;
+mod given_when_then;
 mod golden;
 mod life_cycle;
 mod notes;

@@ -1,6 +1,6 @@
 //! Remarks of people and programs: left once, read by the next prompt, never taken for the user's words.
 
-use crate::given::{Given, ana};
+use crate::given_when_then::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
     Actor, Command, ContentBlock, ErrorCode, Message, NOTE_BYTES_MAX, NOTE_REQUESTS_MAX,

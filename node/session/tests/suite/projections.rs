@@ -1,6 +1,6 @@
 //! What people read of a session.
 
-use crate::given::{Given, ana};
+use crate::given_when_then::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
     Actor, ChangeKind, Command, ErrorCode, FileChanges, SessionSummary, Step, TokenUsage,

@@ -1,6 +1,6 @@
 //! Whatever is asked of a session, in any order: what was accepted replays to the same state.
 
-use crate::given::{Given, ana};
+use crate::given_when_then::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
     Actor, Command, Content, ContentBlock, EVENT_TYPES, ErrorCode, Recorded, Recorder,

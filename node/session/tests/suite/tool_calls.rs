@@ -1,6 +1,6 @@
 //! Intents before outcomes, outcomes once, and a conversation that a provider accepts.
 
-use crate::given::{Given, ana};
+use crate::given_when_then::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
     Actor, Command, Content, ContentBlock, ErrorCode, Event, Message, TOOL_CALLS_PER_REPLY_MAX,

@@ -1,6 +1,6 @@
 //! Putting files back, and going on from an earlier point.
 
-use crate::given::{Given, ana};
+use crate::given_when_then::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
     Actor, At, Command, Content, Error, Event, FileChanges, Recorder, SessionId, State, Status,
