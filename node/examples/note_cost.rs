@@ -9,7 +9,7 @@ use aiex_context::WorkspaceStore;
 use aiex_coordinator::Coordinator;
 use aiex_journal::{SessionMachine, SessionStore};
 use aiex_llm::Gateway;
-use aiex_security::{MasterKey, Principal, Role, SessionCreate, SessionWrite, authorize};
+use aiex_security::{AccessRole, MasterKey, Principal, SessionCreate, SessionWrite, authorize};
 use aiex_session::SessionId;
 use anyhow::Context as _;
 use std::sync::Arc;
@@ -79,7 +79,7 @@ async fn run(agent: &Agent, writers: u64, time: Duration) -> anyhow::Result<u64>
 async fn write(agent: Agent, writer: u64, until: Instant) -> anyhow::Result<u64> {
     let principal = Principal {
         user: "ana".to_owned(),
-        roles: vec![Role::Developer],
+        roles: vec![AccessRole::Developer],
         scopes: Vec::new(),
         token_id: String::new(),
     };

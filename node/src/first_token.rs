@@ -5,7 +5,7 @@
 
 use crate::args::Args;
 use aiex_api::{Entrance, TokenDirectory};
-use aiex_security::{NewToken, PresentedToken, Role, write_secret_file};
+use aiex_security::{AccessRole, NewToken, PresentedToken, write_secret_file};
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
 use std::path::{Path, PathBuf};
@@ -39,7 +39,7 @@ pub(crate) async fn make(tokens: &TokenDirectory, args: &Args) -> anyhow::Result
     }
     let minted = tokens.mint_first(NewToken {
         user: args.bootstrap_user.clone(),
-        roles: vec![Role::Admin, Role::Lead, Role::Operator],
+        roles: vec![AccessRole::Admin, AccessRole::Lead, AccessRole::Operator],
         scopes: Vec::new(),
         label: "first token".to_owned(),
         lifetime_ms: 0,

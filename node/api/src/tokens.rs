@@ -9,7 +9,7 @@ use aiex_agent::Clock;
 use aiex_coordinator::Handle;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{
-    MintedToken, NewToken, PresentedToken, Principal, Role, TokenRecord, mint, verify,
+    AccessRole, MintedToken, NewToken, PresentedToken, Principal, TokenRecord, mint, verify,
 };
 use secrecy::ExposeSecret;
 use std::collections::HashMap;
@@ -188,7 +188,7 @@ impl TokenDirectory {
         let records = records.map_err(|refusal| crate::Error::FirstToken(refusal.message))?;
         let now = self.clock.now_unix_ms();
         let opens = |record: &&TokenRecord| {
-            record.roles.contains(&Role::Admin) && record.still_valid(now).is_ok()
+            record.roles.contains(&AccessRole::Admin) && record.still_valid(now).is_ok()
         };
         let opening: Vec<_> = records.iter().filter(opens).collect();
         let here = self.coordinator.node_id().to_string();

@@ -5,7 +5,7 @@
 //! to ask does not compile.
 
 use crate::action::{Action, Marker};
-use crate::principal::{Principal, Role};
+use crate::principal::{AccessRole, Principal};
 use std::marker::PhantomData;
 
 /// How far a permit reaches.
@@ -104,51 +104,62 @@ pub fn ceiling(principal: &Principal, action: Action) -> Result<Scope, Denied> {
     })
 }
 
-fn cell(role: Role, action: Action) -> Option<Scope> {
+fn cell(role: AccessRole, action: Action) -> Option<Scope> {
     use Action as A;
     use Scope::{Any, Own};
     match (action, role) {
         (A::ProfileRead | A::ClusterRead | A::ModelList | A::TemplateRead, _) => Some(Any),
 
-        (A::SessionRead | A::SessionFork | A::SessionExport, Role::Lead) => Some(Any),
-        (A::SessionRead | A::SessionExport, Role::Viewer | Role::Developer) => Some(Own),
-        (A::SessionFork, Role::Developer) => Some(Own),
+        (A::SessionRead | A::SessionFork | A::SessionExport, AccessRole::Lead) => Some(Any),
+        (A::SessionRead | A::SessionExport, AccessRole::Viewer | AccessRole::Developer) => {
+            Some(Own)
+        }
+        (A::SessionFork, AccessRole::Developer) => Some(Own),
         (
             A::SessionWrite | A::SessionCreate | A::SessionArchive | A::SessionImport,
-            Role::Developer | Role::Lead,
+            AccessRole::Developer | AccessRole::Lead,
         ) => Some(Own),
-        (A::SessionList, Role::Lead | Role::Auditor | Role::Operator) => Some(Any),
-        (A::SessionList, Role::Viewer | Role::Developer) => Some(Own),
+        (A::SessionList, AccessRole::Lead | AccessRole::Auditor | AccessRole::Operator) => {
+            Some(Any)
+        }
+        (A::SessionList, AccessRole::Viewer | AccessRole::Developer) => Some(Own),
 
         // A workspace is reached by the hash of all its contents: knowing it shows possession.
-        (A::WorkspaceWrite | A::ModelCall, Role::Developer | Role::Lead) => Some(Own),
-        (A::WorkspaceRead, Role::Viewer | Role::Developer | Role::Lead) => Some(Own),
+        (A::WorkspaceWrite | A::ModelCall, AccessRole::Developer | AccessRole::Lead) => Some(Own),
+        (A::WorkspaceRead, AccessRole::Viewer | AccessRole::Developer | AccessRole::Lead) => {
+            Some(Own)
+        }
 
-        (A::TokenCreate | A::TokenList | A::TokenRevoke, Role::Admin) => Some(Any),
-        (A::TokenList, Role::Auditor) => Some(Any),
-        (A::TokenList | A::TokenRevoke, Role::Viewer | Role::Developer | Role::Lead) => Some(Own),
+        (A::TokenCreate | A::TokenList | A::TokenRevoke, AccessRole::Admin) => Some(Any),
+        (A::TokenList, AccessRole::Auditor) => Some(Any),
+        (
+            A::TokenList | A::TokenRevoke,
+            AccessRole::Viewer | AccessRole::Developer | AccessRole::Lead,
+        ) => Some(Own),
 
-        (A::BudgetSet, Role::Lead | Role::Admin) => Some(Any),
-        (A::BudgetRead, Role::Viewer | Role::Developer) => Some(Own),
+        (A::BudgetSet, AccessRole::Lead | AccessRole::Admin) => Some(Any),
+        (A::BudgetRead, AccessRole::Viewer | AccessRole::Developer) => Some(Own),
         (A::BudgetRead, _) => Some(Any),
-        (A::KeyWrite | A::KeyRotate | A::TemplateWrite, Role::Admin) => Some(Any),
-        (A::KeyList, Role::Operator | Role::Auditor | Role::Admin) => Some(Any),
-        (A::KeyRotate, Role::Operator) | (A::TemplateWrite, Role::Lead) => Some(Any),
+        (A::KeyWrite | A::KeyRotate | A::TemplateWrite, AccessRole::Admin) => Some(Any),
+        (A::KeyList, AccessRole::Operator | AccessRole::Auditor | AccessRole::Admin) => Some(Any),
+        (A::KeyRotate, AccessRole::Operator) | (A::TemplateWrite, AccessRole::Lead) => Some(Any),
 
-        (A::ClusterOperate | A::ClusterBackup, Role::Operator) => Some(Any),
-        (A::OperationsRead, Role::Operator | Role::Auditor | Role::Admin) => Some(Any),
+        (A::ClusterOperate | A::ClusterBackup, AccessRole::Operator) => Some(Any),
+        (A::OperationsRead, AccessRole::Operator | AccessRole::Auditor | AccessRole::Admin) => {
+            Some(Any)
+        }
         _ => None,
     }
 }
 
-fn roles_allowing(action: Action) -> Vec<Role> {
-    Role::ALL
+fn roles_allowing(action: Action) -> Vec<AccessRole> {
+    AccessRole::ALL
         .into_iter()
         .filter(|role| cell(*role, action).is_some())
         .collect()
 }
 
-fn names(roles: &[Role]) -> String {
+fn names(roles: &[AccessRole]) -> String {
     if roles.is_empty() {
         return "none".into();
     }

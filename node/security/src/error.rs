@@ -84,7 +84,9 @@ impl Error {
             Self::UnknownRole { .. } => {
                 format!(
                     "roles are {}",
-                    crate::Role::ALL.map(crate::Role::name).join(", ")
+                    crate::AccessRole::ALL
+                        .map(crate::AccessRole::name)
+                        .join(", ")
                 )
             }
             Self::RecordRefused => "restore this session from a replica or a backup".into(),

@@ -34,7 +34,7 @@ pub use key_file::{
     write_secret_file,
 };
 pub use key_ring::{KeptSecret, KeyRing, KeyVersion, RingRecord, SECRET_BYTES_MAX};
-pub use principal::{Principal, Role};
+pub use principal::{AccessRole, Principal};
 pub use redact::redact;
 pub use token::{
     MintedToken, NewToken, PresentedToken, TOKEN_LIFETIME_MS_MAX, TokenRecord, mint, verify,

@@ -8,7 +8,7 @@ use std::str::FromStr;
 /// What a person or service is trusted with. A principal may hold several; rights add up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Role {
+pub enum AccessRole {
     /// Reads its own sessions; changes nothing.
     Viewer,
     /// Works in its own sessions.
@@ -23,7 +23,7 @@ pub enum Role {
     Admin,
 }
 
-impl Role {
+impl AccessRole {
     /// Every role, in the order of the permission table.
     pub const ALL: [Self; 6] = [
         Self::Viewer,
@@ -47,13 +47,13 @@ impl Role {
     }
 }
 
-impl fmt::Display for Role {
+impl fmt::Display for AccessRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
 }
 
-impl FromStr for Role {
+impl FromStr for AccessRole {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
@@ -70,7 +70,7 @@ impl FromStr for Role {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Principal {
     pub user: String,
-    pub roles: Vec<Role>,
+    pub roles: Vec<AccessRole>,
     /// What the token is for: actions, or their first words. Empty: all that the roles allow.
     #[serde(default)]
     pub scopes: Vec<String>,

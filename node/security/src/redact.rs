@@ -200,7 +200,7 @@ mod tests {
         for _ in 0..50 {
             let request = crate::NewToken {
                 user: "ann".into(),
-                roles: vec![crate::Role::Viewer],
+                roles: vec![crate::AccessRole::Viewer],
                 scopes: Vec::new(),
                 label: String::new(),
                 lifetime_ms: 0,

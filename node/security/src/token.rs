@@ -4,7 +4,7 @@
 //! checksum, so that a typing error is told apart from a wrong token without a look-up.
 
 use crate::entropy::random_bytes;
-use crate::{Action, Error, Principal, Role};
+use crate::{AccessRole, Action, Error, Principal};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use secrecy::SecretString;
@@ -30,7 +30,7 @@ const CHECKSUM_CONTEXT: &str = "aiex 2026 token checksum v1";
 pub struct TokenRecord {
     pub token_id: String,
     pub user: String,
-    pub roles: Vec<Role>,
+    pub roles: Vec<AccessRole>,
     /// See [`Principal::scopes`].
     #[serde(default)]
     pub scopes: Vec<String>,
@@ -70,7 +70,7 @@ impl TokenRecord {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewToken {
     pub user: String,
-    pub roles: Vec<Role>,
+    pub roles: Vec<AccessRole>,
     /// See [`Principal::scopes`].
     pub scopes: Vec<String>,
     pub label: String,
@@ -180,7 +180,7 @@ pub fn verify(
     })
 }
 
-fn checked_roles(request: &NewToken) -> Result<Vec<Role>, Error> {
+fn checked_roles(request: &NewToken) -> Result<Vec<AccessRole>, Error> {
     let refuse = |field, reason: &str| {
         Err(Error::Request {
             field,
@@ -237,7 +237,7 @@ mod tests {
     fn request() -> NewToken {
         NewToken {
             user: "ann".into(),
-            roles: vec![Role::Admin, Role::Developer, Role::Admin],
+            roles: vec![AccessRole::Admin, AccessRole::Developer, AccessRole::Admin],
             scopes: vec!["model".into()],
             label: "laptop".into(),
             lifetime_ms: 1_000,
@@ -251,7 +251,7 @@ mod tests {
         let shown = PresentedToken::parse(first.text.expose_secret()).unwrap();
         let principal = verify(&first.record, &shown, NOW).unwrap();
         assert_eq!(principal.user, "ann");
-        assert_eq!(principal.roles, [Role::Developer, Role::Admin]);
+        assert_eq!(principal.roles, [AccessRole::Developer, AccessRole::Admin]);
         assert_eq!(principal.scopes, ["model"]);
         assert_eq!(principal.token_id, shown.id());
         assert!(matches!(

@@ -12,7 +12,7 @@ pub(super) use scripted_model::{Line, ScriptedModel, says};
 use crate::{Agent, Clock, Config, Dependencies, ExecutorInfo};
 use aiex_context::{ManifestEntry, WorkspaceStore};
 use aiex_llm::{Gateway, RetryConfig, RouteConfig};
-use aiex_security::{Marker, Permit, Principal, Role, authorize};
+use aiex_security::{AccessRole, Marker, Permit, Principal, authorize};
 use aiex_session::{Event, EventStore, MemoryStore, Recorded, Seq, SessionId, State};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -169,7 +169,7 @@ impl World {
 pub(super) fn permit<A: Marker>(user: &str, action: A) -> Permit<A> {
     let principal = Principal {
         user: user.to_owned(),
-        roles: vec![Role::Developer],
+        roles: vec![AccessRole::Developer],
         scopes: Vec::new(),
         token_id: "t".to_owned(),
     };

@@ -6,8 +6,8 @@ use crate::services::Services;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, admin_server::Admin};
 use aiex_security::{
-    ClusterBackup, KeyVersion, NewToken, ProfileRead, Role, TokenCreate, TokenList, TokenRecord,
-    TokenRevoke,
+    AccessRole, ClusterBackup, KeyVersion, NewToken, ProfileRead, TokenCreate, TokenList,
+    TokenRecord, TokenRevoke,
 };
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt};
@@ -133,9 +133,9 @@ async fn back_up(services: &Services, pieces: mpsc::Sender<Bytes>) -> Result<(),
     }
 }
 
-fn role_from_wire(name: &str) -> Result<Role, Refusal> {
+fn role_from_wire(name: &str) -> Result<AccessRole, Refusal> {
     name.parse().map_err(|error: aiex_security::Error| {
-        let known: Vec<&str> = Role::ALL.iter().map(|role| role.name()).collect();
+        let known: Vec<&str> = AccessRole::ALL.iter().map(|role| role.name()).collect();
         Refusal::invalid(error.to_string(), format!("roles: {}", known.join(", ")))
     })
 }

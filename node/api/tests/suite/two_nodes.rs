@@ -7,7 +7,7 @@ use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Coordinator, Error, Handle, NodeId, Owner, ShardId};
 use aiex_journal::{SessionMachine, SessionStore};
 use aiex_llm::Gateway;
-use aiex_security::{MasterKey, NewToken, Role};
+use aiex_security::{AccessRole, MasterKey, NewToken};
 use aiex_session::MemoryStore;
 use secrecy::ExposeSecret as _;
 use std::collections::BTreeMap;
@@ -167,7 +167,7 @@ impl Town {
         }
         let minted = near.services.tokens.mint_first(NewToken {
             user: "ana".to_owned(),
-            roles: vec![Role::Developer, Role::Operator],
+            roles: vec![AccessRole::Developer, AccessRole::Operator],
             scopes: Vec::new(),
             label: String::new(),
             lifetime_ms: 0,

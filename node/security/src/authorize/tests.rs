@@ -34,7 +34,7 @@ profile.read      A A A A A A
 operations.read   - - - A A A
 ";
 
-fn principal(roles: &[Role]) -> Principal {
+fn principal(roles: &[AccessRole]) -> Principal {
     Principal {
         user: "ann".into(),
         roles: roles.to_vec(),
@@ -55,7 +55,7 @@ fn letter(scope: Option<Scope>) -> char {
 fn every_cell_is_as_the_table_says() {
     let mut actual = String::from("\n");
     for action in Action::ALL {
-        let row: Vec<String> = Role::ALL
+        let row: Vec<String> = AccessRole::ALL
             .iter()
             .map(|role| letter(ceiling(&principal(&[*role]), *action).ok()).to_string())
             .collect();
@@ -68,8 +68,8 @@ fn every_cell_is_as_the_table_says() {
 fn roles_add_up_and_none_grants_nothing() {
     for action in Action::ALL {
         assert!(ceiling(&principal(&[]), *action).is_err(), "{action}");
-        for a in Role::ALL {
-            for b in Role::ALL {
+        for a in AccessRole::ALL {
+            for b in AccessRole::ALL {
                 let both = ceiling(&principal(&[a, b]), *action).ok();
                 assert_eq!(
                     both,
@@ -89,23 +89,33 @@ fn scopes_take_away_and_never_give() {
     };
     for (role, scopes, action, allowed) in [
         (
-            Role::Developer,
+            AccessRole::Developer,
             &["model.call"][..],
             Action::ModelCall,
             true,
         ),
-        (Role::Developer, &["model.call"], Action::ModelList, false),
-        (Role::Developer, &["model"], Action::ModelList, true),
-        (Role::Developer, &["model"], Action::SessionRead, false),
         (
-            Role::Developer,
+            AccessRole::Developer,
+            &["model.call"],
+            Action::ModelList,
+            false,
+        ),
+        (AccessRole::Developer, &["model"], Action::ModelList, true),
+        (
+            AccessRole::Developer,
+            &["model"],
+            Action::SessionRead,
+            false,
+        ),
+        (
+            AccessRole::Developer,
             &["model", "session"],
             Action::SessionRead,
             true,
         ),
-        (Role::Developer, &["model"], Action::ProfileRead, true),
-        (Role::Viewer, &["model"], Action::ModelCall, false),
-        (Role::Developer, &["mode"], Action::ModelCall, false),
+        (AccessRole::Developer, &["model"], Action::ProfileRead, true),
+        (AccessRole::Viewer, &["model"], Action::ModelCall, false),
+        (AccessRole::Developer, &["mode"], Action::ModelCall, false),
     ] {
         let granted = ceiling(&scoped(role, scopes), action);
         assert_eq!(granted.is_ok(), allowed, "{role} {scopes:?} {action}");
@@ -114,17 +124,17 @@ fn scopes_take_away_and_never_give() {
 
 #[test]
 fn own_reach_stops_at_the_owner() {
-    let permit = authorize(&principal(&[Role::Developer]), SessionRead).unwrap();
+    let permit = authorize(&principal(&[AccessRole::Developer]), SessionRead).unwrap();
     assert!(permit.covers("ann").is_ok());
     assert!(permit.covers("bob").is_err());
     assert!(permit.covers("").is_err());
-    let permit = authorize(&principal(&[Role::Lead]), SessionRead).unwrap();
+    let permit = authorize(&principal(&[AccessRole::Lead]), SessionRead).unwrap();
     assert!(permit.covers("bob").is_ok());
 }
 
 #[test]
 fn a_refusal_names_the_roles_that_would_do() {
-    let denied = authorize(&principal(&[Role::Admin]), SessionWrite).unwrap_err();
+    let denied = authorize(&principal(&[AccessRole::Admin]), SessionWrite).unwrap_err();
     assert_eq!(
         denied.to_string(),
         "your roles (admin) do not allow session.write"
