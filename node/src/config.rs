@@ -1,7 +1,7 @@
 //! The node's configuration: defaults < file < environment < flags, parsed once into checked types.
 
 mod addresses;
-mod left_out;
+mod ignored_settings;
 mod reading;
 
 pub(crate) use addresses::is_everywhere;

@@ -1,17 +1,17 @@
 //! The node: reads its configuration, builds its parts, runs until told to stop.
 
+mod allocator;
 mod app;
 mod args;
 mod config;
 mod data_dir;
 mod first_token;
-mod hints;
 mod membership;
-mod memory;
 mod models;
 mod restore;
 mod secrets;
 mod shutdown;
+mod startup_hints;
 mod tasks;
 mod terminal;
 
@@ -55,7 +55,7 @@ fn main() -> ExitCode {
     match run(config, &args) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            report(&format!("{error:#}"), hints::of(&error));
+            report(&format!("{error:#}"), startup_hints::of(&error));
             ExitCode::FAILURE
         }
     }
@@ -69,7 +69,7 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("aiex-node")
-        .on_thread_park(memory::give_back)
+        .on_thread_park(allocator::give_back)
         .build()?;
     let ended = runtime.block_on(async {
         let mut signals = shutdown::StopSignals::listen()?;
