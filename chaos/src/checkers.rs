@@ -6,15 +6,15 @@ mod blobs;
 mod budgets;
 mod convergence;
 mod coverage;
-mod endings;
+mod event_streams;
+#[cfg(test)]
+mod history_builder;
 mod linearizability;
 mod owners;
+mod process_exits;
 mod refusals;
 mod session_heads;
-mod tails;
 mod turns;
-#[cfg(test)]
-mod written;
 
 pub(crate) use coverage::Demand;
 
@@ -77,13 +77,13 @@ pub(crate) fn judge(history: &History, terms: &Terms) -> Verdict {
     let findings = [
         ("appends", appends::check(history)),
         ("session heads", session_heads::check(history)),
-        ("tails", tails::check(history)),
+        ("tails", event_streams::check(history)),
         ("blobs", blobs::check(history)),
         ("budgets", budgets::check(history)),
         ("owners", owners::check(history)),
         ("turns", turns::check(history)),
         ("refusals", refusals::check(history)),
-        ("endings", endings::check(history)),
+        ("endings", process_exits::check(history)),
         ("convergence", convergence::check(history, terms)),
         ("coverage", coverage::check(history, terms)),
     ];

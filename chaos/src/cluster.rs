@@ -2,7 +2,7 @@
 
 use crate::faults::interposer::{Control, Felt, Interposer, Orders};
 use crate::faults::process;
-use crate::switch::Switch;
+use crate::virtual_network::Switch;
 use anyhow::{Context, Result, bail};
 use std::ffi::OsString;
 use std::fs::File;

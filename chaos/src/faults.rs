@@ -1,9 +1,9 @@
 //! What can go wrong, and how it is made to go wrong. Every fault gives evidence that it was felt: a process that died
 //! of the signal, packets that were dropped, calls that failed. What was not felt does not count.
 
+pub(crate) mod actions;
 pub(crate) mod damage;
 pub(crate) mod interposer;
-pub(crate) mod means;
 pub(crate) mod partition;
 pub(crate) mod process;
 

@@ -1,9 +1,9 @@
 //! Makes one fault happen, holds it, undoes it, and says whether it was felt.
 
 use crate::cluster::Cluster;
+use crate::faults::actions::{Means, means};
 use crate::faults::damage::{flip_bit, tear_tail};
 use crate::faults::interposer::{Felt, Orders};
-use crate::faults::means::{Means, means};
 use crate::schedule::Step;
 use crate::seed::Random;
 use anyhow::Result;

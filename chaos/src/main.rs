@@ -3,19 +3,19 @@
 mod args;
 mod checkers;
 mod cluster;
-mod enclosure;
+mod cluster_probe;
 mod faults;
 mod history;
 mod injection;
-mod lookout;
+mod namespaces;
 mod recorder;
 mod report;
 mod run;
 mod scenario;
 mod schedule;
 mod seed;
-mod switch;
 mod tasks;
+mod virtual_network;
 mod workloads;
 
 use crate::args::Args;
@@ -43,7 +43,7 @@ fn main() -> anyhow::Result<ExitCode> {
         return judge_again(&args, file);
     }
     let runtime = Runtime::new()?;
-    let green = match enclosure::scratch() {
+    let green = match namespaces::scratch() {
         None => run_each(&args, &tasks::interruption(&runtime)?)?,
         Some(scratch) => {
             let mut green = true;
@@ -112,7 +112,7 @@ struct Enclosed {
 impl Enclosed {
     fn begin(order: &Order, out: &Path) -> anyhow::Result<Self> {
         let disks = tempfile::Builder::new().prefix("aiex-chaos-").tempdir()?;
-        let process = enclosure::command(disks.path(), order.args(out))?.spawn()?;
+        let process = namespaces::command(disks.path(), order.args(out))?.spawn()?;
         Ok(Self {
             process,
             _disks: disks,

@@ -1,10 +1,10 @@
 //! One run from its empty folder to its verdict: start, disturb, heal, read back, judge.
 
-mod disturbance;
+mod fault_driver;
 
 use crate::cluster::{Cluster, Setup};
+use crate::cluster_probe::{self, Grounds, Lookout};
 use crate::history::{Claim, Ended, Record};
-use crate::lookout::{self, Grounds, Lookout};
 use crate::recorder::Recorder;
 use crate::report::Report;
 use crate::scenario::{FOLLOWERS, Scenario, Work};
@@ -12,7 +12,7 @@ use crate::tasks::{Crowd, Role};
 use crate::workloads::calls::{self, Caller};
 use crate::workloads::{Shift, Visitor, turns};
 use anyhow::{Context, Result, bail};
-use disturbance::Felt;
+use fault_driver::Felt;
 use std::path::{Path, PathBuf};
 use std::thread::sleep;
 use std::time::Duration;
@@ -85,7 +85,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
     })?;
     let token = wait_for_token(&cluster)?;
     let founder = Cluster::address(0);
-    runtime.block_on(lookout::reach(&founder, &token, WHOLE_LIMIT))?;
+    runtime.block_on(cluster_probe::reach(&founder, &token, WHOLE_LIMIT))?;
     cluster.join()?;
     let lookout = Lookout::reach(order.scenario.nodes, &token, WHOLE_LIMIT);
     let lookout = runtime.block_on(lookout)?;
@@ -104,7 +104,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         Work::Notes => SESSIONS,
         Work::Turns | Work::Calls => 0,
     };
-    let make = lookout::create_sessions(run.lookout.client(0), count);
+    let make = cluster_probe::create_sessions(run.lookout.client(0), count);
     run.grounds = runtime.block_on(make)?;
     match order.scenario.work {
         Work::Notes => run.disturb_notes(&token)?,
@@ -152,7 +152,7 @@ impl Run<'_> {
             for number in 0..count {
                 let first = number as usize % self.cluster.size();
                 let addresses = self.cluster.addresses(first);
-                let client = lookout::reach(&addresses, token, WHOLE_LIMIT);
+                let client = cluster_probe::reach(&addresses, token, WHOLE_LIMIT);
                 let visitor = Visitor {
                     client: self.runtime.block_on(client)?,
                     number,

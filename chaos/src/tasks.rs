@@ -1,7 +1,7 @@
 //! Everything that runs beside the one who makes the faults: the clients, and the ear for Ctrl-C.
 
 use crate::workloads::calls::{self, Caller};
-use crate::workloads::{Shift, Visitor, heads, notes, tails};
+use crate::workloads::{Shift, Visitor, event_streams, notes, session_heads};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 use tokio::runtime::Runtime;
@@ -27,8 +27,10 @@ impl Crowd {
         let place = runtime.handle();
         match role {
             Role::Writer => self.0.spawn_on(notes::write(visitor, shift), place),
-            Role::Reader => self.0.spawn_on(heads::read(visitor, shift), place),
-            Role::Follower => self.0.spawn_on(tails::follow(visitor, shift), place),
+            Role::Reader => self.0.spawn_on(session_heads::read(visitor, shift), place),
+            Role::Follower => self
+                .0
+                .spawn_on(event_streams::follow(visitor, shift), place),
         };
     }
 

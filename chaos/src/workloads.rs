@@ -1,9 +1,9 @@
 //! What clients do while faults happen: leave notes, look at heads, follow sessions; run an agent's turns; or ask models.
 
 pub(crate) mod calls;
-pub(crate) mod heads;
+pub(crate) mod event_streams;
 pub(crate) mod notes;
-pub(crate) mod tails;
+pub(crate) mod session_heads;
 pub(crate) mod turns;
 
 use crate::recorder::Recorder;

@@ -108,7 +108,7 @@ fn judge(note: &Note, places: &Places, findings: &mut Findings) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::written::{added, history, log, note, unknown};
+    use super::super::history_builder::{added, history, log, note, unknown};
     use super::*;
     use crate::history::Unread;
 

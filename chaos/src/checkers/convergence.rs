@@ -55,7 +55,7 @@ fn faults(settled: &Settled, terms: &Terms) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::written::terms;
+    use super::super::history_builder::terms;
     use super::*;
 
     fn settled(node: usize) -> Settled {

@@ -43,7 +43,7 @@ pub(super) fn check(history: &History, terms: &Terms) -> Findings {
 
 #[cfg(test)]
 mod tests {
-    use super::super::written::{added, history, note, terms, unknown};
+    use super::super::history_builder::{added, history, note, terms, unknown};
     use super::*;
     use crate::history::Bite;
 

@@ -25,7 +25,7 @@ pub(super) fn check(history: &History) -> Findings {
 
 #[cfg(test)]
 mod tests {
-    use super::super::written::{history, note, unknown};
+    use super::super::history_builder::{history, note, unknown};
     use super::*;
 
     #[test]

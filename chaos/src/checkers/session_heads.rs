@@ -142,7 +142,7 @@ fn stored_places(history: &History) -> StoredPlaces<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::written::{added, during, history, log, note, read, unknown};
+    use super::super::history_builder::{added, during, history, log, note, read, unknown};
     use super::*;
 
     #[test]

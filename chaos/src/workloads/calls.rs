@@ -3,7 +3,7 @@
 use super::Shift;
 use super::turns::PROVIDER_PORT;
 use crate::history::Charged;
-use crate::switch;
+use crate::virtual_network;
 use aiex_client::Client;
 use aiex_proto::v1::{Budget, SetBudgetRequest, ShowUsageRequest};
 use aiex_scripted_provider::{Script, ScriptedProvider, Step};
@@ -43,7 +43,7 @@ pub(crate) struct Caller {
 /// # Errors
 /// When the port is taken.
 pub(crate) async fn provider() -> Result<ScriptedProvider> {
-    let address = SocketAddr::from((switch::CLIENT, PROVIDER_PORT));
+    let address = SocketAddr::from((virtual_network::CLIENT, PROVIDER_PORT));
     let script = Script::of_steps([Step::text("Yes.")]);
     Ok(ScriptedProvider::bind(script, address).await?)
 }

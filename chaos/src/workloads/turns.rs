@@ -5,7 +5,7 @@ use crate::history::{
     BlobWritten, Delivery, INLINE_BYTES_MAX, Micros, Record, Turn, blob_name, digest,
 };
 use crate::recorder::Recorder;
-use crate::switch;
+use crate::virtual_network;
 use aiex_scripted_provider::ScriptedProvider;
 use aiex_tests::edits::{self, EDITS};
 use aiex_tests::{CommandLine, read_lines};
@@ -30,7 +30,7 @@ pub(crate) fn node_config() -> String {
         "[llm]\ndefault_model = \"offline\"\n\n[[llm.provider]]\nname = \"scripted\"\ndialect = \"openai\"\n\
          base_url = \"http://{}:{PROVIDER_PORT}/v1\"\n\n[[llm.route]]\nmodel = \"scripted\"\n\
          targets = [\"scripted/demo-model\"]\n",
-        switch::CLIENT
+        virtual_network::CLIENT
     )
 }
 
@@ -39,7 +39,7 @@ pub(crate) fn node_config() -> String {
 /// # Errors
 /// When the port is taken.
 pub(crate) async fn provider() -> Result<ScriptedProvider> {
-    let address = SocketAddr::from((switch::CLIENT, PROVIDER_PORT));
+    let address = SocketAddr::from((virtual_network::CLIENT, PROVIDER_PORT));
     // too large to stand in the event itself
     let head = format!("# {}\n", "x".repeat(2 * INLINE_BYTES_MAX));
     Ok(ScriptedProvider::bind(edits::script(&head), address).await?)

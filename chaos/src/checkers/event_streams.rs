@@ -57,7 +57,7 @@ fn compare(shown: &[&Delivery], log: &StoredLog) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::written::{SESSION, digest, history, log};
+    use super::super::history_builder::{SESSION, digest, history, log};
     use super::*;
 
     fn told(shown: &[(u64, &str)]) -> String {

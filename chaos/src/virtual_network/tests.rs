@@ -1,7 +1,7 @@
 //! Rules are seen to bite: small processes in the nodes' namespaces try to hear each other.
 
 use super::*;
-use crate::enclosure;
+use crate::namespaces;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::path::Path;
@@ -31,11 +31,11 @@ fn rules_replace_each_other_in_one_transaction() {
 fn every_rule_bites_and_heals() {
     let args = [
         "--exact",
-        "switch::tests::inside",
+        "virtual_network::tests::inside",
         "--ignored",
         "--nocapture",
     ];
-    let output = enclosure::command(Path::new(""), args.map(Into::into))
+    let output = namespaces::command(Path::new(""), args.map(Into::into))
         .unwrap()
         .output()
         .expect("unshare is missing; tests/setup installs it");
@@ -48,7 +48,7 @@ fn every_rule_bites_and_heals() {
 #[test]
 #[ignore = "runs only as the child of another test"]
 fn inside() {
-    if enclosure::scratch().is_none() {
+    if namespaces::scratch().is_none() {
         return;
     }
     let switch = Switch::build(3).unwrap();
@@ -128,7 +128,12 @@ fn role() {
 
 fn start(node: usize, role: &str, args: &[&str]) -> Child {
     Switch::command(node, std::env::current_exe().unwrap())
-        .args(["--exact", "switch::tests::role", "--ignored", "--nocapture"])
+        .args([
+            "--exact",
+            "virtual_network::tests::role",
+            "--ignored",
+            "--nocapture",
+        ])
         .env(ROLE, [&[role], args].concat().join(" "))
         .stdout(Stdio::piped())
         .spawn()

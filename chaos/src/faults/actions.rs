@@ -4,7 +4,7 @@ use super::Class;
 use super::interposer::Orders;
 use super::partition::{Shape, Way, between, cuts};
 use crate::seed::Random;
-use crate::switch::{Drop, Traffic};
+use crate::virtual_network::{Drop, Traffic};
 
 const ENOSPC: i64 = 28;
 const EIO: i64 = 5;
