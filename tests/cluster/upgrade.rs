@@ -1,10 +1,10 @@
 //! The promise to the earlier release: a cluster goes on under the next one, and so do its data, its files and its programs.
 
-mod estate;
 mod files;
 mod programs;
+mod team_data;
 
-use crate::world::World;
+use crate::harness::World;
 use aiex_tests::{binary, wait_until};
 use anyhow::{Context, Result, ensure};
 use std::path::PathBuf;

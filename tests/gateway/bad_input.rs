@@ -1,7 +1,7 @@
 //! Whatever comes in, the answer is a refusal in the caller's dialect, and the node goes on.
 
 use crate::client::{Answer, Client};
-use crate::world::{World, script};
+use crate::harness::{World, script};
 use aiex_tests::{CommandLine, wait_until};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;

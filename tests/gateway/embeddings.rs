@@ -1,7 +1,7 @@
 //! Vectors for the SDK of OpenAI, and the size of a request for that of Anthropic.
 
 use crate::client::Client;
-use crate::world::{World, judge, script};
+use crate::harness::{World, judge, script};
 use aiex_scripted_provider::tokens;
 use anyhow::{Result, ensure};
 

@@ -1,6 +1,6 @@
 //! Bad input at the command line: one clear message, a hint, the documented exit code, and the session stays whole.
 
-use crate::world::{World, mistyped};
+use crate::harness::{World, mistyped};
 use aiex_tests::{CommandLine, Ran, run_to_end};
 use anyhow::{Context, Result, ensure};
 use std::fs::{File, Permissions};

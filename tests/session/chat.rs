@@ -1,6 +1,6 @@
 //! `aiex chat` as a person sees it: real keys and screens, by tmux.
 
-use crate::world::World;
+use crate::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{run_to_end, wait_until};
 use anyhow::{Context, Result, ensure};

@@ -1,6 +1,6 @@
 //! The hex package: its own suite, each Mix task and an IEx session in a project that depends on it by path.
 
-use crate::world::World;
+use crate::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{Ran, binary, copy_tree, run_to_end};
 use anyhow::{Context, Result, ensure};

@@ -1,7 +1,7 @@
 //! A random program: some templates, and an entry that calls what they define.
 
 use crate::Sources;
-use crate::force::split_first;
+use crate::forced_refactoring::split_first;
 use crate::template::{Filler, Kind};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;

@@ -1,9 +1,9 @@
 //! Draws programs and refactorings, and judges them in several Elixir VMs side by side.
 
-use crate::aim::Aim;
 use crate::findings::{Findings, Trial};
 use crate::program::Program;
 use crate::shrink::{Smallest, shrink};
+use crate::targeted_requests::Aim;
 use crate::verdict::{Difference, Verdict, forced, judge};
 use crate::vm::Vm;
 use aiex_analysis::{CodeGraph, analyze_file};

@@ -1,8 +1,8 @@
 //! What a refactoring did to what a program does.
 
-use crate::aim::word_at;
-use crate::force::force;
-use crate::part::Part;
+use crate::forced_refactoring::force;
+use crate::program_slice::Part;
+use crate::targeted_requests::word_at;
 use crate::vm::{Outcome, Vm};
 use crate::{Sources, carry_out};
 use aiex_analysis::CodeGraph;

@@ -4,17 +4,17 @@
 
 mod aiex;
 mod driver;
+mod duplicate_writes;
 mod etcd;
 mod failover;
 mod idle;
 pub(crate) mod members;
 mod nats;
+mod open_loop;
 mod plot;
-mod repeats;
 mod resize;
 mod rounds;
 mod system;
-mod trickle;
 mod verdict;
 
 pub(crate) use system::System;
@@ -71,7 +71,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
 
 /// Sends every append of a load twice.
 pub(crate) fn measure_repeats(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
-    tokio::runtime::Runtime::new()?.block_on(repeats::measure(bench, report))
+    tokio::runtime::Runtime::new()?.block_on(duplicate_writes::measure(bench, report))
 }
 
 /// Lets a cluster grow and shrink under writes.

@@ -1,7 +1,7 @@
 //! What the earlier release wrote: its data directory, its backup and its exports open whole.
 
 use super::earlier;
-use super::estate::{Estate, Inventory};
+use super::team_data::{Estate, Inventory};
 use aiex_tests::binary;
 use anyhow::{Context, Result, ensure};
 use std::ffi::OsStr;

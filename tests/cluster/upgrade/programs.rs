@@ -1,7 +1,7 @@
 //! Terminal programs and nodes of two releases together.
 
 use super::earlier;
-use super::estate::Estate;
+use super::team_data::Estate;
 use aiex_tests::{binary, run_to_end};
 use anyhow::{Context, Result, ensure};
 use std::ffi::OsStr;

@@ -1,6 +1,6 @@
 //! A project's git repository, bare or with a working tree, read by `git` itself.
 
-use crate::workbench::SourceFile;
+use crate::indexes::SourceFile;
 use anyhow::{Context as _, Result, bail, ensure};
 use std::cell::RefCell;
 use std::collections::HashMap;

@@ -1,8 +1,8 @@
 //! Questions that a project answers itself.
 
 use crate::checkout::{ChangedLines, Checkout};
-use crate::standing::RANK_MAX;
-use crate::workbench::{SourceFile, Workbench, is_product, without_docs};
+use crate::indexes::{SourceFile, Workbench, is_product, without_docs};
+use crate::ranking_metrics::RANK_MAX;
 use aiex_analysis::{Chunk, ChunkKind, Doc, analyze_file};
 use aiex_context::ProjectIndex;
 use anyhow::Result;

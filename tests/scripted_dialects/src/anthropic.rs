@@ -14,5 +14,5 @@ pub(crate) use request::read;
 /// What is wrong with the request.
 pub fn count_tokens(body: &serde_json::Value) -> Result<u64, crate::refusal::Refusal> {
     let asked = read(body, true)?;
-    Ok(crate::asked::tokens(asked.input_bytes()))
+    Ok(crate::request_summary::tokens(asked.input_bytes()))
 }

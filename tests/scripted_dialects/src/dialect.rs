@@ -1,8 +1,8 @@
 //! Which server is played, and where each dialect's half of the work stands.
 
-use crate::asked::Asked;
-use crate::performance::{Frame, Performance};
+use crate::planned_answer::{Frame, Performance};
 use crate::refusal::Refusal;
+use crate::request_summary::Asked;
 use crate::{anthropic, families, gemini, ollama, openai, responses};
 use http::Uri;
 use serde_json::Value;

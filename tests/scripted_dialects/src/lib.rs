@@ -5,7 +5,6 @@
 //! through it. It shares no code with the gateway, which it judges.
 
 mod anthropic;
-mod asked;
 mod dialect;
 mod families;
 mod gemini;
@@ -13,15 +12,16 @@ mod limits;
 mod names;
 mod ollama;
 mod openai;
-mod performance;
+mod planned_answer;
 mod refusal;
+mod request_summary;
 mod responses;
 mod schema;
 
 pub use anthropic::count_tokens;
-pub use asked::{Asked, Digest, Speaker, Thoughts, Turn, tokens};
 pub use dialect::Dialect;
 pub use families::output_tokens_max;
 pub use limits::{Exceeded, Gauge, Gauges, Headers, Scope, plenty, rate_headers};
-pub use performance::{Frame, Performance, Spoken, Stop, Tally, signature};
+pub use planned_answer::{Frame, Performance, Spoken, Stop, Tally, signature};
 pub use refusal::{Refusal, identity, words};
+pub use request_summary::{Asked, Digest, Speaker, Thoughts, Turn, tokens};

@@ -3,10 +3,10 @@
 use crate::access::{check_key, name_on_bill};
 use crate::bill::{Attempt, OpenLine, Outcome};
 use crate::delivery::{Held, Plan};
-use crate::perform::perform;
+use crate::plan_answer::perform;
 use crate::script::Fault;
 use crate::selection::select;
-use crate::stage::{Stage, now_unix_ms};
+use crate::server_state::{Stage, now_unix_ms};
 use aiex_scripted_dialects::{
     Asked, Dialect, Gauges, Headers, Performance, Refusal, identity, plenty, rate_headers, words,
 };

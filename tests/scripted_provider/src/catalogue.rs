@@ -3,7 +3,7 @@
 use crate::access::check_key;
 use crate::answer::{read_body, refused};
 use crate::script::Script;
-use crate::stage::{Stage, now_unix_ms};
+use crate::server_state::{Stage, now_unix_ms};
 use aiex_scripted_dialects::{Dialect, Digest, Refusal, output_tokens_max};
 use axum::Json;
 use axum::extract::{Request, State};

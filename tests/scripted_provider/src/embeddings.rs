@@ -4,7 +4,7 @@
 use crate::access::{check_key, name_on_bill};
 use crate::answer::{call_id_of, read_body, refused};
 use crate::bill::{Attempt, OpenLine, Outcome};
-use crate::stage::{Stage, now_unix_ms};
+use crate::server_state::{Stage, now_unix_ms};
 use aiex_scripted_dialects::{Dialect, Refusal, tokens};
 use axum::Json;
 use axum::extract::{Request, State};

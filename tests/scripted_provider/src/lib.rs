@@ -15,11 +15,11 @@ mod delivery;
 mod embeddings;
 mod limiter;
 mod mutex;
-mod perform;
+mod plan_answer;
 mod script;
 mod selection;
 mod server;
-mod stage;
+mod server_state;
 mod tasks;
 
 pub use aiex_scripted_dialects::{Asked, Speaker, Stop, Thoughts, Turn, tokens};

@@ -12,12 +12,12 @@
 //! The whole format, with limits and prices, is in the README of this crate.
 
 mod fault;
+mod limits_and_prices;
 mod step;
-mod terms;
 
 pub use fault::{Fault, UsageOverride};
+pub use limits_and_prices::{Limit, Price, Rate};
 pub use step::{Part, Step, ToolPart};
-pub use terms::{Limit, Price, Rate};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -3,7 +3,7 @@
 use crate::answer::answer;
 use crate::bill::{Attempt, Total};
 use crate::script::Script;
-use crate::stage::Stage;
+use crate::server_state::Stage;
 use crate::{catalogue, embeddings, tasks};
 use aiex_scripted_dialects::Dialect;
 use axum::extract::{Query, Request, State};

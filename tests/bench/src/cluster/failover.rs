@@ -2,7 +2,7 @@
 
 use crate::cluster::driver::{Cluster, Driver};
 use crate::cluster::members::{MEMBERS, wait_for};
-use crate::cluster::trickle::Trickle;
+use crate::cluster::open_loop::Trickle;
 use serde::Serialize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -3,7 +3,7 @@
 use crate::Bench;
 use crate::cluster::aiex::Aiex;
 use crate::cluster::driver::{Cluster as _, Driver};
-use crate::cluster::trickle::{Trickle, Write};
+use crate::cluster::open_loop::{Trickle, Write};
 use crate::distribution::Distribution;
 use crate::report::{Goal, Line, Report};
 use anyhow::{Context as _, ensure};

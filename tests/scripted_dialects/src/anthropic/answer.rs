@@ -1,7 +1,7 @@
 //! Whole messages, and the events of a streamed one.
 
 use crate::dialect::Dialect;
-use crate::performance::{Frame, Meter, Performance, Spoken, Stop, Tally, fragments};
+use crate::planned_answer::{Frame, Meter, Performance, Spoken, Stop, Tally, fragments};
 use crate::refusal::Refusal;
 use serde_json::{Value, json};
 

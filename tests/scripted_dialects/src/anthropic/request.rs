@@ -2,10 +2,10 @@
 
 use super::rules;
 use super::thinking::{Binding, check_sealed, check_signed, thoughts};
-use crate::asked::{Asked, Speaker, Turn};
 use crate::families;
 use crate::names;
 use crate::refusal::Refusal;
+use crate::request_summary::{Asked, Speaker, Turn};
 use crate::schema;
 use serde_json::{Value, json};
 use std::collections::HashSet;

@@ -1,9 +1,9 @@
 //! Thinking that comes back: as it left, and behind the conversation it was thought in.
 
-use crate::asked::{Asked, Digest, Thoughts};
 use crate::families;
-use crate::performance::{is_signature, signature};
+use crate::planned_answer::{is_signature, signature};
 use crate::refusal::Refusal;
+use crate::request_summary::{Asked, Digest, Thoughts};
 use serde_json::Value;
 
 /// What the caller sees of the model's thinking.

@@ -2,7 +2,7 @@
 
 use super::thought_signature;
 use crate::dialect::Dialect;
-use crate::performance::{Frame, Meter, Performance, Spoken, Stop, Tally, fragments};
+use crate::planned_answer::{Frame, Meter, Performance, Spoken, Stop, Tally, fragments};
 use crate::refusal::Refusal;
 use serde_json::{Value, json};
 

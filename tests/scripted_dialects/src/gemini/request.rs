@@ -2,9 +2,9 @@
 
 use super::fields::{self, check, check_schema, field};
 use super::thought_signature;
-use crate::asked::{Asked, Speaker, Thoughts, Turn};
 use crate::names;
 use crate::refusal::Refusal;
+use crate::request_summary::{Asked, Speaker, Thoughts, Turn};
 use http::Uri;
 use serde_json::Value;
 

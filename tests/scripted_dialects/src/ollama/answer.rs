@@ -1,7 +1,7 @@
 //! Answers of the Ollama dialect: calls are whole and have no id, the last line has the counts.
 
 use crate::dialect::Dialect;
-use crate::performance::{Frame, Meter, Performance, Spoken, Stop, fragments};
+use crate::planned_answer::{Frame, Meter, Performance, Spoken, Stop, fragments};
 use crate::refusal::Refusal;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! What the real server checks in a request: mostly that it can be decoded.
 
-use crate::asked::{Asked, Speaker, Thoughts, Turn, tokens};
 use crate::refusal::Refusal;
+use crate::request_summary::{Asked, Speaker, Thoughts, Turn, tokens};
 use serde_json::Value;
 
 /// The window of a request that names none.

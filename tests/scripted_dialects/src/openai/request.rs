@@ -1,8 +1,8 @@
 //! What the real server checks in a request, and what it means here.
 
-use crate::asked::{Asked, Speaker, Turn};
 use crate::names;
 use crate::refusal::Refusal;
+use crate::request_summary::{Asked, Speaker, Turn};
 use crate::schema;
 use serde_json::Value;
 use std::collections::HashSet;

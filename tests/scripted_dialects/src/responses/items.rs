@@ -1,7 +1,7 @@
 //! The output items of an answer, and the response around them.
 
-use crate::asked::Digest;
-use crate::performance::{Performance, Spoken, Stop, Tally};
+use crate::planned_answer::{Performance, Spoken, Stop, Tally};
+use crate::request_summary::Digest;
 use serde_json::{Value, json};
 
 /// Hexadecimal digits of an answer's id, and of each of the two numbers behind it in an item's id.

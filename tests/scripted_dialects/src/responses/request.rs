@@ -1,8 +1,8 @@
 //! What the real server checks in a request, and what it means here.
 
 use super::items::{origin, required_reasoning, seal};
-use crate::asked::{Asked, Speaker, Turn};
 use crate::refusal::Refusal;
+use crate::request_summary::{Asked, Speaker, Turn};
 use crate::schema;
 use serde_json::{Value, json};
 use std::collections::HashSet;

@@ -1,7 +1,7 @@
 //! The named events of a streamed response.
 
 use super::items::{content, item, output, response};
-use crate::performance::{Frame, Meter, Performance, Spoken, Stop, fragments};
+use crate::planned_answer::{Frame, Meter, Performance, Spoken, Stop, fragments};
 use crate::refusal::Refusal;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! An answer before it is written: ids and signatures given, tokens counted.
 
-use crate::asked::{Digest, tokens};
+use crate::request_summary::{Digest, tokens};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -4,7 +4,7 @@
 //! keeps the values is an upper bound of what was refused without need.
 
 use crate::Sources;
-use crate::aim::{Word, call_length, words};
+use crate::targeted_requests::{Word, call_length, words};
 use crate::verdict::replace_word;
 use aiex_analysis::refactor::{Refactoring, Request};
 

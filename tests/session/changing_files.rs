@@ -1,6 +1,6 @@
 //! A session that goes on while its files change: by its own hand, and by somebody else's.
 
-use crate::world::World;
+use crate::harness::World;
 use aiex_scripted_provider::{Rule, Script, Step, When};
 use anyhow::{Result, ensure};
 use serde_json::json;

@@ -1,9 +1,9 @@
 //! Random requests at places where an operation has something to do, so that a refusal says something about Aiex.
 
 use crate::Sources;
-use crate::draw::Draw;
-use crate::force::function_around;
+use crate::forced_refactoring::function_around;
 use crate::program::ENTRY;
+use crate::random_requests::Draw;
 use aiex_analysis::refactor::{Refactoring, Request};
 use aiex_analysis::{ChunkKind, CodeGraph, FunctionKind};
 use rand::rngs::StdRng;
