@@ -101,7 +101,7 @@ async fn end_clients(
     if let Ok(ended) = timeout_at(asked + schedule.last_words, &mut port).await {
         return Ok(ended??);
     }
-    tracing::info!("answers under way end with a word to ask again");
+    tracing::info!("aborting running answers with a retryable error");
     last_call.cancel();
     end_port(port, asked + schedule.cut).await
 }
@@ -140,7 +140,7 @@ async fn in_order(app: App) -> anyhow::Result<()> {
     ended?;
     let books = app.services.budgets.close_books();
     if !matches!(timeout(BOOKS_WITHIN, books).await, Ok(Ok(()))) {
-        tracing::info!("the cluster hears of the last model calls when this node is back");
+        tracing::info!("usage of the last model calls not reported; it is sent after the restart");
     }
     app.coordinator.shutdown().await?;
     app.stop_operations.cancel();

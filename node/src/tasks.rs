@@ -85,8 +85,10 @@ pub(crate) fn collect_garbage(services: &Services) {
                 }
                 match store.collect_garbage(shard, GARBAGE_AGE).await {
                     Ok(0) => {}
-                    Ok(blobs) => tracing::info!(%shard, blobs, "removed blobs that no event names"),
-                    Err(error) => tracing::warn!(%shard, %error, "blobs that no event names stay"),
+                    Ok(blobs) => tracing::info!(%shard, blobs, "removed unreferenced blobs"),
+                    Err(error) => {
+                        tracing::warn!(%shard, %error, "could not remove unreferenced blobs");
+                    }
                 }
             }
         }

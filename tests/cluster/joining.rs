@@ -156,7 +156,7 @@ fn a_node_that_is_never_taken_in_ends_with_the_cause() -> Result<()> {
     // The other side of the same story, for who looks there first.
     wait_until("the member names whom it turned away", SOON, || {
         let log = founder.log()?;
-        Ok(log.contains("somebody was turned away at the peer port"))
+        Ok(log.contains("rejected a connection at the peer port"))
     })
 }
 

@@ -77,7 +77,7 @@ impl Reading {
         let index = workspaces.index(&self.workspace_id);
         index
             .inspect_err(
-                |error| tracing::warn!(%error, "an answer is not held against the project"),
+                |error| tracing::warn!(%error, "could not check the model's answer against the project"),
             )
             .ok()
     }

@@ -192,7 +192,7 @@ impl SessionActor {
                 self.refuse_all(&error);
             }
             Err(error) => {
-                tracing::warn!(%error, "session is put away");
+                tracing::warn!(%error, "session actor stopped");
                 self.refuse_all(&error);
             }
         }

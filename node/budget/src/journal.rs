@@ -110,7 +110,7 @@ impl Journal {
     fn wish(&self, wish: JournalCommand) {
         // The keeper outlives everybody who can ask, unless it panicked; then nothing can be written down.
         if self.wishes.send(wish).is_err() {
-            tracing::error!("nobody keeps the journal of model calls");
+            tracing::error!("the writer of the usage journal has stopped");
         }
     }
 }
@@ -183,7 +183,7 @@ impl Book {
     /// Counts a line although it may not reach the file: then it is lost only if the process dies as well.
     fn write(&mut self, line: JournalLine) {
         if let Err(error) = write(&mut self.file, &line).map(|bytes| self.bytes += bytes) {
-            tracing::warn!(%error, "a model call cannot be written down");
+            tracing::warn!(%error, "could not write a model call to the usage journal");
         }
         self.tally.take(line);
     }

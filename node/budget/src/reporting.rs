@@ -90,7 +90,7 @@ impl Budgets {
         } else if *begun != today {
             match self.begin_periods().await {
                 Ok(()) => *begun = today,
-                Err(error) => tracing::info!(%error, "a budget's period did not begin yet"),
+                Err(error) => tracing::info!(%error, "could not start a budget's next period"),
             }
         }
     }

@@ -193,7 +193,7 @@ impl Speaker {
             None => Ok(()),
         };
         if let Err(unsaid) = follows.and_then(|()| self.writer.write(&refusal, &mut out)) {
-            tracing::error!(%unsaid, dialect = self.dialect.name(), "an error cannot be told");
+            tracing::error!(%unsaid, dialect = self.dialect.name(), "could not encode an error for the client");
         }
         ClientChunk {
             bytes: Bytes::from(out),

@@ -80,7 +80,7 @@ impl Contents {
         });
         if let Err(error) = remembered {
             // merging is then not possible for this file; everything else is
-            tracing::warn!(%error, "version seen was not kept");
+            tracing::warn!(%error, "could not store the version of a file that was read");
         }
     }
 

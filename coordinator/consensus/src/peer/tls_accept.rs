@@ -84,7 +84,7 @@ impl RejectionLog {
             self.named.clear();
         }
         self.named.insert(from.ip(), now);
-        tracing::warn!(%from, reason, "somebody was turned away at the peer port");
+        tracing::warn!(%from, reason, "rejected a connection at the peer port");
     }
 }
 

@@ -80,7 +80,7 @@ impl SessionActor {
             };
             metrics::let_go(reason);
             if slow {
-                tracing::info!(attachment, "a client reads too slowly and is let go");
+                tracing::info!(attachment, "disconnected a client that reads too slowly");
             }
             self.forget_client(attachment);
         }
@@ -98,7 +98,7 @@ impl SessionActor {
     pub(super) fn look_after_clients(&mut self) {
         self.forget_gone();
         for attachment in self.holders_of_overdue_calls() {
-            tracing::warn!(attachment, "an executor does not answer and is let go");
+            tracing::warn!(attachment, "disconnected an executor that does not answer");
             metrics::let_go("overdue");
             self.forget_client(attachment);
         }

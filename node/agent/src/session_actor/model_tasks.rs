@@ -168,7 +168,7 @@ async fn read_through(
     let (workspaces, as_it_came) = (Arc::clone(&dependencies.workspaces), reply.clone());
     let work = tokio::task::spawn_blocking(move || reading.read(&workspaces, reply));
     work.await.unwrap_or_else(|error| {
-        tracing::warn!(%error, "an answer is taken as it came");
+        tracing::warn!(%error, "checking the model's answer panicked; it is used unchecked");
         (as_it_came, Doubts::default())
     })
 }

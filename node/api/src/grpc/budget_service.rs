@@ -215,7 +215,7 @@ impl Budgets for BudgetService {
         })?;
         let released = self.services.budgets.release(node.0).await;
         released.map_err(Refusal::from)?;
-        tracing::info!(user = permit.principal().user, %node, "a dead node's money was freed");
+        tracing::info!(user = permit.principal().user, %node, "released the budgets of a dead node");
         Ok(Response::new(v1::ReleaseBudgetsReply {}))
     }
 }

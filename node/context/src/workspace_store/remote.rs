@@ -79,7 +79,7 @@ impl WorkspaceStore {
         tracing::info!(
             workspace = workspace_id,
             brought,
-            "brought a workspace here"
+            "fetched a workspace from another node"
         );
         match refused {
             Some(error) => Err(error),

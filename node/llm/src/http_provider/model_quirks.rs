@@ -97,7 +97,7 @@ impl Attempt {
     fn tell_amended(&self, error: &Error) {
         if error.amended {
             let (provider, model) = (&self.provider, &self.model);
-            tracing::info!(provider, model, reason = %error, "asking otherwise from now on");
+            tracing::info!(provider, model, reason = %error, "the model refused a field; requests to it are adjusted from now on");
         }
     }
 }

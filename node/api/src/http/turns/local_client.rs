@@ -147,7 +147,7 @@ fn new_id() -> String {
 /// What the contract refused, in its own words.
 fn told(status: Status) -> Refusal {
     Refusal::of_status(&status).unwrap_or_else(|| {
-        tracing::warn!(%status, "a call of the contract broke");
+        tracing::warn!(%status, "an internal gRPC call failed");
         Refusal::new(ErrorCode::Unavailable, "the session broke off", "try again")
     })
 }

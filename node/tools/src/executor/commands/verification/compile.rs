@@ -303,7 +303,7 @@ impl Executor {
         }
         let copy = self.copy_before(pass.changes, project, "test");
         let copy =
-            copy.inspect_err(|error| tracing::warn!(%error, "no copy of the project as it was"));
+            copy.inspect_err(|error| tracing::warn!(%error, "could not copy the project as it was before the change"));
         let before = self.compile(project, Extent::Whole, pass, Some(&copy.ok()?), trail);
         before.ok().map(|before| before.warnings)
     }
