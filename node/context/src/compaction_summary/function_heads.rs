@@ -13,7 +13,8 @@ const HEREDOC: &str = "\"\"\"";
 /// Modules, and `name(arguments)` of every clause, in their order.
 #[derive(Default)]
 pub(super) struct Heads {
-    clauses: Vec<String>,
+    /// Each with its indentation: a function in quoted code is not a clause of the one below it.
+    clauses: Vec<(usize, String)>,
     /// Where the next added line of a diff belongs.
     next: usize,
 }
@@ -27,12 +28,12 @@ impl Heads {
             in_heredoc ^= line.matches(HEREDOC).count() % 2 == 1;
             is_code
         });
-        let read = code.filter_map(head).map(str::to_owned);
+        let read = code.filter_map(indented_head);
         if is_whole {
             self.clauses = read.collect();
             return;
         }
-        let known: HashSet<String> = self.clauses.iter().cloned().collect();
+        let known: HashSet<_> = self.clauses.iter().cloned().collect();
         self.clauses
             .extend(read.filter(|head| !known.contains(head)));
     }
@@ -40,10 +41,10 @@ impl Heads {
     /// Takes one line of a diff.
     pub(super) fn change(&mut self, line: &str) {
         let (mark, line) = line.split_at_checked(1).unwrap_or_default();
-        let Some(head) = head(line) else {
+        let Some(head) = indented_head(line) else {
             return;
         };
-        let place = self.clauses.iter().position(|clause| clause == head);
+        let place = self.clauses.iter().position(|clause| *clause == head);
         match (mark, place) {
             ("-", Some(at)) => {
                 self.clauses.remove(at);
@@ -52,7 +53,7 @@ impl Heads {
             (" ", Some(at)) => self.next = at + 1,
             ("+", _) => {
                 let at = self.next.min(self.clauses.len());
-                self.clauses.insert(at, head.to_owned());
+                self.clauses.insert(at, head);
                 self.next = at + 1;
             }
             _ => {}
@@ -61,10 +62,14 @@ impl Heads {
 
     /// The modules, and the first clause of every function.
     pub(super) fn listed(&self) -> Vec<&str> {
-        let mut heads: Vec<&str> = self.clauses.iter().map(String::as_str).collect();
-        heads.dedup_by_key(|head| function(head));
-        heads
+        let mut heads: Vec<_> = self.clauses.iter().collect();
+        heads.dedup_by_key(|(indentation, head)| (*indentation, function(head)));
+        heads.into_iter().map(|(_, head)| head.as_str()).collect()
     }
+}
+
+fn indented_head(line: &str) -> Option<(usize, String)> {
+    Some((line.len() - line.trim_start().len(), head(line)?.to_owned()))
 }
 
 /// `name(arguments)` of a line that begins a public function, or the name of a module.
@@ -100,4 +105,19 @@ fn function(head: &str) -> (&str, usize) {
     });
     let has_any = usize::from(arguments.trim() != ")");
     (name, commas.count() + has_any)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quoted_code_does_not_hide_a_function_of_the_same_name() {
+        let mut heads = Heads::default();
+        heads.read(
+            "      def show(quoted) do\n  def show(nil) do\n  def show(other) do\n",
+            true,
+        );
+        assert_eq!(heads.listed(), ["show(quoted)", "show(nil)"]);
+    }
 }
