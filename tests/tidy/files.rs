@@ -1,7 +1,9 @@
 //! Size, shape and names of source files.
 
-use crate::repository::{read, tracked_files};
+use crate::repository::{read, root, tracked_files};
 use anyhow::Result;
+use std::collections::BTreeMap;
+use std::process::Command;
 
 /// Lines of a source file without its inline tests.
 const LINES_MAX: usize = 500;
@@ -89,6 +91,59 @@ fn names_come_from_the_field() -> Result<()> {
         "name by the subject:\n{}",
         vague.join("\n")
     );
+    Ok(())
+}
+
+#[test]
+fn a_type_name_stands_for_at_most_two_things() -> Result<()> {
+    const USUAL: [&str; 5] = ["Error", "Config", "State", "Reader", "Writer"];
+    let is_product = |name: &&String| {
+        let mut parts = name.split(['/', '.']);
+        !parts.any(|part| ["tests", "chaos", "examples"].contains(&part))
+    };
+    let mut files: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for name in rust_files()?.iter().filter(is_product) {
+        for declared in read(name)?.lines().filter_map(declared_type) {
+            files
+                .entry(declared.to_owned())
+                .or_default()
+                .push(name.clone());
+        }
+    }
+    assert!(files["Error"].len() > 2, "no types were found");
+    files.retain(|name, files| files.len() > 2 && !USUAL.contains(&name.as_str()));
+    assert!(files.is_empty(), "say what each one is: {files:#?}");
+    Ok(())
+}
+
+/// The type that a line at the top level of a file declares.
+fn declared_type(line: &str) -> Option<&str> {
+    let is_visibility = |word: &&str| word.starts_with("pub") || word.ends_with(')');
+    let mut words = line.split(' ').skip_while(is_visibility);
+    let declares = ["struct", "enum", "trait", "type"].contains(&words.next()?);
+    words
+        .next()
+        .filter(|_| declares)?
+        .split(|c: char| !c.is_alphanumeric())
+        .next()
+}
+
+#[test]
+fn mutants_still_fit_the_source() -> Result<()> {
+    for name in tracked_files()?
+        .iter()
+        .filter(|name| name.ends_with(".patch"))
+    {
+        let checked = Command::new("git")
+            .args(["apply", "--check", name])
+            .current_dir(root())
+            .output()?;
+        assert!(
+            checked.status.success(),
+            "{name}: {}",
+            String::from_utf8_lossy(&checked.stderr)
+        );
+    }
     Ok(())
 }
 
