@@ -33,12 +33,20 @@ fn settings_of_the_earlier_release_keep_their_meaning() -> Result<()> {
     let then = dump(&earlier("aiex-node")?, &[])?;
     std::fs::write(&file, &then)?;
     let config = [OsStr::new("--config"), file.as_os_str()];
-    for now in [
-        dump(&binary("aiex-node")?, &config)?,
-        dump(&binary("aiex-node")?, &[])?,
+    // Today's models think for longer than these allowed by default.
+    let lengthened = [
+        "first_byte_ms ",
+        "first_output_ms ",
+        "silence_ms ",
+        "total_ms ",
+    ];
+    for (now, changed) in [
+        (dump(&binary("aiex-node")?, &config)?, &[][..]),
+        (dump(&binary("aiex-node")?, &[])?, &lengthened),
     ] {
         let mut lines = now.lines();
-        for line in then.lines() {
+        let stays = |line: &&str| !changed.iter().any(|key| line.starts_with(key));
+        for line in then.lines().filter(stays) {
             ensure!(
                 lines.any(|it| it == line),
                 "{line:?} is gone or moved:\n{now}"
