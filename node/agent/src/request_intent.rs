@@ -86,6 +86,28 @@ pub(crate) fn names_given_up(text: &str) -> Vec<&str> {
         .collect()
 }
 
+/// The functions that a request wants to have: `count` of "Add a function count/1".
+pub(crate) fn functions_to_add(text: &str) -> Vec<&str> {
+    const VERBS: [&str; 4] = ["add", "create", "implement", "write"];
+    let words = text
+        .split_whitespace()
+        .filter(|word| !["a", "the", "new", "public", "private"].contains(word));
+    let words: Vec<&str> = words.collect();
+    let asking = words
+        .windows(3)
+        .filter(|it| VERBS.contains(&it[0].to_lowercase().as_str()) && it[1] == "function");
+    asking
+        .filter_map(|it| {
+            it[2]
+                .trim_start_matches('`')
+                .split_once('/')?
+                .0
+                .rsplit('.')
+                .next()
+        })
+        .collect()
+}
+
 /// Whether a request wants a function gone from the file that has this source.
 pub(crate) fn gives_up_function(text: &str, source: &str, function: &str) -> bool {
     names_given_up(text)

@@ -1,7 +1,7 @@
 //! Whole files that a model writes into its answer, each fenced below its path, where a change was asked for.
 
-use super::new_text::{Rewrite, is_elixir};
-use crate::request_intent::{asks_for_change, is_file};
+use super::new_text::{Rewrite, heads, is_elixir};
+use crate::request_intent::{asks_for_change, functions_to_add, is_file};
 use aiex_context::ProjectIndex;
 use aiex_session::{ContentBlock, Task, Turn};
 use serde::{Deserialize, Serialize};
@@ -110,6 +110,9 @@ impl AnswerFiles<'_> {
                 said.push(ContentBlock::Text { text: rest });
             }
         }
+        if !self.has_tools && !files.is_empty() && unwritten.is_empty() {
+            unwritten.extend(self.undefined(request, &files));
+        }
         if files.is_empty() || !unwritten.is_empty() {
             return (content, unwritten);
         }
@@ -123,6 +126,24 @@ impl AnswerFiles<'_> {
             arguments: arguments.to_string(),
         });
         (said, Vec::new())
+    }
+
+    /// Says which function the request asks for that neither these files nor earlier ones of the turn define.
+    fn undefined(&self, request: &str, files: &[WholeFile]) -> Option<String> {
+        let texts = files
+            .iter()
+            .map(|file| &file.content)
+            .chain(self.changed.0.values().flatten());
+        let defined: Vec<&str> = texts
+            .flat_map(|text| heads(text))
+            .filter_map(|head| head.split(' ').nth(1))
+            .collect();
+        let missing = functions_to_add(request)
+            .into_iter()
+            .find(|name| !defined.contains(name))?;
+        Some(format!(
+            "no file has `def {missing}`, and the request asks for exactly this name"
+        ))
     }
 
     /// `None` for a file that is only quoted. `earlier` is the same file further up in the answer.
@@ -185,11 +206,14 @@ struct Written {
 /// The files of a text: fenced pieces with a path in the fence or on the line above, and files as they were shown.
 fn written(text: &str) -> Vec<Written> {
     let (mut found, mut above) = (Vec::new(), "");
-    let mut lines = text.split_inclusive('\n').scan(0, |at, line| {
-        let begins = *at;
-        *at += line.len();
-        Some((begins, line))
-    });
+    let mut lines = text
+        .split_inclusive('\n')
+        .scan(0, |at, line| {
+            let begins = *at;
+            *at += line.len();
+            Some((begins, line))
+        })
+        .peekable();
     while let Some((begins, line)) = lines.next() {
         let marked = line.trim_start();
         let (path, closes) = if let Some(info) = marked.strip_prefix(FENCE) {
@@ -206,7 +230,13 @@ fn written(text: &str) -> Vec<Written> {
             continue;
         };
         let (mut code, mut ends) = (String::new(), text.len());
-        for (at, line) in lines.by_ref() {
+        while let Some(&(at, line)) = lines.peek() {
+            // the next file ends one whose mark was forgotten
+            if closes == CLOSES && line.starts_with(OPENS) {
+                ends = at;
+                break;
+            }
+            lines.next();
             if line.trim_start().starts_with(closes) {
                 ends = at + line.len();
                 break;
@@ -285,6 +315,8 @@ mod tests {
             left.replace_range(file.range.clone(), "");
             assert_eq!(left, rest, "{text}");
         }
+        let unclosed = written("<file path=\"a.ex\">\n1\n<file path=\"b.ex\">\n2\n");
+        assert!(unclosed.iter().map(|file| &file.code).eq(["1\n", "2\n"]));
         assert_eq!(written("<file path=\"no file\">\nx\n</file>"), []);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::garbled_lines::without_broken_change;
 use crate::request_intent::gives_up_function;
-use aiex_analysis::{merge_definitions, syntax_errors};
+use aiex_analysis::{SyntaxError, merge_definitions, syntax_errors};
 
 /// What begins something that a whole file must not lose.
 const NAMED: [&str; 3] = ["def", "test \"", "describe \""];
@@ -33,12 +33,8 @@ impl Rewrite<'_> {
         if is_elixir(self.path)
             && let Some(error) = syntax_errors(&code).first()
         {
-            let mended = self
-                .there
-                .and_then(|there| without_broken_change(there, &code));
-            code = mended.ok_or_else(|| {
-                format!("cannot be parsed: line {}, {}", error.line, error.message)
-            })?;
+            let mended = with_last_end(&code).or_else(|| without_broken_change(self.there?, &code));
+            code = mended.ok_or_else(|| unparsed(&code, error))?;
         }
         let Some(there) = self.there.filter(|_| is_elixir(self.path)) else {
             return if elides(&code) {
@@ -66,12 +62,33 @@ impl Rewrite<'_> {
     }
 }
 
+/// A module that lacks nothing but its own `end`, with it.
+fn with_last_end(code: &str) -> Option<String> {
+    let code = code.trim_end();
+    let closed = format!("{code}\nend\n");
+    let is_open = code.starts_with("defmodule ") && !code.ends_with("\nend");
+    (is_open && syntax_errors(&closed).is_empty()).then_some(closed)
+}
+
+/// Quotes the line: a model cannot count to it.
+fn unparsed(code: &str, error: &SyntaxError) -> String {
+    let line = code
+        .lines()
+        .nth((error.line as usize).saturating_sub(1))
+        .map(str::trim);
+    let quoted = line.map_or_else(String::new, |line| format!(" in `{line:.120}`"));
+    format!(
+        "cannot be parsed: line {}, {}{quoted}",
+        error.line, error.message
+    )
+}
+
 pub(super) fn is_elixir(path: &str) -> bool {
     path.ends_with(".ex") || path.ends_with(".exs")
 }
 
 /// `def total(` and `test "it sums"`, as far as the name goes.
-fn heads(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn heads(text: &str) -> impl Iterator<Item = &str> {
     let heads = text
         .lines()
         .map(str::trim)
@@ -132,6 +149,17 @@ mod tests {
                 .unwrap_err()
                 .starts_with("cannot be parsed")
         );
+    }
+
+    #[test]
+    fn a_module_gets_its_last_end_and_other_errors_are_quoted() {
+        let changed = THERE.replace("do: x", "do: 1");
+        assert_eq!(
+            text("Fix it", false, &changed.replace("end\n", "")),
+            Ok(changed)
+        );
+        let told = text("Fix it", false, &THERE.replacen("do: x", "do: x /= 1", 1)).unwrap_err();
+        assert!(told.ends_with(" in `def a(x), do: x /= 1`"), "{told}");
     }
 
     #[test]

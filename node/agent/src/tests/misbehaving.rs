@@ -312,7 +312,7 @@ async fn code_that_only_stands_in_the_answer_is_said_to_the_model_then_to_the_pe
 async fn a_file_that_cannot_be_written_is_told_with_the_reason() {
     let file = |code: &str| vec![says(&format!("<file path=\"lib/cart.ex\">\n{code}</file>"))];
     let whole = FILES[0].1.replace("sum", "product");
-    let broken = whole.replace("end", "");
+    let broken = whole.replace("product(items)", "product(items");
     let request = "Let the cart multiply: change total/1.";
     let story = ask(
         request,
@@ -443,4 +443,12 @@ async fn without_tools_words_alone_do_not_pass_for_a_change() {
         (story.asked, story.answer.as_str()),
         (2, "I fixed it.\nNo file was changed.")
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_tools_a_function_of_another_name_is_not_what_was_asked_for() {
+    let [wrong, right] = ["empty", "empty?"]
+        .map(|name| marked("lib/cart.ex", &format!("def {name}(it), do: it == []")));
+    let story = ask_without_tools("Add a function empty?/1.", &[&wrong, &right]).await;
+    assert_eq!((story.asked, story.run.len()), (2, 1));
 }
