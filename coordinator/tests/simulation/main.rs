@@ -4,7 +4,7 @@
 //! die, stand still and lose each other while clients work, then heals everything; it fails when something acknowledged is lost
 //! or doubled, a deposed leader leads again in its term, replicas differ, or the cluster does not come to rest.
 //!
-//! Each seed runs in a process of its own: the clock and the chance of the C library are replaced there ([`fate`]). The commands
+//! Each seed runs in a process of its own: the clock and the chance of the C library are replaced there ([`seeded_clock_and_random`]). The commands
 //! are in `chaos/README.md`.
 
 #![allow(

@@ -2,7 +2,7 @@
 //!
 //! Pure: no network, no clock, no chance. A request or an answer is read into one representation that has
 //! room for everything any dialect says, and written from it. What the target cannot carry is refused with
-//! the field's name; the few things that may be left out are listed in `hints.rs`. There is no third outcome.
+//! the field's name; the few things that may be left out are listed in `droppable_fields.rs`. There is no third outcome.
 //!
 //! # How a gateway is built on it
 //!

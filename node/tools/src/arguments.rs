@@ -100,7 +100,7 @@ pub const TERMS: [&str; 3] = ["claim", "put_back", "elsewhere"];
 pub(crate) struct Terms {
     /// Verification is on unless the call says no.
     verify: Option<bool>,
-    /// What happens to definitions, for the compiled modules to speak against; `ladder/claim.exs` reads it.
+    /// What happens to definitions, for the compiled modules to speak against; `verification_plan/claim.exs` reads it.
     pub(crate) claim: Vec<String>,
     /// Every file is put back unless the change verifies.
     pub(crate) put_back: bool,

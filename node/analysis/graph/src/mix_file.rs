@@ -39,7 +39,7 @@ pub struct PathDependency {
 /// Reads the text of a `mix.exs`. Comments and strings that look like options do not count.
 ///
 /// ```
-/// let shop = aiex_analysis::read_mix_file("defmodule Shop.MixProject do\n  def project, do: [app: :shop]\nend\n");
+/// let shop = aiex_graph::mix_file::read_mix_file("defmodule Shop.MixProject do\n  def project, do: [app: :shop]\nend\n");
 /// assert_eq!(shop.application, Some(("shop".to_owned(), 2)));
 /// ```
 pub fn read_mix_file(text: &str) -> MixFile {

@@ -10,7 +10,7 @@ use tree_sitter::Node;
 ///
 /// ```
 /// let text = "def a(1) do\n  :one\nend\n\ndef a(2), do: :two\n";
-/// let parts = aiex_analysis::parts(text, 25);
+/// let parts = aiex_syntax::chunk_splitting::parts(text, 25);
 /// assert_eq!(&text[parts[1].clone()], "def a(2), do: :two\n");
 /// ```
 pub fn parts(text: &str, bytes_max: usize) -> Vec<Range<usize>> {
