@@ -1,6 +1,6 @@
 //! Arguments of calls: raw text in some dialects, an object in others.
 
-use crate::json::{Fields, Json};
+use crate::raw_json::{Fields, Json};
 use serde::de::IgnoredAny;
 use std::borrow::Cow;
 

@@ -21,7 +21,7 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::request::{Extra, Request};
 
 /// Fields only one dialect knows that another provider does not need, and why.

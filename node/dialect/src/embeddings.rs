@@ -5,8 +5,8 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::{Fields, elements};
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
+use crate::raw_json::{Fields, elements};
 use crate::reply::Usage;
 use crate::request_preview::Glance;
 use crate::{gemini, ollama};

@@ -1,8 +1,8 @@
 //! Changes a few fields of a JSON text and keeps the bytes of all others.
 
 use crate::error::Error;
-use crate::json::{Fields, elements};
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
+use crate::raw_json::{Fields, elements};
 
 /// The text of the field at `path`; none where it is absent or null.
 pub(crate) fn value_at<'a>(object: &'a str, path: &[&str]) -> Option<&'a str> {

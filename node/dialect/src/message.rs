@@ -4,7 +4,7 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::{Fields, Json, each_element};
+use crate::raw_json::{Fields, Json, each_element};
 use crate::signature::Signature;
 
 /// Who speaks.

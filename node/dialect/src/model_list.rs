@@ -2,7 +2,7 @@
 //! of their own.
 
 use crate::http_dates::to_rfc3339;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 
 /// A model as a client may choose it.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::{Fields, Json};
 use crate::message::Message;
+use crate::raw_json::{Fields, Json};
 use std::borrow::Cow;
 
 /// One request. Order matters everywhere: equal prefixes keep the caches of providers warm.

@@ -5,7 +5,7 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::Fields;
+use crate::raw_json::Fields;
 use bytes::Bytes;
 use std::ops::Range;
 

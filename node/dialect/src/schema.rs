@@ -25,7 +25,7 @@ fn close(schema: &str, depth_left: usize) -> Result<String, Error> {
         let Some(named) = value_at(schema, &[field]).filter(|it| it.starts_with('{')) else {
             continue;
         };
-        let fields = crate::json::Fields::read(named, field)?;
+        let fields = crate::raw_json::Fields::read(named, field)?;
         for (name, inner) in fields.all() {
             closed = put_at(
                 &closed,

@@ -2,7 +2,7 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::request::{Function, Tool};
 
 /// A tool as a provider is offered it.

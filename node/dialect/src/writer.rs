@@ -3,7 +3,7 @@
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 
 /// What a dialect makes of the events of an answer.
 pub(crate) trait WriteReply: Send {

@@ -4,7 +4,7 @@ use crate::arguments::as_object;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::Block;
 use crate::reply::{Reply, Stop, Usage};
 use crate::signature::Signature;

@@ -4,7 +4,7 @@ use crate::arguments::{NO_PARAMETERS, as_object, parameters};
 use crate::dialect::{Dialect, Quirks};
 use crate::droppable_fields::{put_extra, refuse, refuse_penalties};
 use crate::error::Error;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
 use crate::schema::closed;

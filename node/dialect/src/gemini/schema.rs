@@ -1,7 +1,7 @@
 //! The older schema of this dialect, whose types are written in capitals, as JSON Schema.
 
 use crate::error::Error;
-use crate::json::{Json, camel};
+use crate::raw_json::{Json, camel};
 use serde_json::{Map, Value};
 
 /// Gives JSON Schema for a schema that names its types `STRING`, `OBJECT`, …

@@ -4,7 +4,7 @@ use crate::arguments::{as_object, parameters};
 use crate::dialect::Dialect;
 use crate::droppable_fields::put_extra;
 use crate::error::Error;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::request::{Effort, OutputFormat, Request, Thinking, Tool, ToolChoice};
 use crate::tool_results::told;

@@ -3,8 +3,8 @@
 use super::fields::{OPTIONAL, Substitute};
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::Fields;
 use crate::json_edit::{put_at, value_at};
+use crate::raw_json::Fields;
 use crate::refusal::Refusal;
 use crate::request::{Effort, Thinking};
 

@@ -2,9 +2,9 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::{Fields, Json};
 use crate::message::{Block, Message, Role, Source};
 use crate::open_calls::OpenCalls;
+use crate::raw_json::{Fields, Json};
 use crate::request::{Effort, Extra, Function, OutputFormat, Request, Thinking, Tool};
 
 const SELF: Dialect = Dialect::Ollama;

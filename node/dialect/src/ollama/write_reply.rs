@@ -5,7 +5,7 @@ use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
 use crate::http_dates::to_rfc3339;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::Block;
 use crate::reply::{Reply, Stop, Usage};
 use crate::writer::WriteReply;

@@ -4,7 +4,7 @@ use crate::arguments::as_object;
 use crate::dialect::Dialect;
 use crate::droppable_fields::{put_extra, refuse};
 use crate::error::Error;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::{Block, Role, Source};
 use crate::openai_chat::put_function;
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};

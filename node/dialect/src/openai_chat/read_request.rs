@@ -2,8 +2,8 @@
 
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::{Fields, Json};
 use crate::message::{Block, Message, Role, Source, cache_point, read_content};
+use crate::raw_json::{Fields, Json};
 use crate::request::{Effort, Extra, Function, OutputFormat, Request, Thinking, Tool, ToolChoice};
 
 const SELF: Dialect = Dialect::OpenaiChat;

@@ -4,7 +4,7 @@ use super::write_request::put_call;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::Block;
 use crate::reply::{Reply, Stop, Usage};
 use crate::wire_id::wire_id;

@@ -4,7 +4,7 @@ use crate::arguments::parameters;
 use crate::dialect::{Dialect, Quirks};
 use crate::droppable_fields::put_extra;
 use crate::error::Error;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::request::{Function, OutputFormat, Request, Thinking, ToolChoice};
 use crate::tool_results::{part_media, told};

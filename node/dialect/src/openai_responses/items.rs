@@ -4,9 +4,9 @@ use super::namespace::parted;
 use crate::arguments::is_object;
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::Fields;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::Block;
+use crate::raw_json::Fields;
 use crate::signature::Signature;
 use crate::wire_id::wire_id;
 

@@ -3,9 +3,9 @@
 use super::namespace::joined;
 use crate::dialect::Dialect;
 use crate::error::Error;
-use crate::json::{Fields, Json, each_element};
 use crate::message::{Block, Message, Role, Source, read_content};
 use crate::openai_chat::{choice_word, read_schema, set_effort};
+use crate::raw_json::{Fields, Json, each_element};
 use crate::request::{Extra, Function, OutputFormat, Request, Tool, ToolChoice};
 use crate::signature::Signature;
 

@@ -3,7 +3,7 @@
 use super::items::{put_item, put_part};
 use crate::error::Error;
 use crate::event::Event;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::Block;
 use crate::refusal::Refusal;
 use crate::reply::{Reply, Stop, Usage};

@@ -5,7 +5,7 @@ use crate::arguments::NO_PARAMETERS;
 use crate::dialect::Dialect;
 use crate::droppable_fields::{put_extra, refuse, refuse_penalties};
 use crate::error::Error;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::message::{Block, Message, Role, Source};
 use crate::openai_chat::{choice_name, is_openai, put_function, put_schema};
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
@@ -161,7 +161,7 @@ const fn is_told(block: &Block) -> bool {
 
 /// Tells an item from a part of a message: parts of the client are named after their direction.
 fn is_item(value: &str) -> bool {
-    let kind = crate::json::Fields::read(value, "").and_then(|mut fields| fields.need("type"));
+    let kind = crate::raw_json::Fields::read(value, "").and_then(|mut fields| fields.need("type"));
     kind.is_ok_and(|kind| !kind.starts_with("input_"))
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Refusal, RefusalKind};
 use crate::dialect::Dialect;
-use crate::json_text::JsonText;
+use crate::json_writer::JsonText;
 use crate::rate_limit::RateLimit;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, RETRY_AFTER};
