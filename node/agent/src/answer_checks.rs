@@ -17,6 +17,7 @@ use aiex_session::{
     TurnEnd,
 };
 use serde_json::json;
+use std::collections::BTreeSet;
 
 /// Times that the model of one turn is asked again for its answer.
 const ASKED_AGAIN_MAX: usize = 2;
@@ -232,6 +233,24 @@ pub(crate) fn ends_with_verdict(turn: &Turn, limits: &Config) -> bool {
     }
     let verdicts = calls.iter().filter_map(|call| call.verdict.as_ref());
     verdicts.filter(|verdict| !verdict.passed()).count() > 1
+}
+
+/// The call that verifies all files of a turn, when some had failed and the repair was verified without them.
+pub(crate) fn final_verification(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> {
+    let (last, earlier) = turn.finished_tool_calls.split_last()?;
+    let failed = earlier
+        .iter()
+        .filter(|call| call.verdict.as_ref().is_some_and(|it| !it.passed()));
+    let mut paths: BTreeSet<&String> = failed.flat_map(|call| &call.changed_paths).collect();
+    paths.extend(&last.changed_paths);
+    let is_open =
+        last.name != "verify" && failing(turn).is_none() && paths.len() > last.changed_paths.len();
+    is_open.then(|| ToolCallIntent {
+        call_id: call_id("verify", session, turn.number, turn.model_calls, 0),
+        tool_use_id: None,
+        name: "verify".to_owned(),
+        arguments: json!({ "paths": paths }).to_string(),
+    })
 }
 
 /// The failed rung of the last verdict.

@@ -68,54 +68,49 @@ pub(crate) fn asks_for_change(text: &str) -> bool {
     false
 }
 
-/// The names that a request wants gone: `Shop.Cart.total` of "Rename Shop.Cart.total/1 to sum".
-pub(crate) fn names_given_up(text: &str) -> Vec<&str> {
+/// The sentences of a request from one of these verbs on, unless a negation stands before it.
+fn orders<'t>(text: &'t str, verbs: &[&str]) -> Vec<Vec<&'t str>> {
+    let is_among = |words: &[&str], word: &str| words.contains(&word.to_lowercase().as_str());
+    let sentences = text.split(". ").flat_map(|it| it.split([';', '\n']));
+    let orders = sentences.map(|sentence| {
+        let words = sentence
+            .split_whitespace()
+            .take_while(|word| !is_among(&["not", "don't", "never", "keep", "but"], word));
+        words.skip_while(|word| !is_among(verbs, word)).collect()
+    });
+    orders.collect()
+}
+
+/// The words in which a request asks to remove or rename something; empty when it does not.
+pub(crate) fn removals(text: &str) -> String {
     const VERBS: [&str; 7] = [
         "delete", "drop", "inline", "move", "remove", "rename", "replace",
     ];
-    const FILLERS: [&str; 5] = ["the", "function", "macro", "private", "unused"];
-    let words = text
-        .split_whitespace()
-        .map(|word| word.trim_matches(['`', ',', '.', ';']));
-    let words: Vec<&str> = words.filter(|word| !FILLERS.contains(word)).collect();
-    let objects = words
-        .windows(2)
-        .filter(|pair| VERBS.contains(&pair[0].to_lowercase().as_str()));
-    objects
-        .filter_map(|pair| pair[1].split(['/', '(']).next())
-        .collect()
+    orders(text, &VERBS).concat().join(" ")
+}
+
+/// Whether a text has a name as a whole, not as a part of a longer one.
+pub(crate) fn mentions(text: &str, name: &str) -> bool {
+    let continues = |c: char| c.is_alphanumeric() || "_?!".contains(c);
+    !name.is_empty()
+        && text.match_indices(name).any(|(at, _)| {
+            !text[..at].ends_with(continues) && !text[at + name.len()..].starts_with(continues)
+        })
 }
 
 /// The functions that a request wants to have: `count` of "Add a function count/1".
 pub(crate) fn functions_to_add(text: &str) -> Vec<&str> {
-    const VERBS: [&str; 4] = ["add", "create", "implement", "write"];
-    let words = text
-        .split_whitespace()
-        .filter(|word| !["a", "the", "new", "public", "private"].contains(word));
-    let words: Vec<&str> = words.collect();
-    let asking = words
-        .windows(3)
-        .filter(|it| VERBS.contains(&it[0].to_lowercase().as_str()) && it[1] == "function");
-    asking
-        .filter_map(|it| {
-            it[2]
-                .trim_start_matches('`')
-                .split_once('/')?
-                .0
-                .rsplit('.')
-                .next()
-        })
-        .collect()
-}
-
-/// Whether a request wants a function gone from the file that has this source.
-pub(crate) fn gives_up_function(text: &str, source: &str, function: &str) -> bool {
-    names_given_up(text)
-        .into_iter()
-        .any(|name| match name.rsplit_once('.') {
-            Some((module, name)) => name == function && source.contains(&format!("{module} do")),
-            None => name == function,
-        })
+    let orders = orders(text, &["add", "create", "implement", "write"]).into_iter();
+    let named = orders.filter_map(|order| {
+        let mut words = order
+            .into_iter()
+            .skip(1)
+            .skip_while(|word| ["a", "the", "new", "public", "private"].contains(word));
+        words.next().filter(|word| *word == "function")?;
+        let (name, _arity) = words.next()?.trim_start_matches('`').split_once('/')?;
+        name.rsplit('.').next()
+    });
+    named.collect()
 }
 
 /// The files that the request of a turn wants changed and that no call of it touched. Empty for all but free requests.

@@ -3,7 +3,7 @@
 //! Nothing here waits, calls or remembers. A node that takes a session over replays its events and asks the
 //! same question; the answer is the same, so the work goes on where it stood (ADR 0003).
 
-use crate::answer_checks::ends_with_verdict;
+use crate::answer_checks::{ends_with_verdict, final_verification};
 use crate::config::Config;
 use crate::fallback::speaker;
 use crate::proposed_tests;
@@ -104,7 +104,10 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
         return Step::Finish(TurnEnd::Completed);
     }
     if ends_with_verdict(turn, limits) {
-        return Step::Finish(TurnEnd::Completed);
+        return match final_verification(turn, session) {
+            Some(call) => Step::IntendTools(vec![call]),
+            None => Step::Finish(TurnEnd::Completed),
+        };
     }
     if turn.model_calls >= limits.model_calls_max {
         return Step::Finish(TurnEnd::LimitReached {

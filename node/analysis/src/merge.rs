@@ -30,19 +30,16 @@ struct Definition<'t> {
     identity: Identity<'t>,
     node: Node<'t>,
     annotations: Vec<(&'t str, Node<'t>)>,
+    /// The head of each clause.
+    heads: Vec<&'t str>,
     /// From the annotations above it to its end.
     bytes: Range<usize>,
 }
 
 /// Returns `file` with the definitions of `excerpt`, which may leave out its `defmodule` when the file has only one.
 ///
-/// A function that the excerpt lacks goes only if `is_dropped` says so of its name. `None` when either text does not parse,
-/// or the excerpt holds something whose place is unclear.
-pub fn merge_definitions(
-    file: &str,
-    excerpt: &str,
-    is_dropped: &dyn Fn(&str) -> bool,
-) -> Option<String> {
+/// `None` when either text does not parse, or the excerpt holds something whose place is unclear.
+pub fn merge_definitions(file: &str, excerpt: &str) -> Option<String> {
     let (old, new) = (parse(file), parse(excerpt));
     if old.has_error() || new.has_error() {
         return None;
@@ -59,7 +56,7 @@ pub fn merge_definitions(
     let mut merge = Merge {
         file,
         excerpt,
-        is_dropped,
+
         splices: Vec::new(),
     };
     merge.block(into, new.root(), usize::from(!is_framed))?;
@@ -72,7 +69,7 @@ pub fn merge_definitions(
 struct Merge<'t> {
     file: &'t str,
     excerpt: &'t str,
-    is_dropped: &'t dyn Fn(&str) -> bool,
+
     splices: Vec<Splice>,
 }
 
@@ -96,10 +93,20 @@ impl Merge<'_> {
                 (Identity::Other(_), Some(_)) => {}
                 // clauses that stand apart, or an attribute that is set several times
                 _ if same.next().is_some() => return None,
+                // further names, or other ones?
+                (Identity::Declaration(name), Some(known))
+                    if name.starts_with("import ")
+                        && slice(known.node, self.file) != slice(definition.node, self.excerpt) =>
+                {
+                    return None;
+                }
                 (Identity::Block(_), Some(known)) if depth < DEPTH_MAX => {
                     self.block(do_block(known.node)?, do_block(definition.node)?, depth + 1)?;
                 }
                 (Identity::Block(_), Some(_)) | (Identity::Other(_), None) => return None,
+                (Identity::Function(..), Some(known)) if loses_clause(known, definition) => {
+                    return None;
+                }
                 (_, Some(known)) => self.replace(known, definition),
                 _ if depth == 0 => return None,
                 (Identity::Declaration(_), None) => declared.push((header_end, definition)),
@@ -113,15 +120,6 @@ impl Merge<'_> {
                 at,
                 format!("\n\n{}{text}", indentation(first)),
             ));
-        }
-        for known in old
-            .iter()
-            .filter(|known| new.iter().all(|it| it.identity != known.identity))
-        {
-            if matches!(known.identity, Identity::Function(name, _) if (self.is_dropped)(name)) {
-                let start = self.file[..known.bytes.start].trim_end().len();
-                self.splices.push(Splice::new(start, known.bytes.end, ""));
-            }
         }
         Some(())
     }
@@ -176,6 +174,19 @@ impl Merge<'_> {
     }
 }
 
+/// True when the excerpt may mean further clauses, not all: it has fewer, or lacks one that matches a literal.
+fn loses_clause(known: &Definition<'_>, new: &Definition<'_>) -> bool {
+    let matches_literal = |head: &str| {
+        let mut parameters = head.split(['(', ',', '{']).skip(1).map(str::trim_start);
+        parameters.any(|it| it.starts_with(|c: char| c.is_ascii_digit() || ":\"[".contains(c)))
+    };
+    new.heads.len() < known.heads.len()
+        || known
+            .heads
+            .iter()
+            .any(|head| matches_literal(head) && !new.heads.contains(head))
+}
+
 fn indentation(definition: &Definition<'_>) -> String {
     " ".repeat(definition.node.start_position().column)
 }
@@ -193,16 +204,21 @@ fn definitions<'t>(block: Node<'t>, text: &'t str) -> Vec<Definition<'t>> {
             .first()
             .map_or(node, |(_, first)| *first)
             .start_byte();
+        let head = argument_nodes(node)
+            .first()
+            .map_or("", |first| slice(*first, text));
         match found.last_mut() {
             Some(last)
                 if last.identity == identity && matches!(identity, Identity::Function(..)) =>
             {
                 last.bytes.end = node.end_byte();
+                last.heads.push(head);
             }
             _ => found.push(Definition {
                 identity,
                 node,
                 annotations,
+                heads: vec![head],
                 bytes: start..node.end_byte(),
             }),
         }
@@ -220,7 +236,10 @@ fn attribute<'t>(node: Node<'_>, text: &'t str) -> Option<&'t str> {
 fn identity<'t>(node: Node<'t>, text: &'t str) -> Identity<'t> {
     let whole = slice(node, text);
     match attribute(node, text) {
-        Some("type" | "typep" | "opaque" | "callback" | "behaviour" | "derive" | "moduletag") => {
+        Some(
+            "type" | "typep" | "opaque" | "callback" | "behaviour" | "derive" | "moduletag"
+            | "external_resource",
+        ) => {
             return Identity::Declaration(whole.split(" ::").next().unwrap_or(whole));
         }
         Some(name) => return Identity::Declaration(name),
@@ -261,8 +280,8 @@ mod tests {
                 "do: 3",
             ),
             (
-                "def a(_), do: 1",
-                "a(0), do: 0\n  def a(x), do: x",
+                "def a(0), do: 0\ndef a(_), do: 1",
+                "a(x), do: x",
                 "a(_), do: 1",
             ),
             (
@@ -283,20 +302,11 @@ mod tests {
             ("use B\nalias C.D", "use B", "use B\n\n  alias C.D"),
         ] {
             assert_eq!(
-                merge_definitions(FILE, excerpt, &|_| false),
+                merge_definitions(FILE, excerpt),
                 Some(FILE.replace(old, new)),
                 "{excerpt}"
             );
         }
-    }
-
-    #[test]
-    fn a_renamed_function_leaves_with_its_documentation() {
-        let merged = merge_definitions(FILE, "def c(x), do: x", &|name| name == "a");
-        assert_eq!(
-            merged.unwrap(),
-            "defmodule A do\n  use B\n\n  def b, do: 2\n\n  def c(x), do: x\nend\n"
-        );
     }
 
     #[test]
@@ -305,7 +315,7 @@ mod tests {
         let file = |tests: &str| format!("defmodule ATest do\n{}end\n", block(tests));
         let (one, two) = ("    test \"1\", do: 1\n", "    test \"2\", do: 2\n");
         assert_eq!(
-            merge_definitions(&file(one), &block(two), &|_| false),
+            merge_definitions(&file(one), &block(two)),
             Some(file(&format!("{one}\n{two}")))
         );
     }
@@ -314,15 +324,13 @@ mod tests {
     fn what_has_no_clear_place_is_not_merged() {
         for excerpt in [
             "x + 1",
+            "def a(1), do: 1",
+            "def a(1), do: 1\ndef a(x), do: x",
             "def b do",
             "defmodule Z do\n  def b, do: 1\nend",
             "def b, do: 1\ndef c, do: 1\ndef b, do: 4",
         ] {
-            assert_eq!(
-                merge_definitions(FILE, excerpt, &|_| false),
-                None,
-                "{excerpt}"
-            );
+            assert_eq!(merge_definitions(FILE, excerpt), None, "{excerpt}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Whole files that a model writes into its answer, each fenced below its path, where a change was asked for.
 
-use super::new_text::{Rewrite, heads, is_elixir};
+use super::new_text::{Rewrite, definitions, is_elixir};
 use crate::request_intent::{asks_for_change, functions_to_add, is_file};
 use aiex_context::ProjectIndex;
 use aiex_session::{ContentBlock, Task, Turn};
@@ -135,8 +135,8 @@ impl AnswerFiles<'_> {
             .map(|file| &file.content)
             .chain(self.changed.0.values().flatten());
         let defined: Vec<&str> = texts
-            .flat_map(|text| heads(text))
-            .filter_map(|head| head.split(' ').nth(1))
+            .flat_map(|text| definitions(text))
+            .map(|(_, name)| name)
             .collect();
         let missing = functions_to_add(request)
             .into_iter()
@@ -161,9 +161,17 @@ impl AnswerFiles<'_> {
         let on_disk = changed.and_then(Option::as_deref).or(indexed.as_deref());
         let there = earlier.map(|it| it.content.as_str()).or(on_disk);
         let is_marked = answer[file.range.clone()].trim_start().starts_with(OPENS);
-        let is_meant = is_marked || (!self.has_tools && is_elixir(&file.path) && there.is_some());
+        let is_meant = is_marked
+            || (!self.has_tools && there.is_some_and(|there| is_module(&file.path, there)));
         // of a file that was edited in parts only the old text is known
-        let is_known = !matches!(changed, Some(None));
+        if matches!(changed, Some(None)) {
+            let reason = "was edited since it was shown: change it with `edit_file`";
+            return if is_meant {
+                Err(reason.to_owned())
+            } else {
+                Ok(None)
+            };
+        }
         let is_copy = |text: &str| {
             [there, on_disk]
                 .into_iter()
@@ -185,10 +193,10 @@ impl AnswerFiles<'_> {
             path: &file.path,
             there,
             request,
-            may_merge: is_meant && is_known,
+            may_merge: is_meant,
         };
         match rewrite.text(file.code.clone()) {
-            Err(reason) if is_marked => Err(reason),
+            Err(reason) if is_meant || !self.has_tools => Err(reason),
             text => Ok(text.ok().filter(|text| !is_copy(text))),
         }
     }

@@ -1,11 +1,9 @@
 //! The text that a file gets when a model writes it into its answer: whole, with a garbled line, or only in part.
 
 use super::garbled_lines::without_broken_change;
-use crate::request_intent::gives_up_function;
-use aiex_analysis::{SyntaxError, merge_definitions, syntax_errors};
+use crate::request_intent::{mentions, removals};
+use aiex_analysis::{FunctionKind, SyntaxError, merge_definitions, syntax_errors};
 
-/// What begins something that a whole file must not lose.
-const NAMED: [&str; 3] = ["def", "test \"", "describe \""];
 /// What stands where a model leaves code out.
 const ELIDED: [&str; 4] = ["# ...", "# …", "# existing", "# rest of"];
 
@@ -43,19 +41,23 @@ impl Rewrite<'_> {
                 Ok(code)
             };
         };
-        let is_dropped = |name: &str| gives_up_function(self.request, there, name);
-        let is_lost = |head: &&str| {
-            !code.contains(head)
-                && !head
-                    .split_once(' ')
-                    .is_some_and(|(_, name)| is_dropped(name))
+        let removals = removals(self.request);
+        let is_lost = |&(keyword, name): &(&str, &str)| {
+            let may_go = match keyword {
+                "defmodule" if !code.contains("defmodule ") => false,
+                // the compiler tells when it is still called
+                "defp" | "defmacrop" => !removals.is_empty(),
+                _ => mentions(&removals, name),
+            };
+            !may_go && definitions(&code).all(|(_, kept)| kept != name)
         };
-        let reason = match heads(there).find(is_lost) {
-            Some(head) => format!("would lose `{head}`"),
+        let reason = match definitions(there).find(is_lost) {
+            Some((keyword, name)) => format!("would lose `{keyword} {name}`"),
             None if elides(&code) => partial(),
             None => return Ok(code),
         };
-        let merged = merge_definitions(there, &code, &is_dropped);
+        // a merge would bring back what is to go
+        let merged = merge_definitions(there, &code).filter(|_| removals.is_empty());
         merged
             .filter(|merged| self.may_merge && !elides(merged))
             .ok_or(reason)
@@ -87,17 +89,21 @@ pub(super) fn is_elixir(path: &str) -> bool {
     path.ends_with(".ex") || path.ends_with(".exs")
 }
 
-/// `def total(` and `test "it sums"`, as far as the name goes.
-pub(super) fn heads(text: &str) -> impl Iterator<Item = &str> {
-    let heads = text
-        .lines()
-        .map(str::trim)
-        .filter(|line| NAMED.iter().any(|word| line.starts_with(word)));
-    heads.map(|line| {
-        line.split(['(', ','])
-            .next()
-            .unwrap_or(line)
-            .trim_end_matches(" do")
+/// Keyword and name of the modules, functions and tests of a text. A struct is named by its keyword.
+pub(super) fn definitions(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.lines().filter_map(|line| {
+        let (keyword, rest) = line.trim().split_once(' ')?;
+        let name = match keyword {
+            "test" | "describe" | "property" => rest.strip_prefix('"')?.split('"').next()?,
+            "defstruct" | "defexception" => keyword,
+            _ if ["defmodule", "defimpl", "defprotocol"].contains(&keyword)
+                || FunctionKind::from_keyword(keyword).is_some() =>
+            {
+                rest.split(['(', ',', ' ']).next()?
+            }
+            _ => return None,
+        };
+        Some((keyword, name))
     })
 }
 
@@ -119,20 +125,34 @@ mod tests {
 
     #[test]
     fn a_function_goes_only_when_the_request_says_so() {
-        let renamed = THERE.replace("def b", "def c");
+        let renamed = THERE.replace("def b", "def bc");
         for request in ["Rename A.b/1 to c/1.", "Please remove the function `b`"] {
             assert_eq!(text(request, false, &renamed).as_ref(), Ok(&renamed));
         }
         for request in [
             "Add c/1 beside b/1.",
-            "Rename Other.b/1 to c/1.",
-            "Remove the guard of b/1",
+            "Add c/1. Do not remove b/1.",
+            "Remove a/1 but keep b/1",
         ] {
             assert_eq!(
                 text(request, false, &renamed).unwrap_err(),
                 "would lose `def b`"
             );
         }
+    }
+
+    #[test]
+    fn a_merge_never_undoes_a_removal() {
+        let empty = "defmodule A do\nend\n";
+        assert_eq!(
+            text("Remove a/1 and b/1", true, empty).as_deref(),
+            Ok(empty)
+        );
+        assert_eq!(
+            text("Remove a/1", true, empty).unwrap_err(),
+            "would lose `def b`"
+        );
+        assert!(text("Rename A to B", true, &THERE.replace('A', "B")).is_ok());
     }
 
     #[test]

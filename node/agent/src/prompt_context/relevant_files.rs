@@ -1,7 +1,8 @@
 //! Which files matter to a request: those it names, those that a search finds, and the tests of both when tests are meant.
 
 use crate::prompt::PromptInput;
-use crate::request_intent::{asks_for_change, is_file, names_given_up};
+use crate::request_intent::{asks_for_change, is_file, mentions, removals};
+use aiex_analysis::ChunkKind;
 use aiex_context::{Hit, ProjectIndex};
 use aiex_session::{ContentBlock, Task};
 
@@ -128,7 +129,7 @@ pub(super) fn neighbours(
 ) -> Vec<(String, String)> {
     let graph = index.graph();
     let is_change = asks_for_change(question);
-    let given_up = names_given_up(question);
+    let removals = removals(question);
     let mut neighbours: Vec<(String, String)> = Vec::new();
     let sources = shown
         .iter()
@@ -136,9 +137,8 @@ pub(super) fn neighbours(
     for (path, _) in sources {
         let chunks = graph.file(path).into_iter().flat_map(|file| &file.chunks);
         for chunk in chunks {
-            let goes = given_up
-                .iter()
-                .any(|name| name.rsplit('.').next() == Some(&chunk.name));
+            let goes = matches!(chunk.kind, ChunkKind::Function { .. })
+                && mentions(&removals, &chunk.name);
             let near: Vec<(&str, String)> = if is_change && !goes {
                 let called = graph.callees(&chunk.id).into_iter();
                 let file = called.filter_map(|edge| graph.module(edge.to_module));

@@ -143,7 +143,7 @@ fn outcome(name: &str, arguments: &str) -> String {
         output: format!("{name} done"),
         accesses: Vec::new(),
         changes: writes.then_some(change).into_iter().collect(),
-        verdict: writes.then_some(Verdict { steps: vec![step] }),
+        verdict: (writes || name == "verify").then_some(Verdict { steps: vec![step] }),
     };
     serde_json::to_string(&outcome).unwrap()
 }
@@ -411,7 +411,7 @@ async fn without_tools_the_files_of_an_answer_are_one_change_and_its_verdict_is_
     let code = marked("lib/cart.ex", &FILES[0].1.replace("total", "sum"));
     let test = marked(
         "test/cart_test.exs",
-        "test \"sums\", do: assert(Cart.sum([]) == 0)",
+        &FILES[1].1.replace("Case", "Case, async: true"),
     );
     let story =
         ask_without_tools("Rename Cart.total/1 to sum/1.", &[&(code.clone() + &test)]).await;
@@ -451,4 +451,13 @@ async fn without_tools_a_function_of_another_name_is_not_what_was_asked_for() {
         .map(|name| marked("lib/cart.ex", &format!("def {name}(it), do: it == []")));
     let story = ask_without_tools("Add a function empty?/1.", &[&wrong, &right]).await;
     assert_eq!((story.asked, story.run.len()), (2, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_tools_a_repair_of_another_file_does_not_hide_a_failure() {
+    let first = marked("lib/cart.ex", "def count(_), do: broken()");
+    let second = marked("test/cart_test.exs", "test \"counts\", do: :ok");
+    let story = ask_without_tools("Add count/1.", &[&first, &second]).await;
+    assert_eq!(story.run, ["write_file", "write_file", "verify"]);
+    assert_eq!((story.end, story.asked), (TurnEnd::Completed, 2));
 }
