@@ -13,6 +13,8 @@ pub(super) fn run(invocation: &Invocation, node: String) -> Result<Exit, Error> 
     invocation.call(async |client| Ok(client.release_budgets(request).await?))?;
     let document = json!({"released": node});
     let output = &invocation.output;
-    output.either(&document, |_| format!("released the budgets that {node} held"))?;
+    output.either(&document, |_| {
+        format!("released the budgets that {node} held")
+    })?;
     Ok(Exit::Done)
 }
