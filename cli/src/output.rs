@@ -1,6 +1,6 @@
 //! The only place that prints: results on stdout, everything else on stderr.
 //!
-//! A served request prints nothing: what it says travels to its client as a [`Reply`].
+//! A served request prints nothing: what it says travels to its client as a [`Responder`].
 //!
 //! Text that came from a model, a file or the network passes [`printable`] first, so that it cannot drive the
 //! terminal. A reader that goes away ends the program normally.
@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::theme::Theme;
 use indicatif::{ProgressBar, ProgressStyle};
-use reply::Reply;
+use reply::Responder;
 use serde::Serialize;
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -38,7 +38,7 @@ pub(crate) struct Output {
     /// The spinner while something is going on; ends with [`Output::rest`].
     spinner: RefCell<Option<ProgressBar>>,
     /// Where everything goes instead, while a client is served.
-    reply: Option<Reply>,
+    reply: Option<Responder>,
 }
 
 impl Output {
@@ -62,7 +62,7 @@ impl Output {
     }
 
     /// Says everything to a client, as JSON; with `text` also as a person reads it, in colour or not.
-    pub(crate) fn served(reply: Reply, text: bool, color: bool) -> Self {
+    pub(crate) fn served(reply: Responder, text: bool, color: bool) -> Self {
         let theme = Theme { enabled: color };
         Self {
             json: true,

@@ -11,7 +11,7 @@ use crate::environment::Environment;
 use crate::error::Error;
 use crate::invocation::Invocation;
 use crate::output::Output;
-use crate::output::reply::{Reply, WriteLine};
+use crate::output::reply::{Responder, WriteLine};
 pub(crate) use in_flight::{InFlight, REQUESTS_MAX};
 use serde_json::Value;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -64,7 +64,7 @@ impl Requests {
         };
         let environment = self.environment.clone();
         let work = move || {
-            let reply = Reply::new(id, write);
+            let reply = Responder::new(id, write);
             let invocation = Invocation {
                 environment,
                 global,

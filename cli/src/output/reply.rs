@@ -11,8 +11,8 @@ use std::sync::Arc;
 /// Takes one line without its newline, from any thread. The lines of one caller keep their order.
 pub(crate) type WriteLine = Arc<dyn Fn(&str) -> Result<(), Error> + Send + Sync>;
 
-/// The answer to one request; ends with [`Reply::end`].
-pub(crate) struct Reply {
+/// The answer to one request; ends with [`Responder::end`].
+pub(crate) struct Responder {
     id: Value,
     write: WriteLine,
     /// What the last line will carry.
@@ -22,7 +22,7 @@ pub(crate) struct Reply {
     text: RefCell<String>,
 }
 
-impl Reply {
+impl Responder {
     pub(crate) fn new(id: Value, write: WriteLine) -> Self {
         Self {
             id,
@@ -80,7 +80,7 @@ impl Reply {
     }
 }
 
-impl fmt::Debug for Reply {
+impl fmt::Debug for Responder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Reply")
             .field("id", &self.id)

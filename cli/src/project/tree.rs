@@ -68,10 +68,10 @@ pub(crate) struct Skipped {
 /// What is known of files that did not change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct Hashes(HashMap<String, Known>);
+pub(crate) struct Hashes(HashMap<String, CachedHash>);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Known {
+struct CachedHash {
     changed_ns: i64,
     size_bytes: u64,
     inode: u64,
@@ -200,10 +200,14 @@ fn check_size(metadata: &Metadata) -> Result<(), String> {
 }
 
 /// The hash of a file, from memory when size, time and inode are unchanged. True: too fresh to be remembered.
-fn hash_of(place: &Path, known: Option<&Known>, now_ns: i64) -> Result<(Known, bool), String> {
+fn hash_of(
+    place: &Path,
+    known: Option<&CachedHash>,
+    now_ns: i64,
+) -> Result<(CachedHash, bool), String> {
     let metadata = fs::symlink_metadata(place).map_err(|error| error.to_string())?;
     check_size(&metadata)?;
-    let mut entry = Known {
+    let mut entry = CachedHash {
         changed_ns: metadata
             .mtime()
             .saturating_mul(1_000_000_000)

@@ -11,14 +11,14 @@ pub(in super::super) const OTHERS: &str = "others";
 
 /// Several modules, or one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(in super::super) struct Group {
+pub(in super::super) struct Namespace {
     /// `Shop.Cart.*`, or the name of the only module.
     pub(in super::super) name: String,
     pub(in super::super) members: Vec<usize>,
 }
 
 /// Makes at most `max` groups of the named modules; `arrows` tell which are connected most.
-pub(in super::super) fn groups(names: &[&str], arrows: &[Arrow], max: usize) -> Vec<Group> {
+pub(in super::super) fn groups(names: &[&str], arrows: &[Arrow], max: usize) -> Vec<Namespace> {
     let mut groups: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (module, name) in names.iter().enumerate() {
         groups.entry(name).or_default().push(module);
@@ -47,11 +47,11 @@ pub(in super::super) fn groups(names: &[&str], arrows: &[Arrow], max: usize) -> 
             [only] => names[*only].to_owned(),
             _ => format!("{name}.*"),
         };
-        found.push(Group { name, members });
+        found.push(Namespace { name, members });
     }
     if !others.is_empty() {
         others.sort_unstable();
-        found.push(Group {
+        found.push(Namespace {
             name: OTHERS.to_owned(),
             members: others,
         });
@@ -122,7 +122,7 @@ fn rest<'a>(
 }
 
 /// The arrows between groups.
-pub(in super::super) fn between(groups: &[Group], arrows: &[Arrow]) -> Vec<Arrow> {
+pub(in super::super) fn between(groups: &[Namespace], arrows: &[Arrow]) -> Vec<Arrow> {
     let mut group_of = BTreeMap::new();
     for (group, members) in groups.iter().map(|group| &group.members).enumerate() {
         group_of.extend(members.iter().map(|member| (*member, group)));

@@ -3,7 +3,7 @@
 use super::cycles;
 use super::listing::Listing;
 use crate::commands::analyze_code::dependency_diagram::collapse_namespaces::{
-    Group, between, groups,
+    Namespace, between, groups,
 };
 use crate::commands::analyze_code::dependency_diagram::cycles::{named, parts};
 use crate::commands::analyze_code::dependency_diagram::{Arrow, Node, Picture};
@@ -157,7 +157,7 @@ impl<'a> DependencySection<'a> {
     }
 
     /// What each joined box stands for.
-    fn members(&self, groups: &[Group]) -> String {
+    fn members(&self, groups: &[Namespace]) -> String {
         let joined = groups
             .iter()
             .enumerate()
