@@ -24,7 +24,7 @@ use crate::{
     access_log::AccessLog,
     content_store::Contents,
     error::{Error, Result},
-    ledger::{CallKey, Intent, Known, Ledger},
+    ledger::{CallKey, CallRecord, Intent, Ledger},
     lock::Lock,
     output::bounded,
     path::WorkspacePath,
@@ -155,35 +155,37 @@ impl Executor {
         let key = CallKey::new(&call.call_id, &call.name, &call.arguments);
         let _call = Lock::wait(&self.call_lock(&key))?;
         let outcome = match self.ledger.look_up(&key)? {
-            Known::Answered(outcome) => return Ok(*outcome),
-            Known::OtherArguments => {
+            CallRecord::Answered(outcome) => return Ok(*outcome),
+            CallRecord::OtherArguments => {
                 return Err(Error::CallIdReused {
                     call_id: call.call_id.clone(),
                 });
             }
-            Known::Forgotten => {
+            CallRecord::Forgotten => {
                 return Err(Error::Forgotten {
                     call_id: call.call_id.clone(),
                 });
             }
-            Known::Nothing => self.carry_out(call, &key)?,
-            Known::Intended(Intent::Command { repeatable: true }) => self.carry_out(call, &key)?,
-            Known::Intended(Intent::Command { repeatable: false }) => OutcomeBuilder::error(
+            CallRecord::Nothing => self.carry_out(call, &key)?,
+            CallRecord::Intended(Intent::Command { repeatable: true }) => {
+                self.carry_out(call, &key)?
+            }
+            CallRecord::Intended(Intent::Command { repeatable: false }) => OutcomeBuilder::error(
                 &Error::Interrupted {
                     call_id: call.call_id.clone(),
                 },
                 AccessLog::default(),
             ),
-            Known::Intended(intent @ Intent::Write { .. }) => {
+            CallRecord::Intended(intent @ Intent::Write { .. }) => {
                 let lock = Lock::wait(&self.tree_lock())?;
                 self.complete_write(&key, &intent, &lock)?;
                 drop(lock);
                 match self.ledger.look_up(&key)? {
-                    Known::Answered(outcome) => return Ok(*outcome),
+                    CallRecord::Answered(outcome) => return Ok(*outcome),
                     _ => self.conclude_again(call, &key, &intent)?,
                 }
             }
-            Known::Applied(intent) => self.conclude_again(call, &key, &intent)?,
+            CallRecord::Applied(intent) => self.conclude_again(call, &key, &intent)?,
         };
         self.ledger.answer(&key, &outcome)?;
         Ok(outcome)

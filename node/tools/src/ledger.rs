@@ -79,7 +79,7 @@ impl CallKey {
 
 /// What the ledger knows of a call.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Known {
+pub(crate) enum CallRecord {
     Nothing,
     OtherArguments,
     Intended(Intent),
@@ -123,19 +123,21 @@ impl Ledger {
     }
 
     /// Looks a call up.
-    pub(crate) fn look_up(&self, key: &CallKey) -> Result<Known> {
+    pub(crate) fn look_up(&self, key: &CallKey) -> Result<CallRecord> {
         self.synced(|index| {
             let Some(entry) = index.entries.get(&key.id) else {
-                return Ok(Known::Nothing);
+                return Ok(CallRecord::Nothing);
             };
             if entry.arguments != key.arguments {
-                return Ok(Known::OtherArguments);
+                return Ok(CallRecord::OtherArguments);
             }
             Ok(match &entry.slot {
-                CallStage::Forgotten => Known::Forgotten,
-                CallStage::Intended(spot) => Known::Intended(self.load(index, *spot)?),
-                CallStage::Applied(spot) => Known::Applied(self.load(index, *spot)?),
-                CallStage::Answered(spot) => Known::Answered(Box::new(self.load(index, *spot)?)),
+                CallStage::Forgotten => CallRecord::Forgotten,
+                CallStage::Intended(spot) => CallRecord::Intended(self.load(index, *spot)?),
+                CallStage::Applied(spot) => CallRecord::Applied(self.load(index, *spot)?),
+                CallStage::Answered(spot) => {
+                    CallRecord::Answered(Box::new(self.load(index, *spot)?))
+                }
             })
         })
     }

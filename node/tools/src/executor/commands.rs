@@ -22,7 +22,7 @@ use crate::{
     path::WorkspacePath,
     sandbox::Finished,
 };
-use effects::Snapshot;
+use effects::Sources;
 use jobs::Start;
 
 /// Time a command gets unless the call says otherwise.
@@ -76,7 +76,7 @@ impl Executor {
                 .get(1)
                 .is_some_and(|task| REPEATABLE_TASKS.contains(&task.as_str()));
         self.ledger.intend(key, &Intent::Command { repeatable })?;
-        let before = Snapshot::take(self.workspace.project());
+        let before = Sources::take(self.workspace.project());
         let finished = self.run_checked(&wanted, &program);
         Ok(match finished {
             Ok(finished) => {

@@ -6,7 +6,7 @@ use super::Executor;
 use crate::{
     ToolCall, ToolOutcome,
     error::Result,
-    ledger::{CallKey, IntendedFile, Intent, Known},
+    ledger::{CallKey, CallRecord, IntendedFile, Intent},
     lock::Lock,
 };
 
@@ -76,8 +76,8 @@ impl Executor {
             return Ok(None);
         };
         let outcome = match self.ledger.look_up(&key)? {
-            Known::Answered(outcome) => return Ok(Some(*outcome)),
-            Known::Applied(intent) => self.conclude_unverified(&intent),
+            CallRecord::Answered(outcome) => return Ok(Some(*outcome)),
+            CallRecord::Applied(intent) => self.conclude_unverified(&intent),
             _ => return Ok(None),
         };
         self.ledger.answer(&key, &outcome)?;

@@ -17,9 +17,9 @@ fn key(id: &str) -> CallKey {
     CallKey::new(id, "read_file", "{}")
 }
 
-fn answered(known: Known) -> String {
+fn answered(known: CallRecord) -> String {
     match known {
-        Known::Answered(outcome) => outcome.output,
+        CallRecord::Answered(outcome) => outcome.output,
         other => panic!("{other:?}"),
     }
 }
@@ -28,10 +28,13 @@ fn answered(known: Known) -> String {
 fn answers_survive_a_restart_and_other_arguments_are_noticed() {
     let state = tempfile::tempdir().unwrap();
     let ledger = Ledger::open(state.path()).unwrap();
-    assert_eq!(ledger.look_up(&key("1")).unwrap(), Known::Nothing);
+    assert_eq!(ledger.look_up(&key("1")).unwrap(), CallRecord::Nothing);
     let intent = Intent::Command { repeatable: true };
     ledger.intend(&key("1"), &intent).unwrap();
-    assert_eq!(ledger.look_up(&key("1")).unwrap(), Known::Intended(intent));
+    assert_eq!(
+        ledger.look_up(&key("1")).unwrap(),
+        CallRecord::Intended(intent)
+    );
     ledger.answer(&key("1"), &outcome("one\ntwo é")).unwrap();
     drop(ledger);
     let ledger = Ledger::open(state.path()).unwrap();
@@ -40,7 +43,7 @@ fn answers_survive_a_restart_and_other_arguments_are_noticed() {
         ledger
             .look_up(&CallKey::new("1", "read_file", "{ }"))
             .unwrap(),
-        Known::OtherArguments
+        CallRecord::OtherArguments
     );
 }
 
@@ -59,7 +62,7 @@ fn a_torn_tail_is_cut_at_every_byte() {
         assert_eq!(answered(ledger.look_up(&key("1")).unwrap()), "kept");
         assert_eq!(
             ledger.look_up(&key("2")).unwrap(),
-            Known::Nothing,
+            CallRecord::Nothing,
             "at {length}"
         );
         ledger.answer(&key("3"), &outcome("after")).unwrap();
@@ -121,7 +124,7 @@ fn rotation_forgets_texts_but_not_ids() {
     }
     drop(ledger);
     let ledger = Ledger::with_segment_size(state.path(), 2_000).unwrap();
-    assert_eq!(ledger.look_up(&key("0")).unwrap(), Known::Forgotten);
+    assert_eq!(ledger.look_up(&key("0")).unwrap(), CallRecord::Forgotten);
     assert_eq!(answered(ledger.look_up(&key("59")).unwrap()).len(), 100);
     assert!(
         state

@@ -19,7 +19,7 @@ const BYTES_MAX: usize = 64 << 20;
 const CHANGED_BYTES_MAX: usize = 2 << 20;
 
 /// The sources at one moment.
-pub(super) struct Snapshot {
+pub(super) struct Sources {
     texts: BTreeMap<WorkspacePath, String>,
     complete: bool,
     has_git: bool,
@@ -33,7 +33,7 @@ pub(super) struct Effects {
     made_git: bool,
 }
 
-impl Snapshot {
+impl Sources {
     /// Reads all sources that are text.
     pub(super) fn take(root: &Root) -> Self {
         let mut snapshot = Self {
