@@ -98,8 +98,7 @@ fn names_come_from_the_field() -> Result<()> {
 fn a_type_name_stands_for_at_most_two_things() -> Result<()> {
     const USUAL: [&str; 5] = ["Error", "Config", "State", "Reader", "Writer"];
     let is_product = |name: &&String| {
-        let mut parts = name.split(['/', '.']);
-        !parts.any(|part| ["tests", "chaos", "examples"].contains(&part))
+        !is_test_code(name) && !name.starts_with("chaos/") && !name.contains("/examples/")
     };
     let mut files: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for name in rust_files()?.iter().filter(is_product) {
