@@ -3,7 +3,7 @@
 use aiex_reading::parse_head;
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::splice::{Splice, apply};
-use aiex_syntax::{argument_nodes, call_name, do_block, operand, parse, slice, statements};
+use aiex_syntax::{argument_nodes, call_name, do_block, named_children, operand, parse, slice};
 use std::ops::Range;
 use tree_sitter::Node;
 
@@ -45,10 +45,10 @@ pub fn merge_definitions(file: &str, excerpt: &str) -> Option<String> {
         return None;
     }
     let is_module = |node: &Node<'_>, text| call_name(*node, text) == Some("defmodule");
-    let is_framed = statements(new.root())
+    let is_framed = named_children(new.root())
         .iter()
         .any(|node| is_module(node, excerpt));
-    let into = match statements(old.root())[..] {
+    let into = match named_children(old.root())[..] {
         _ if is_framed => old.root(),
         [only] if is_module(&only, file) => do_block(only)?,
         _ => return None,
@@ -194,7 +194,7 @@ fn indentation(definition: &Definition<'_>) -> String {
 fn definitions<'t>(block: Node<'t>, text: &'t str) -> Vec<Definition<'t>> {
     let mut found: Vec<Definition<'t>> = Vec::new();
     let mut annotations = Vec::new();
-    for node in statements(block) {
+    for node in named_children(block) {
         if let Some(name) = attribute(node, text).filter(|name| ANNOTATIONS.contains(name)) {
             annotations.push((name, node));
             continue;

@@ -75,7 +75,14 @@ impl ScriptedModel {
             message.role == Role::User
                 && matches!(message.content.first(), Some(ContentBlock::Text { .. }))
         };
-        let begins = request.messages.iter().rposition(is_prompt).unwrap_or(0);
+        // without tools results are texts, too: such a script counts from the first request
+        let counts_all = request.tools.is_empty() && !request.system.is_empty();
+        let begins = request
+            .messages
+            .iter()
+            .rposition(is_prompt)
+            .filter(|_| !counts_all)
+            .unwrap_or(0);
         let answers = request.messages[begins..].iter();
         let nth = answers
             .filter(|message| message.role == Role::Assistant)
