@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use crate::{
-    blob_repair, disk_maintenance, local_node::LocalNode,
+    Config, blob_repair, disk_maintenance, local_node::LocalNode,
     membership_reconciler::MembershipReconciler, placement_loop, quota,
     replica_reconciler::ReplicaReconciler,
 };
@@ -14,7 +14,7 @@ use crate::{
 pub(crate) type BackgroundTasks = JoinSet<()>;
 
 /// Starts the background tasks; some of them only for a node with peers.
-pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>) -> BackgroundTasks {
+pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>, config: &Config) -> BackgroundTasks {
     let mut tasks = JoinSet::new();
     tasks.spawn(placement_loop::watch_table_changes(Arc::clone(local)));
     tasks.spawn(quota::watch_limits(Arc::clone(local)));
@@ -27,6 +27,13 @@ pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>) -> BackgroundTasks 
         tasks.spawn(ReplicaReconciler::new(Arc::clone(local)).run());
         tasks.spawn(MembershipReconciler::new(Arc::clone(local)).run());
         tasks.spawn(blob_repair::repair_blobs(Arc::clone(local)));
+    }
+    if config
+        .peers
+        .as_ref()
+        .is_some_and(|peers| peers.founder.is_some())
+    {
+        tasks.spawn(placement_loop::replace_predecessors(Arc::clone(local)));
     }
     tasks
 }

@@ -88,6 +88,9 @@ pub struct PeerSettings {
     pub security: PeerSecurity,
     /// Peer addresses of members, `host:port`. An empty data directory joins their cluster; without any it founds one.
     pub join: Vec<String>,
+    /// The peer address of the one node that founds the cluster, once all others in `join` say that they have none. With it
+    /// addresses count as names: a new node takes the place of a silent member of the same address.
+    pub founder: Option<String>,
     /// What every node of the cluster must have beside the table.
     pub keys: Arc<dyn ClusterKeys>,
 }

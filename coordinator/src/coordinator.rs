@@ -65,7 +65,7 @@ impl Coordinator {
         }
         // Known before the first request comes.
         quota::refresh_limits(&local).await?;
-        let background_tasks = spawn_background_tasks(&local);
+        let background_tasks = spawn_background_tasks(&local, &config);
         let shards = local.table().shard_count();
         tracing::info!(node = %local.node, cluster = %local.cluster, shards, "groups started");
         let handle = Handle::new(local);

@@ -1,9 +1,12 @@
 //! Joins a cluster: a node with an empty data directory asks the members until one admits it.
+//!
+//! Where all nodes have the same settings, the founder asks too, and founds a cluster only when every other node has said
+//! that it has none. Silence is no such answer, so a founder that lost its disk never makes a second cluster.
 
 use std::{io, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
-use aiex_consensus::{Error as AskError, ask_member};
-use aiex_placement::NodeFacts;
+use aiex_consensus::{Error as AskError, HandlerFuture, PeerRequestHandler, ask_member};
+use aiex_placement::{NodeFacts, NodeId};
 use bytes::Bytes;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -27,8 +30,24 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// A hint for the operator of a node that no member admits.
 pub const JOIN_HINT: &str = "check that cluster.join names a running member and that all nodes have the same secret (docs/operations.md)";
 
+/// The refusal of a node with an empty data directory. Part of the protocol, as a text that older nodes can read.
+const NO_CLUSTER: &str = "it has no cluster yet";
+
+/// Answers on the peer port while the data directory is empty.
+pub(crate) struct NoCluster;
+
+impl PeerRequestHandler for NoCluster {
+    fn handle(&self, _: Option<NodeId>, _: Bytes) -> HandlerFuture<'_> {
+        let reason = NO_CLUSTER.to_owned();
+        let refusal = PeerResponse::Refused(PeerError::Unavailable { reason });
+        Box::pin(async move { Ok(encode(&refusal, &[])) })
+    }
+}
+
 /// Why a member refuses this node.
 enum JoinRefusal {
+    /// It waits for a cluster, as this node does.
+    NoCluster,
     /// A later request may succeed.
     Retry(String),
     /// No request will succeed with this program and these settings.
@@ -58,7 +77,8 @@ async fn instance(directory: &Path) -> Result<[u8; 16], Error> {
     })
 }
 
-/// Asks the members in turn to admit this node, and stores the keys that come with the response.
+/// Asks the members in turn to admit this node, and stores the keys that come with the response. `None`: this
+/// node is the founder, and nobody has a cluster.
 ///
 /// # Errors
 /// [`Error::NotAdmitted`] with what each of them said last: after two minutes, or at once when asking again changes nothing.
@@ -66,33 +86,44 @@ pub(crate) async fn ask(
     settings: &PeerSettings,
     directory: &Path,
     facts: &NodeFacts,
-) -> Result<JoinResponse, Error> {
+) -> Result<Option<JoinResponse>, Error> {
     let (instance, facts) = (instance(directory).await?, facts.clone());
     let own = facts.peer_address.clone();
     let request = encode(&PeerRequest::Admit { instance, facts }, &[]);
-    let until = Instant::now() + ASK_FOR;
+    // Founding needs all nodes at once, however late the last one comes.
+    let until = settings.founder.is_none().then(|| Instant::now() + ASK_FOR);
     let mut told: Option<(String, Instant)> = None;
     loop {
         let (mut said, mut is_final) = (Vec::new(), true);
+        let mut may_found = settings.founder.as_ref() == Some(&own);
         for member in &settings.join {
-            match ask_member_to_join(settings, member, &own, request.clone()).await {
-                Ok(admitted) => return accept(settings, member, &own, admitted).await,
-                Err(declined) => {
-                    is_final &= matches!(declined, JoinRefusal::Final(_));
-                    let (JoinRefusal::Retry(reason) | JoinRefusal::Final(reason)) = declined;
-                    said.push(format!("{member}: {reason}"));
-                }
-            }
+            let refusal = match ask_member_to_join(settings, member, &own, request.clone()).await {
+                Ok(admitted) => return accept(settings, member, &own, admitted).await.map(Some),
+                Err(refusal) => refusal,
+            };
+            is_final &= matches!(refusal, JoinRefusal::Final(_));
+            may_found &= *member == own || matches!(refusal, JoinRefusal::NoCluster);
+            let reason = match &refusal {
+                JoinRefusal::NoCluster => NO_CLUSTER,
+                JoinRefusal::Retry(reason) | JoinRefusal::Final(reason) => reason,
+            };
+            said.push(format!("{member}: {reason}"));
+        }
+        if may_found {
+            tracing::info!("no other node has a cluster: founding one");
+            return Ok(None);
         }
         let (reasons, now) = (said.join("; "), Instant::now());
-        if is_final || now >= until {
+        if is_final || until.is_some_and(|until| now >= until) {
             return Err(Error::NotAdmitted { reasons });
         }
         let is_news =
             |(known, at): &(String, Instant)| *known != reasons || now >= *at + TELL_EVERY;
         if told.as_ref().is_none_or(is_news) {
-            let minutes = ASK_FOR.as_secs() / 60;
-            tracing::warn!(%reasons, hint = JOIN_HINT, "not admitted yet; asking again for {minutes} minutes");
+            let limit = until.map_or_else(String::new, |_| {
+                format!(" for {} minutes", ASK_FOR.as_secs() / 60)
+            });
+            tracing::warn!(%reasons, hint = JOIN_HINT, "not admitted yet; asking again{limit}");
             told = Some((reasons, now));
         }
         tokio::time::sleep(RETRY_PAUSE).await;
@@ -142,6 +173,11 @@ async fn ask_member_to_join(
         Some((PeerResponse::Admitted(admitted), _)) => Ok(*admitted),
         Some((PeerResponse::Refused(PeerError::Failed { reason }), _)) => {
             Err(JoinRefusal::Final(reason))
+        }
+        Some((PeerResponse::Refused(PeerError::Unavailable { reason }), _))
+            if reason == NO_CLUSTER =>
+        {
+            Err(JoinRefusal::NoCluster)
         }
         Some((PeerResponse::Refused(refusal), _)) => {
             Err(JoinRefusal::Retry(Error::from(refusal).to_string()))

@@ -30,6 +30,8 @@ use crate::{
 const DECIDE_EVERY: Duration = Duration::from_millis(500);
 /// Longest wait for one node's report; a node without one is left out.
 const REPORT_LIMIT: Duration = Duration::from_millis(800);
+/// Time between two looks at a member that had this node's address.
+const PREDECESSOR_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Follows the table in this node's replica of the metadata. Runs until it is dropped or the group stops.
 pub(crate) async fn watch_table_changes(local: Arc<LocalNode>) {
@@ -78,6 +80,32 @@ async fn announce(local: &Arc<LocalNode>) -> Result<(), Error> {
     }
 }
 
+/// Decommissions the silent members whose address this node has now: their disk is lost. Ends when none is left.
+pub(crate) async fn replace_predecessors(local: Arc<LocalNode>) {
+    loop {
+        // Gossip gets the time to hear of one that is alive after all.
+        tokio::time::sleep(PREDECESSOR_PATIENCE).await;
+        let table = local.table();
+        let Some(lost) = table
+            .predecessors(local.node)
+            .find(|it| it.state == NodeState::Up)
+        else {
+            return;
+        };
+        if local.liveness().get(&lost.id) == Some(&Liveness::Alive) {
+            continue;
+        }
+        match local.change_table(|table| table.leaving(lost.id)).await {
+            Ok(_) => {
+                tracing::warn!(lost = %lost.id, "replacing the silent member that had this address");
+            }
+            Err(error) => {
+                tracing::info!(lost = %lost.id, %error, "could not decommission a lost member; retrying");
+            }
+        }
+    }
+}
+
 async fn decide(local: &Arc<LocalNode>) -> Result<(), Error> {
     let reports = local.reports().await;
     let table = local.table();
@@ -107,9 +135,18 @@ fn observe(local: &LocalNode, reports: &[NodeReport]) -> Observations {
             }
         }
     }
+    // A node that leaves still needs the metadata group until it has heard that it holds nothing.
+    let epoch = local.table().epoch;
+    let mut metadata_voters = local.metadata_voters();
+    metadata_voters.extend(
+        reports
+            .iter()
+            .filter(|it| it.epoch < epoch)
+            .map(|it| it.node),
+    );
     Observations {
         liveness: local.liveness(),
-        metadata_voters: local.metadata_voters(),
+        metadata_voters,
         shards: shards
             .into_iter()
             .map(|(shard, (_, seen))| (shard, seen))

@@ -3,7 +3,7 @@
 //! An empty directory is filled by joining a cluster, when members are named, or by founding one. A crash on the way is
 //! harmless: the next start finds what is there and goes on.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 
 use aiex_consensus::{PeerConfig, PeerLink, PeerListener, StateMachine};
 use aiex_membership::{Environment, Readiness, Service, SystemClock, Timing, UdpTransport};
@@ -35,6 +35,8 @@ const FOUNDER: NodeId = NodeId(1);
 pub const FEATURE_LEVEL: u32 = 2;
 /// Longest that a founder waits for the groups that it has just made.
 const FOUND_TIMEOUT: Duration = Duration::from_secs(60);
+/// Longest wait for the connections of a node that had no cluster.
+const LINGER: Duration = Duration::from_secs(1);
 
 /// The peer port, bound before anything else: a taken port fails at once, and a new node must know its own address.
 pub(crate) struct PeerPort {
@@ -63,6 +65,30 @@ impl PeerPort {
             listener,
             address,
         })
+    }
+
+    /// Asks to be admitted, and meanwhile tells whoever asks that there is no cluster here.
+    async fn join_or_found(
+        &self,
+        directory: &Path,
+        facts: &NodeFacts,
+    ) -> Result<Option<JoinResponse>, Error> {
+        let listener = self.listener.try_clone().map_err(|e| Error::Port {
+            address: self.address.clone(),
+            reason: e.to_string(),
+        })?;
+        // Of no cluster and no node, so that every member's own connections are refused.
+        let nobody = PeerConfig {
+            cluster: [0; 16],
+            node: NodeId(0),
+            security: self.settings.security.clone(),
+        };
+        let link = PeerLink::start(nobody, listener)?;
+        link.set_request_handler(Arc::new(join::NoCluster));
+        let admitted = join::ask(&self.settings, directory, facts).await;
+        // It accepts nothing from now on; a connection that lingers holds nobody up.
+        let _ = tokio::time::timeout(LINGER, link.shutdown()).await;
+        admitted
     }
 
     /// Lets the groups of this node and those of others reach each other.
@@ -131,22 +157,23 @@ impl<'a> Startup<'a> {
 
     /// Finds out what an empty directory becomes: a member, a restored cluster or a new one.
     async fn fill_empty(&mut self) -> Result<(), Error> {
-        let settings = self.peer_port.as_ref().map(|peer_port| &peer_port.settings);
-        match (settings, self.config.restore.clone()) {
-            (_, Some(restore)) => {
-                let directory = self.config.data_dir.clone();
-                let checked = blocking(move || {
-                    let shards = restore.check()?;
-                    restore::begin(&directory)?;
-                    Ok::<_, Error>((restore, shards))
-                });
-                self.restored = Some(checked.await??);
+        let directory = self.config.data_dir.clone();
+        self.admitted = match &self.peer_port {
+            Some(port) if port.settings.founder.is_some() => {
+                port.join_or_found(&directory, &self.facts).await?
             }
-            (Some(settings), None) if !settings.join.is_empty() => {
-                let admitted = join::ask(settings, &self.config.data_dir, &self.facts);
-                self.admitted = Some(admitted.await?);
+            Some(port) if !port.settings.join.is_empty() && self.config.restore.is_none() => {
+                join::ask(&port.settings, &directory, &self.facts).await?
             }
-            _ => {}
+            _ => None,
+        };
+        if let (None, Some(restore)) = (&self.admitted, self.config.restore.clone()) {
+            let checked = blocking(move || {
+                let shards = restore.check()?;
+                restore::begin(&directory)?;
+                Ok::<_, Error>((restore, shards))
+            });
+            self.restored = Some(checked.await??);
         }
         Ok(())
     }
@@ -229,9 +256,16 @@ impl<'a> Startup<'a> {
         let present = present.filter(|node| node.state != NodeState::Tombstoned);
         let is_alone = present.count() <= 1;
         match &self.config.peers {
-            Some(settings) if !is_new && is_alone && !settings.join.is_empty() => Some(
-                "the data directory holds a cluster of this node alone, so cluster.join has no effect; to join another one, name an empty directory",
-            ),
+            Some(settings)
+                if !is_new
+                    && is_alone
+                    && !settings.join.is_empty()
+                    && settings.founder.is_none() =>
+            {
+                Some(
+                    "the data directory holds a cluster of this node alone, so cluster.join has no effect; to join another one, name an empty directory",
+                )
+            }
             None if !is_alone => Some(
                 "the data directory belongs to a member of a cluster, which finds the others with cluster.secret only",
             ),
@@ -279,7 +313,7 @@ impl<'a> Startup<'a> {
             (Some(admitted), _) => Ok(admitted.table),
             (None, Some(settings)) if !settings.join.is_empty() => {
                 let again = join::ask(settings, &self.config.data_dir, &self.facts).await?;
-                Ok(again.table)
+                again.map(|admitted| admitted.table).ok_or(Error::NoWayBack)
             }
             (None, _) => Err(Error::NoWayBack),
         }

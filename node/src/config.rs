@@ -64,6 +64,8 @@ pub(crate) struct ClusterConfig {
     pub(crate) secret: Option<String>,
     /// Peer addresses of members, host:port. An empty data directory joins their cluster; without any it founds one.
     pub(crate) join: Vec<String>,
+    /// The one of `join` that founds the cluster, once all others there say that they have none.
+    pub(crate) founder: Option<String>,
     /// address:port to listen on for other nodes.
     pub(crate) peer_address: String,
     /// host:port where other nodes reach it; absent: as it listens.
@@ -81,6 +83,7 @@ impl Default for ClusterConfig {
         Self {
             secret: None,
             join: Vec::new(),
+            founder: None,
             peer_address: "127.0.0.1:7401".to_owned(),
             peer_advertise: None,
             gossip_address: "127.0.0.1:7402".to_owned(),
@@ -142,6 +145,15 @@ impl Config {
             return Err(ConfigError {
                 message: "cluster.join is set, but cluster.secret is not".to_owned(),
                 hint: "give the node the secret that the members have, as file:PATH or env:NAME"
+                    .to_owned(),
+            });
+        }
+        if let Some(founder) = &self.cluster.founder
+            && !self.cluster.join.contains(founder)
+        {
+            return Err(ConfigError {
+                message: format!("cluster.founder = {founder:?} is not in cluster.join"),
+                hint: "list the peer addresses of all nodes in cluster.join, and name one of them"
                     .to_owned(),
             });
         }

@@ -38,6 +38,7 @@ pub(crate) fn peer_settings(
             server_name: certificates.server_name,
         }),
         join: config.join.clone(),
+        founder: config.founder.clone(),
         keys: Arc::new(MasterKeyFile(layout.master_key.clone())),
     }))
 }

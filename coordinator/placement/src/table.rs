@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Assignment, Error, NodeId, SLOT_COUNT, ShardId, Slot, slot_of};
+use crate::{Assignment, Error, NodeId, REPLICAS, SLOT_COUNT, ShardId, Slot, slot_of};
 
 mod change;
 
@@ -174,6 +174,31 @@ impl PlacementTable {
     /// Returns all nodes that ever joined, the tombstoned ones too.
     pub fn nodes(&self) -> &[NodeEntry] {
         &self.nodes
+    }
+
+    /// Returns the members that had the peer address of `node` before it joined.
+    pub fn predecessors(&self, node: NodeId) -> impl Iterator<Item = &NodeEntry> {
+        let address = self.node(node).map(|entry| &entry.facts.peer_address);
+        self.nodes.iter().filter(move |other| {
+            other.id < node
+                && other.state != NodeState::Tombstoned
+                && Some(&other.facts.peer_address) == address
+        })
+    }
+
+    /// Returns whether the cluster lacks copies that `node` can make up for: those of a predecessor, or of a shard that is
+    /// short of them.
+    pub fn awaits_copies(&self, node: NodeId) -> bool {
+        let is_short =
+            |shard: &ShardEntry| shard.holders.len() < REPLICAS && !shard.holders.contains(&node);
+        self.predecessors(node).next().is_some() || self.shards.iter().any(is_short)
+    }
+
+    /// Returns whether a shard is being copied to some node.
+    pub fn is_copying(&self) -> bool {
+        let is_copied =
+            |shard: &ShardEntry| shard.replicas.iter().any(|it| !shard.holders.contains(it));
+        self.shards.iter().any(is_copied)
     }
 
     /// Returns whether a shard is on `node`, or should be.

@@ -16,7 +16,8 @@ impl Config {
                 ));
             }
         }
-        if args.restore.is_some() && !self.cluster.join.is_empty() {
+        if args.restore.is_some() && !self.cluster.join.is_empty() && self.cluster.founder.is_none()
+        {
             let why = "--restore makes a new cluster, and joins none";
             told.push(format!("cluster.join has no effect: {why}"));
         }

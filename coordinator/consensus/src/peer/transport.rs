@@ -3,6 +3,7 @@
 use std::{
     fmt, io,
     net::SocketAddr,
+    os::fd::AsFd as _,
     pin::Pin,
     task::{Context, Poll},
 };
@@ -49,6 +50,20 @@ impl From<TcpListener> for PeerListener {
 }
 
 impl PeerListener {
+    /// Returns a second handle on the same port, which stays bound until both are dropped.
+    ///
+    /// # Errors
+    /// What the machine says; a simulated port has one handle only.
+    pub fn try_clone(&self) -> io::Result<Self> {
+        match self {
+            Self::Tcp(listener) => {
+                let socket = listener.as_fd().try_clone_to_owned()?;
+                TcpListener::from_std(socket.into()).map(Self::Tcp)
+            }
+            Self::Simulated(..) => Err(io::ErrorKind::Unsupported.into()),
+        }
+    }
+
     /// Returns where it listens, its real port included.
     ///
     /// # Errors
