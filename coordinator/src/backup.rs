@@ -3,12 +3,16 @@
 //! Each group is copied as it was at one moment, and after it the large values that it may name. The parts are `length u32
 //! LE ‖ head ‖ value`; the last one holds the BLAKE3 hash of all before it. [`crate::restore`] makes a new cluster of it.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use aiex_consensus::StateReader;
-use aiex_placement::ShardId;
-use aiex_storage::{BlobHash, GroupId, state::encode_chunk};
+use aiex_placement::{NodeId, ShardId};
+use aiex_storage::{BlobHash, BlobStore, GroupId, state::encode_chunk};
 use bytes::Bytes;
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
@@ -131,7 +135,8 @@ async fn write_state(
 ) -> Result<(), Error> {
     let (pages, mut ready) = mpsc::channel(PAGES_WAITING);
     let reading = local.read(group, move |state| send_pages(state, &pages));
-    let writing = async {
+    // It owns the pages, so that the reader ends when nobody takes the backup.
+    let writing = async move {
         while let Some(page) = ready.recv().await {
             writer.put(&BackupPart::Pairs, &page).await?;
         }
@@ -170,33 +175,44 @@ async fn write_blobs(
         .table()
         .shard(shard)
         .map(|entry| entry.holders.clone());
-    // A quorum has each of them, so one holder may lack some: all are asked.
-    let mut known = std::collections::BTreeSet::new();
-    for node in holders.unwrap_or_default() {
-        let mut after = None;
-        loop {
-            let page = if node == local.node {
-                let list = move |store: &aiex_storage::BlobStore| {
-                    store.list(GroupId(shard.0), after.map(BlobHash), HASHES_PAGE)
-                };
-                let page = local.on_disk(list).await?;
-                page.into_iter().map(|hash| hash.0).collect()
-            } else {
-                let request = PeerRequest::ListBlobs { shard, after };
-                match local.ask(node, &request, &[], RESPONSE_TIMEOUT).await {
-                    Ok((PeerResponse::Hashes(page), _)) => page,
-                    // The others have what this one has.
-                    _ => Vec::new(),
-                }
-            };
-            let Some(last) = page.last() else { break };
-            after = Some(*last);
-            known.extend(page);
-        }
+    let holders = holders.unwrap_or_default();
+    // A majority has each blob, so any majority together has them all.
+    let lists = join_all(holders.iter().map(|node| list_blobs(local, shard, *node))).await;
+    let answers = lists.iter().flatten().count();
+    if 2 * answers <= holders.len() {
+        return Err(Error::Unavailable {
+            reason: format!("too few copies of shard {shard} answer for a complete backup"),
+        });
     }
+    let known: BTreeSet<_> = lists.into_iter().flatten().flatten().collect();
     for hash in known {
         let packed = local.packed_blob(shard, BlobHash(hash)).await?;
         writer.put(&BackupPart::Blob { hash }, &packed).await?;
     }
     Ok(())
+}
+
+/// Returns all blobs of `shard` on `node`, or `None` when it does not tell them all.
+async fn list_blobs(local: &Arc<LocalNode>, shard: ShardId, node: NodeId) -> Option<Vec<[u8; 32]>> {
+    let mut hashes = Vec::new();
+    loop {
+        let after = hashes.last().copied();
+        let page: Vec<_> = if node == local.node {
+            let list = move |store: &BlobStore| {
+                store.list(GroupId(shard.0), after.map(BlobHash), HASHES_PAGE)
+            };
+            let page = local.on_disk(list).await.ok()?;
+            page.into_iter().map(|hash| hash.0).collect()
+        } else {
+            let request = PeerRequest::ListBlobs { shard, after };
+            match local.ask(node, &request, &[], RESPONSE_TIMEOUT).await {
+                Ok((PeerResponse::Hashes(page), _)) => page,
+                _ => return None,
+            }
+        };
+        if page.is_empty() {
+            return Some(hashes);
+        }
+        hashes.extend(page);
+    }
 }
