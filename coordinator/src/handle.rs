@@ -7,6 +7,7 @@ use std::{
 
 use aiex_consensus::{ClientChannel, ClientRoutes, Group, StateReader};
 use aiex_placement::{Liveness, NodeId, PlacementTable, ShardId};
+use aiex_storage::{BlobStore, DiskSpace};
 use bytes::Bytes;
 use tokio::sync::{mpsc, watch};
 use uuid::Uuid;
@@ -186,6 +187,14 @@ impl Handle {
     pub fn blobs(&self) -> Result<Blobs, Error> {
         let local = self.local()?;
         Ok(Blobs { local })
+    }
+
+    /// Returns how large and how full this node's disk is.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] when the disk does not say.
+    pub async fn disk_space(&self) -> Result<DiskSpace, Error> {
+        self.local()?.on_disk(BlobStore::disk_space).await
     }
 
     /// Returns the quota: limits of the whole cluster, and reservations under them.

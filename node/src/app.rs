@@ -4,15 +4,16 @@ use crate::args::Args;
 use crate::config::{Config, NodeConfig, is_everywhere};
 use crate::data_dir::DataDir;
 use crate::shutdown::{self, StopSignals};
-use crate::{first_token, membership, models, restore, tasks};
+use crate::{first_token, membership, models, restore, secrets, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
-use aiex_api::{Life, Readiness, Services, TokenDirectory};
+use aiex_api::{ClientTls, Life, Operations, Readiness, Services, TokenDirectory};
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Coordinator, Handle, Restore, shard_count};
 use aiex_journal::{SessionMachine, SessionStore};
 use aiex_security::MasterKey;
 use anyhow::Context as _;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -34,9 +35,8 @@ pub(crate) struct App {
     pub(crate) services: Arc<Services>,
     pub(crate) coordinator: Coordinator,
     pub(crate) client_port: JoinHandle<Result<(), aiex_api::Error>>,
-    pub(crate) operations_port: JoinHandle<Result<(), aiex_api::Error>>,
+    pub(crate) operations_port: OperationsPort,
     pub(crate) stop_clients: CancellationToken,
-    pub(crate) stop_operations: CancellationToken,
     pub(crate) telemetry: aiex_telemetry::Guard,
     pub(crate) shutdown_grace_ms: u64,
 }
@@ -44,7 +44,15 @@ pub(crate) struct App {
 /// The ports, bound before any work begins: a taken port is told at once.
 struct Ports {
     clients: TcpListener,
-    operations: TcpListener,
+    operations: OperationsPort,
+}
+
+/// Probes and metrics, which are answered from the first moment to the last.
+pub(crate) struct OperationsPort {
+    address: SocketAddr,
+    state: Operations,
+    pub(crate) task: JoinHandle<Result<(), aiex_api::Error>>,
+    pub(crate) stop: CancellationToken,
 }
 
 impl App {
@@ -56,10 +64,12 @@ impl App {
             .left_out(args)
             .iter()
             .for_each(|it| tracing::warn!("{it}"));
-        let ports = Ports::bind(&config.node).await?;
+        let ports = Ports::bind(&config.node, &telemetry).await?;
+        let client_tls = client_tls(&config.node)?;
+        let given = secrets::optional(config.cluster.first_token.as_deref(), secrets::first_token)?;
         let client_address = ports.clients_find(&config.node)?;
         let layout = DataDir::at(&config.node.data_dir);
-        let restore = restore::asked(args, &layout).await?;
+        let restore = restore::prepare(args, &config.cluster, &layout).await?;
         let (handle, coordinator) = start_coordinator(&config, &layout, &ports, restore).await?;
         let master_key = load_security(&layout.master_key).await?;
         let workspaces = open_context(&layout).await?;
@@ -73,10 +83,12 @@ impl App {
         let dependencies = Dependencies::new(config.agent, kept, ours, known, now)?;
         let agent = Agent::new(dependencies.naming_shards(shard_of(&handle)));
         let tokens = Arc::new(TokenDirectory::new(handle.clone(), clock));
+        let awaits_copies =
+            config.cluster.founder.is_some() && handle.table().awaits_copies(handle.node_id());
         // One that waits for the others, or for a slow disk, looks for the first token when it has them.
-        let is_whole = handle.ready(FIRST_LOOK).await.is_ok();
+        let is_whole = !awaits_copies && handle.ready(FIRST_LOOK).await.is_ok();
         if is_whole {
-            first_token::make(&tokens, args).await?;
+            first_token::make(&tokens, args, given.as_ref()).await?;
         }
         let services = Arc::new(Services {
             agent,
@@ -95,12 +107,13 @@ impl App {
             started,
             master_key: master_key_name,
             client_address,
+            client_tls,
         });
         tasks::keep_books(&services);
         let app = Self::serve(services, coordinator, ports, telemetry, &config.node)?;
         match is_whole {
             true => app.services.readiness.set(Life::Ready),
-            false => tasks::ready_when_whole(&app.services, args.clone()),
+            false => tasks::ready_when_whole(&app.services, args.clone(), given, awaits_copies),
         }
         tasks::collect_garbage(&app.services);
         if args.print_addresses {
@@ -116,16 +129,11 @@ impl App {
         telemetry: aiex_telemetry::Guard,
         config: &NodeConfig,
     ) -> anyhow::Result<Self> {
-        let (stop_clients, stop_operations) = (CancellationToken::new(), CancellationToken::new());
+        let stop_clients = CancellationToken::new();
         let addresses = ports.describe(&services.coordinator)?;
         let client_port =
             tasks::client_port(ports.clients, Arc::clone(&services), stop_clients.clone());
-        let operations_port = tasks::operations_port(
-            ports.operations,
-            services.readiness.clone(),
-            services.metrics.clone(),
-            stop_operations.clone(),
-        );
+        ports.operations.state.attach(&services);
         let (client, node) = (addresses["client"].as_str(), services.coordinator.node_id());
         tracing::info!(client, %node, "serving");
         Ok(Self {
@@ -133,9 +141,8 @@ impl App {
             services,
             coordinator,
             client_port,
-            operations_port,
+            operations_port: ports.operations,
             stop_clients,
-            stop_operations,
             telemetry,
             shutdown_grace_ms: config.shutdown_grace_ms,
         })
@@ -154,7 +161,7 @@ impl App {
                 return Err(reason).context("the node gives up, so that the others go on without it");
             }
             died = &mut self.client_port => ("the client port", died),
-            died = &mut self.operations_port => ("the operations port", died),
+            died = &mut self.operations_port.task => ("the operations port", died),
         };
         died.with_context(|| format!("{port} died"))??;
         anyhow::bail!("{port} stopped serving")
@@ -162,15 +169,27 @@ impl App {
 }
 
 impl Ports {
-    async fn bind(config: &NodeConfig) -> anyhow::Result<Self> {
+    async fn bind(config: &NodeConfig, telemetry: &aiex_telemetry::Guard) -> anyhow::Result<Self> {
         let bind = async |key: &str, address: &str| {
             TcpListener::bind(address)
                 .await
                 .with_context(|| format!("{key} = {address} cannot be used"))
         };
+        let clients = bind("node.client_address", &config.client_address).await?;
+        let listener = bind("node.operations_address", &config.operations_address).await?;
+        let (state, stop) = (
+            Operations::new(telemetry.metrics()),
+            CancellationToken::new(),
+        );
+        let operations = OperationsPort {
+            address: listener.local_addr()?,
+            task: tasks::operations_port(listener, state.clone(), stop.clone()),
+            state,
+            stop,
+        };
         Ok(Self {
-            clients: bind("node.client_address", &config.client_address).await?,
-            operations: bind("node.operations_address", &config.operations_address).await?,
+            clients,
+            operations,
         })
     }
 
@@ -189,7 +208,7 @@ impl Ports {
     fn describe(&self, handle: &Handle) -> anyhow::Result<serde_json::Value> {
         let mut addresses = serde_json::json!({
             "client": self.clients.local_addr()?.to_string(),
-            "operations": self.operations.local_addr()?.to_string(),
+            "operations": self.operations.address.to_string(),
         });
         if let Some((peer, gossip)) = handle.peer_addresses() {
             addresses["peer"] = peer.into();
@@ -210,6 +229,13 @@ fn install_telemetry(config: &Config) -> anyhow::Result<aiex_telemetry::Guard> {
     aiex_agent::describe_metrics();
     aiex_api::describe_metrics();
     Ok(guard)
+}
+
+fn client_tls(config: &NodeConfig) -> Result<Option<ClientTls>, aiex_api::Error> {
+    let files = config.tls_certificate.clone().zip(config.tls_key.clone());
+    files
+        .map(|(certificate, key)| ClientTls::load(certificate, key))
+        .transpose()
 }
 
 fn shard_of(handle: &Handle) -> aiex_agent::ShardOf {

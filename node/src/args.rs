@@ -43,12 +43,15 @@ pub(crate) struct Args {
     /// Name of the user the first token belongs to
     #[arg(long, value_name = "NAME", default_value = "admin")]
     pub(crate) bootstrap_user: String,
-    /// Make the new cluster of this backup when the data directory is empty
-    #[arg(long, value_name = "FILE", requires = "restore_key")]
+    /// Make the new cluster of this backup when the data directory is empty; of a folder, its newest
+    #[arg(long, value_name = "FILE")]
     pub(crate) restore: Option<PathBuf>,
     /// The master key of the cluster that the backup is from: keys/master.key of any of its nodes
     #[arg(long, value_name = "FILE", requires = "restore")]
     pub(crate) restore_key: Option<PathBuf>,
+    /// Leave when the backup is restored; fail when the data directory holds a cluster already
+    #[arg(long, requires = "restore")]
+    pub(crate) restore_only: bool,
     /// Check the configuration and leave
     #[arg(long)]
     pub(crate) check_config: bool,

@@ -11,8 +11,10 @@ use aiex_llm::SecretRef;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
-/// The setting that no cluster can keep: it is what makes one.
+// The secrets that no cluster can keep: they are what makes one.
 pub(crate) const SECRET_KEY: &str = "cluster.secret";
+pub(crate) const MASTER_KEY: &str = "cluster.master_key";
+pub(crate) const FIRST_TOKEN: &str = "cluster.first_token";
 
 /// Everything a node can be told. Each section belongs to the part of that name.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -35,6 +37,9 @@ pub(crate) struct NodeConfig {
     pub(crate) client_address: String,
     /// host:port where clients reach it; absent: as it listens, and nowhere when that is every address of the machine.
     pub(crate) client_advertise: Option<String>,
+    /// PEM files that make the client port speak TLS: the certificate with its chain, and its key.
+    pub(crate) tls_certificate: Option<PathBuf>,
+    pub(crate) tls_key: Option<PathBuf>,
     /// host:port for probes and metrics.
     pub(crate) operations_address: String,
     /// Nodes the cluster is planned for; decides the number of shards when the cluster is made.
@@ -49,6 +54,8 @@ impl Default for NodeConfig {
             data_dir: PathBuf::from("aiex-data"),
             client_address: "127.0.0.1:7400".to_owned(),
             client_advertise: None,
+            tls_certificate: None,
+            tls_key: None,
             operations_address: "127.0.0.1:7403".to_owned(),
             planned_nodes: 3,
             shutdown_grace_ms: 10_000,
@@ -62,6 +69,10 @@ impl Default for NodeConfig {
 pub(crate) struct ClusterConfig {
     /// What all nodes share and nobody else knows: env:NAME or file:PATH.
     pub(crate) secret: Option<String>,
+    /// The key that opens sessions and backups, as a reference; absent: the founder makes one.
+    pub(crate) master_key: Option<String>,
+    /// The first administrator's token, as a reference; taken when the cluster has no valid one.
+    pub(crate) first_token: Option<String>,
     /// Peer addresses of members, host:port. An empty data directory joins their cluster; without any it founds one.
     pub(crate) join: Vec<String>,
     /// The one of `join` that founds the cluster, once all others there say that they have none.
@@ -82,6 +93,8 @@ impl Default for ClusterConfig {
     fn default() -> Self {
         Self {
             secret: None,
+            master_key: None,
+            first_token: None,
             join: Vec::new(),
             founder: None,
             peer_address: "127.0.0.1:7401".to_owned(),
@@ -148,6 +161,12 @@ impl Config {
                     .to_owned(),
             });
         }
+        if self.node.tls_certificate.is_some() != self.node.tls_key.is_some() {
+            return Err(ConfigError {
+                message: "only one of node.tls_certificate and node.tls_key is set".to_owned(),
+                hint: "TLS needs both".to_owned(),
+            });
+        }
         if let Some(founder) = &self.cluster.founder
             && !self.cluster.join.contains(founder)
         {
@@ -171,12 +190,16 @@ impl Config {
         let providers = self.llm.provider.iter().enumerate();
         let keys = providers
             .map(|(index, provider)| (format!("llm.provider[{index}].key"), &provider.key));
-        let secret = (SECRET_KEY.to_owned(), &self.cluster.secret);
-        for (name, key) in keys.chain([secret]) {
+        let own = [
+            (SECRET_KEY, &self.cluster.secret),
+            (MASTER_KEY, &self.cluster.master_key),
+            (FIRST_TOKEN, &self.cluster.first_token),
+        ];
+        for (name, key) in keys.chain(own.map(|(name, key)| (name.to_owned(), key))) {
             let Some(key) = key else { continue };
             let checked = key.parse().and_then(|reference| match reference {
                 // known when the node serves, and then told to who calls the provider
-                SecretRef::Cluster(_) if name != SECRET_KEY => Ok(()),
+                SecretRef::Cluster(_) if name.starts_with("llm.") => Ok(()),
                 reference => resolve(&name, &reference),
             });
             checked.map_err(|why| ConfigError {
@@ -196,7 +219,12 @@ impl Config {
             .provider
             .iter_mut()
             .map(|provider| &mut provider.key);
-        for key in keys.chain([&mut shown.cluster.secret]) {
+        let cluster = &mut shown.cluster;
+        for key in keys.chain([
+            &mut cluster.secret,
+            &mut cluster.master_key,
+            &mut cluster.first_token,
+        ]) {
             if let Some(key) = key
                 && !["env:", "file:", "cluster:"]
                     .iter()

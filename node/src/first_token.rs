@@ -18,12 +18,27 @@ pub(crate) struct Unwritable {
     reason: String,
 }
 
-/// Makes the first token when nobody can enter the cluster and a file for it is named.
+/// When nobody can enter the cluster: takes the token that is `given`, or makes one if a file for it is named.
 ///
 /// # Errors
 /// [`Unwritable`], or the register's.
-pub(crate) async fn make(tokens: &TokenDirectory, args: &Args) -> anyhow::Result<()> {
-    let entrance = tokens.entrance().await?;
+pub(crate) async fn make(
+    tokens: &TokenDirectory,
+    args: &Args,
+    given: Option<&PresentedToken>,
+) -> anyhow::Result<()> {
+    let administrator = NewToken {
+        user: args.bootstrap_user.clone(),
+        roles: vec![AccessRole::Admin, AccessRole::Lead, AccessRole::Operator],
+        scopes: Vec::new(),
+        label: "first token".to_owned(),
+        lifetime_ms: 0,
+    };
+    let mut entrance = tokens.entrance().await?;
+    if let (Entrance::Closed, Some(given)) = (&entrance, given) {
+        tokens.accept_given(given, administrator.clone()).await?;
+        entrance = tokens.entrance().await?;
+    }
     let Some(file) = args.bootstrap_token_file.clone() else {
         if entrance == Entrance::Closed {
             tracing::warn!(
@@ -37,13 +52,7 @@ pub(crate) async fn make(tokens: &TokenDirectory, args: &Args) -> anyhow::Result
     if is_there {
         return Ok(());
     }
-    let minted = tokens.mint_first(NewToken {
-        user: args.bootstrap_user.clone(),
-        roles: vec![AccessRole::Admin, AccessRole::Lead, AccessRole::Operator],
-        scopes: Vec::new(),
-        label: "first token".to_owned(),
-        lifetime_ms: 0,
-    })?;
+    let minted = tokens.mint_first(administrator)?;
     let text = format!("{}\n", minted.text.expose_secret());
     tokio::task::spawn_blocking(move || write(&file, text.as_bytes())).await??;
     let accepted = tokens.accept_first(&minted.record).await;

@@ -8,6 +8,7 @@ mod data_dir;
 mod first_token;
 mod membership;
 mod models;
+mod readiness;
 mod restore;
 mod secrets;
 mod shutdown;
@@ -16,7 +17,8 @@ mod tasks;
 mod terminal;
 
 use args::Args;
-use clap::Parser as _;
+use clap::error::ErrorKind;
+use clap::{CommandFactory as _, Parser as _};
 use config::Config;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -31,6 +33,13 @@ fn main() -> ExitCode {
         Ok(config) => config,
         Err(error) => return refuse(&error),
     };
+    if args.restore.is_some() && args.restore_key.is_none() && config.cluster.master_key.is_none() {
+        let missing =
+            "--restore needs the key of the backup: --restore-key <FILE>, or cluster.master_key";
+        Args::command()
+            .error(ErrorKind::MissingRequiredArgument, missing)
+            .exit();
+    }
     if args.dump_config {
         return dump(&config);
     }
@@ -41,6 +50,8 @@ fn main() -> ExitCode {
         false => config
             .check_keys(|setting, key| match setting {
                 config::SECRET_KEY => secrets::cluster_secret(key).map(|_| ()),
+                config::MASTER_KEY => secrets::master_key(key).map(|_| ()),
+                config::FIRST_TOKEN => secrets::first_token(key).map(|_| ()),
                 _ => secrets::provider_key(key).map(|_| ()),
             })
             .and_then(|()| models::check(&config.llm)),
@@ -80,10 +91,14 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
             () = signals.asked() => {
                 tracing::info!("stopped before it served");
                 std::mem::forget(building);
+                anyhow::ensure!(!args.restore_only, "stopped before the backup was restored");
                 return Ok(());
             }
         };
-        app.run(signals).await
+        match args.restore_only {
+            true => shutdown::run(app, signals).await,
+            false => app.run(signals).await,
+        }
     });
     runtime.shutdown_timeout(LAST_WRITES);
     ended

@@ -1,46 +1,104 @@
-//! What a restore needs of this node before its stores are opened: the key of the cluster that was backed up.
+//! What comes before the stores are opened: a master key that is given, and the backup to restore.
 
 use crate::args::Args;
+use crate::config::ClusterConfig;
 use crate::data_dir::DataDir;
 use crate::secrets;
 use aiex_coordinator::{Restore, holds_cluster};
-use aiex_security::{MasterKey, read_secret_file, write_secret_file};
+use aiex_security::{KEY_FILE_BYTES, MasterKey, read_secret_file, write_secret_file};
 use anyhow::Context as _;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
 
 /// The key that came with a backup cannot be used here.
 #[derive(Debug, thiserror::Error)]
 #[error("the key of the backup is not taken")]
 pub(crate) struct KeyNotTaken;
 
-/// Puts the key in its place, if a restore was asked for, and says what to restore.
+/// Puts a given key in its place, and says what to restore.
 ///
 /// # Errors
-/// A key that cannot be read, or a data directory that holds a cluster with another one.
-pub(crate) async fn asked(args: &Args, layout: &DataDir) -> anyhow::Result<Option<Restore>> {
-    let (Some(file), Some(key)) = (args.restore.clone(), args.restore_key.clone()) else {
-        return Ok(None);
-    };
+/// A key that cannot be read, a data directory that holds a cluster with another one, a folder without backups.
+pub(crate) async fn prepare(
+    args: &Args,
+    config: &ClusterConfig,
+    layout: &DataDir,
+) -> anyhow::Result<Option<Restore>> {
+    let (args, setting) = (args.clone(), config.master_key.clone());
     let (place, cluster) = (layout.master_key.clone(), layout.cluster.clone());
-    let keep = move || {
+    let prepare = move || {
         let is_taken = holds_cluster(&cluster);
-        let key = keep_key(&key, &place, is_taken)?;
-        if is_taken {
-            // The same command line starts a restored node again, so this is no error.
-            tracing::warn!(
-                backup = %file.display(),
-                "the data directory holds a cluster already, so --restore is left out; to go back to the backup, name an empty directory with --data-dir"
-            );
+        let given = secrets::optional(setting.as_deref(), secrets::master_key)?;
+        let key = match (&args.restore_key, given) {
+            (Some(file), _) => secrets::master_key_copy(file)
+                .and_then(|key| keep_key(&key, &place, is_taken))
+                .context(KeyNotTaken)?,
+            (None, Some(key)) => {
+                // Kubernetes may open every file of a volume to the pod's group when it mounts it.
+                let _may_be_absent =
+                    std::fs::set_permissions(&place, Permissions::from_mode(0o600));
+                keep_key(&key, &place, is_taken).context("cluster.master_key is not taken")?
+            }
+            (None, None) => return Ok(None),
+        };
+        let Some(file) = args.restore else {
+            return Ok(None);
+        };
+        if !is_taken {
+            return Ok(Some(Restore {
+                file: newest(file)?,
+                key,
+            }));
         }
-        Ok((!is_taken).then_some(Restore { file, key }))
+        anyhow::ensure!(
+            !args.restore_only,
+            "nothing was restored: the data directory holds a cluster already"
+        );
+        // The same command line starts a restored node again, so this is no error.
+        tracing::warn!(
+            backup = %file.display(),
+            "the data directory holds a cluster already, so --restore is left out; to go back to the backup, name an empty directory with --data-dir"
+        );
+        Ok(None)
     };
-    let asked: anyhow::Result<_> = tokio::task::spawn_blocking(keep).await?;
-    asked.context(KeyNotTaken)
+    tokio::task::spawn_blocking(prepare).await?
 }
 
-/// Copies the key `given` to its `place` and returns its name. One that an earlier try left there belongs to nothing.
-fn keep_key(given: &Path, place: &Path, is_taken: bool) -> anyhow::Result<String> {
-    let key = secrets::master_key_copy(given)?;
+/// Returns a file as it is, and of a folder the last backup that `aiex create backup` named by its time.
+fn newest(path: PathBuf) -> anyhow::Result<PathBuf> {
+    if !path.is_dir() {
+        return Ok(path);
+    }
+    let entries =
+        std::fs::read_dir(&path).with_context(|| format!("{} cannot be read", path.display()))?;
+    let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let mut of_each_cluster = BTreeMap::new();
+    for name in names.collect::<BTreeSet<_>>() {
+        let rest = name
+            .strip_prefix("aiex-")
+            .and_then(|rest| rest.strip_suffix(".backup"));
+        if let Some((_time, cluster)) = rest.and_then(|rest| rest.split_once("Z-")) {
+            of_each_cluster.insert(cluster.to_owned(), name);
+        }
+    }
+    let (newest, folder): (Vec<_>, _) = (of_each_cluster.into_values().collect(), path.display());
+    match &newest[..] {
+        [only] => Ok(path.join(only)),
+        [] => {
+            anyhow::bail!("{folder} is a folder without an aiex-TIME-CLUSTER.backup; name the file")
+        }
+        // The newest may be of an empty cluster that was founded where the wanted one was lost.
+        _ => anyhow::bail!(
+            "{folder} has backups of several clusters; name one of their newest: {}",
+            newest.join(", ")
+        ),
+    }
+}
+
+/// Writes `key` to its `place` and returns its name. One that an earlier try left there belongs to nothing.
+fn keep_key(key: &[u8; KEY_FILE_BYTES], place: &Path, is_taken: bool) -> anyhow::Result<String> {
     match read_secret_file(place)? {
         Some(known) if known.as_slice() == key.as_slice() => {}
         Some(_) if is_taken => anyhow::bail!(
@@ -53,7 +111,7 @@ fn keep_key(given: &Path, place: &Path, is_taken: bool) -> anyhow::Result<String
             write_secret_file(place, key.as_slice())?;
         }
     }
-    Ok(MasterKey::from_bytes(&key)?.id())
+    Ok(MasterKey::from_bytes(key)?.id())
 }
 
 #[cfg(test)]
@@ -61,11 +119,35 @@ mod tests {
     use super::*;
 
     #[test]
+    fn of_a_folder_the_newest_whole_backup_is_restored() {
+        let home = tempfile::tempdir().unwrap();
+        assert!(newest(home.path().into()).is_err());
+        let names = [
+            "aiex-20270102T000000Z-ab.backup",
+            "aiex-20270101T235959Z-ab.backup",
+            "aiex-20270103T000000Z-ab.partial",
+            "mine.backup",
+        ];
+        for name in names {
+            std::fs::write(home.path().join(name), "").unwrap();
+        }
+        assert_eq!(
+            newest(home.path().into()).unwrap(),
+            home.path().join(names[0])
+        );
+        std::fs::write(home.path().join("aiex-20270104T000000Z-cd.backup"), "").unwrap();
+        assert!(
+            newest(home.path().into())
+                .unwrap_err()
+                .to_string()
+                .contains(names[0])
+        );
+    }
+
+    #[test]
     fn a_wrong_key_of_an_earlier_try_is_replaced_until_there_is_a_cluster() {
         let home = tempfile::tempdir().unwrap();
-        let [wrong, right, place] = ["wrong", "right", "master.key"].map(|it| home.path().join(it));
-        write_secret_file(&wrong, &[1; 32]).unwrap();
-        write_secret_file(&right, &[2; 32]).unwrap();
+        let (wrong, right, place) = ([1; 32], [2; 32], home.path().join("master.key"));
         let first = keep_key(&wrong, &place, false).unwrap();
         assert_ne!(keep_key(&right, &place, false).unwrap(), first);
         assert!(keep_key(&right, &place, true).is_ok());

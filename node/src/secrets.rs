@@ -4,10 +4,11 @@
 
 use aiex_llm::{SecretRef, SecretString};
 use aiex_secret::Flaw;
-use aiex_security::{ClusterSecret, KEY_FILE_BYTES, read_secret_file};
+use aiex_security::{ClusterSecret, KEY_FILE_BYTES, PresentedToken, read_secret_file};
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use secrecy::ExposeSecret as _;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::Read as _;
@@ -26,6 +27,30 @@ pub(crate) fn provider_key(reference: &SecretRef) -> Result<SecretString, String
 pub(crate) fn cluster_secret(reference: &SecretRef) -> Result<ClusterSecret, String> {
     let text = read(reference, aiex_secret::phrase)?;
     ClusterSecret::parse(&text).map_err(|error| format!("{error}; {}", error.hint()))
+}
+
+/// The same for the first administrator's token.
+pub(crate) fn first_token(reference: &SecretRef) -> Result<PresentedToken, String> {
+    let text = read(reference, aiex_secret::key)?;
+    PresentedToken::parse(text.expose_secret()).map_err(|error| {
+        format!("{error}; this makes one: echo aiex_$(openssl rand -hex 8)_$(openssl rand -hex 32)")
+    })
+}
+
+/// The same for the master key, in any form of [`master_key_copy`].
+pub(crate) fn master_key(reference: &SecretRef) -> Result<[u8; KEY_FILE_BYTES], String> {
+    let (place, saved) = saved(reference)?;
+    key_in(&saved)
+        .ok_or_else(|| format!("{place} holds no master key; this makes one: openssl rand -hex 32"))
+}
+
+/// Resolves a setting that may be absent, with one of the functions above.
+pub(crate) fn optional<T>(
+    setting: Option<&str>,
+    resolve: fn(&SecretRef) -> Result<T, String>,
+) -> anyhow::Result<Option<T>> {
+    let resolved = setting.map(|reference| resolve(&reference.parse()?));
+    resolved.transpose().map_err(anyhow::Error::msg)
 }
 
 /// Reads a copy of a master key file: its bytes as they are, or as people carry them, behind a line end, in hexadecimal or in
@@ -57,7 +82,14 @@ fn read(
     reference: &SecretRef,
     take_out: impl Fn(&[u8]) -> Result<String, Flaw>,
 ) -> Result<SecretString, String> {
-    let (place, saved) = match reference {
+    let (place, saved) = saved(reference)?;
+    let secret = take_out(&saved).map_err(|flaw| format!("{place} holds no secret: {flaw}"))?;
+    Ok(SecretString::from(secret))
+}
+
+/// Where a reference leads, in words, and what is there.
+fn saved(reference: &SecretRef) -> Result<(String, Vec<u8>), String> {
+    Ok(match reference {
         SecretRef::Env(name) => {
             let value = std::env::var_os(name).map(OsString::into_vec);
             let value =
@@ -69,9 +101,7 @@ fn read(
             (path.clone(), read)
         }
         SecretRef::Cluster(_) => return Err("the cluster keeps keys of providers only".to_owned()),
-    };
-    let secret = take_out(&saved).map_err(|flaw| format!("{place} holds no secret: {flaw}"))?;
-    Ok(SecretString::from(secret))
+    })
 }
 
 fn read_file(path: &str) -> std::io::Result<Vec<u8>> {

@@ -143,8 +143,8 @@ async fn in_order(app: App) -> anyhow::Result<()> {
         tracing::info!("usage of the last model calls not reported; it is sent after the restart");
     }
     app.coordinator.shutdown().await?;
-    app.stop_operations.cancel();
-    end_port(app.operations_port, Instant::now() + PROBES_WITHIN).await?;
+    app.operations_port.stop.cancel();
+    end_port(app.operations_port.task, Instant::now() + PROBES_WITHIN).await?;
     tracing::info!("stopped");
     app.telemetry.shutdown().await;
     Ok(())

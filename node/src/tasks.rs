@@ -1,10 +1,11 @@
 //! The tasks of the root: the two ports, the wait for the others, and the books of the budgets.
 
 use crate::args::Args;
-use crate::first_token;
-use aiex_api::{Life, Readiness, Services};
+use crate::{first_token, readiness};
+use aiex_api::{Life, Operations, Services};
 use aiex_coordinator::{Owner, ShardId, turn_of_week};
 use aiex_journal::GARBAGE_AGE;
+use aiex_security::PresentedToken;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::net::TcpListener;
@@ -26,37 +27,37 @@ pub(crate) fn client_port(
 #[allow(clippy::disallowed_methods, reason = "the crate's one place to spawn")]
 pub(crate) fn operations_port(
     listener: TcpListener,
-    readiness: Readiness,
-    metrics: aiex_telemetry::MetricsText,
+    operations: Operations,
     stopping: CancellationToken,
 ) -> JoinHandle<Result<(), aiex_api::Error>> {
-    tokio::spawn(aiex_api::serve_operations(
-        listener, readiness, metrics, stopping,
-    ))
+    tokio::spawn(aiex_api::serve_operations(listener, operations, stopping))
 }
 
-/// Groups without a leader for longer than this do not keep the node from serving the others.
-const EXCUSED_AFTER: Duration = Duration::from_secs(60);
-
-/// Calls the node ready once its groups have leaders and caught up. Owner: the services. Ends: then, or with the node.
+/// Calls the node ready once it has its data. Owner: the services. Ends: then, or with the node.
 ///
 /// A cluster that nobody can enter gets its first token before.
-pub(crate) fn ready_when_whole(services: &Arc<Services>, args: Args) {
+pub(crate) fn ready_when_whole(
+    services: &Arc<Services>,
+    args: Args,
+    given: Option<PresentedToken>,
+    awaits_copies: bool,
+) {
     let (stopping, waiting) = (services.stopping.clone(), Arc::clone(services));
-    services.tracker.spawn(async move {
-        tracing::info!("waiting for the other nodes");
-        let whole = waiting.coordinator.ready(EXCUSED_AFTER);
-        tokio::select! {
-            () = stopping.cancelled() => return,
-            whole = whole => if let Err(error) = whole {
+    services
+        .tracker
+        .spawn(stopping.run_until_cancelled_owned(async move {
+            tracing::info!("waiting for the other nodes");
+            if awaits_copies {
+                readiness::copies_arrived(&waiting.coordinator).await;
+            }
+            if let Err(error) = readiness::caught_up(&waiting.coordinator).await {
                 tracing::warn!(%error, "serving although not every shard can be reached");
             }
-        }
-        if let Err(error) = first_token::make(&waiting.tokens, &args).await {
-            tracing::error!(error = format!("{error:#}"), "no first token was made");
-        }
-        waiting.readiness.set(Life::Ready);
-    });
+            if let Err(error) = first_token::make(&waiting.tokens, &args, given.as_ref()).await {
+                tracing::error!(error = format!("{error:#}"), "no first token was made");
+            }
+            waiting.readiness.set(Life::Ready);
+        }));
 }
 
 /// Each shard has its hour of the week in which blobs that no event names are removed.

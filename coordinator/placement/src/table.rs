@@ -171,6 +171,19 @@ impl PlacementTable {
         self.nodes.iter().find(|entry| entry.id == node)
     }
 
+    /// Returns the newest node whose host name begins with the label `name`, unless several addresses do.
+    pub fn node_named(&self, name: &str) -> Option<&NodeEntry> {
+        let is_named = |node: &&NodeEntry| {
+            let rest = node.facts.peer_address.strip_prefix(name);
+            rest.is_some_and(|rest| rest.starts_with(['.', ':']))
+        };
+        let mut named = self.nodes.iter().rev().filter(is_named);
+        let newest = named.next()?;
+        named
+            .all(|other| other.facts.peer_address == newest.facts.peer_address)
+            .then_some(newest)
+    }
+
     /// Returns all nodes that ever joined, the tombstoned ones too.
     pub fn nodes(&self) -> &[NodeEntry] {
         &self.nodes

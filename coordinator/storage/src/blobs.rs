@@ -63,6 +63,13 @@ impl fmt::Debug for BlobHash {
     }
 }
 
+/// A disk, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct DiskSpace {
+    pub size: u64,
+    pub available: u64,
+}
+
 /// The blobs of a node. Every call touches the disk: use a blocking thread.
 pub struct BlobStore {
     directory: PathBuf,
@@ -239,11 +246,22 @@ impl BlobStore {
     /// # Errors
     /// [`Error::Io`] when the disk does not say.
     pub fn has_room(&self) -> Result<bool, Error> {
+        let disk = self.disk_space()?;
+        Ok(disk.available >= (disk.size / RESERVED_SHARE).min(RESERVED_BYTES_MAX))
+    }
+
+    /// Returns how large and how full the disk is.
+    ///
+    /// # Errors
+    /// [`Error::Io`] when the disk does not say.
+    pub fn disk_space(&self) -> Result<DiskSpace, Error> {
         let disk = rustix::fs::statvfs(&self.directory)
             .map_err(|e| Error::from_io(&self.directory, &e.into()))?;
         let bytes = |blocks: u64| blocks.saturating_mul(disk.f_frsize);
-        let reserve = (bytes(disk.f_blocks) / RESERVED_SHARE).min(RESERVED_BYTES_MAX);
-        Ok(bytes(disk.f_bavail) >= reserve)
+        Ok(DiskSpace {
+            size: bytes(disk.f_blocks),
+            available: bytes(disk.f_bavail),
+        })
     }
 
     /// Removes every blob of `group`, as a whole.

@@ -13,7 +13,7 @@ pub mod metrics;
 mod rocksdb_settings;
 pub mod state;
 
-pub use blobs::{BlobHash, BlobStore, MAX_BLOB_BYTES, pack_blob, unpack_blob};
+pub use blobs::{BlobHash, BlobStore, DiskSpace, MAX_BLOB_BYTES, pack_blob, unpack_blob};
 pub use data_dir::{DataDir, Marker};
 pub use error::Error;
 pub use first_failure::FailureListener;

@@ -3,6 +3,7 @@
 //! A client that never asks, or stops within its headers, is let go; one that stops reading is let go by the kernel
 //! (see [`prepare`]). Answers are made as fast as they are read, so a slow reader holds no memory.
 
+use crate::client_tls::ClientTls;
 use crate::tasks;
 use axum::Router;
 use axum::body::Body;
@@ -14,6 +15,7 @@ use rustix::net::sockopt;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -33,7 +35,12 @@ const PEER_PROBED_EVERY: Duration = Duration::from_secs(5);
 const PEER_PROBES_MAX: u32 = 3;
 
 /// Serves until `stopping` is cancelled and running calls have ended.
-pub(crate) async fn serve(mut listener: TcpListener, router: Router, stopping: CancellationToken) {
+pub(crate) async fn serve(
+    mut listener: TcpListener,
+    tls: Option<ClientTls>,
+    router: Router,
+    stopping: CancellationToken,
+) {
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     let connections = TaskTracker::new();
     loop {
@@ -48,10 +55,14 @@ pub(crate) async fn serve(mut listener: TcpListener, router: Router, stopping: C
         if let Err(error) = prepare(&stream) {
             tracing::debug!(%error, "a connection keeps its defaults");
         }
-        let (router, stopping) = (router.clone(), stopping.clone());
+        let (tls, router, stopping) = (tls.clone(), router.clone(), stopping.clone());
         tasks::spawn(&connections, async move {
             let _place = place;
-            serve_connection(stream, router, stopping, HEADERS_WITHIN).await;
+            let Some(tls) = tls else {
+                return serve_connection(stream, router, stopping, HEADERS_WITHIN).await;
+            };
+            // Boxed, so that a plain connection does not pay for its size.
+            Box::pin(serve_tls(stream, &tls, router, stopping)).await;
         });
     }
     drop(listener);
@@ -73,9 +84,22 @@ fn prepare(stream: &TcpStream) -> std::io::Result<()> {
     Ok(sockopt::set_tcp_user_timeout(stream, limit_ms)?)
 }
 
+async fn serve_tls(
+    stream: TcpStream,
+    tls: &ClientTls,
+    router: Router,
+    stopping: CancellationToken,
+) {
+    match stopping.run_until_cancelled(tls.accept(stream)).await {
+        Some(Ok(stream)) => serve_connection(stream, router, stopping, HEADERS_WITHIN).await,
+        Some(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
+        None => {}
+    }
+}
+
 /// One connection to its end.
 async fn serve_connection(
-    stream: TcpStream,
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     router: Router,
     stopping: CancellationToken,
     headers_within: Duration,

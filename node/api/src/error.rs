@@ -9,4 +9,6 @@ pub enum Error {
     Reflection(#[source] tonic_reflection::server::Error),
     #[error("the first token cannot be made: {0}")]
     FirstToken(String),
+    #[error("the client port cannot speak TLS: {0}")]
+    Tls(String),
 }

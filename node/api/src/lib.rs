@@ -2,6 +2,7 @@
 //!
 //! Converts and authorizes; decides nothing. Inner services are reached through their handles only.
 
+mod client_tls;
 mod cluster_view;
 mod connections;
 mod convert;
@@ -18,12 +19,15 @@ mod relayed_stream;
 mod server;
 mod services;
 mod settings;
+mod status_metrics;
 mod tasks;
 mod templates;
 mod tokens;
 mod workspace_copies;
 
+pub use client_tls::ClientTls;
 pub use error::Error;
+pub use http::operations::Operations;
 pub use metrics::describe_metrics;
 pub use peers::Peers;
 pub use server::{peer_routes, serve_clients, serve_operations};

@@ -10,11 +10,12 @@ use crate::grpc::session_service::SessionService;
 use crate::grpc::template_service::TemplateService;
 use crate::grpc::workspace_copies_service::WorkspaceCopiesService;
 use crate::grpc::workspace_service::WorkspaceService;
-use crate::http::{self, operations};
+use crate::http;
+use crate::http::operations::{self, Operations};
 use crate::layers::authenticate::authenticate;
 use crate::layers::trace::trace;
 use crate::peer_workspaces::PeerWorkspaces;
-use crate::services::{Readiness, Services};
+use crate::services::Services;
 use crate::workspace_copies::Copies;
 use crate::{connections, settings, tasks};
 use aiex_proto::FILE_DESCRIPTOR_SET;
@@ -51,8 +52,12 @@ pub async fn serve_clients(
     services.spawn(settings::follow(Arc::clone(&services)));
     services.spawn(settings::rotate(Arc::clone(&services.journal)));
     let contract = client_router(Arc::clone(&services)).await?;
+    let tls = services.client_tls.clone();
+    if let Some(tls) = &tls {
+        services.spawn(tls.clone().follow_files());
+    }
     let router = http::client_port(services, contract);
-    connections::serve(listener, router, stopping).await;
+    connections::serve(listener, tls, router, stopping).await;
     Ok(())
 }
 
@@ -62,11 +67,10 @@ pub async fn serve_clients(
 /// A listener that fails.
 pub async fn serve_operations(
     listener: TcpListener,
-    readiness: Readiness,
-    metrics: aiex_telemetry::MetricsText,
+    operations: Operations,
     stopping: CancellationToken,
 ) -> Result<(), crate::Error> {
-    axum::serve(listener, operations::router(readiness, metrics))
+    axum::serve(listener, operations::router(operations))
         .with_graceful_shutdown(stopping.cancelled_owned())
         .await
         .map_err(crate::Error::Serve)

@@ -1,5 +1,6 @@
 //! What the services stand on, wired once at start.
 
+use crate::client_tls::ClientTls;
 use crate::cluster_view::Vitals;
 use crate::owner_routing::OwnerSearch;
 use crate::peers::Peers;
@@ -43,6 +44,8 @@ pub struct Services {
     pub master_key: String,
     /// Address clients reach this node at; empty when nobody knows.
     pub client_address: String,
+    /// `None`: the client port speaks in the clear.
+    pub client_tls: Option<ClientTls>,
 }
 
 /// What a node says of itself to probes.
@@ -60,10 +63,10 @@ pub enum Life {
 }
 
 impl Readiness {
-    /// Says where the node is.
+    /// Says where the node is; it never goes back.
     pub fn set(&self, life: Life) {
         self.state
-            .store(life as u8, std::sync::atomic::Ordering::Release);
+            .fetch_max(life as u8, std::sync::atomic::Ordering::Release);
     }
 
     /// Where the node is.

@@ -170,6 +170,26 @@ impl TokenDirectory {
         accepted.map_err(|refusal| crate::Error::FirstToken(refusal.message))
     }
 
+    /// Makes a token valid that the operator gave. One that was revoked stays so.
+    ///
+    /// # Errors
+    /// The register's; the text is for the log.
+    pub async fn accept_given(
+        &self,
+        token: &PresentedToken,
+        request: NewToken,
+    ) -> Result<(), crate::Error> {
+        let record = token.record(request, self.clock.now_unix_ms());
+        let record = record.map_err(|error| crate::Error::FirstToken(error.to_string()))?;
+        match self.store(&record, Some(0)).await {
+            // Every node has it, and one of them is first.
+            Err(refusal) if !matches!(self.find(token.id()).await, Ok(Some(_))) => {
+                Err(crate::Error::FirstToken(refusal.message))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Makes a token and stores its record. Gives the secret text, the only copy.
     pub(crate) async fn create(&self, request: NewToken) -> Result<(String, TokenRecord), Refusal> {
         let minted = mint(request, self.clock.now_unix_ms()).map_err(|error| {

@@ -4,6 +4,8 @@
 pub(crate) const ATTEMPTS_TOTAL: &str = "aiex_llm_attempts_total";
 /// Milliseconds from the start of an attempt to its first real output.
 pub(crate) const FIRST_OUTPUT_MS: &str = "aiex_llm_first_output_ms";
+/// The same in seconds and with buckets, so that it adds up over nodes.
+pub(crate) const FIRST_OUTPUT_SECONDS: &str = "aiex_llm_first_output_seconds";
 /// Tokens by target and direction ("input", "output", "cache_read", "cache_write").
 pub(crate) const TOKENS_TOTAL: &str = "aiex_llm_tokens_total";
 /// Second and later attempts of a call.

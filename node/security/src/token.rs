@@ -1,7 +1,8 @@
 //! Access tokens: opaque, 256 bits, shown once, stored as a hash.
 //!
 //! Text form: `aiex_<id>_<secret>`. The id is public and finds the record; the secret carries a
-//! checksum, so that a typing error is told apart from a wrong token without a look-up.
+//! checksum, so that a typing error is told apart from a wrong token without a look-up. A first token that an operator
+//! makes with other tools has 64 hexadecimal digits as its secret, and no checksum.
 
 use crate::entropy::random_bytes;
 use crate::{AccessRole, Action, Error, Principal};
@@ -19,7 +20,6 @@ const ID_BYTES: usize = 8;
 const SECRET_BYTES: usize = 32;
 const CHECKSUM_BYTES: usize = 4;
 const SECRET_TEXT_BYTES: usize = (SECRET_BYTES + CHECKSUM_BYTES) / 3 * 4;
-const TEXT_BYTES: usize = PREFIX.len() + ID_BYTES * 2 + 1 + SECRET_TEXT_BYTES;
 const USER_BYTES_MAX: usize = 128;
 const LABEL_BYTES_MAX: usize = 256;
 const HASH_CONTEXT: &str = "aiex 2026 token secret v1";
@@ -96,14 +96,18 @@ impl PresentedToken {
     /// Reads the text form. Fails on any other shape, and on a wrong checksum.
     pub fn parse(text: &str) -> Result<Self, Error> {
         let text = text.trim();
-        if text.len() != TEXT_BYTES {
-            return Err(Error::TokenMalformed);
-        }
         let rest = text.strip_prefix(PREFIX).ok_or(Error::TokenMalformed)?;
         let (id, encoded) = rest.split_once('_').ok_or(Error::TokenMalformed)?;
         let lower_hex = |byte: u8| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte);
         if id.len() != ID_BYTES * 2 || !id.bytes().all(lower_hex) {
             return Err(Error::TokenMalformed);
+        }
+        if encoded.len() != SECRET_TEXT_BYTES {
+            let plain = blake3::Hash::from_hex(encoded).map_err(|_| Error::TokenMalformed)?;
+            return Ok(Self {
+                id: id.to_owned(),
+                secret: Zeroizing::new(plain.into()),
+            });
         }
         let decoded = URL_SAFE_NO_PAD
             .decode(encoded)
@@ -123,6 +127,25 @@ impl PresentedToken {
         })
     }
 
+    /// Makes the record that lets this token in. Fails on unacceptable fields.
+    pub fn record(&self, request: NewToken, now_unix_ms: i64) -> Result<TokenRecord, Error> {
+        Ok(TokenRecord {
+            roles: checked_roles(&request)?,
+            hash: hash(&self.id, &self.secret).to_hex().to_string(),
+            token_id: self.id.clone(),
+            user: request.user,
+            scopes: request.scopes,
+            label: request.label,
+            created_unix_ms: now_unix_ms,
+            expires_unix_ms: match request.lifetime_ms {
+                0 => 0,
+                lifetime => now_unix_ms.saturating_add_unsigned(lifetime),
+            },
+            revoked: false,
+            unused_on: String::new(),
+        })
+    }
+
     /// Gives the public id, to find the record by.
     pub fn id(&self) -> &str {
         &self.id
@@ -131,30 +154,14 @@ impl PresentedToken {
 
 /// Makes a token. `now_unix_ms` is the creation time. Fails on unacceptable fields.
 pub fn mint(request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
-    let roles = checked_roles(&request)?;
     let id = hex(random_bytes::<ID_BYTES>()?.as_ref());
     let secret = random_bytes::<SECRET_BYTES>()?;
     let mut bytes = Zeroizing::new(secret.to_vec());
     bytes.extend_from_slice(&checksum(&id, &secret));
     let encoded = Zeroizing::new(URL_SAFE_NO_PAD.encode(bytes.as_slice()));
-    let expires_unix_ms = match request.lifetime_ms {
-        0 => 0,
-        lifetime => now_unix_ms.saturating_add_unsigned(lifetime),
-    };
     Ok(MintedToken {
         text: SecretString::from(format!("{PREFIX}{id}_{}", encoded.as_str())),
-        record: TokenRecord {
-            hash: hash(&id, &secret).to_hex().to_string(),
-            token_id: id,
-            user: request.user,
-            roles,
-            scopes: request.scopes,
-            label: request.label,
-            created_unix_ms: now_unix_ms,
-            expires_unix_ms,
-            revoked: false,
-            unused_on: String::new(),
-        },
+        record: PresentedToken { id, secret }.record(request, now_unix_ms)?,
     })
 }
 

@@ -171,3 +171,43 @@ fn holders_follow_the_reports() {
     assert_eq!(next.shard(ShardId(2)).unwrap().holders, [NodeId(1)]);
     assert!(next.is_holding(two));
 }
+
+#[test]
+fn a_node_at_the_address_of_a_member_succeeds_it() {
+    let at = |address: &str| NodeFacts {
+        peer_address: address.to_owned(),
+        ..NodeFacts::default()
+    };
+    let entry = |id: u8, address| NodeEntry {
+        id: NodeId(id.into()),
+        instance: [id; 16],
+        facts: at(address),
+        state: NodeState::Up,
+    };
+    let nodes = vec![
+        entry(1, "aiex-1.peers:1"),
+        entry(2, "host:1"),
+        entry(3, "host:2"),
+    ];
+    let replicas = nodes.iter().map(|node| node.id).collect();
+    let shard = Assignment {
+        shard: ShardId(0),
+        replicas,
+        preferred_leader: None,
+    };
+    let table = PlacementTable::initial(nodes, &[shard]).unwrap();
+    let (table, added) = table.admitted([4; 16], at("aiex-10.peers:1")).unwrap();
+    let (mut table, successor) = table.admitted([5; 16], at("aiex-1.peers:1")).unwrap();
+
+    assert_eq!(table.node_named("aiex-1").unwrap().id, successor);
+    assert_eq!(
+        (table.node_named("host"), table.node_named("aiex")),
+        (None, None)
+    );
+    assert!(table.awaits_copies(successor));
+    assert!(!table.awaits_copies(added) && !table.awaits_copies(NodeId(1)));
+    table.nodes[0].state = NodeState::Tombstoned;
+    assert!(!table.awaits_copies(successor));
+    table.shards[0].holders.pop();
+    assert!(table.awaits_copies(added) && table.is_copying());
+}

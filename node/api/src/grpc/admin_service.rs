@@ -3,6 +3,7 @@
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::services::Services;
+use crate::status_metrics;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, admin_server::Admin};
 use aiex_security::{
@@ -44,7 +45,10 @@ impl Admin for AdminService {
         });
         let chunks = ReceiverStream::new(ready).map(|data| Ok(v1::BackupChunk { data }));
         let end = stream::once(ended).filter_map(async |ended| match ended {
-            Ok(Ok(())) => None,
+            Ok(Ok(())) => {
+                status_metrics::set_backup_taken();
+                None
+            }
             Ok(Err(refusal)) => Some(Err(Status::from(refusal))),
             Err(_) => Some(Err(Status::unavailable("the node is stopping"))),
         });

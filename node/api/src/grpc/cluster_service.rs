@@ -184,14 +184,16 @@ impl ClusterService {
         join_all(asked).await.into_iter().flatten().collect()
     }
 
-    /// Reads the id of a node that is, or was, in the cluster: `n3`, or `3`.
+    /// Reads the id of a node that is, or was, in the cluster: `n3`, `3`, or the first label of its host name,
+    /// which is the name of its pod.
     fn node(&self, text: &str) -> Result<NodeId, Refusal> {
+        let table = self.services.coordinator.table();
         let number = text.strip_prefix('n').unwrap_or(text).parse();
-        let node = number.map(NodeId).map_err(|_| unknown(text))?;
-        match self.services.coordinator.table().node(node) {
-            Some(_) => Ok(node),
-            None => Err(unknown(text)),
-        }
+        let found = match number {
+            Ok(number) => table.node(NodeId(number)),
+            Err(_) => table.node_named(text),
+        };
+        found.map(|node| node.id).ok_or_else(|| unknown(text))
     }
 }
 

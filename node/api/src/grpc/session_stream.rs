@@ -93,8 +93,8 @@ fn live(
             head_seq: attachment.head(),
             node_id: services.node_id(),
             shard: services.shard_of(session),
-            // who came by another node may come straight here the next time
-            owner_hint: match relayed {
+            // who came by another node may come straight here the next time; clients take a hint for plain HTTP
+            owner_hint: match relayed && services.client_tls.is_none() {
                 true => services.client_address.clone(),
                 false => String::new(),
             },

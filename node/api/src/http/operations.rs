@@ -1,37 +1,90 @@
 //! The operations port: liveness, readiness, start-up, metrics. No session data passes here.
 
-use crate::services::{Life, Readiness};
+use crate::services::{Life, Services};
+use crate::status_metrics;
+use aiex_coordinator::NodeState;
 use aiex_telemetry::MetricsText;
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::get;
+use std::sync::{Arc, OnceLock, Weak};
+
+/// What the operations port knows of the node. It answers before the node's parts exist.
+#[derive(Clone)]
+pub struct Operations {
+    metrics: MetricsText,
+    services: Arc<OnceLock<Weak<Services>>>,
+}
+
+impl Operations {
+    /// For a node that is starting.
+    pub fn new(metrics: MetricsText) -> Self {
+        Self {
+            metrics,
+            services: Arc::default(),
+        }
+    }
+
+    /// Lets it speak of the node's parts from now on.
+    pub fn attach(&self, services: &Arc<Services>) {
+        self.services.get_or_init(|| Arc::downgrade(services));
+    }
+
+    fn services(&self) -> Option<Arc<Services>> {
+        self.services.get()?.upgrade()
+    }
+
+    /// "ready", or in one word why not.
+    fn readiness(&self) -> &'static str {
+        let Some(services) = self.services() else {
+            return "starting";
+        };
+        let (table, here) = (services.coordinator.table(), services.coordinator.node_id());
+        // Load balancers must be rid of it before the other nodes stop listening to it.
+        let is_leaving = table
+            .node(here)
+            .is_some_and(|node| node.state != NodeState::Up);
+        match services.readiness.get() {
+            Life::Draining => "draining",
+            _ if is_leaving => "decommissioned",
+            Life::Starting => "starting",
+            Life::Ready => "ready",
+        }
+    }
+}
 
 /// Routes of the operations port.
-pub(crate) fn router(readiness: Readiness, metrics: MetricsText) -> Router {
-    let scrape = move || {
-        let text = metrics.render();
-        async move { text }
-    };
+pub(crate) fn router(operations: Operations) -> Router {
     Router::new()
         .route("/livez", get(|| async { "live\n" }))
         .route("/startupz", get(started))
         .route("/readyz", get(ready))
         .route("/metrics", get(scrape))
-        .with_state(readiness)
+        .with_state(operations)
 }
 
-async fn started(State(readiness): State<Readiness>) -> (StatusCode, &'static str) {
-    match readiness.get() {
-        Life::Starting => (StatusCode::SERVICE_UNAVAILABLE, "starting\n"),
-        Life::Ready | Life::Draining => (StatusCode::OK, "started\n"),
+async fn started(State(operations): State<Operations>) -> (StatusCode, &'static str) {
+    match operations.readiness() {
+        "starting" => (StatusCode::SERVICE_UNAVAILABLE, "starting\n"),
+        _ => (StatusCode::OK, "started\n"),
     }
 }
 
-async fn ready(State(readiness): State<Readiness>) -> (StatusCode, &'static str) {
-    match readiness.get() {
-        Life::Starting => (StatusCode::SERVICE_UNAVAILABLE, "starting\n"),
-        Life::Ready => (StatusCode::OK, "ready\n"),
-        Life::Draining => (StatusCode::SERVICE_UNAVAILABLE, "draining\n"),
+async fn ready(State(operations): State<Operations>) -> (StatusCode, String) {
+    let word = operations.readiness();
+    let status = if word == "ready" {
+        StatusCode::OK
+    } else {
+        StatusCode::SERVICE_UNAVAILABLE
+    };
+    (status, format!("{word}\n"))
+}
+
+async fn scrape(State(operations): State<Operations>) -> String {
+    status_metrics::set_ready(operations.readiness() == "ready");
+    if let Some(services) = operations.services() {
+        status_metrics::refresh(&services).await;
     }
+    operations.metrics.render()
 }

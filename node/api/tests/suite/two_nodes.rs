@@ -224,6 +224,7 @@ fn services(
     let readiness = Readiness::default();
     readiness.set(Life::Ready);
     Arc::new(Services {
+        client_tls: None,
         agent: Agent::new(dependencies),
         gateway,
         budgets: Budgets::open(handle.clone(), Arc::new(|| 0), &dir.join("calls")).unwrap(),

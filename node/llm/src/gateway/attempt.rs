@@ -262,6 +262,8 @@ async fn commit<Q: CallKind>(
             let waited_ms = now_ms.saturating_sub(started_ms);
             ::metrics::histogram!(metrics::FIRST_OUTPUT_MS, "target" => target.name.clone())
                 .record(waited_ms as f64);
+            ::metrics::histogram!(metrics::FIRST_OUTPUT_SECONDS, "target" => target.name.clone())
+                .record(waited_ms as f64 / 1000.0);
             let watch: Watch<Q> = Watch {
                 inner: Arc::clone(inner),
                 rest,
