@@ -93,6 +93,7 @@ impl Settings {
         let surroundings = Self {
             endpoint: environment.endpoint.clone(),
             token: environment.token.clone(),
+            ca_file: environment.ca_file.clone(),
             model: environment.model.clone(),
             ..Self::default()
         };

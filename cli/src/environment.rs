@@ -8,9 +8,10 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The variables that this program and the Mix tasks read, `AIEX__…` of the node aside.
-const VARIABLES: [&str; 7] = [
+const VARIABLES: [&str; 8] = [
     "AIEX_ENDPOINT",
     "AIEX_TOKEN",
+    "AIEX_CA_FILE",
     "AIEX_MODEL",
     "AIEX_CONFIG",
     "AIEX_DATA_DIR",
@@ -33,6 +34,7 @@ pub(crate) struct Environment {
     pub(crate) config_file: Option<PathBuf>,
     pub(crate) endpoint: Option<String>,
     pub(crate) token: Option<String>,
+    pub(crate) ca_file: Option<PathBuf>,
     pub(crate) model: Option<String>,
     /// `AIEX_NODE_BINARY`: the server program of the private node.
     pub(crate) node_binary: Option<PathBuf>,
@@ -80,6 +82,7 @@ impl Environment {
             config_file: var("AIEX_CONFIG").map(|path| cwd.join(path)),
             endpoint: text("AIEX_ENDPOINT")?,
             token: text("AIEX_TOKEN")?,
+            ca_file: var("AIEX_CA_FILE").map(|path| cwd.join(path)),
             model: text("AIEX_MODEL")?,
             node_binary: var("AIEX_NODE_BINARY").map(|path| cwd.join(path)),
             search_path: var("PATH"),

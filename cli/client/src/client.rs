@@ -55,7 +55,7 @@ pub struct Config {
     pub keepalive_interval_ms: u64,
     /// How long a probe may stay unanswered before the link counts as dead.
     pub keepalive_timeout_ms: u64,
-    /// PEM of the authority that signs the nodes' certificates; needed for `https` endpoints.
+    /// PEM of the authority that signs the nodes' certificates; `None`: those that the system trusts.
     pub ca_pem: Option<Vec<u8>>,
 }
 
@@ -199,17 +199,21 @@ async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
         .user_agent(concat!("aiex/", env!("CARGO_PKG_VERSION")))
         .map_err(|error| chain(&error))?;
     if address.starts_with("https://") {
-        let Some(pem) = &config.ca_pem else {
-            return Err(
-                "https needs the authority's certificate (ca_file in the configuration)".to_owned(),
-            );
+        let tls = match &config.ca_pem {
+            Some(pem) => ClientTlsConfig::new().ca_certificate(Certificate::from_pem(pem)),
+            None => ClientTlsConfig::new().with_native_roots(),
         };
-        let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(pem));
         endpoint = endpoint.tls_config(tls).map_err(|error| chain(&error))?;
     }
     match tokio::time::timeout(timeout, endpoint.connect()).await {
         Ok(Ok(channel)) => Ok(channel),
-        Ok(Err(error)) => Err(chain(&error)),
+        Ok(Err(error)) => Err(match chain(&error) {
+            reason if reason.contains("UnknownIssuer") => {
+                "its certificate is of an unknown authority; name that with ca_file or AIEX_CA_FILE"
+                    .to_owned()
+            }
+            reason => reason,
+        }),
         Err(_) => Err(format!(
             "no connection within {} ms",
             config.connect_timeout_ms

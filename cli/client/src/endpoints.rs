@@ -47,6 +47,11 @@ impl Endpoints {
         let Ok(address) = normalise(address) else {
             return;
         };
+        // A hint must not take the token out of TLS.
+        let is_secure = |address: &String| address.starts_with("https:");
+        if self.0.iter().any(is_secure) && !self.0.contains(&address) {
+            return;
+        }
         self.0.retain(|known| *known != address);
         self.0.insert(0, address);
         self.0.truncate(ENDPOINTS_MAX);
@@ -123,6 +128,13 @@ mod tests {
             let error = Endpoints::parse(bad).expect_err(bad);
             assert_eq!(error.code, ErrorCode::InvalidArgument, "{bad}");
         }
+    }
+
+    #[test]
+    fn a_hint_does_not_lead_from_https_to_http() {
+        let mut list = Endpoints::parse("https://a").expect("a valid list");
+        list.prefer("b:2");
+        assert_eq!(list.addresses(), ["https://a"]);
     }
 
     #[test]

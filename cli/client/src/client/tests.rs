@@ -129,15 +129,6 @@ async fn an_export_arrives_in_order() {
     assert_eq!(document, b"{\"format\":1}\n{\"seq\":1}\n");
 }
 
-#[tokio::test]
-async fn https_without_an_authority_is_refused_clearly() {
-    let endpoints = Endpoints::parse("https://127.0.0.1:1").expect("endpoint");
-    let error = Client::connect(endpoints, Token::new("t").expect("token"))
-        .await
-        .expect_err("no authority");
-    assert!(error.message.contains("ca_file"), "{}", error.message);
-}
-
 #[test]
 fn calls_can_run_in_spawned_tasks() {
     fn sendable<T: Send>(_: T) {}
