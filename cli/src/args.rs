@@ -4,6 +4,7 @@ mod budget;
 mod code_and_cluster;
 mod create;
 mod ignored_options;
+mod inspection;
 mod refactor;
 mod session;
 mod settings;
@@ -24,6 +25,7 @@ pub(crate) use create::{
     Create, CreateBackup, CreateIndex, CreateModule, CreateNote, CreateProject, CreateTests,
     CreateToken, CreateWhat, ModuleKind,
 };
+pub(crate) use inspection::{BugReport, ReportWhat, ShowNode};
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
 pub(crate) use session::{
     Archive, ArchiveWhat, Export, ExportSession, ExportWhat, Fork, ForkSession, ForkWhat, Import,
@@ -123,6 +125,7 @@ pub(crate) enum Command {
     Decommission(Decommission),
     Set(Set),
     Release(Release),
+    Report(BugReport),
     Serve(Serve),
     /// Start the private node of this machine
     Start(Local),
@@ -134,7 +137,11 @@ pub(crate) enum Command {
     Doctor,
     Complete(Complete),
     /// Print the version
-    Version,
+    Version {
+        /// Compare it with the nodes' versions; exit 1 when two are more than one release apart
+        #[arg(long)]
+        check: bool,
+    },
     #[command(hide = true)]
     Man(Man),
 }

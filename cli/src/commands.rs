@@ -40,6 +40,7 @@ mod refactor_code;
 mod release_budgets;
 mod remove_budget;
 mod remove_member;
+mod report_diagnostics;
 mod resume_session;
 mod review_tests;
 mod revoke_key;
@@ -54,6 +55,7 @@ mod show_context;
 mod show_keys;
 mod show_local;
 mod show_node;
+mod show_node_profile;
 mod show_session;
 mod show_template;
 mod show_usage;
@@ -133,19 +135,17 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Decommission(args) => match args.what {
             DecommissionWhat::Node(args) => decommission_node::run(invocation, args),
         },
-        Command::Set(args) => match args.what {
-            SetWhat::Cluster(args) => set_cluster::run(invocation, args),
-            SetWhat::Template(args) => set_template::run(invocation, args),
-        },
+        Command::Set(args) => set(invocation, args.what),
         Command::Release(args) => match args.what {
             ReleaseWhat::Budgets { node } => release_budgets::run(invocation, node),
         },
+        Command::Report(args) => report_diagnostics::run(invocation, args.what),
         Command::Serve(_) => serve_stdio::run(invocation),
         Command::Start(_) => start_local::run(invocation),
         Command::Stop(_) => stop_local::run(invocation),
         Command::Doctor => doctor::run(invocation),
         Command::Complete(args) => complete::run(&invocation.output, &args),
-        Command::Version => version::run(&invocation.output),
+        Command::Version { check } => version::run(invocation, check),
         Command::Man(args) => man::run(&invocation.output, &args),
     }
 }
@@ -181,11 +181,19 @@ fn list(invocation: &Invocation, what: ListWhat) -> Result<Exit, Error> {
     }
 }
 
+fn set(invocation: &Invocation, what: SetWhat) -> Result<Exit, Error> {
+    match what {
+        SetWhat::Cluster(args) => set_cluster::run(invocation, args),
+        SetWhat::Template(args) => set_template::run(invocation, args),
+    }
+}
+
 fn show(invocation: &Invocation, what: ShowWhat) -> Result<Exit, Error> {
     match what {
         ShowWhat::Session(args) => show_session::run(invocation, &args),
         ShowWhat::Context(args) => show_context::run(invocation, args),
-        ShowWhat::Node { id } => show_node::run(invocation, id),
+        ShowWhat::Node(args) if args.profile => show_node_profile::run(invocation, args),
+        ShowWhat::Node(args) => show_node::run(invocation, args.id),
         ShowWhat::Cluster => show_cluster::run(invocation),
         ShowWhat::Local => show_local::run(invocation),
         ShowWhat::Budget { name } => show_budget::run(invocation, &name),

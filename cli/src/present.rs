@@ -3,6 +3,8 @@
 pub(crate) mod amounts;
 pub(crate) mod diff;
 pub(crate) mod failed_call;
+pub(crate) mod flame_graph;
+pub(crate) mod html_escape;
 pub(crate) mod preview;
 pub(crate) mod table;
 pub(crate) mod transcript;

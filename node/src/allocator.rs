@@ -3,12 +3,13 @@
 //! What one thread allocates here another mostly frees, which the C library's allocator is slow at (docs/benchmarks.md).
 //! Huge pages are off (`no_thp`): with them an idle node took twice as much.
 
+use aiex_profile::SamplingAllocator;
 use mimalloc::MiMalloc;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 #[global_allocator]
-static ALLOCATOR: MiMalloc = MiMalloc;
+static ALLOCATOR: SamplingAllocator<MiMalloc> = SamplingAllocator(MiMalloc);
 
 /// How often a thread looks for pages that it does not need.
 const GIVE_BACK_EVERY: Duration = Duration::from_secs(10);

@@ -27,10 +27,10 @@ use aiex_proto::v1::{
     WhoAmIReply, WhoAmIRequest,
 };
 use aiex_proto::v1::{
-    ClusterKeyReply, GetTemplateRequest, KeyInfo, ListKeysReply, ListKeysRequest,
-    ListTemplatesReply, ListTemplatesRequest, RemoveKeyReply, RemoveKeyRequest,
-    RotateClusterKeyReply, RotateClusterKeyRequest, SetKeyRequest, SetTemplateRequest,
-    ShowClusterKeyRequest, TemplateInfo,
+    ClusterKeyReply, GetTemplateRequest, InspectNodeReply, InspectNodeRequest, KeyInfo,
+    ListKeysReply, ListKeysRequest, ListTemplatesReply, ListTemplatesRequest, RemoveKeyReply,
+    RemoveKeyRequest, RotateClusterKeyReply, RotateClusterKeyRequest, SetKeyRequest,
+    SetTemplateRequest, ShowClusterKeyRequest, TemplateInfo,
 };
 use bytes::Bytes;
 use std::sync::Arc;
@@ -280,6 +280,8 @@ unary! {
     idempotent WorkspacesClient.search(SearchRequest) -> SearchReply;
     /// Describes the node that answers.
     idempotent ClusterClient.show_node(ShowNodeRequest) -> NodeStatus;
+    /// Looks inside a node. Tried once: a profile takes its time.
+    once ClusterClient.inspect_node(InspectNodeRequest) -> InspectNodeReply;
     /// Lists the nodes of the cluster.
     idempotent ClusterClient.list_nodes(ListNodesRequest) -> ListNodesReply;
     /// Lists the shards and who leads them.

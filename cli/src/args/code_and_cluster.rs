@@ -2,7 +2,7 @@
 
 use super::session::{ListSessions, ShowSession};
 use super::settings::{SetTemplate, ShowTemplate};
-use super::{ShowUsage, TurnOptions};
+use super::{ShowNode, ShowUsage, TurnOptions};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::Shell;
 use std::path::PathBuf;
@@ -150,12 +150,7 @@ pub(crate) struct Show {
 pub(crate) enum ShowWhat {
     Session(ShowSession),
     Context(ShowContext),
-    /// Show one node, by default the one that answers
-    Node {
-        /// Id of the node, as shown by 'aiex list nodes'
-        #[arg(value_name = "ID")]
-        id: Option<String>,
-    },
+    Node(ShowNode),
     /// Show how the cluster is doing, and why
     ///
     /// One word, the reasons, the nodes and what moves. Exit 7 when work has to wait because nodes are missing.
@@ -237,7 +232,7 @@ Examples:
   aiex drain node n3                      before an upgrade or a reboot
   aiex drain node n3 --off                afterwards")]
 pub(crate) struct DrainNode {
-    /// Id of the node, as shown by 'aiex list nodes'
+    /// Id of the node, as shown by 'aiex list nodes', or the name of its pod
     #[arg(value_name = "ID")]
     pub(crate) id: String,
     /// Let the node lead shards again
@@ -267,7 +262,7 @@ pub(crate) enum DecommissionWhat {
 Examples:
   aiex decommission node n3 --wait        returns when the node may be stopped")]
 pub(crate) struct DecommissionNode {
-    /// Id of the node, as shown by 'aiex list nodes'
+    /// Id of the node, as shown by 'aiex list nodes', or the name of its pod
     #[arg(value_name = "ID")]
     pub(crate) id: String,
     /// Wait until the node holds nothing any more

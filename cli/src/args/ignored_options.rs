@@ -33,7 +33,7 @@ impl Command {
             | Self::Start(_)
             | Self::Stop(_)
             | Self::Complete(_)
-            | Self::Version
+            | Self::Version { check: false }
             | Self::Review(_)
             | Self::Man(_) => false,
             Self::Create(args) => !matches!(args.what, CreateWhat::Project(_)),

@@ -1,7 +1,6 @@
 //! `aiex analyze code PATH`: structure, metrics and findings, on this machine alone.
 
 mod dependency_diagram;
-mod html_escape;
 mod page;
 mod page_file;
 mod sources;

@@ -1,8 +1,8 @@
 //! The JSON of what the cluster answers; field names are those of the contract.
 
 use aiex_proto::v1::{
-    Budget, BudgetStanding, ClusterKeyReply, ClusterStatus, KeyInfo, NodeStatus, Price,
-    SessionEvent, SessionSummary, ShardStatus, TemplateInfo, TokenInfo,
+    Budget, BudgetStanding, ClusterKeyReply, ClusterStatus, InspectNodeReply, KeyInfo, NodeStatus,
+    Price, ProfileStack, SessionEvent, SessionSummary, ShardStatus, TemplateInfo, TokenInfo,
 };
 use serde_json::{Value, json};
 
@@ -28,6 +28,35 @@ pub(super) fn node(status: &NodeStatus) -> Value {
         "client_address": status.client_address, "uptime_ms": status.uptime_ms, "shards_led": status.shards_led,
         "shards_total": status.shards_total, "state": status.state, "rss_bytes": status.rss_bytes,
         "zone": status.zone, "peer_address": status.peer_address, "lag": status.lag,
+    })
+}
+
+/// Profiles are folded stacks, as other tools for flame graphs read them.
+pub(super) fn inspection(node: &InspectNodeReply) -> Value {
+    let folded = |stacks: &[ProfileStack]| -> Value {
+        let line = |stack: &ProfileStack| {
+            let names: Vec<_> = stack
+                .functions
+                .iter()
+                .map(|name| name.replace(';', ","))
+                .collect();
+            format!("{} {}", names.join(";"), stack.weight)
+        };
+        stacks.iter().map(line).collect()
+    };
+    let memory = node
+        .memory
+        .iter()
+        .map(|part| json!({"name": part.name, "bytes": part.bytes}));
+    let calls = node.slow_calls.iter().map(|call| {
+        json!({
+            "ended_unix_ms": call.ended_unix_ms, "method": call.method, "code": call.code,
+            "duration_ms": call.duration_ms, "trace_id": call.trace_id,
+        })
+    });
+    json!({
+        "node_id": node.node_id, "memory": memory.collect::<Value>(), "slow_calls": calls.collect::<Value>(),
+        "cpu": folded(&node.cpu), "heap": folded(&node.heap),
     })
 }
 

@@ -11,6 +11,14 @@ use std::path::Path;
 /// Takes a piece of a stream.
 pub(super) type Write<'a> = &'a mut dyn FnMut(&[u8]) -> Result<(), Error>;
 
+/// A time in the name of a file, so that names sort by it.
+pub(super) const TIMESTAMP: &str = "%Y%m%dT%H%M%SZ";
+
+/// Now, for the name of a file.
+pub(super) fn timestamp() -> String {
+    jiff::Timestamp::now().strftime(TIMESTAMP).to_string()
+}
+
 /// Makes the file at `path`, lets `fill` write it, and returns its size in bytes.
 pub(super) fn write(
     path: &Path,

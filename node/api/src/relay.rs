@@ -89,7 +89,7 @@ impl Relay {
 
     /// What the other node says of the cluster.
     pub(crate) fn cluster(&self) -> ClusterClient<Channel> {
-        ClusterClient::new(self.channel.clone())
+        ClusterClient::new(self.channel.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
     /// Which node it leads to.

@@ -6,8 +6,8 @@ mod findings;
 mod listing;
 mod modules;
 
-use super::html_escape::{count, escape, number};
 use super::{CodeReport, Totals};
+use crate::present::html_escape::{count, escape, number};
 use aiex_analysis::dependencies::Dependency;
 use aiex_analysis::findings::Severity;
 use dependencies::DependencySection;

@@ -5,6 +5,7 @@
 use crate::cluster_view::{ClusterView, Vitals};
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
+use crate::inspection::inspect;
 use crate::relay::{Caller, Relay};
 use crate::services::Services;
 use aiex_coordinator::NodeId;
@@ -49,6 +50,32 @@ impl Cluster for ClusterService {
         let view = self.look(&caller).await?;
         let shown = view.node(node).ok_or_else(|| unknown(&node.to_string()))?;
         Ok(Response::new(shown))
+    }
+
+    async fn inspect_node(
+        &self,
+        request: Request<v1::InspectNodeRequest>,
+    ) -> Result<Response<v1::InspectNodeReply>, Status> {
+        permit(&request, ClusterOperate)?;
+        let (caller, wanted) = (Caller::of(&request), request.into_inner());
+        let here = self.services.coordinator.node_id();
+        let node = match wanted.node_id.is_empty() || caller.relayed() {
+            true => here,
+            false => self.node(&wanted.node_id)?,
+        };
+        if node == here {
+            return Ok(Response::new(
+                inspect(&self.services, wanted.cpu_seconds).await?,
+            ));
+        }
+        let channel = self
+            .services
+            .peers
+            .client_channel(node)
+            .map_err(Refusal::from)?;
+        let relay = Relay::new(node, channel, caller);
+        let answer = relay.cluster().inspect_node(relay.request(wanted)).await;
+        Ok(Response::new(relay.heard(answer)?))
     }
 
     async fn list_nodes(

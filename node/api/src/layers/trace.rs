@@ -2,7 +2,7 @@
 //!
 //! Stands outermost, so that refused calls are seen too. A stream's line comes when the stream ends.
 
-use crate::metrics;
+use crate::{metrics, slow_calls};
 use aiex_proto::code::{CODE_HEADER, ErrorCode};
 use aiex_security::Action;
 use aiex_session::SessionId;
@@ -120,6 +120,7 @@ impl CallGuard {
         let took = self.begun.elapsed();
         metrics::rpc(self.method.clone(), code, took);
         let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
+        slow_calls::record(&self.method, code, ms, &self.span);
         self.span
             .in_scope(|| tracing::info!(method = &*self.method, code, ms, "call ended"));
     }

@@ -4,7 +4,7 @@ use super::canvas::{ArrowHead, Curve, Framed, HEAD, Sheet};
 use super::labels::{LARGE, SMALL};
 use super::nodes::{BOX_HEIGHT, GroupReason, Placed};
 use super::{Arrow, Node};
-use crate::commands::analyze_code::html_escape::escape;
+use crate::present::html_escape::escape;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 

@@ -1,7 +1,7 @@
 //! Cycles in words: who leads back to whom, and the line to look at first.
 
 use super::listing::Listing;
-use crate::commands::analyze_code::html_escape::{count, escape};
+use crate::present::html_escape::{count, escape};
 use aiex_analysis::dependencies::Dependency;
 
 /// Cycles that are named; the shortest come first.

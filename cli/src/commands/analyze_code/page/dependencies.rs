@@ -7,7 +7,7 @@ use crate::commands::analyze_code::dependency_diagram::collapse_namespaces::{
 };
 use crate::commands::analyze_code::dependency_diagram::cycles::{named, parts};
 use crate::commands::analyze_code::dependency_diagram::{Arrow, Node, Picture};
-use crate::commands::analyze_code::html_escape::{count, escape};
+use crate::present::html_escape::{count, escape};
 use aiex_analysis::dependencies::Dependency;
 use std::collections::BTreeSet;
 

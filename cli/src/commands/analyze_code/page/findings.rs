@@ -1,6 +1,6 @@
 //! Findings by kind: why it matters and what to do once, then every place.
 
-use crate::commands::analyze_code::html_escape::{count, escape, number, prose};
+use crate::present::html_escape::{count, escape, number, prose};
 use aiex_analysis::findings::{Finding, RULES, Severity};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

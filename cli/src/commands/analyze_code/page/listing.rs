@@ -1,7 +1,7 @@
 //! The modules in the order in which they need attention, and how to point at them.
 
 use crate::commands::analyze_code::CodeReport;
-use crate::commands::analyze_code::html_escape::escape;
+use crate::present::html_escape::escape;
 use aiex_analysis::dependencies::Dependency;
 use aiex_analysis::findings::Severity;
 use aiex_analysis::metrics::ModuleMetrics;

@@ -1,7 +1,7 @@
 //! The table of modules, and one of tests.
 
 use super::listing::{Listing, ModuleRow, ROWS_MAX};
-use crate::commands::analyze_code::html_escape::{count, escape, number};
+use crate::present::html_escape::{count, escape, number};
 use std::fmt::Write as _;
 
 const HEADINGS: [(&str, &str); 9] = [

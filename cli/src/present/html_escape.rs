@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 /// Makes a text safe between tags and in quoted attributes. Control characters, which no page may have, are left out.
-pub(super) fn escape(text: &str) -> Cow<'_, str> {
+pub(crate) fn escape(text: &str) -> Cow<'_, str> {
     let is_control = |c: char| c.is_control() && c != '\n' && c != '\t';
     let is_special = |c: char| matches!(c, '<' | '>' | '&' | '"' | '\'') || is_control(c);
     if !text.contains(is_special) {
@@ -25,7 +25,7 @@ pub(super) fn escape(text: &str) -> Cow<'_, str> {
 }
 
 /// Escapes a sentence; what it has between backticks becomes code.
-pub(super) fn prose(text: &str) -> String {
+pub(crate) fn prose(text: &str) -> String {
     let safe = escape(text);
     if safe.matches('`').count() % 2 == 1 {
         return safe.into_owned();
@@ -41,7 +41,7 @@ pub(super) fn prose(text: &str) -> String {
 }
 
 /// A number as people read it: `12,345`.
-pub(super) fn number(value: u64) -> String {
+pub(crate) fn number(value: u64) -> String {
     let digits = value.to_string();
     let mut text = String::new();
     for (at, digit) in digits.chars().enumerate() {
@@ -54,7 +54,7 @@ pub(super) fn number(value: u64) -> String {
 }
 
 /// `1 module`, `2 modules`.
-pub(super) fn count(value: usize, noun: &str) -> String {
+pub(crate) fn count(value: usize, noun: &str) -> String {
     let ending = if value == 1 { "" } else { "s" };
     format!("{} {noun}{ending}", number(value as u64))
 }

@@ -1,0 +1,45 @@
+//! Verbs that look inside nodes.
+
+use clap::{Args, Subcommand, ValueHint, value_parser};
+use std::path::PathBuf;
+
+/// Show one node, by default the one that answers
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex show node n2
+  aiex show node n2 --profile             memory by part, slow calls, and flame graphs in a page")]
+pub(crate) struct ShowNode {
+    /// Id of the node, as shown by 'aiex list nodes', or the name of its pod
+    #[arg(value_name = "ID")]
+    pub(crate) id: Option<String>,
+    /// Sample its processor and its heap while it serves; for operators
+    #[arg(long)]
+    pub(crate) profile: bool,
+    /// How long the processor is sampled
+    #[arg(long, requires = "profile", default_value_t = 10, value_parser = value_parser!(u32).range(0..=20))]
+    pub(crate) seconds: u32,
+    /// The page to write; by default one named after the node and the time
+    #[arg(long, requires = "profile", value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) output: Option<PathBuf>,
+}
+
+/// Collect what a bug report needs
+#[derive(Debug, Args)]
+#[command(arg_required_else_help = true)]
+pub(crate) struct BugReport {
+    #[command(subcommand)]
+    pub(crate) what: ReportWhat,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ReportWhat {
+    /// Write the state of the cluster and of each node into one file
+    ///
+    /// Versions, addresses, shards, metrics, memory and slow calls. No code, no conversation, no user and no secret.
+    Diagnostics {
+        /// The file to write; by default one named after the time
+        #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
+        file: Option<PathBuf>,
+    },
+}
