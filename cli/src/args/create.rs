@@ -41,10 +41,20 @@ pub(crate) struct CreateIndex {
 /// The cluster serves meanwhile. Contents stay encrypted; the key is not in the copy. A new cluster is made of it with:
 /// aiex-node --restore FILE --restore-key master.key
 #[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex create backup team.backup
+  aiex create backup /backups --every 20 --keep-days 7")]
 pub(crate) struct CreateBackup {
-    /// The file to write; must not exist
+    /// The file to write, which must not exist; or a folder, where it is named by the time
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
+    /// Go on, and begin another this often; for a folder
+    #[arg(long, value_name = "SECONDS", requires = "keep_days", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) every: Option<u32>,
+    /// Remove this cluster's other backups there but for the last three, and the first of each of so many days
+    #[arg(long, value_name = "DAYS")]
+    pub(crate) keep_days: Option<u16>,
 }
 
 /// Write a new Mix project that compiles and has a first test
