@@ -33,6 +33,7 @@ use aiex_proto::v1::{
     SetTemplateRequest, ShowClusterKeyRequest, TemplateInfo,
 };
 use bytes::Bytes;
+use futures_util::stream::FuturesUnordered;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -43,6 +44,9 @@ use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint};
 pub const UPLOAD_BATCH_BYTES_MAX: u64 = 256 << 20;
 /// Largest message this side accepts: a long transcript in one reply.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
+
+/// Silence after which another connection is tried beside the first.
+const NEXT_DIAL_AFTER: Duration = Duration::from_millis(300);
 
 /// Times and trust of a client.
 #[derive(Debug, Clone)]
@@ -205,7 +209,7 @@ async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
         };
         endpoint = endpoint.tls_config(tls).map_err(|error| chain(&error))?;
     }
-    match tokio::time::timeout(timeout, endpoint.connect()).await {
+    match tokio::time::timeout(timeout, staggered(|| endpoint.connect())).await {
         Ok(Ok(channel)) => Ok(channel),
         Ok(Err(error)) => Err(match chain(&error) {
             reason if reason.contains("UnknownIssuer") => {
@@ -218,6 +222,17 @@ async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
             "no connection within {} ms",
             config.connect_timeout_ms
         )),
+    }
+}
+
+/// Begins further attempts while none has an answer: a load balancer may have sent the first to a machine that is gone.
+async fn staggered<F: Future>(attempt: impl Fn() -> F) -> F::Output {
+    let mut attempts = FuturesUnordered::new();
+    loop {
+        attempts.push(attempt());
+        if let Ok(Some(ended)) = tokio::time::timeout(NEXT_DIAL_AFTER, attempts.next()).await {
+            return ended;
+        }
     }
 }
 

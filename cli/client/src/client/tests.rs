@@ -138,3 +138,15 @@ fn calls_can_run_in_spawned_tasks() {
     }
     let _compiles: fn(&Client) = check;
 }
+
+#[tokio::test]
+async fn a_silent_connection_is_overtaken() {
+    let begun = std::cell::Cell::new(0);
+    let attempt = || async {
+        match begun.replace(begun.get() + 1) {
+            0 => std::future::pending().await,
+            number => number,
+        }
+    };
+    assert_eq!(super::staggered(attempt).await, 1);
+}
