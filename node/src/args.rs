@@ -55,6 +55,9 @@ pub(crate) struct Args {
     /// Check the configuration and leave
     #[arg(long)]
     pub(crate) check_config: bool,
+    /// Print the description of the HTTP interface, as OpenAPI, and leave
+    #[arg(long)]
+    pub(crate) print_openapi: bool,
     /// Print the configuration in force, secrets redacted, and leave
     #[arg(long)]
     pub(crate) dump_config: bool,

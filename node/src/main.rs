@@ -29,6 +29,10 @@ const EXIT_CONFIG: u8 = 78;
 
 fn main() -> ExitCode {
     let args = Args::parse();
+    if args.print_openapi {
+        say(&format!("{:#}", aiex_api::openapi()));
+        return ExitCode::SUCCESS;
+    }
     let config = match Config::load(&args) {
         Ok(config) => config,
         Err(error) => return refuse(&error),

@@ -2,6 +2,7 @@
 
 pub(crate) mod gateway;
 pub(crate) mod operations;
+mod routes;
 pub(crate) mod turns;
 
 use crate::services::Services;
@@ -11,6 +12,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
+use serde_json::{Value, json};
 use std::sync::Arc;
 use tower::ServiceExt;
 
@@ -20,6 +22,24 @@ pub(crate) fn client_port(services: Arc<Services>, contract: Router) -> Router {
     let questions = turns::router(Arc::clone(&services), contract.clone(), Arc::clone(&bodies));
     let plain = questions.merge(gateway::router(services, bodies));
     by_protocol(contract, plain)
+}
+
+/// Describes plain HTTP on both ports, as OpenAPI 3.1.
+pub fn openapi() -> Value {
+    let mut paths = json!({});
+    let probes = json!({"tags": ["Operations"], "security": [], "servers": [{"url": "http://127.0.0.1:7403"}]});
+    routes::describe(turns::routes(), &json!({"tags": ["Questions"]}), &mut paths);
+    routes::describe(gateway::routes(), &json!({"tags": ["Gateway"]}), &mut paths);
+    routes::describe(operations::routes(), &probes, &mut paths);
+    json!({
+        "openapi": "3.1.0",
+        "info": {"title": "Aiex over HTTP", "version": env!("CARGO_PKG_VERSION")},
+        "servers": [{"url": "http://127.0.0.1:7400"}],
+        "tags": [{"name": "Gateway", "description": "Requests, answers and errors are those of the API that is named."}],
+        "security": [{"token": []}],
+        "components": {"securitySchemes": {"token": {"type": "http", "scheme": "bearer"}}},
+        "paths": paths,
+    })
 }
 
 /// Gives gRPC to `contract` and all else to `plain`, where an address that nobody serves is refused in words: gRPC would

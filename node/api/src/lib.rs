@@ -29,6 +29,7 @@ mod workspace_copies;
 
 pub use client_tls::ClientTls;
 pub use error::Error;
+pub use http::openapi;
 pub use http::operations::Operations;
 pub use metrics::describe_metrics;
 pub use peers::Peers;

@@ -13,6 +13,7 @@ mod unknown_address;
 
 pub(super) use unknown_address::{other_method, unknown};
 
+use super::routes::{self, HttpRoute};
 use crate::layers::trace::REQUEST_ID_HEADER;
 use crate::services::Services;
 use aiex_agent::{Clock, SystemClock};
@@ -24,7 +25,6 @@ use axum::body::Body;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::Response;
-use axum::routing::{MethodRouter, get, post};
 use call_metrics::Account;
 use futures_util::FutureExt;
 use futures_util::future::{self, Either};
@@ -43,7 +43,7 @@ const ANTHROPICS_REQUEST_ID: &str = "request-id";
 const CALL_ID_SKIPPED: usize = 8;
 
 /// What all calls share.
-pub(crate) struct Desk {
+pub(crate) struct GatewayEndpoint {
     services: Arc<Services>,
     calls: Arc<Semaphore>,
     /// KiB of bodies that may be held at once.
@@ -57,36 +57,56 @@ pub(crate) fn room_for_bodies() -> Arc<Semaphore> {
 
 /// The routes of the gateway.
 pub(crate) fn router(services: Arc<Services>, bodies: Arc<Semaphore>) -> Router {
-    let desk = Arc::new(Desk {
+    let endpoint = Arc::new(GatewayEndpoint {
         services,
         calls: Arc::new(Semaphore::new(CALLS_MAX)),
         bodies,
     });
-    Router::new()
-        .route("/v1/chat/completions", speaking(Dialect::OpenaiChat))
-        .route("/v1/responses", speaking(Dialect::OpenaiResponses))
-        .route("/v1/messages", speaking(Dialect::Anthropic))
-        .route("/v1/messages/count_tokens", post(count_tokens))
-        .route("/v1/embeddings", post(embed))
-        .route("/v1/models", get(list_models))
-        .route("/v1/models/{*model}", get(show_model).post(google::call))
-        .route("/v1beta/models", get(list_models))
-        .route(
-            "/v1beta/models/{*model}",
-            get(show_model).post(google::call),
-        )
-        .with_state(desk)
+    routes::router(routes(), endpoint)
 }
 
-fn speaking(dialect: Dialect) -> MethodRouter<Arc<Desk>> {
-    post(
-        move |State(desk): State<Arc<Desk>>, request: Request| async move {
+pub(super) fn routes() -> Vec<HttpRoute<Arc<GatewayEndpoint>>> {
+    let streamed = [routes::JSON, "text/event-stream"];
+    let speaking = |path, summary, dialect: Dialect| {
+        let handler = move |State(endpoint): State<Arc<GatewayEndpoint>>, request: Request| async move {
             let visit = Visit::begin(&request);
-            let served = serve(&desk, dialect, None, request, visit.id.clone());
+            let served = serve(&endpoint, dialect, None, request, visit.id.clone());
             let served = served.instrument(visit.span.clone()).await;
             visit.finish(served, dialect)
-        },
-    )
+        };
+        HttpRoute::post(path, summary, handler).answering(&streamed)
+    };
+    let mut routes = vec![
+        speaking(
+            "/v1/chat/completions",
+            "OpenAI's chat completions",
+            Dialect::OpenaiChat,
+        ),
+        speaking(
+            "/v1/responses",
+            "OpenAI's responses",
+            Dialect::OpenaiResponses,
+        ),
+        speaking("/v1/messages", "Anthropic's messages", Dialect::Anthropic),
+        HttpRoute::post(
+            "/v1/messages/count_tokens",
+            "Anthropic's count of tokens",
+            count_tokens,
+        ),
+        HttpRoute::post("/v1/embeddings", "OpenAI's embeddings", embed),
+    ];
+    let of_google = "Google's MODEL:generateContent, :streamGenerateContent and :countTokens";
+    for (all, one) in [
+        ("/v1/models", "/v1/models/{*model}"),
+        ("/v1beta/models", "/v1beta/models/{*model}"),
+    ] {
+        routes.extend([
+            HttpRoute::get(all, "The models that can be asked for", list_models),
+            HttpRoute::get(one, "One of the models", show_model),
+            HttpRoute::post(one, of_google, google::call).answering(&streamed),
+        ]);
+    }
+    routes
 }
 
 /// A request of somebody who may ask, with a place among the calls under way.
@@ -97,13 +117,13 @@ struct Admitted {
     body: body::Held,
 }
 
-async fn admit(desk: &Desk, request: Request) -> Result<Admitted, Refusal> {
+async fn admit(endpoint: &GatewayEndpoint, request: Request) -> Result<Admitted, Refusal> {
     let (parts, mut body) = request.into_parts();
     let headers = parts.headers;
     let admitted = async {
-        let permit = admission::permit(&desk.services.tokens, &headers, ModelCall).await?;
-        let place = admission::place(&desk.calls)?;
-        let held = body::read(&headers, &mut body, &desk.bodies).await?;
+        let permit = admission::permit(&endpoint.services.tokens, &headers, ModelCall).await?;
+        let place = admission::place(&endpoint.calls)?;
+        let held = body::read(&headers, &mut body, &endpoint.bodies).await?;
         Ok((permit.principal().clone(), place, held))
     };
     match admitted.await {
@@ -123,21 +143,21 @@ async fn admit(desk: &Desk, request: Request) -> Result<Admitted, Refusal> {
 /// One call, from its headers to the commit point of its answer. `addressed` is model and streaming, where the address
 /// tells them.
 async fn serve(
-    desk: &Desk,
+    endpoint: &GatewayEndpoint,
     dialect: Dialect,
     addressed: Option<(&str, bool)>,
     request: Request,
     call_id: String,
 ) -> Result<Response, Refusal> {
-    let asked = admit(desk, request).await?;
+    let asked = admit(endpoint, request).await?;
     let bytes = asked.body.bytes.clone();
     let mut call = ClientCall::new(dialect, bytes, &asked.headers, call_id, now_s())?;
     if let Some((model, stream)) = addressed {
         call = call.addressed(model, stream);
     }
-    let ended = admission::ended(&desk.services, asked.principal.token_id.clone());
+    let ended = admission::ended(&endpoint.services, asked.principal.token_id.clone());
     let account = Account::open();
-    let passed = desk
+    let passed = endpoint
         .services
         .gateway
         .pass_until(call.paid_by(payer(asked.principal)), ended.boxed());
@@ -155,15 +175,15 @@ fn payer(principal: Principal) -> Payer {
 }
 
 /// Vectors of texts, in OpenAI's dialect.
-async fn embed(State(desk): State<Arc<Desk>>, request: Request) -> Response {
+async fn embed(State(endpoint): State<Arc<GatewayEndpoint>>, request: Request) -> Response {
     let visit = Visit::begin(&request);
     let embedded = async {
-        let asked = admit(&desk, request).await?;
-        let ended = admission::ended(&desk.services, asked.principal.token_id.clone());
+        let asked = admit(&endpoint, request).await?;
+        let ended = admission::ended(&endpoint.services, asked.principal.token_id.clone());
         let bytes = asked.body.bytes.clone();
         let call = EmbeddingCall::new(bytes, visit.id.clone(), payer(asked.principal))?;
         let account = Account::open();
-        let answered = desk.services.gateway.embed(&call);
+        let answered = endpoint.services.gateway.embed(&call);
         let answered = match future::select(pin!(answered), pin!(ended)).await {
             Either::Left((answered, _)) => answered,
             Either::Right((error, _)) => Err(error),
@@ -180,10 +200,10 @@ async fn embed(State(desk): State<Arc<Desk>>, request: Request) -> Response {
     visit.finish(embedded, Dialect::OpenaiChat)
 }
 
-async fn count_tokens(State(desk): State<Arc<Desk>>, request: Request) -> Response {
+async fn count_tokens(State(endpoint): State<Arc<GatewayEndpoint>>, request: Request) -> Response {
     let visit = Visit::begin(&request);
     let dialect = Dialect::Anthropic;
-    let counted = count(&desk, dialect, None, request, visit.id.clone());
+    let counted = count(&endpoint, dialect, None, request, visit.id.clone());
     let counted = counted.instrument(visit.span.clone()).await;
     let told = counted.map(|tokens| json(format!("{{\"input_tokens\":{tokens}}}")));
     visit.finish(told, dialect)
@@ -191,43 +211,43 @@ async fn count_tokens(State(desk): State<Arc<Desk>>, request: Request) -> Respon
 
 /// The tokens that a model would read of a request.
 async fn count(
-    desk: &Desk,
+    endpoint: &GatewayEndpoint,
     dialect: Dialect,
     model: Option<&str>,
     request: Request,
     call_id: String,
 ) -> Result<u64, Refusal> {
-    let asked = admit(desk, request).await?;
+    let asked = admit(endpoint, request).await?;
     let bytes = asked.body.bytes.clone();
     let mut call = ClientCall::new(dialect, bytes, &asked.headers, call_id, now_s())?;
     if let Some(model) = model {
         call = call.addressed(model, false);
     }
-    models::find(&desk.services.gateway, call.model())?;
-    let counted = desk.services.gateway.count_input(&call).await;
+    models::find(&endpoint.services.gateway, call.model())?;
+    let counted = endpoint.services.gateway.count_input(&call).await;
     counted.map_err(|error| Refusal::from(&error))
 }
 
-async fn list_models(State(desk): State<Arc<Desk>>, request: Request) -> Response {
-    show(&desk, request, |gateway, dialect| {
+async fn list_models(State(endpoint): State<Arc<GatewayEndpoint>>, request: Request) -> Response {
+    show(&endpoint, request, |gateway, dialect| {
         Ok(models::list(gateway, dialect))
     })
     .await
 }
 
 async fn show_model(
-    State(desk): State<Arc<Desk>>,
+    State(endpoint): State<Arc<GatewayEndpoint>>,
     Path(model): Path<String>,
     request: Request,
 ) -> Response {
-    show(&desk, request, |gateway, dialect| {
+    show(&endpoint, request, |gateway, dialect| {
         models::one(gateway, &model, dialect)
     })
     .await
 }
 
 async fn show(
-    desk: &Desk,
+    endpoint: &GatewayEndpoint,
     request: Request,
     look: impl FnOnce(&Gateway, Dialect) -> Result<Vec<u8>, Refusal>,
 ) -> Response {
@@ -236,9 +256,9 @@ async fn show(
         unknown_address::guessed_dialect(&request),
     );
     let (parts, _) = request.into_parts();
-    let permit = admission::permit(&desk.services.tokens, &parts.headers, ModelList);
+    let permit = admission::permit(&endpoint.services.tokens, &parts.headers, ModelList);
     let permit = permit.instrument(visit.span.clone()).await;
-    let seen = permit.and_then(|_| look(&desk.services.gateway, dialect));
+    let seen = permit.and_then(|_| look(&endpoint.services.gateway, dialect));
     visit.finish(seen.map(json), dialect)
 }
 

@@ -1,5 +1,6 @@
 //! The operations port: liveness, readiness, start-up, metrics. No session data passes here.
 
+use super::routes::{self, HttpRoute};
 use crate::services::{Life, Services};
 use crate::status_metrics;
 use aiex_coordinator::NodeState;
@@ -7,7 +8,6 @@ use aiex_telemetry::MetricsText;
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::routing::get;
 use std::sync::{Arc, OnceLock, Weak};
 
 /// What the operations port knows of the node. It answers before the node's parts exist.
@@ -41,13 +41,13 @@ impl Operations {
             return "starting";
         };
         let (table, here) = (services.coordinator.table(), services.coordinator.node_id());
-        // Load balancers must be rid of it before the other nodes stop listening to it.
+        // Not before it has given everything away: Kubernetes lets a pod go that is not ready.
         let is_leaving = table
             .node(here)
             .is_some_and(|node| node.state != NodeState::Up);
         match services.readiness.get() {
             Life::Draining => "draining",
-            _ if is_leaving => "decommissioned",
+            _ if is_leaving && !table.is_holding(here) => "decommissioned",
             Life::Starting => "starting",
             Life::Ready => "ready",
         }
@@ -56,12 +56,21 @@ impl Operations {
 
 /// Routes of the operations port.
 pub(crate) fn router(operations: Operations) -> Router {
-    Router::new()
-        .route("/livez", get(|| async { "live\n" }))
-        .route("/startupz", get(started))
-        .route("/readyz", get(ready))
-        .route("/metrics", get(scrape))
-        .with_state(operations)
+    routes::router(routes(), operations)
+}
+
+pub(super) fn routes() -> Vec<HttpRoute<Operations>> {
+    let routes = [
+        HttpRoute::get("/livez", "The process answers", async || "live\n"),
+        HttpRoute::get("/startupz", "The node has started; else 503", started),
+        HttpRoute::get(
+            "/readyz",
+            "The node has its data and stays; else 503",
+            ready,
+        ),
+        HttpRoute::get("/metrics", "Metrics for Prometheus", scrape),
+    ];
+    routes.map(|route| route.answering(&["text/plain"])).into()
 }
 
 async fn started(State(operations): State<Operations>) -> (StatusCode, &'static str) {

@@ -7,6 +7,7 @@ mod lines;
 mod local_client;
 
 use super::gateway::body;
+use super::routes::{self, HttpRoute};
 use crate::convert::error::Refusal;
 use crate::layers::authenticate::bearer;
 use crate::services::Services;
@@ -18,10 +19,10 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::post;
 use futures_util::StreamExt;
 use http::header::CONTENT_TYPE;
 use local_client::Contract;
+use schemars::{JsonSchema, schema_for};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -33,7 +34,7 @@ use tokio_stream::wrappers::ReceiverStream;
 const LINES_WAITING_MAX: usize = 64;
 
 /// What all questions share.
-struct TurnEndpoint {
+pub(super) struct TurnEndpoint {
     services: Arc<Services>,
     contract: Router,
     /// KiB of bodies that may be held at once, those of the gateway among them.
@@ -41,12 +42,14 @@ struct TurnEndpoint {
 }
 
 /// A question with everything that it is about.
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct TurnRequest {
     project: String,
     /// Contents by path, relative to the project's root.
     files: BTreeMap<String, String>,
+    /// `{"task": "ask", "text": …}` or `{"task": "explain", "target": …}`.
+    #[schemars(with = "BTreeMap<String, String>")]
     task: Task,
     /// Empty: the cluster's default.
     #[serde(default)]
@@ -55,18 +58,25 @@ struct TurnRequest {
 
 /// The route. `contract` is the router of the client contract, with its layers.
 pub(crate) fn router(services: Arc<Services>, contract: Router, bodies: Arc<Semaphore>) -> Router {
-    let desk = TurnEndpoint {
+    let endpoint = TurnEndpoint {
         services,
         contract,
         bodies,
     };
-    Router::new()
-        .route("/aiex/v1/turns", post(turn))
-        .with_state(Arc::new(desk))
+    routes::router(routes(), Arc::new(endpoint))
 }
 
-async fn turn(State(desk): State<Arc<TurnEndpoint>>, request: Request) -> Response {
-    match begin(&desk, request).await {
+pub(super) fn routes() -> Vec<HttpRoute<Arc<TurnEndpoint>>> {
+    let route = HttpRoute::post("/aiex/v1/turns", "Ask about code; no tool runs", turn);
+    vec![
+        route
+            .taking(schema_for!(TurnRequest).to_value())
+            .answering(&["application/x-ndjson"]),
+    ]
+}
+
+async fn turn(State(endpoint): State<Arc<TurnEndpoint>>, request: Request) -> Response {
+    match begin(&endpoint, request).await {
         Ok(lines) => {
             let lines = ReceiverStream::new(lines).map(Ok::<_, Infallible>);
             let kind = [(CONTENT_TYPE, "application/x-ndjson")];
@@ -80,14 +90,18 @@ async fn turn(State(desk): State<Arc<TurnEndpoint>>, request: Request) -> Respon
 }
 
 /// Takes a question in and gives the lines of its answer.
-async fn begin(desk: &TurnEndpoint, request: Request) -> Result<mpsc::Receiver<String>, Refusal> {
+async fn begin(
+    endpoint: &TurnEndpoint,
+    request: Request,
+) -> Result<mpsc::Receiver<String>, Refusal> {
     let (parts, mut body) = request.into_parts();
     let admitted = async {
-        desk.services
+        endpoint
+            .services
             .tokens
             .authenticate(bearer(&parts.headers)?)
             .await?;
-        let held = body::read(&parts.headers, &mut body, &desk.bodies).await;
+        let held = body::read(&parts.headers, &mut body, &endpoint.bodies).await;
         held.map_err(unread)
     };
     let held = match admitted.await {
@@ -110,10 +124,10 @@ async fn begin(desk: &TurnEndpoint, request: Request) -> Result<mpsc::Receiver<S
             "use the terminal program aiex for what changes files",
         ));
     }
-    let contract = Contract::new(desk.contract.clone(), &parts.headers)?;
+    let contract = Contract::new(endpoint.contract.clone(), &parts.headers)?;
     let conversation = contract.ask(question).await?;
     let (lines, waiting) = mpsc::channel(LINES_WAITING_MAX);
-    desk.services.spawn(conversation.tell(lines));
+    endpoint.services.spawn(conversation.tell(lines));
     Ok(waiting)
 }
 

@@ -1,6 +1,6 @@
 //! The door of Google's clients: the address names model and method, and the body neither.
 
-use super::{Desk, Visit, count, json, serve, unknown_address};
+use super::{GatewayEndpoint, Visit, count, json, serve, unknown_address};
 use aiex_dialect::{Dialect, GeminiMethod, Refusal, RefusalKind, gemini_target};
 use axum::extract::{Request, State};
 use axum::response::Response;
@@ -10,7 +10,10 @@ use tracing::Instrument;
 const SELF: Dialect = Dialect::Gemini;
 
 /// Answers `POST /v1beta/models/MODEL:METHOD`.
-pub(super) async fn call(State(desk): State<Arc<Desk>>, request: Request) -> Response {
+pub(super) async fn call(
+    State(endpoint): State<Arc<GatewayEndpoint>>,
+    request: Request,
+) -> Response {
     let uri = request.uri().clone();
     let Some((model, method)) = gemini_target(uri.path()) else {
         return unknown_address::unknown(request).await;
@@ -20,7 +23,7 @@ pub(super) async fn call(State(desk): State<Arc<Desk>>, request: Request) -> Res
     let answered = async {
         match method {
             GeminiMethod::CountTokens => {
-                let tokens = count(&desk, SELF, Some(model), request, id).await?;
+                let tokens = count(&endpoint, SELF, Some(model), request, id).await?;
                 Ok(json(format!("{{\"totalTokens\":{tokens}}}")))
             }
             // without it Google sends one long list, which none of its clients asks for
@@ -29,7 +32,7 @@ pub(super) async fn call(State(desk): State<Arc<Desk>>, request: Request) -> Res
                 Err(Refusal::new(RefusalKind::Invalid, message))
             }
             GeminiMethod::Generate { stream } => {
-                serve(&desk, SELF, Some((model, stream)), request, id).await
+                serve(&endpoint, SELF, Some((model, stream)), request, id).await
             }
         }
     };
