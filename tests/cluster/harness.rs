@@ -14,6 +14,12 @@ const SETTLED_WITHIN: Duration = Duration::from_secs(600);
 /// One cluster settles in seconds, four that share two processors in minutes.
 static ONE_CLUSTER: Mutex<()> = Mutex::new(());
 
+/// Waits until no other test runs a cluster.
+pub(crate) fn take_turn() -> MutexGuard<'static, ()> {
+    // a failed test leaves nothing behind that the next one could meet
+    ONE_CLUSTER.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 pub(crate) struct World {
     // Dropped in this order: the nodes before the directories they write to.
     pub(crate) cluster: Cluster,
@@ -29,8 +35,7 @@ impl World {
 
     /// The same, with `program` as every node.
     pub(crate) fn settled_as(program: &Path) -> Result<Self> {
-        // a failed test leaves nothing behind that the next one could meet
-        let turn = ONE_CLUSTER.lock().unwrap_or_else(PoisonError::into_inner);
+        let turn = take_turn();
         let home = tempfile::tempdir()?;
         let project = home.path().join("shop/lib");
         std::fs::create_dir_all(&project)?;

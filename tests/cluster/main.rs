@@ -1,6 +1,8 @@
 //! Three nodes as one cluster: what people and operators see of it.
 
+mod founding;
 mod harness;
+mod inspection;
 mod joining;
 mod operators;
 mod relay;

@@ -22,14 +22,22 @@ fn earlier(program: &str) -> Result<PathBuf> {
 
 #[test]
 #[ignore = "needs the program of an earlier release, which `make upgrade` builds"]
-fn a_cluster_is_upgraded_node_by_node_while_it_is_used() -> Result<()> {
+fn a_cluster_is_upgraded_and_rolled_back_node_by_node_while_it_is_used() -> Result<()> {
     let mut world = World::settled_as(&earlier("aiex-node")?)?;
     world.run(0, &["ask", "Shop.Price"])?.expect(0)?;
     let shown = world.document(0, &["show", "session"])?;
     let id = shown["session"]["session_id"].as_str().context("no id")?;
     let again = ["ask", "--session", id, "Shop.Price"];
     let mut turns = 1;
-    for upgraded in 0..3 {
+    let programs = [
+        binary("aiex-node")?,
+        earlier("aiex-node")?,
+        binary("aiex-node")?,
+    ];
+    for (program, upgraded) in programs
+        .iter()
+        .flat_map(|program| [0, 1, 2].map(|node| (program, node)))
+    {
         let node = &mut world.cluster.nodes[upgraded];
         ensure!(
             node.stop()? == Some(0),
@@ -41,9 +49,10 @@ fn a_cluster_is_upgraded_node_by_node_while_it_is_used() -> Result<()> {
             turns += 1;
         }
         let node = &mut world.cluster.nodes[upgraded];
-        node.program = binary("aiex-node")?;
+        node.program.clone_from(program);
         node.restart()?;
         world.wait_until_shared()?;
+        world.run(0, &["version", "--check"])?.expect(0)?;
         for node in 0..3 {
             world.run(node, &again)?.expect(0)?;
             turns += 1;
