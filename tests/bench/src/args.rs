@@ -16,6 +16,9 @@ pub(crate) struct Args {
     /// Folder that holds the `aiex` and `aiex-node` to measure
     #[arg(long, value_name = "DIR")]
     pub(crate) binaries: PathBuf,
+    /// The same folder of the last release, for `--only release`
+    #[arg(long, value_name = "DIR")]
+    pub(crate) earlier: Option<PathBuf>,
     /// Elixir source tree to analyse, index and search
     #[arg(long, value_name = "DIR")]
     pub(crate) corpus: PathBuf,
@@ -148,6 +151,10 @@ pub(crate) enum Measurement {
     Repeats,
     /// Three nodes with 1 GB become five and three again, under writes
     Resize,
+    /// A backup of three nodes with 1 GB, and a new cluster of it
+    Restore,
+    /// These programs against those of --earlier; nothing is compared without
+    Release,
     /// What a node's gateway adds to a call, beside Portkey and LiteLLM
     Gateway,
     /// Generated tests, on each --project; none are measured without one
@@ -180,6 +187,8 @@ impl fmt::Display for Measurement {
             Self::Cluster => "cluster",
             Self::Repeats => "repeats",
             Self::Resize => "resize",
+            Self::Restore => "restore",
+            Self::Release => "release",
             Self::Gateway => "gateway",
             Self::Tests => "tests",
             Self::Recorded => "recorded",

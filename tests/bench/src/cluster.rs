@@ -2,8 +2,8 @@
 //!
 //! One system runs at a time. What decides are ratios made inside a round, never times of different minutes.
 
-mod aiex;
-mod driver;
+pub(crate) mod aiex;
+pub(crate) mod driver;
 mod duplicate_writes;
 mod etcd;
 mod failover;
@@ -13,6 +13,7 @@ mod nats;
 mod open_loop;
 mod plot;
 mod resize;
+mod restore;
 mod rounds;
 mod system;
 mod verdict;
@@ -77,6 +78,11 @@ pub(crate) fn measure_repeats(bench: &Bench, report: &mut Report) -> anyhow::Res
 /// Lets a cluster grow and shrink under writes.
 pub(crate) fn measure_resize(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
     tokio::runtime::Runtime::new()?.block_on(resize::measure(bench, report))
+}
+
+/// Makes a new cluster of the backup of another.
+pub(crate) fn measure_restore(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+    tokio::runtime::Runtime::new()?.block_on(restore::measure(bench, report))
 }
 
 /// Leaves a cluster alone, then takes its leaders away, first in good order.

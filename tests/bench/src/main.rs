@@ -20,6 +20,7 @@ mod generated_tests;
 mod goals_plot;
 mod idle_node;
 mod indexing;
+mod last_release;
 mod machine;
 mod node_process;
 mod parser_damage;
@@ -44,6 +45,8 @@ use std::time::{Duration, Instant};
 /// What every measurement is given.
 struct Bench {
     binaries: PathBuf,
+    /// The binaries of the last release.
+    earlier: Option<PathBuf>,
     corpus: PathBuf,
     /// Folder of the programs that clusters are compared with.
     peers: PathBuf,
@@ -80,6 +83,7 @@ fn main() -> anyhow::Result<ExitCode> {
     let args = Args::parse();
     let bench = Bench {
         binaries: args.binaries.clone(),
+        earlier: args.earlier.clone(),
         corpus: args.corpus.clone(),
         peers: args.peers.clone().unwrap_or_default(),
         projects: args.project.clone(),
@@ -131,6 +135,8 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Cluster => cluster::measure(bench, report),
         Measurement::Repeats => cluster::measure_repeats(bench, report),
         Measurement::Resize => cluster::measure_resize(bench, report),
+        Measurement::Restore => cluster::measure_restore(bench, report),
+        Measurement::Release => last_release::measure(bench, report),
         Measurement::Gateway => gateway::measure(bench, report),
         Measurement::Tests => generated_tests::measure(bench, report),
         Measurement::Recorded => recorded_tests::measure(bench, report),

@@ -11,6 +11,7 @@ use aiex_proto::v1::{
 use anyhow::{Context as _, ensure};
 use async_trait::async_trait;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -24,7 +25,7 @@ const SETTINGS: &str = "[telemetry]\nlog_filter = \"warn\"\n";
 const CREATED_AT_ONCE: usize = 16;
 
 pub(crate) struct Aiex {
-    place: Place,
+    nodes: NodeSettings,
     members: Members,
     /// By member.
     addresses: Vec<String>,
@@ -36,7 +37,7 @@ pub(crate) struct Aiex {
 }
 
 /// What all nodes are started with.
-struct Place {
+struct NodeSettings {
     program: PathBuf,
     home: PathBuf,
     secret: PathBuf,
@@ -50,17 +51,46 @@ type Ports = [u16; 4];
 impl Aiex {
     /// Starts three nodes on empty folders below `home` and waits until each holds and leads its part.
     pub(crate) async fn start(binaries: &Path, home: &Path) -> anyhow::Result<Self> {
+        Self::start_with(binaries, home, Vec::new()).await
+    }
+
+    /// Ends this cluster, and makes a new one of its `backup` below `home`.
+    pub(crate) async fn restore(
+        self,
+        backup: &Path,
+        binaries: &Path,
+        home: &Path,
+    ) -> anyhow::Result<Self> {
+        drop(self.members);
+        std::fs::write(home.join("token"), self.token)?;
+        let key = self.nodes.home.join("aiex-0/data/keys/master.key");
+        let arguments = vec![
+            "--restore".into(),
+            backup.into(),
+            "--restore-key".into(),
+            key.into(),
+        ];
+        Self::start_with(binaries, home, arguments).await
+    }
+
+    async fn start_with(
+        binaries: &Path,
+        home: &Path,
+        of_first: Vec<OsString>,
+    ) -> anyhow::Result<Self> {
         let secret = home.join("cluster.secret");
         std::fs::write(&secret, SECRET)?;
         std::fs::write(home.join("node.toml"), SETTINGS)?;
         let founder: Ports = free_ports()?;
-        let place = Place {
+        let nodes = NodeSettings {
             program: binaries.join("aiex-node"),
             home: home.to_owned(),
             secret,
             founder: loopback(founder[2]),
         };
-        let mut members = Members::start(vec![place.launch(0, founder)])?;
+        let mut first = nodes.launch(0, founder);
+        first.arguments.extend(of_first);
+        let mut members = Members::start(vec![first])?;
         let token_file = home.join("token");
         let token = wait_for("the first node's token", async || {
             members.check()?;
@@ -70,7 +100,7 @@ impl Aiex {
         })
         .await?;
         let mut aiex = Self {
-            place,
+            nodes,
             members,
             addresses: vec![loopback(founder[0])],
             token,
@@ -95,7 +125,7 @@ impl Aiex {
             wait_for("a node to join", async || connect(last, &self.token).await).await?;
         }
         let ports: Ports = free_ports()?;
-        let launch = self.place.launch(self.addresses.len(), ports);
+        let launch = self.nodes.launch(self.addresses.len(), ports);
         self.members.add(launch)?;
         self.addresses.push(loopback(ports[0]));
         Ok(())
@@ -173,7 +203,7 @@ impl Aiex {
     }
 
     /// A client of some member that answers.
-    async fn any(&self) -> anyhow::Result<Client> {
+    pub(crate) async fn any(&self) -> anyhow::Result<Client> {
         connect(&self.addresses.join(","), &self.token).await
     }
 
@@ -200,7 +230,7 @@ impl Aiex {
     }
 }
 
-impl Place {
+impl NodeSettings {
     /// How node number `at` is started. The first founds the cluster.
     fn launch(&self, at: usize, [clients, operations, peers, gossip]: Ports) -> Launch {
         let own = self.home.join(format!("aiex-{at}"));

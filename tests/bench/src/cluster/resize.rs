@@ -42,7 +42,7 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
     let home = bench.folder("resize")?;
     let mut aiex = Aiex::start(&bench.binaries, &home).await?;
     let filled = Instant::now();
-    fill(aiex.writers(SESSIONS, large_text()).await?).await?;
+    fill(&aiex).await?;
     crate::progress(&format!("  1 GB is stored after {:.0?}", filled.elapsed()));
     let load: Arc<dyn Driver> = Arc::new(Spread {
         driver: aiex.connect(SESSIONS).await?,
@@ -88,7 +88,8 @@ fn large_text() -> String {
 }
 
 /// Writes until everything is stored, a task for each session.
-async fn fill(driver: Arc<dyn Driver>) -> anyhow::Result<()> {
+pub(super) async fn fill(aiex: &Aiex) -> anyhow::Result<()> {
+    let driver = aiex.writers(SESSIONS, large_text()).await?;
     let mut writers = JoinSet::new();
     for session in 0..SESSIONS {
         let driver = Arc::clone(&driver);
