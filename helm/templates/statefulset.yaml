@@ -1,0 +1,116 @@
+{{- if not .Values.restore }}
+{{- $selector := include "aiex.selector" (list . "node") }}
+{{- $domain := include "aiex.podDomain" . }}
+{{- $tls := include "aiex.tlsSecret" . }}
+{{- $rollout := .Values.rollout }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "aiex.metadata" (list . "") | nindent 2 }}
+  annotations:
+    aiex/may-shrink-to: {{ quote .Values.scaleGuard.mayShrinkTo }}
+    argocd.argoproj.io/sync-options: Prune=false
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ .Release.Name }}-peers
+  # No pod is ready without the others. Updates go one by one all the same.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ $rollout.minReadySeconds }}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: {{ .Values.storage.whenScaled }}}
+  selector:
+    matchLabels:
+      {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- merge (fromYaml $selector) .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        {{- merge (dict "checksum/config" (sha256sum .Values.config)) .Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      {{- include "aiex.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ add $rollout.preStopSeconds $rollout.graceSeconds 12 }}
+      topologySpreadConstraints:
+        {{- range $key, $when := dict "topology.kubernetes.io/zone" .Values.scheduling.zones "kubernetes.io/hostname" .Values.scheduling.machines }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $when }}
+          {{- if eq $when "DoNotSchedule" }}
+          minDomains: {{ $.Values.scheduling.minDomains }}
+          {{- end }}
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              {{- $selector | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: node
+          {{- include "aiex.container" . | nindent 10 }}
+          args: [--config, /etc/aiex/config/node.toml]
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: AIEX__NODE__CLIENT_ADVERTISE, value: "$(POD_NAME).{{ $domain }}:7400"}
+            - {name: AIEX__NODE__PLANNED_NODES, value: {{ quote .Values.plannedReplicas }}}
+            - {name: AIEX__NODE__SHUTDOWN_GRACE_MS, value: {{ mul $rollout.graceSeconds 1000 | quote }}}
+            - {name: AIEX__CLUSTER__PEER_ADDRESS, value: "0.0.0.0:7401"}
+            - {name: AIEX__CLUSTER__PEER_ADVERTISE, value: "$(POD_NAME).{{ $domain }}:7401"}
+            - {name: AIEX__CLUSTER__GOSSIP_ADDRESS, value: "$(POD_IP):7402"}
+            - {name: AIEX__CLUSTER__FOUNDER, value: "{{ .Release.Name }}-0.{{ $domain }}:7401"}
+            - {name: AIEX__CLUSTER__JOIN, valueFrom: {configMapKeyRef: {name: {{ quote .Release.Name }}, key: members}}}
+            - name: AIEX__CLUSTER__ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - {name: AIEX__CLUSTER__SECRET, value: "file:/etc/aiex/secrets/cluster-secret"}
+            - {name: AIEX__CLUSTER__MASTER_KEY, value: "file:/etc/aiex/secrets/master-key"}
+            - {name: AIEX__CLUSTER__FIRST_TOKEN, value: "file:/etc/aiex/secrets/first-token"}
+            {{- if $tls }}
+            - {name: AIEX__NODE__TLS_CERTIFICATE, value: /etc/aiex/tls/tls.crt}
+            - {name: AIEX__NODE__TLS_KEY, value: /etc/aiex/tls/tls.key}
+            {{- end }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: client, containerPort: 7400}
+            - {name: peer, containerPort: 7401}
+            - {name: gossip, containerPort: 7402, protocol: UDP}
+            - {name: operations, containerPort: 7403}
+          # /livez answers from the first moment, so a long start needs no probe of its own.
+          livenessProbe: {httpGet: {path: /livez, port: operations}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: operations}, timeoutSeconds: 3, periodSeconds: 1}
+          lifecycle: {preStop: {sleep: {seconds: {{ $rollout.preStopSeconds }}}}}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            - {name: config, mountPath: /etc/aiex/config}
+            - {name: secrets, mountPath: /etc/aiex/secrets}
+            {{- if $tls }}
+            - {name: tls, mountPath: /etc/aiex/tls}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {sizeLimit: 256Mi}}
+        - {name: config, configMap: {name: {{ quote .Release.Name }}}}
+        - {name: secrets, secret: {secretName: {{ include "aiex.secret" . | quote }}}}
+        {{- if $tls }}
+        - {name: tls, secret: {secretName: {{ quote $tls }}}}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        {{- include "aiex.claim" . | nindent 8 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "aiex.metadata" (list . "") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  # A pod that is not ready may still hold one of the last two copies.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
+  selector:
+    matchLabels:
+      {{- $selector | nindent 6 }}
+{{- end }}

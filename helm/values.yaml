@@ -1,0 +1,116 @@
+# Every key is checked by values.schema.json. The manual is docs/kubernetes.md.
+
+# Nodes of the cluster. To lower it, follow docs/runbooks/scale.md.
+replicas: 3
+# The size that the cluster may grow to; fixes the number of shards when it is founded.
+plannedReplicas: 3
+
+image:
+  repository: localhost/aiex
+  tag: ""                   # empty: the chart's appVersion
+  digest: ""                # sha256:…, goes before the tag
+  pullPolicy: IfNotPresent
+  pullSecrets: []           # names of Secrets
+
+# One Secret with the keys cluster-secret, master-key and first-token.
+secrets:
+  name: ""                  # empty: the name of the release
+  # Make it at the first install, and keep it from then on. Not for `helm template` and Argo CD, which cannot see
+  # that it is there.
+  create: false
+
+# The node's settings as TOML: providers, routes, telemetry (docs/configuration.md). A change rolls the pods.
+config: ""
+# More variables for the nodes, as in a container's `env`: keys of providers from Secrets, a proxy.
+env: []
+
+storage:
+  size: 10Gi                # of a new release; later see docs/runbooks/grow-disks.md
+  className: ""             # empty: the default class
+  whenScaled: Retain        # or Delete: the claim of a pod goes with it when the cluster shrinks
+
+resources:
+  requests: {cpu: 250m, memory: 512Mi}
+  limits: {memory: 2Gi}
+
+rollout:
+  minReadySeconds: 10       # between a pod being ready and the next one going
+  preStopSeconds: 3         # for load balancers to notice that a pod goes
+  graceSeconds: 45          # for running answers to end
+
+scheduling:
+  zones: ScheduleAnyway     # or DoNotSchedule: never a zone with two pods more than another
+  machines: DoNotSchedule   # the same for machines
+  minDomains: 1             # 3: with DoNotSchedule, pods wait for three machines or zones, which an autoscaler adds
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+
+podLabels: {}
+podAnnotations: {}
+clusterDomain: cluster.local
+
+# An admission policy that refuses to scale pods away that still hold data. Installing it needs rights in the whole
+# Kubernetes cluster.
+scaleGuard:
+  enabled: true
+  mayShrinkTo: 0            # the new `replicas`, once the pods above are decommissioned
+
+networkPolicy:
+  enabled: true
+  # Who may reach the client port beside the pods of this namespace, as in a NetworkPolicy's `from`.
+  clients: []
+  # Who may reach probes and metrics.
+  monitoring:
+    - namespaceSelector:
+        matchLabels: {kubernetes.io/metadata.name: monitoring}
+  # Where nodes and backups may connect beside DNS and each other, as in a NetworkPolicy's `egress`.
+  egress:
+    - to: [{ipBlock: {cidr: 0.0.0.0/0, except: [169.254.0.0/16]}}]
+      ports: [{port: 443}]
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# The way in from outside. Name the controller's pods in networkPolicy.clients.
+expose:
+  kind: None                # Ingress, HTTPRoute (all clients) or GRPCRoute (the aiex program only)
+  host: ""
+  className: ""             # Ingress
+  tlsSecret: ""             # Ingress
+  parentRefs: []            # routes: their Gateways
+  annotations: {}
+
+# TLS on the nodes' own client port. Between nodes there is always TLS.
+tls:
+  secretName: ""            # tls.crt, tls.key and ca.crt; the certificate names RELEASE.NAMESPACE.svc
+  issuer:                   # of cert-manager, which then makes that Secret
+    name: ""
+    kind: Issuer
+  dnsNames: []              # more names for cert-manager
+
+backup:
+  # Where backups go, one of the two; neither: there are none.
+  claim: ""                 # a PersistentVolumeClaim of yours
+  bucket:
+    path: ""                # BUCKET/FOLDER in any store that rclone knows
+    secretName: ""          # its settings as variables RCLONE_CONFIG_STORE_…
+    stagingSize: 10Gi       # a disk for one backup on its way
+    image: rclone/rclone:1.73.3
+  serviceAccountName: default # for a cloud's workload identity, whose address needs a rule in networkPolicy.egress
+  schedule: "0 * * * *"
+  everySeconds: 0           # claim: instead of the schedule, one pod that begins a backup this often
+  keepDays: 7               # claim: the last three stay, and the first of each of so many days
+  tokenSecret: ""           # a Secret with the key `token`, of an operator; empty: the first token
+  alertAfterSeconds: 10800
+
+# The name of a backup, or `latest` of a claim: fills the first disk from it and starts no node
+# (docs/runbooks/restore.md).
+restore: ""
+
+monitoring:
+  enabled: false            # a PodMonitor and a PrometheusRule for the Prometheus operator
+  labels: {}                # by which your Prometheus selects them
+  runbookUrl: docs/runbooks/ # where your team reads the runbooks
+  dashboards: true          # a ConfigMap for Grafana's sidecar
