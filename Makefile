@@ -11,13 +11,18 @@ export ROCKSDB_LIB_DIR ?= $(AIEX_CACHE)/rocksdb
 export ROCKSDB_STATIC := 1
 # Elixir's own source: the real input of the suites.
 export AIEX_CORPUS ?= $(AIEX_CACHE)/corpus/elixir
+# Helm, Kubernetes and the Python of their tests; a prefix for commands.
+KUBE := PATH="$(AIEX_CACHE)/kubernetes/bin:$(AIEX_CACHE)/kubernetes/python/bin:$$PATH"
+VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
+DIST := $(CARGO_TARGET_DIR)/dist/$(VERSION)
 # How many random ones `make bench-elixir` applies.
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
+.PHONY: bench-release kubernetes test-kubernetes image release
 
 help: ## list the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
 
 setup: ## install what the machine lacks (system packages, RocksDB, the corpus, the judges)
 	@tests/setup
@@ -31,14 +36,18 @@ check: ## formatting and lints; writes nothing
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 
-fix: ## apply formatting and the lints' own fixes
+fix: ## apply formatting and the lints' own fixes; render k8s/
+	@tests/setup chart
+	$(KUBE) packaging/manifests > k8s/aiex.yaml
 	cargo fmt --all
 	cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 
 test: ## everything CI runs
 	@tests/setup test
-	cargo fmt --all --check
-	cargo clippy --workspace --all-targets --locked -- -D warnings
+	@$(MAKE) --no-print-directory check
+	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/*)
+	$(KUBE) mypy --strict --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes packaging/sbom
+	mix format --check-formatted packaging/*.exs
 	cargo build --workspace --all-targets --locked
 	@tests/suite
 
@@ -58,6 +67,32 @@ bench-elixir: ## how well the Elixir project at PROJECT=DIR is understood, chang
 	cargo build --release --locked -p aiex -p aiex-node -p aiex-bench
 	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(CARGO_TARGET_DIR)/release --corpus $(AIEX_CORPUS) \
 		--project "$(PROJECT)" --refactorings $(REFACTORINGS) --only chunks --only retrieval --only facts --only refactorings --only tests
+
+bench-release: ## today's programs against the last release, in turns; fails when one is a quarter worse
+	@tests/setup plots
+	@tests/last_release --release
+	cargo build --release --locked -p aiex -p aiex-node -p aiex-bench
+	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(CARGO_TARGET_DIR)/release --corpus $(AIEX_CORPUS) \
+		--earlier $(AIEX_CACHE)/earlier/release --only release --rounds 5 --strict
+
+kubernetes: ## a Kubernetes on this machine, three pods and the main job
+	@tests/setup pods
+	cargo build --locked --workspace --bins --examples
+	@$(KUBE) tests/kubernetes/run $(CARGO_TARGET_DIR)/debug tests/kubernetes/demo
+
+test-kubernetes: ## every alert and runbook, on real pods; ONLY=WORD picks some
+	@tests/setup drills
+	@tests/last_release
+	cargo build --locked --workspace --bins --examples
+	@$(KUBE) AIEX_EARLIER=$(AIEX_CACHE)/earlier/debug tests/kubernetes/run $(CARGO_TARGET_DIR)/debug \
+		env PYTHONPATH=tests/kubernetes python3 -m unittest -vf $(if $(ONLY),-k $(ONLY)) test_pods test_drills
+
+image: build ## the container image as an archive, without an engine
+	@tests/setup chart
+	@packaging/image $(DIST)/aiex-$(VERSION)-image.tar localhost/aiex:$(VERSION) $(CARGO_TARGET_DIR)/release/aiex{-node,}
+
+release: image ## image, archive, Debian and hex packages, chart, SBOM and checksums
+	@$(KUBE) packaging/release $(CARGO_TARGET_DIR)/release $(DIST)
 
 chaos: ## real nodes under kills, pauses, partitions, bad clocks and disks
 	@tests/setup test
@@ -80,4 +115,8 @@ upgrade: ## a cluster goes from the last release to this one, node by node, unde
 	@tests/upgrade
 
 docs: ## the API reference, as HTML
+	@tests/setup test
 	cargo doc --workspace --no-deps --locked
+	cargo build --locked --workspace --bins --examples
+	$(CARGO_TARGET_DIR)/debug/aiex-node --print-openapi > $(CARGO_TARGET_DIR)/doc/openapi.json
+	cd $(CARGO_TARGET_DIR)/doc && REDOCLY_TELEMETRY=off npx --yes @redocly/cli@1.34.5 build-docs openapi.json --output http.html
