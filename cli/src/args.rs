@@ -5,9 +5,9 @@ mod code_and_cluster;
 mod create;
 mod ignored_options;
 mod inspection;
+mod keys_and_templates;
 mod refactor;
 mod session;
-mod settings;
 mod update;
 
 pub(crate) use budget::{
@@ -26,13 +26,15 @@ pub(crate) use create::{
     CreateToken, CreateWhat, ModuleKind,
 };
 pub(crate) use inspection::{BugReport, ReportWhat, ShowNode};
+pub(crate) use keys_and_templates::{
+    CreateKey, Rotate, RotateKeys, RotateWhat, SetTemplate, ShowTemplate,
+};
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
 pub(crate) use session::{
     Archive, ArchiveWhat, Export, ExportSession, ExportWhat, Fork, ForkSession, ForkWhat, Import,
     ImportSession, ImportWhat, ListSessions, Resume, ResumeSession, ResumeWhat, SessionId,
     ShowSession,
 };
-pub(crate) use settings::{CreateKey, Rotate, RotateKeys, RotateWhat, SetTemplate, ShowTemplate};
 use std::ffi::OsString;
 pub(crate) use update::{Review, ReviewTests, ReviewWhat, Update, UpdateTests, UpdateWhat};
 

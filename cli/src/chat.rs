@@ -3,13 +3,13 @@
 //!
 //! [`screen`] is the rim: it owns the terminal, and carries out each [`ChatAction`].
 
-mod command;
 mod conversation;
 mod draw;
+pub(crate) mod event_loop;
 mod highlighting;
+mod input_box;
 mod markdown;
-mod prompt;
-pub(crate) mod screen;
+mod slash_commands;
 mod styled;
 #[cfg(test)]
 mod tests;
@@ -17,12 +17,12 @@ mod tests;
 use crate::args::{Cli, Command, Global};
 use crate::theme::Theme;
 use aiex_contract::Event;
-use command::SlashCommand;
 use conversation::Conversation;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use prompt::Prompt;
+use input_box::Prompt;
 use serde::Deserialize;
 use serde_json::Value;
+use slash_commands::SlashCommand;
 use std::collections::VecDeque;
 use std::time::Instant;
 
@@ -152,7 +152,7 @@ impl Chat {
 
     /// Goes on with a session that was begun before, and shows what was said there.
     pub(super) fn resume(&mut self, session: String) -> ChatAction {
-        let command = command::show_events(session.clone());
+        let command = slash_commands::show_events(session.clone());
         self.session = Some(session);
         self.run(Global::default(), command, Shows::Earlier)
     }
@@ -258,10 +258,10 @@ impl Chat {
     fn begin(&mut self, text: String) -> Option<ChatAction> {
         let Some(line) = text.strip_prefix('/') else {
             self.conversation.asked(&text);
-            let question = command::ask(text, self.model.clone());
+            let question = slash_commands::ask(text, self.model.clone());
             return Some(self.run(Global::default(), question, Shows::Events));
         };
-        match command::read(line) {
+        match slash_commands::read(line) {
             Ok(SlashCommand::Help) => self.help(),
             Ok(SlashCommand::New) => {
                 self.session = None;
@@ -276,7 +276,7 @@ impl Chat {
             Ok(SlashCommand::Quit) => return Some(ChatAction::Leave),
             Ok(SlashCommand::Verb(cli)) => {
                 self.conversation.asked(&text);
-                let shows = match command::runs_a_turn(&cli.command) {
+                let shows = match slash_commands::runs_a_turn(&cli.command) {
                     true => Shows::Events,
                     false => Shows::Text,
                 };
@@ -309,12 +309,12 @@ impl Chat {
     }
 
     fn help(&mut self) {
-        let width = command::COMMANDS
+        let width = slash_commands::COMMANDS
             .iter()
             .map(|command| command.name.len())
             .max();
         let width = width.unwrap_or_default();
-        let commands = command::COMMANDS
+        let commands = slash_commands::COMMANDS
             .iter()
             .map(|command| format!("/{:width$}  {}\n", command.name, command.does));
         let keys = "\nEvery verb of `aiex --help` works with a / before it. @ names a file, Tab completes.\n\

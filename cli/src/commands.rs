@@ -81,7 +81,7 @@ use clap::error::ErrorKind;
 /// Runs the command and says how it ended.
 pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Error> {
     match command {
-        Command::Chat(args) => chat::screen::run(invocation, &args),
+        Command::Chat(args) => chat::event_loop::run(invocation, &args),
         Command::Ask(args) => ask::run(invocation, args),
         Command::Explain(args) => match args.what {
             ExplainWhat::Code(args) => explain_code::run(invocation, args),

@@ -7,7 +7,7 @@ mod launch;
 mod pid_file;
 mod process;
 mod restart;
-mod settings;
+mod started_settings;
 
 use crate::environment::Environment;
 use crate::error::Error;

@@ -17,11 +17,11 @@ mod output;
 mod present;
 mod project;
 
+mod code_target;
 mod default_session;
 mod project_state;
 mod served_commands;
 mod standard_input;
-mod target;
 mod theme;
 mod tool_host;
 mod turn;

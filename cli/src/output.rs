@@ -5,15 +5,15 @@
 //! Text that came from a model, a file or the network passes [`printable`] first, so that it cannot drive the
 //! terminal. A reader that goes away ends the program normally.
 
-pub(crate) mod reply;
+pub(crate) mod served_reply;
 
 use crate::environment::Environment;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::theme::Theme;
 use indicatif::{ProgressBar, ProgressStyle};
-use reply::Responder;
 use serde::Serialize;
+use served_reply::Responder;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::io::{self, Write};

@@ -9,7 +9,7 @@ pub(crate) mod preview;
 pub(crate) mod table;
 pub(crate) mod transcript;
 pub(crate) mod unpriced_models;
-pub(crate) mod verdict;
+pub(crate) mod verification_line;
 
 #[cfg(test)]
 mod tests;

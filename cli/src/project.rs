@@ -4,7 +4,7 @@ mod moved_directories;
 pub(crate) mod path_dependents;
 mod repository;
 mod root;
-pub(crate) mod tree;
+pub(crate) mod source_hashes;
 
 pub(crate) use root::umbrella_around;
 
@@ -141,7 +141,7 @@ impl Project {
             entry.file_name() == MIX_FILE && entry.file_type().is_some_and(|kind| kind.is_file())
         };
         let is_set = || self.root.join(PROJECT_FILE).is_file();
-        let mut below = tree::walker(&self.root).build().flatten();
+        let mut below = source_hashes::walker(&self.root).build().flatten();
         self.root.join(MIX_FILE).is_file() || is_set() && below.any(|entry| is_mix_file(&entry))
     }
 

@@ -1,7 +1,7 @@
 //! What this program remembers of one working tree, outside the tree: the last session, file hashes, decisions.
 
 use crate::error::Error;
-use crate::project::tree::Hashes;
+use crate::project::source_hashes::Hashes;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{BufRead as _, BufReader, Write as _};

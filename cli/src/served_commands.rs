@@ -11,7 +11,7 @@ use crate::environment::Environment;
 use crate::error::Error;
 use crate::invocation::Invocation;
 use crate::output::Output;
-use crate::output::reply::{Responder, WriteLine};
+use crate::output::served_reply::{Responder, WriteLine};
 pub(crate) use in_flight::{InFlight, REQUESTS_MAX};
 use serde_json::Value;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -5,9 +5,9 @@
 
 mod driver;
 mod interrupted_calls;
-mod progress;
 #[cfg(test)]
 mod tests;
+mod turn_state;
 mod upload_sources;
 mod view;
 
@@ -27,8 +27,8 @@ use aiex_proto::v1::{
 };
 use driver::Driver;
 use interrupted_calls::EarlierCalls;
-pub(crate) use progress::{Follow, Progress};
 use std::collections::BTreeSet;
+pub(crate) use turn_state::{Follow, Progress};
 pub(crate) use upload_sources::send_sources;
 use uuid::Uuid;
 use view::View;

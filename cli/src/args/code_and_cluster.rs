@@ -1,7 +1,7 @@
 //! The verbs about code, the cluster and this machine.
 
+use super::keys_and_templates::{SetTemplate, ShowTemplate};
 use super::session::{ListSessions, ShowSession};
-use super::settings::{SetTemplate, ShowTemplate};
 use super::{ShowNode, ShowUsage, TurnOptions};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::Shell;

@@ -1,6 +1,6 @@
 //! `aiex create index [--calls FILE]`
 
-mod trace;
+mod compiler_trace;
 
 use crate::args::CreateIndex;
 use crate::error::Error;
@@ -13,7 +13,7 @@ use serde_json::json;
 pub(super) fn run(invocation: &Invocation, args: &CreateIndex) -> Result<Exit, Error> {
     let workplace = invocation.workplace()?;
     let traced = match &args.calls {
-        Some(file) => Some(trace::keep(invocation, &workplace, file)?),
+        Some(file) => Some(compiler_trace::keep(invocation, &workplace, file)?),
         None => None,
     };
     let settings = invocation.settings(None)?;

@@ -2,11 +2,11 @@
 
 use super::analyze_code::{Sources, graph_of};
 use crate::args::ExplainCode;
+use crate::code_target;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::project::Project;
-use crate::target;
 use crate::turn::{self, Order};
 use aiex_analysis::refactor::target_at;
 use aiex_analysis::{Explanation, explain};
@@ -17,10 +17,10 @@ use std::path::Path;
 pub(super) fn run(invocation: &Invocation, args: ExplainCode) -> Result<Exit, Error> {
     let project = Project::find(&invocation.environment)?;
     let cwd = &invocation.environment.cwd;
-    let target = if target::is_place(&args.target) {
-        target::resolve_place(&args.target, cwd, &project.root)?
+    let target = if code_target::is_place(&args.target) {
+        code_target::resolve_place(&args.target, cwd, &project.root)?
     } else {
-        target::resolve(&args.target, cwd, &project.root)?
+        code_target::resolve(&args.target, cwd, &project.root)?
     };
     if invocation.output.json && !invocation.output.text {
         tell_facts(invocation, &project.root, &target)?;

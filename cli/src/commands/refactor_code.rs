@@ -1,11 +1,11 @@
 //! `aiex refactor code …`
 
 use crate::args::{AliasStyle, RefactorArguments, RefactorHow};
+use crate::code_target;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::project::{Project, path_dependents};
-use crate::target;
 use crate::turn::{self, Order};
 use aiex_analysis::refactor::unfit_name;
 use aiex_contract::{Operation, Refactoring, Task};
@@ -87,16 +87,16 @@ const fn style_name(style: AliasStyle) -> &'static str {
 
 fn place(invocation: &Invocation, typed: &str) -> Result<String, Error> {
     let environment = &invocation.environment;
-    target::resolve_place(typed, &environment.cwd, &Project::find(environment)?.root)
+    code_target::resolve_place(typed, &environment.cwd, &Project::find(environment)?.root)
 }
 
 /// A file, a module, a function or a place.
 fn any_target(invocation: &Invocation, typed: &str) -> Result<String, Error> {
-    if target::is_place(typed) {
+    if code_target::is_place(typed) {
         return place(invocation, typed);
     }
     let environment = &invocation.environment;
-    target::resolve(typed, &environment.cwd, &Project::find(environment)?.root)
+    code_target::resolve(typed, &environment.cwd, &Project::find(environment)?.root)
 }
 
 fn warn_of_dependents(invocation: &Invocation) -> Result<(), Error> {
@@ -108,7 +108,7 @@ fn warn_of_dependents(invocation: &Invocation) -> Result<(), Error> {
 
 /// `Mod.old/arity`, or a place where it is called or defined.
 fn function_target(invocation: &Invocation, typed: String) -> Result<String, Error> {
-    if target::is_place(&typed) {
+    if code_target::is_place(&typed) {
         return place(invocation, &typed);
     }
     check_target(&typed)?;

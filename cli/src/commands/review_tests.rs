@@ -5,10 +5,10 @@ mod text;
 
 use super::test_measurement::{Tested, first_line, measure, run_with_seeds};
 use crate::args::ReviewTests;
+use crate::code_target;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::target;
 use aiex_analysis::measurement::{MUTANTS_MAX, MeasurementRequest, test_files};
 use aiex_analysis::{CodeGraph, Target};
 use aiex_proto::code::ErrorCode;
@@ -21,7 +21,7 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewTests) -> Result<Exit, E
     let output = &invocation.output;
     let tested = Tested::read(invocation)?;
     let root = &tested.workplace.project.root;
-    let named = target::resolve(&args.target, &invocation.environment.cwd, root)?;
+    let named = code_target::resolve(&args.target, &invocation.environment.cwd, root)?;
     let path = test_file(&tested.graph, &named)?;
     let wanted = MeasurementRequest::of_tests(&tested.graph, &tested.texts, &path, MUTANTS_MAX);
     let wanted = wanted.ok_or_else(|| {

@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::line_out;
-use crate::output::reply::{WriteLine, error_line};
+use crate::output::served_reply::{WriteLine, error_line};
 use crate::served_commands::{REQUESTS_MAX, Requests};
 use aiex_proto::code::ErrorCode;
 use message::{ClientMessage, Hello, LINE_BYTES_MAX, MethodCall, RawLine, Refused, next_line};

@@ -1,6 +1,6 @@
 //! The note about the running node: which process, which addresses.
 
-use super::settings::Settings;
+use super::started_settings::Settings;
 use crate::error::Error;
 use crate::project_state::replace_file;
 use serde::{Deserialize, Serialize};

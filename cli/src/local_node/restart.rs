@@ -1,7 +1,7 @@
 //! Starting a running node again when its settings were changed since.
 
 use super::process::is_connected;
-use super::settings::Told;
+use super::started_settings::Told;
 use super::{LocalNode, Record, launch};
 use crate::environment;
 use crate::error::Error;

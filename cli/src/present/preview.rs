@@ -2,7 +2,7 @@
 
 use crate::output::printable;
 use crate::present::diff::unified;
-use crate::project::tree;
+use crate::project::source_hashes;
 use crate::theme::Theme;
 use aiex_tools::ByteRanges;
 use serde::Deserialize;
@@ -103,7 +103,7 @@ fn current(root: &Path, path: &str) -> Option<String> {
         .canonicalize()
         .ok()
         .filter(|real| real.starts_with(root))?;
-    String::from_utf8(tree::read(&real).ok()?).ok()
+    String::from_utf8(source_hashes::read(&real).ok()?).ok()
 }
 
 fn painted(patch: &str, theme: Theme) -> String {

@@ -2,7 +2,7 @@
 
 use super::table::{bytes, duration, pairs, table, time};
 use super::transcript::{event_list, transcript};
-use super::{diff, preview, verdict};
+use super::{diff, preview, verification_line};
 use crate::theme::Theme;
 use aiex_contract::{Content, FileChange, Verdict, VerdictStep};
 use aiex_proto::v1::SessionEvent;
@@ -104,7 +104,7 @@ fn a_list_of_events() {
 fn a_ladder_in_colour() {
     insta::assert_snapshot!(
         "ladder",
-        verdict::ladder(&ladder(), COLOURED).replace('\u{1b}', "ESC")
+        verification_line::ladder(&ladder(), COLOURED).replace('\u{1b}', "ESC")
     );
 }
 
@@ -127,7 +127,7 @@ fn a_passed_step_tells_what_it_found_and_left_out() {
         ),
     ];
     assert_eq!(
-        verdict::ladder(&Verdict { steps }, PLAIN),
+        verification_line::ladder(&Verdict { steps }, PLAIN),
         "  compile ✓  tests ✓\n    1 new warning:\n    lib/a.ex:3: variable \"x\" is unused\n    3 files were not run"
     );
 }

@@ -2,7 +2,7 @@
 
 use super::diff::{file_diff, summary};
 use super::table::time;
-use super::verdict::ladder;
+use super::verification_line::ladder;
 use crate::output::printable;
 use crate::theme::Theme;
 use aiex_client::event_of;

@@ -2,7 +2,7 @@
 //!
 //! It does not leave a call half done: before it ends, calls that run are brought to an outcome, and the session has it.
 
-use super::progress::Progress;
+use super::turn_state::Progress;
 use super::view::View;
 use crate::approval::{ApprovalPrompt, Approver};
 use crate::error::Error;

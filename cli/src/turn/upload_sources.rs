@@ -4,7 +4,7 @@ use crate::environment::now_unix_ms;
 use crate::error::Error;
 use crate::invocation::Workplace;
 use crate::output::Output;
-use crate::project::tree::{self, SourceFile, Tree};
+use crate::project::source_hashes::{self, SourceFile, Tree};
 use crate::project_state::ProjectState;
 use aiex_analysis::TRACED_CALLS_PATH;
 use aiex_client::Client;
@@ -86,7 +86,7 @@ async fn walk_tree(workplace: &Workplace) -> Result<Tree, Error> {
 
 /// What the compiler saw goes with the sources, as one more file.
 fn traced_calls(state: &ProjectState) -> Option<SourceFile> {
-    let content = tree::read(&state.traced_calls_file()).ok()?;
+    let content = source_hashes::read(&state.traced_calls_file()).ok()?;
     Some(SourceFile {
         path: TRACED_CALLS_PATH.to_owned(),
         hash: *blake3::hash(&content).as_bytes(),
@@ -151,7 +151,7 @@ async fn upload(
 fn read_batch(places: &SourceLocations, batch: &[SourceFile]) -> Option<Vec<FileContent>> {
     let mut contents = Vec::with_capacity(batch.len());
     for file in batch {
-        let content = tree::read(&places.of(&file.path)).ok()?;
+        let content = source_hashes::read(&places.of(&file.path)).ok()?;
         if blake3::hash(&content).as_bytes() != &file.hash {
             return None;
         }

@@ -3,13 +3,13 @@
 //! For a person the answer goes to stdout and the way to it to stderr. On a terminal the answer appears while it is
 //! written; otherwise only the committed text is printed.
 
-use super::progress::{Progress, TurnReport};
+use super::turn_state::{Progress, TurnReport};
 use crate::error::Error;
 use crate::output::{Output, printable};
 use crate::present::diff::{file_diff, summary};
 use crate::present::failed_call::explained;
 use crate::present::preview::preview;
-use crate::present::verdict::ladder;
+use crate::present::verification_line::ladder;
 use crate::project_state::Decision;
 use crate::theme::Theme;
 use aiex_contract::{Event, FileChange, StopReason, TurnEnd, text_of};

@@ -5,7 +5,7 @@
 mod canvas;
 pub(super) mod collapse_namespaces;
 mod columns;
-mod connected_component;
+mod component_layout;
 mod crossing_reduction;
 pub(super) mod cycles;
 mod edge_reduction;

@@ -3,7 +3,7 @@
 mod cycles;
 mod dependencies;
 mod findings;
-mod listing;
+mod module_ranking;
 mod modules;
 
 use super::{CodeReport, Totals};
@@ -11,7 +11,7 @@ use crate::present::html_escape::{count, escape, number};
 use aiex_analysis::dependencies::Dependency;
 use aiex_analysis::findings::Severity;
 use dependencies::DependencySection;
-use listing::Listing;
+use module_ranking::Listing;
 
 /// How a page of this command is known again; the version follows.
 pub(super) const GENERATOR: &str = "<meta name=\"generator\" content=\"Aiex ";

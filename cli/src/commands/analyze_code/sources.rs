@@ -1,7 +1,7 @@
 //! Reads the Elixir files of a path into memory, templates included.
 
 use crate::error::Error;
-use crate::project::tree::{self, FILE_BYTES_MAX, Skipped, walker};
+use crate::project::source_hashes::{self, FILE_BYTES_MAX, Skipped, walker};
 use aiex_analysis::{MIX_FILE, SourceText, read_mix_file};
 use aiex_proto::code::ErrorCode;
 use std::borrow::Cow;
@@ -47,7 +47,7 @@ impl Sources {
     }
 
     fn read_file(path: &Path, place: &Path) -> Result<Self, Error> {
-        tree::open(place).map_err(|error| Error::file("read", path, &error))?;
+        source_hashes::open(place).map_err(|error| Error::file("read", path, &error))?;
         let text = text_of(place).map_err(|reason| {
             let too_large =
                 fs::metadata(place).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX);
@@ -146,7 +146,7 @@ impl SourceText for Sources {
 }
 
 fn text_of(place: &Path) -> Result<String, String> {
-    let bytes = tree::read(place)?;
+    let bytes = source_hashes::read(place)?;
     if bytes.contains(&0) {
         return Err("it is binary".to_owned());
     }

@@ -1,7 +1,7 @@
 //! Which modules are asked about, and the runs that takes: one for each application.
 
+use crate::code_target;
 use crate::error::Error;
-use crate::target;
 use aiex_analysis::measurement::{MeasurementRequest, application};
 use aiex_analysis::{CodeGraph, SourceText, Target};
 use aiex_proto::code::ErrorCode;
@@ -44,7 +44,7 @@ impl AnalysisScope {
             let slash = if path.is_empty() { "" } else { "/" };
             return Ok(Self::Directory(format!("{path}{slash}")));
         }
-        let named = target::resolve(typed, cwd, root)?;
+        let named = code_target::resolve(typed, cwd, root)?;
         let found = graph.resolve(&named).map_err(|unresolved| {
             Error::refused(
                 ErrorCode::NotFound,

@@ -1,6 +1,6 @@
 //! Boxes, curves and heads with their places. What is not connected stands side by side.
 
-use super::connected_component::Component;
+use super::component_layout::Component;
 use super::edge_routing::EdgeBundle;
 use super::nodes::{GroupReason, Items, Placed};
 use super::{Arrow, Node};

@@ -1,6 +1,6 @@
 //! Cycles in words: who leads back to whom, and the line to look at first.
 
-use super::listing::Listing;
+use super::module_ranking::Listing;
 use crate::present::html_escape::{count, escape};
 use aiex_analysis::dependencies::Dependency;
 

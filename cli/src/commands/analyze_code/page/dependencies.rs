@@ -1,7 +1,7 @@
 //! The part about dependencies: the picture, how to read it, and the cycles.
 
 use super::cycles;
-use super::listing::Listing;
+use super::module_ranking::Listing;
 use crate::commands::analyze_code::dependency_diagram::collapse_namespaces::{
     Namespace, between, groups,
 };

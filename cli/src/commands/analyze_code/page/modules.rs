@@ -1,6 +1,6 @@
 //! The table of modules, and one of tests.
 
-use super::listing::{Listing, ModuleRow, ROWS_MAX};
+use super::module_ranking::{Listing, ModuleRow, ROWS_MAX};
 use crate::present::html_escape::{count, escape, number};
 use std::fmt::Write as _;
 

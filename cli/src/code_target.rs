@@ -1,7 +1,7 @@
 //! What a person points at: a file of the project, a module or a function.
 
 use crate::error::Error;
-use crate::project::tree;
+use crate::project::source_hashes;
 use aiex_proto::code::ErrorCode;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -165,19 +165,19 @@ fn check_file(place: &Path, shown: &str) -> Result<(), Error> {
             "name one file, or look at a directory with: aiex analyze code PATH",
         ));
     }
-    if metadata.len() > tree::FILE_BYTES_MAX {
+    if metadata.len() > source_hashes::FILE_BYTES_MAX {
         return Err(Error::refused(
             ErrorCode::LimitReached,
             format!(
                 "{shown} has {} bytes; the limit is {}",
                 metadata.len(),
-                tree::FILE_BYTES_MAX
+                source_hashes::FILE_BYTES_MAX
             ),
             "split the file, or name a module inside it",
         ));
     }
-    tree::open(place).map_err(|error| Error::file("read", Path::new(shown), &error))?;
-    let content = tree::read(place).map_err(|reason| {
+    source_hashes::open(place).map_err(|error| Error::file("read", Path::new(shown), &error))?;
+    let content = source_hashes::read(place).map_err(|reason| {
         Error::refused(
             ErrorCode::InvalidArgument,
             format!("{shown} cannot be read: {reason}"),

@@ -1,6 +1,6 @@
 //! Where a person types: several lines, earlier prompts, names of files and commands.
 
-use super::command::COMMANDS;
+use super::slash_commands::COMMANDS;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::Frame;
 use ratatui::layout::{Position, Rect};

@@ -1,14 +1,14 @@
 //! The terminal while a conversation fills it: keys and lines go in, wishes are carried out, and it is left as it was found.
 
-use super::{Chat, ChatAction, command};
+use super::{Chat, ChatAction, slash_commands};
 use crate::approval::ApprovalChoice;
 use crate::args::{self, Cli, Global};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::interrupt::Interrupt;
 use crate::invocation::{Invocation, to_end};
-use crate::output::reply::WriteLine;
-use crate::project::tree;
+use crate::output::served_reply::WriteLine;
+use crate::project::source_hashes;
 use crate::served_commands::{Manner, Requests};
 use crate::theme::Theme;
 use crossterm::event::{self, DisableBracketedPaste, EnableBracketedPaste, Event, KeyEventKind};
@@ -175,7 +175,7 @@ impl Screen {
     fn talk(&mut self, earlier: Option<String>) -> io::Result<()> {
         let mut terminal = Taken::new()?;
         terminal.0.draw(|frame| self.chat.draw(frame))?;
-        self.start(0, command::list_models(), false);
+        self.start(0, slash_commands::list_models(), false);
         if let Some(session) = earlier {
             let wish = self.chat.resume(session);
             self.fulfil(wish, &mut terminal)?;
@@ -270,7 +270,7 @@ impl Screen {
             questions: true,
         };
         if let Err(error) = self.requests.start(json!(id), cli, manner, write) {
-            let line = crate::output::reply::error_line(&json!(id), &error);
+            let line = crate::output::served_reply::error_line(&json!(id), &error);
             let _we_hear_it_ourselves = self.says.send(Heard::Line(line));
         }
     }
@@ -311,11 +311,11 @@ impl Screen {
 }
 
 fn files(root: &Path) -> Vec<String> {
-    let found = tree::walker(root).build().flatten();
+    let found = source_hashes::walker(root).build().flatten();
     let files = found.filter(|entry| entry.file_type().is_some_and(|kind| kind.is_file()));
     let files = files.filter_map(|entry| {
         let path = entry.path().strip_prefix(root).ok()?;
         Some(path.to_str()?.to_owned())
     });
-    files.take(tree::FILES_MAX).collect()
+    files.take(source_hashes::FILES_MAX).collect()
 }
