@@ -1,10 +1,10 @@
 //! A Raft group on this node: propose, read, status, shut down.
 
+mod failure_watch;
 mod leadership;
 mod membership;
 mod ownership;
 mod reads;
-mod stop;
 mod stores;
 
 use std::{
@@ -32,9 +32,9 @@ use crate::{
     current_replica::CurrentReplica,
     log_adapter::GroupLog,
     metrics as names,
-    no_peers::NoPeers,
     peer::{GroupNetwork, LocalGroup, PeerLink},
     proposer::{Proposal, Proposer, fatal_error},
+    single_node_network::NoPeers,
     snapshot_receiver::SnapshotReceiver,
     state_machine_adapter::{GroupStateMachine, UnflushedBytes},
     tasks,

@@ -4,18 +4,18 @@
 //! order. It knows no session and no model. The consensus library is seen in this crate only, and writes nothing of its
 //! own format to a disk. Replicas on other nodes are reached through the node's [`PeerLink`]; a group may also be alone.
 
+mod aligned_timers;
 mod codec;
 mod current_replica;
 mod error;
 mod group;
 mod log_adapter;
 pub mod metrics;
-mod no_peers;
 mod peer;
 mod proposer;
 mod replica_import;
 mod settings;
-mod shared_clock;
+mod single_node_network;
 mod snapshot_receiver;
 mod snapshot_view;
 mod state_machine;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use openraft::BasicNode;
 
 use crate::{
-    shared_clock::SharedClock, snapshot_receiver::ReceivedSnapshot, snapshot_view::SnapshotView,
+    aligned_timers::SharedClock, snapshot_receiver::ReceivedSnapshot, snapshot_view::SnapshotView,
 };
 
 /// What one Raft entry carries: the proposals that waited together.

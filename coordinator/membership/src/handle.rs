@@ -9,7 +9,8 @@ use tokio::{
 };
 
 use crate::{
-    Changes, Error, Member, Readiness, Snapshot, Warnings, change::Publisher, warning::WarningFeed,
+    Changes, Error, Member, Readiness, Snapshot, Warnings, member_changes::Publisher,
+    warning::WarningFeed,
 };
 
 /// A command of a handle to the service.

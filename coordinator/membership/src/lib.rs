@@ -6,7 +6,6 @@
 //!
 //! Absent on purpose: consensus, the table, any decision to move data. The gossip library is seen in this crate only.
 
-mod change;
 mod clock;
 mod config;
 mod duplicate_ids;
@@ -15,6 +14,7 @@ mod generation;
 mod gossip;
 mod handle;
 mod member;
+mod member_changes;
 mod member_table;
 pub mod metrics;
 mod observed_transport;
@@ -26,12 +26,12 @@ mod warning;
 /// How gossip travels; a simulation brings its own.
 pub use chitchat::transport::{Transport, UdpTransport};
 
-pub use change::{Changes, ClusterChange, Snapshot};
 pub use clock::{SystemClock, WallClock};
 pub use config::{Config, DEFAULT_GOSSIP_PORT, Timing};
 pub use error::Error;
 pub use handle::Handle;
 pub use member::{MAX_STATE_BYTES, Member, MemberState, Readiness};
+pub use member_changes::{Changes, ClusterChange, Snapshot};
 pub use seeds::{MAX_SEEDS, Resolve, ResolveFuture, SystemResolver};
 pub use service::{Environment, Service};
 pub use warning::{Warning, Warnings};

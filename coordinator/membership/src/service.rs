@@ -11,9 +11,9 @@ use tokio::{
 
 use crate::{
     Config, Error, Handle, Resolve, WallClock, Warning,
-    change::Publisher,
     duplicate_ids::DuplicateIds,
     gossip::Gossip,
+    member_changes::Publisher,
     member_table::MemberTable,
     observed_transport::ObservedTransport,
     seeds::SeedSchedule,

@@ -3,8 +3,8 @@
 //! Every `now` is the node's own monotonic clock in microseconds. It has to go on while the machine sleeps
 //! (`CLOCK_BOOTTIME`): a lease that slept through its end would be used twice.
 
+mod lease_requests;
 mod ledger_session;
-mod reporting;
 mod reservation;
 mod tracked_limit;
 

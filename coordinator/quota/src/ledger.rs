@@ -8,10 +8,10 @@ mod header;
 mod limit_state;
 mod rate_lease;
 mod rate_pool;
-mod records;
-mod refunds;
+mod record_store;
+mod refund_deduplication;
 
-pub use records::RecordStore;
+pub use record_store::RecordStore;
 
 use header::{LedgerHeader, MemberState};
 use limit_state::LimitState;
@@ -220,7 +220,7 @@ impl<R: RecordStore> Ledger<R> {
         if amounts.len() > MAX_KEYS {
             return Err(too_many(TooMany::Keys, MAX_KEYS as u64));
         }
-        if refunds::record_refund(&mut self.records, header, id)? {
+        if refund_deduplication::record_refund(&mut self.records, header, id)? {
             for (key, amount) in amounts {
                 if let Some(mut limit_state) = self.limit_state(key)? {
                     limit_state.advance(header);

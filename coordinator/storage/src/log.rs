@@ -4,8 +4,8 @@
 //! never waits for a timer: a round takes what arrived while the last one was syncing.
 
 mod backend;
-mod durable_round;
 mod group_log;
+mod last_synced_round;
 mod multi_group;
 mod record;
 mod recovery;
@@ -20,7 +20,7 @@ use bytes::Bytes;
 use crate::{Error, FailureListener};
 
 pub use backend::{Keyspace, LogBackend, Visit, WriteOp};
-pub use durable_round::{DurableRound, DurableRoundFile};
+pub use last_synced_round::{DurableRound, DurableRoundFile};
 pub use multi_group::{LogConfig, MultiGroupLog};
 pub use rocks::{RocksBackend, RocksLog};
 pub use sim::{DiskFault, SimDisk, SimLog};

@@ -362,7 +362,7 @@ fn the_number_of_nodes_is_bounded() {
 
 #[test]
 fn readers_of_changes_and_of_snapshots_agree() {
-    let (publisher, _sender) = crate::change::Publisher::new();
+    let (publisher, _sender) = crate::member_changes::Publisher::new();
     let mut story = Story::new();
     for seen in [vec![alive(1)], vec![], vec![alive(2)], vec![left(2, true)]] {
         story.now_ms += 2_000;

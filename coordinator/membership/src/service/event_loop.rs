@@ -15,11 +15,11 @@ use tokio::{
 use super::{Addresses, KeepOpen};
 use crate::{
     ClusterChange, Config, MemberState, WallClock, Warning,
-    change::Publisher,
     duplicate_ids::{DuplicateIds, IdConflict},
     gossip::{Gossip, GossipEvent},
     handle::ServiceCommand,
     member::NodeAttributes,
+    member_changes::Publisher,
     member_table::{MAX_NODES, MemberTable},
     metrics,
     observed_transport::ObservedTransport,
