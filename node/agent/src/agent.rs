@@ -1,16 +1,16 @@
 //! The agent: which sessions are at work on this node, and the door to each.
 
 use crate::attachment::Attachment;
+use crate::client_frames::{AttachmentNumbers, ExecutorInfo};
 use crate::clock::Clock;
 use crate::config::{Config, PromptLimits};
-use crate::context_windows::Windows;
 use crate::error::Error;
 use crate::frame_queue::frame_queue;
-use crate::frames::{AttachmentNumbers, ExecutorInfo};
+use crate::learned_context_windows::Windows;
 use crate::session_actor::{
     ActorMessage, ActorParts, MAILBOX_MAX, NewNote, Note, NoteAdded, SessionActor,
 };
-use crate::sessions::denied;
+use crate::session_operations::denied;
 use crate::tasks;
 use aiex_context::WorkspaceStore;
 use aiex_llm::{Gateway, OFFLINE, Templates};

@@ -3,9 +3,9 @@
 //! The model is told once and asked again; what is still so after that is said to the person at the answer's end. Both are
 //! part of the same append as the answer, so a node that takes over knows whether the model was told.
 
+use crate::check_against_project::Doubts;
 use crate::config::{Config, Tools};
-use crate::fallback::{self, speaker};
-use crate::grounding::Doubts;
+use crate::offline_fallback::{self, speaker};
 use crate::prompt_context::HOW_TO_CHANGE;
 use crate::proposed_tests;
 use crate::request_intent;
@@ -293,9 +293,9 @@ fn consequences(
     let call_id = call_id("check", session, turn.number, turn.model_calls, 0);
     let named = format!("`{}`", turn.model);
     match (new, objections.first()) {
-        (_, Some(Objection::NothingCreated)) if fallback::is_below(turn, default_model) => {
+        (_, Some(Objection::NothingCreated)) if offline_fallback::is_below(turn, default_model) => {
             let why = format!("{named} wrote no file; the offline engine goes on.");
-            own_call(call_id, fallback::HANDED_OVER, &[], why)
+            own_call(call_id, offline_fallback::HANDED_OVER, &[], why)
         }
         (Some(objection), _) if may_ask => {
             let names = match objection {

@@ -3,9 +3,9 @@
 //! The session's actor never waits for a client. A client that reads too slowly loses its attachment and
 //! attaches again with the last event it has seen.
 
+use crate::client_frames::{AttachmentId, Incoming, Outgoing};
 use crate::error::Error;
 use crate::frame_queue::FrameReceiver;
-use crate::frames::{AttachmentId, Incoming, Outgoing};
 use crate::session_actor::ActorMessage;
 use aiex_session::{EventStore, Recorded, Seq, SessionId};
 use std::collections::VecDeque;

@@ -1,13 +1,13 @@
 //! Calls that a model writes as text: small models, and servers that do not know a model's own format, leave them in the
 //! answer. They are taken for what they are; approval and verification stay as they are for any call.
 
-mod files;
+mod fenced_files;
 mod garbled_lines;
-mod json;
-mod new_text;
+mod lenient_json;
 mod plain_transcript;
+mod resulting_file_text;
 
-pub(crate) use files::{AnswerFiles, ChangedFiles};
+pub(crate) use fenced_files::{AnswerFiles, ChangedFiles};
 pub(crate) use plain_transcript::as_written;
 
 use aiex_session::ContentBlock;
@@ -109,7 +109,9 @@ fn marked_call(inner: &str, tools: &[&str]) -> (Written, usize) {
         Some(at) => (&inner[..at], at + CLOSES.len()),
         None => (inner, inner.len()),
     };
-    let object = body.find('{').and_then(|at| json::object(&body[at..]));
+    let object = body
+        .find('{')
+        .and_then(|at| lenient_json::object(&body[at..]));
     let read = object.and_then(|(object, _)| called(object));
     let call = read.unwrap_or_else(|| {
         let named = tools.iter().find(|tool| body.contains(**tool));
@@ -123,7 +125,7 @@ fn marked_call(inner: &str, tools: &[&str]) -> (Written, usize) {
 
 /// An object is a call only when it names a tool that was announced, and gives arguments.
 fn bare_call(text: &str, tools: &[&str]) -> Option<(Written, usize)> {
-    let (object, end) = json::object(text)?;
+    let (object, end) = lenient_json::object(text)?;
     let call = called(object).filter(|call| tools.contains(&call.name.as_str()))?;
     Some((call, end))
 }

@@ -1,6 +1,6 @@
 //! Frames on their way to one client: bounded in number and in bytes, never waited for.
 
-use crate::frames::Outgoing;
+use crate::client_frames::Outgoing;
 use aiex_session::{Content, ContentBlock, Event};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -130,7 +130,7 @@ fn size_of_block(block: &ContentBlock) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::frames::DeltaKind;
+    use crate::client_frames::DeltaKind;
 
     fn delta(bytes: usize) -> Outgoing {
         Outgoing::Delta {

@@ -6,12 +6,12 @@
 mod answer;
 mod create_module;
 mod create_tests;
+mod edits_as_byte_ranges;
 mod explain;
-mod large_edits;
 mod path_dependencies;
 mod refactor;
-mod replay;
-mod unique_edits;
+mod resumable_procedure;
+mod search_replace_edits;
 mod update_tests;
 
 pub(crate) use create_tests::module_of;
@@ -23,7 +23,7 @@ use aiex_context::{ProjectIndex, WorkspaceStore};
 use aiex_llm::{Error, ErrorKind, ModelRequest, OFFLINE, OfflineEngine, Reply};
 use aiex_session::{ContentBlock, Operation, StopReason, Task, Usage};
 use aiex_tools::PutBack;
-use replay::{Halt, Replay, ToolRequest, ToolResult};
+use resumable_procedure::{Halt, Replay, ToolRequest, ToolResult};
 use serde_json::Value;
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -5,7 +5,7 @@
 use crate::agent::Dependencies;
 use crate::calls_in_text::as_written;
 use crate::config::Tools;
-use crate::fallback;
+use crate::offline_fallback;
 use crate::prompt_context::{LookUp, Seen, ShownWith, take_standing};
 use crate::proposed_tests::{self, Proposed};
 use crate::session_actor::ModelFailure;
@@ -48,7 +48,7 @@ impl PromptInput {
         let turn = state.turn.as_ref()?;
         let mut call = Self {
             call_id,
-            model: fallback::speaker(turn).to_owned(),
+            model: offline_fallback::speaker(turn).to_owned(),
             task: turn.task.clone(),
             workspace_id: turn.workspace_id.clone(),
             messages: state.messages.clone(),
@@ -59,7 +59,7 @@ impl PromptInput {
             is_first: turn.model_calls == 0,
         };
         let messages = state.turn_messages();
-        call.turn_begins += fallback::begins(turn, messages).unwrap_or(0);
+        call.turn_begins += offline_fallback::begins(turn, messages).unwrap_or(0);
         Some(match proposed_tests::of_turn(turn, messages) {
             None => call,
             Some(proposed) => call.judging(proposed),

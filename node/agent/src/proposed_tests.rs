@@ -3,7 +3,7 @@
 //!
 //! Who speaks next is read from the turn's transcript alone, so a node that takes over goes on with the same one.
 
-use crate::fallback::speaker;
+use crate::offline_fallback::speaker;
 use aiex_llm::OFFLINE;
 use aiex_session::{ContentBlock, Message, Role, Task, Turn};
 use serde_json::Value;

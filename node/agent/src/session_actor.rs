@@ -4,8 +4,8 @@
 //! It ends when nobody is attached and no turn can make progress, when another node owns the session, and by itself at
 //! shutdown; the next use, here or there, starts it again from the log.
 
+mod append_events;
 mod clients;
-mod commits;
 mod model_calls;
 mod model_tasks;
 mod notes;
@@ -13,13 +13,13 @@ mod steps;
 mod tool_calls;
 
 use crate::agent::Dependencies;
+use crate::check_against_project::Doubts;
+use crate::client_frames::{AttachmentId, ExecutorInfo, Incoming, Prompt};
 use crate::error::Error;
 use crate::frame_queue::FrameSender;
-use crate::frames::{AttachmentId, ExecutorInfo, Incoming, Prompt};
-use crate::grounding::Doubts;
 use crate::metrics::{self, Counted};
 use crate::prompt::PreparedCall;
-use crate::sessions::read_all;
+use crate::session_operations::read_all;
 use aiex_llm::{Reply, StreamEvent};
 use aiex_session::{
     Actor, Command, ErrorCode, OwnerEpoch, Seq, SessionId, State, Status, Task, TurnEnd,

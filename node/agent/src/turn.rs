@@ -5,9 +5,9 @@
 
 use crate::answer_checks::{ends_with_verdict, final_verification};
 use crate::config::Config;
-use crate::fallback::speaker;
+use crate::invalid_or_repeated_calls::{self, RequestedCall};
+use crate::offline_fallback::speaker;
 use crate::proposed_tests;
-use crate::rejected_calls::{self, RequestedCall};
 use crate::undo::UndoPlan;
 use aiex_llm::OFFLINE;
 use aiex_session::{
@@ -132,8 +132,8 @@ fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>]) -> Ste
         });
         return Step::IntendTools(intents.collect());
     }
-    let sorted = rejected_calls::sorted(turn, asked);
-    if let Some(end) = rejected_calls::given_up(turn, messages, &sorted) {
+    let sorted = invalid_or_repeated_calls::sorted(turn, asked);
+    if let Some(end) = invalid_or_repeated_calls::given_up(turn, messages, &sorted) {
         return Step::Finish(end);
     }
     match sorted.answered.is_empty() {

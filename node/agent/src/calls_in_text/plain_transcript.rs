@@ -1,7 +1,7 @@
 //! A conversation for a model that is told of no tools: the files of its answers stand as it wrote them, and what became of
 //! them below. So its next prompt begins with its own words, which its server has in the cache, and it goes on in the same form.
 
-use super::files::{CLOSES, OPENS, WholeFile};
+use super::fenced_files::{CLOSES, OPENS, WholeFile};
 use crate::answer_checks::CHECK;
 use aiex_session::{ContentBlock, Message, Role};
 

@@ -1,6 +1,6 @@
 //! A new module and its first test, from templates in the project's own layout.
 
-use super::replay::{Halt, Replay, ToolRequest};
+use super::resumable_procedure::{Halt, Replay, ToolRequest};
 use super::{EngineRefusal, IndexedSources, roll_back_if_failed};
 use aiex_analysis::module_gen::{
     Field, GeneratedModule, ModuleKind, ModuleRequest, ProjectConventions, create,

@@ -7,7 +7,7 @@ mod report;
 
 use super::create_module::first_line;
 use super::path_dependencies::or_outside;
-use super::replay::{Halt, Replay, ToolRequest, ToolResult};
+use super::resumable_procedure::{Halt, Replay, ToolRequest, ToolResult};
 use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_analysis::test_gen::{

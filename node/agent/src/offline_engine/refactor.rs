@@ -1,10 +1,10 @@
 //! Refactors the project: plan from the graph, one all-or-nothing edit, verification, and everything back if that fails.
 
 use super::create_module::first_line;
-use super::large_edits;
+use super::edits_as_byte_ranges;
 use super::path_dependencies::or_outside;
-use super::replay::{Halt, Replay, ToolRequest, ToolResult};
-use super::unique_edits::unique_edits;
+use super::resumable_procedure::{Halt, Replay, ToolRequest, ToolResult};
+use super::search_replace_edits::unique_edits;
 use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
 use aiex_analysis::SourceText;
 use aiex_analysis::refactor::{FileEdit, Plan, Refactoring, Request, Warning, Weight, apply, plan};
@@ -154,7 +154,7 @@ fn refused(error: aiex_analysis::refactor::Error) -> EngineRefusal {
 /// The files of a call, which the session keeps: with places for texts where those are too large to be written out.
 fn recorded_files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, EngineRefusal> {
     let files = files(plan, sources)?;
-    match large_edits::fit(&files) {
+    match edits_as_byte_ranges::fit(&files) {
         true => Ok(files),
         false => by_place(plan, sources),
     }
@@ -168,7 +168,10 @@ fn by_place(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Eng
             files.push(json!({ "path": file.path, "content": text }));
             continue;
         }
-        let (hash, places) = (&file.before_hash, large_edits::places(&file.splices));
+        let (hash, places) = (
+            &file.before_hash,
+            edits_as_byte_ranges::places(&file.splices),
+        );
         if let Some(new_path) = &file.moved_to {
             files.push(json!({ "path": file.path, "delete": true, "expected_hash": hash }));
             files.push(json!({ "path": new_path, "from": file.path, "places": places, "expected_hash": hash }));

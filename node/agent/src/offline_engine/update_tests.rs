@@ -3,7 +3,7 @@
 
 use super::create_module::first_line;
 use super::create_tests::{module_of, report_of};
-use super::replay::{Halt, Replay, ToolRequest};
+use super::resumable_procedure::{Halt, Replay, ToolRequest};
 use super::{EngineRefusal, IndexedSources, counted};
 use aiex_analysis::measurement::application;
 use aiex_analysis::refactor::apply;

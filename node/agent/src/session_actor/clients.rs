@@ -1,9 +1,9 @@
 //! The clients of a session: who is there, what they are sent, and when they are let go.
 
 use super::{ModelCall, SessionActor};
+use crate::client_frames::{AttachmentId, DeltaKind, ExecutorInfo, Outgoing};
 use crate::error::Error;
 use crate::frame_queue::{FrameSender, NotTaken};
-use crate::frames::{AttachmentId, DeltaKind, ExecutorInfo, Outgoing};
 use crate::metrics::{self, Counted};
 use aiex_session::{ErrorCode, Seq};
 use tokio::sync::oneshot;

@@ -5,12 +5,12 @@
 use super::model_tasks::{self, ModelTask};
 use super::{ModelFailure, SessionActor};
 use crate::answer_checks::{self, Answer};
+use crate::check_against_project::{Doubts, Reading};
+use crate::client_frames::{DeltaKind, Outgoing};
 use crate::clock::{Moment, now};
 use crate::error::Error;
-use crate::fallback;
-use crate::frames::{DeltaKind, Outgoing};
-use crate::grounding::{Doubts, Reading};
 use crate::metrics;
+use crate::offline_fallback;
 use crate::prompt::{PreparedCall, PromptInput};
 use crate::turn::with_own_call_ids;
 use aiex_llm::{Reply, StreamEvent};
@@ -179,7 +179,7 @@ impl SessionActor {
         let default_model = self.dependencies.gateway.default_model();
         let settled = answer_checks::settle(&answer, self.session, limits, default_model);
         content.extend(settled.remarks);
-        content.extend(fallback::remark(turn, &content));
+        content.extend(offline_fallback::remark(turn, &content));
         let record = Command::RecordModelReply {
             call_id: call_id.to_owned(),
             provider: reply.provider,
@@ -225,7 +225,7 @@ impl SessionActor {
             });
             let default_model = self.dependencies.gateway.default_model();
             let turn = self.state.turn.as_ref();
-            if turn.is_some_and(|turn| fallback::holds(turn, default_model)) {
+            if turn.is_some_and(|turn| offline_fallback::holds(turn, default_model)) {
                 return self.commands(commands, &Actor::Node).await;
             }
         }

@@ -1,7 +1,7 @@
 //! What a model call does beside its actor: assembling the prompt and reading the answer.
 
 use crate::agent::Dependencies;
-use crate::grounding::{Doubts, Reading};
+use crate::check_against_project::{Doubts, Reading};
 use crate::prompt::{PromptInput, prepare};
 use crate::session_actor::{ActorMessage, ModelFailure};
 use crate::tasks;

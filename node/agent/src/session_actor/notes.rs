@@ -5,7 +5,7 @@
 
 use super::{ActorMessage, SessionActor};
 use crate::error::Error;
-use crate::sessions::denied;
+use crate::session_operations::denied;
 use aiex_security::{Permit, SessionWrite};
 use aiex_session::{Actor, Command, ErrorCode, Event, Seq, decide};
 use std::collections::BTreeSet;
@@ -124,7 +124,8 @@ impl SessionActor {
         let (request_id, text) = (new.note.request_id.clone(), new.note.text.clone());
         let known = self.state.notes.of_request(&request_id);
         let command = Command::AddNote { request_id, text };
-        let mut events = decide(&self.state, command, author).map_err(super::commits::rejected)?;
+        let mut events =
+            decide(&self.state, command, author).map_err(super::append_events::rejected)?;
         match (events.pop(), known) {
             (Some(event), _) => {
                 self.check_expected(new.note.expected_seq).await?;

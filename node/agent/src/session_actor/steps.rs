@@ -1,8 +1,8 @@
 //! Carries out the steps the turn decides, until it has to wait.
 
 use super::SessionActor;
+use crate::client_frames::Outgoing;
 use crate::error::Error;
-use crate::frames::Outgoing;
 use crate::turn::{Step, next_step};
 use crate::undo::{self, UndoPlan};
 use aiex_session::{Actor, Command, Content, ErrorCode, Recorded, Task, ToolCallOutcome, TurnEnd};

@@ -1,9 +1,9 @@
 //! Tool calls: out to an executor, questions out to people, outcomes in.
 
 use super::SessionActor;
+use crate::client_frames::{AttachmentId, Outgoing};
 use crate::clock::{Moment, now};
 use crate::error::Error;
-use crate::frames::{AttachmentId, Outgoing};
 use crate::metrics;
 use crate::tool_outcome::{to_session_outcome, too_large_to_record};
 use aiex_session::{Actor, Command, OpenToolCall};

@@ -1,9 +1,9 @@
 //! Writing: decide, append, and only then evolve and tell.
 
 use super::SessionActor;
+use crate::client_frames::Outgoing;
 use crate::error::Error;
-use crate::frames::Outgoing;
-use crate::{metrics, turn_log};
+use crate::{metrics, turn_logging};
 use aiex_session::{
     Actor, Append, Appended, Command, Event, ExpectedSeq, RETRY_WINDOW, Recorded, Rejection,
     StoreError, decide,
@@ -71,7 +71,7 @@ impl SessionActor {
 
     fn committed(&mut self, recorded: Recorded) {
         self.state.evolve(&recorded);
-        turn_log::tell(&recorded.event, &recorded.actor);
+        turn_logging::tell(&recorded.event, &recorded.actor);
         match &recorded.event {
             Event::TurnStarted { .. } => metrics::turn_started(),
             Event::TurnFinished { end, .. } => {

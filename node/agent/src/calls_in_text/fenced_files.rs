@@ -1,6 +1,6 @@
 //! Whole files that a model writes into its answer, each fenced below its path, where a change was asked for.
 
-use super::new_text::{Rewrite, definitions, is_elixir};
+use super::resulting_file_text::{Rewrite, definitions, is_elixir};
 use crate::request_intent::{asks_for_change, functions_to_add, is_file};
 use aiex_context::ProjectIndex;
 use aiex_session::{ContentBlock, Task, Turn};
