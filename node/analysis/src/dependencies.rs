@@ -3,9 +3,9 @@
 //! Not: types and specifications, aliases that nothing reads, and quoted code, which belongs to whoever uses the macro.
 
 use aiex_graph::{CodeGraph, Resolution};
-use aiex_reading::module::{FileAnalysis, ModuleForm};
+use aiex_reading::module_facts::{FileAnalysis, ModuleForm};
 use aiex_refactorings::{ModuleReferences, ReferenceKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{call_name, kinds, operand, operator, parse_tree, walk};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

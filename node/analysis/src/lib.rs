@@ -3,7 +3,7 @@
 //! The facade over the crates beside it, for those who need most of them; only they know tree-sitter.
 
 pub mod dependencies;
-mod merge;
+mod merge_excerpt;
 
 pub use aiex_explanation::{
     Evidence, Explanation, Fact, Section, explain, offline_answer, render_markdown,
@@ -19,7 +19,7 @@ pub use aiex_graph::{
     CodeGraph, Edge, FunctionName, Resolution, TRACED_CALLS_PATH, Target, TestReach, TracedCall,
     TracedCalls, TracedFile, Unresolved, metrics, read_trace,
 };
-pub use aiex_reading::module::{
+pub use aiex_reading::module_facts::{
     Alias, Attribute, Call, CallForm, Directive, FileAnalysis, ModuleForm, ModuleInfo,
     QuotedDirective, StructField, TypeDef,
 };
@@ -27,7 +27,7 @@ pub use aiex_reading::{analyze_file, otp};
 pub use aiex_refactorings as refactor;
 pub use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind, ParserUsed, Span};
 pub use aiex_syntax::chunk_splitting::parts;
-pub use aiex_syntax::sources::{SourceText, is_document};
+pub use aiex_syntax::source_provider::{SourceText, is_document};
 pub use aiex_syntax::{MAX_PARSED_BYTES, SyntaxError, SyntaxTree, parse, syntax_errors};
 pub use aiex_testing::{self as test_gen, measurement, mutation};
-pub use merge::merge_definitions;
+pub use merge_excerpt::merge_definitions;

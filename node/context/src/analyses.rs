@@ -8,7 +8,7 @@ use crate::contents::{ContentHash, HashFolder};
 use crate::metrics::{ANALYSES_TOTAL, TIER_COMPUTED, TIER_HOT, TIER_WARM};
 use crate::postings::FilePostings;
 use aiex_reading::analyze_file;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use metrics::counter;
 use moka::policy::EvictionPolicy;
 use moka::sync::Cache;

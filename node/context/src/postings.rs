@@ -4,7 +4,7 @@
 //! statistics of ranking (document counts, lengths) are exact sums.
 
 use crate::search_terms::{Term, for_each_term};
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
 use std::collections::HashMap;
 

@@ -6,7 +6,7 @@ use crate::metrics::SEARCH_SECONDS;
 use crate::ranking::{Chunks, Features, Question, RankedFile, measured, rank};
 use crate::text_cache::{TextRead, Texts};
 use aiex_graph::{CodeGraph, TRACED_CALLS_PATH, TracedCalls};
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Span};
 use metrics::histogram;
 use serde::Serialize;

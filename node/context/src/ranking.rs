@@ -17,7 +17,7 @@ use crate::postings::FilePostings;
 use crate::search_terms::{Term, joined, terms};
 use crate::symbols::{Mention, mentions};
 use aiex_graph::CodeGraph;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use features::Measure;
 use matches::Matches;

@@ -4,12 +4,12 @@
 
 mod callers_and_effects;
 mod doc_summary;
-mod external_references;
 mod function;
+mod incoming_references;
 mod markdown;
 mod module;
 mod module_role;
-mod otp_structure;
+mod processes_routes_and_types;
 mod reaching_tests;
 
 pub use markdown::render_markdown;
@@ -17,9 +17,9 @@ pub use markdown::render_markdown;
 pub(crate) use doc_summary::{first_line, first_paragraph};
 
 use aiex_graph::{CodeGraph, Target};
-use aiex_reading::module::{FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind, ParserUsed};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::syntax_errors;
 use serde::{Deserialize, Serialize};
 

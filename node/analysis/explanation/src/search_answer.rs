@@ -3,7 +3,7 @@
 use crate::explain::{first_line, first_paragraph};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::fmt::Write;
 
 /// First line of every answer.

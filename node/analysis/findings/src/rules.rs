@@ -5,12 +5,12 @@
 
 mod alive_in_test;
 mod async_with_shared_state;
-mod combined_call;
+mod combinable_enum_calls;
 mod deep_nesting;
 mod dynamic_atom;
-mod endless_call;
-mod evaluated_text;
+mod dynamic_eval;
 mod function_size;
+mod infinite_call_timeout;
 mod interpolated_command;
 mod interpolated_sql;
 mod interpolation;
@@ -36,11 +36,11 @@ mod weak_assertions;
 mod word_search;
 
 use aiex_graph::CodeGraph;
-use aiex_reading::module::{FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_reading::{Located, definitions};
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use aiex_syntax::scope::Scopes;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{SyntaxTree, call_name, line, parse};
 use project_facts::Surroundings;
 use serde::{Deserialize, Serialize};
@@ -111,12 +111,12 @@ impl std::fmt::Debug for Rule {
 pub const RULES: &[Rule] = &[
     alive_in_test::RULE,
     async_with_shared_state::RULE,
-    combined_call::RULE,
+    combinable_enum_calls::RULE,
     function_size::COMPLEX_FUNCTION,
     deep_nesting::RULE,
     dynamic_atom::RULE,
-    endless_call::RULE,
-    evaluated_text::RULE,
+    infinite_call_timeout::RULE,
+    dynamic_eval::RULE,
     interpolated_command::RULE,
     interpolated_sql::RULE,
     function_size::RULE,

@@ -2,20 +2,20 @@
 //!
 //! Decides path and text; writes nothing.
 
-mod examples;
 mod field;
 mod plural;
 mod project_conventions;
 mod schema;
 mod schema_idiom;
+mod similar_modules;
 mod struct_module;
 mod templates;
 
 pub use aiex_graph::module_path::Neighbour;
 pub use aiex_syntax::names::underscore;
-pub use examples::examples;
 pub use field::{Field, check_fields};
 pub use project_conventions::ProjectConventions;
+pub use similar_modules::examples;
 use templates::Text;
 
 use crate::error::Error;

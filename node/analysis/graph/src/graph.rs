@@ -8,7 +8,7 @@ mod name_index;
 mod resolution;
 mod similar_names;
 mod target;
-mod templates;
+mod template_owners;
 mod use_expansion;
 
 pub use compiler_trace::{
@@ -17,9 +17,9 @@ pub use compiler_trace::{
 pub use resolution::admits;
 pub use similar_names::suggestion;
 pub use target::{Target, Unresolved};
-pub use templates::{module_aliases, resolve as resolve_alias};
+pub use template_owners::{module_aliases, resolve as resolve_alias};
 
-use aiex_reading::module::{Call, CallForm, FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{Call, CallForm, FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_reading::otp::is_schema;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use name_index::{ChunkPosition, NameIndex};
@@ -129,7 +129,7 @@ impl CodeGraph {
         }
         graph.given = by_path.into_values().cloned().collect();
         graph.files.clone_from(&graph.given);
-        templates::adopt(&mut graph.files);
+        template_owners::adopt(&mut graph.files);
         for index in 0..graph.files.len() {
             graph.define(index);
         }

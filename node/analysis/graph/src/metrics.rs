@@ -3,10 +3,10 @@
 //! For readers who choose where to look first; no verdicts (those are `findings`).
 
 use crate::graph::CodeGraph;
-use aiex_reading::module::{FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_reading::{Located, definitions};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{call_name, kinds, operator, parse, statements, walk};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};

@@ -1,7 +1,7 @@
 //! What a `mix.exs` says of its project, read from its text: it is never run. And which one a file belongs to.
 
 use crate::graph::CodeGraph;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{
     argument_nodes, call_name, keyword_pairs, kinds, line, named_children, operand, operator,
     parse, slice, string_value, walk,

@@ -6,7 +6,7 @@
 mod lookup;
 
 use crate::graph::CodeGraph;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use lookup::Judge;
 
 /// Most names that are judged in one text, and most that are reported.

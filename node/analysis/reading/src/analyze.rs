@@ -5,24 +5,24 @@ mod attributes;
 mod call_walk;
 mod calls;
 mod clause_nodes;
-mod containers;
 mod definition_head;
 mod definitions;
 mod directives;
+mod enclosing_blocks;
+mod heex_calls;
 mod modules;
 mod scanned_definitions;
 mod statements;
-mod templates;
 mod tests_dsl;
-mod walker;
+mod walk_state;
 
 pub use clause_nodes::{Located, definitions};
 pub use definition_head::parse_head;
-pub(crate) use walker::ModuleScope;
-pub(crate) use walker::Walker;
+pub(crate) use walk_state::ModuleScope;
+pub(crate) use walk_state::Walker;
 
 use crate::fallback_parser;
-use crate::module::{FileAnalysis, is_template_path};
+use crate::module_facts::{FileAnalysis, is_template_path};
 use crate::otp;
 use aiex_syntax as syntax;
 use aiex_syntax::chunk::ParserUsed;
@@ -37,7 +37,7 @@ pub fn analyze_file(path: &str, text: &str) -> FileAnalysis {
         return empty(path, u32::MAX);
     };
     if is_template_path(path) {
-        return templates::template_file(path, text, size_bytes);
+        return heex_calls::template_file(path, text, size_bytes);
     }
     let tree = if text.len() > MAX_PARSED_BYTES {
         None

@@ -1,7 +1,7 @@
 //! The clauses of one function as written: heads, guards, parameters, results, exceptions. Not: what they mean.
 
-mod outcome;
 mod parameter;
+mod returns_and_raises;
 
 pub use parameter::Parameter;
 
@@ -106,8 +106,8 @@ impl Reader<'_> {
         let mut results = Vec::new();
         let mut raises = Vec::new();
         if let Some(body) = body {
-            outcome::results(body, self.text, &mut results);
-            outcome::raises(body, self.text, self.first_line, &mut raises);
+            returns_and_raises::results(body, self.text, &mut results);
+            returns_and_raises::raises(body, self.text, self.first_line, &mut raises);
         }
         Some(Clause {
             line: self.first_line + definition.start_position().row as u32,

@@ -12,7 +12,7 @@ pub(crate) use head::Scanned;
 pub(crate) use head::What;
 
 use crate::analyze::{ModuleScope, Walker};
-use crate::module::{FileAnalysis, ModuleForm};
+use crate::module_facts::{FileAnalysis, ModuleForm};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind, ParserUsed, Span};
 use aiex_syntax::{parse_range, statements};
 use indentation_blocks::{IndentedBlock, Opening, Range};

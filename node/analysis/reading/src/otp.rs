@@ -24,7 +24,7 @@ pub use supervision::is_supervisor;
 pub use supervision::{Child, Supervision};
 
 use crate::analyze::{Located, definitions};
-use crate::module::{FileAnalysis, ModuleInfo};
+use crate::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::{SyntaxTree, parse};
 use serde::{Deserialize, Serialize};
 

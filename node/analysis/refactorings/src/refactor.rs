@@ -2,7 +2,7 @@
 //!
 //! What cannot be proved to keep the meaning is refused, with the place and what to do about it.
 
-mod annotations;
+mod add_impl_and_spec;
 mod call_preservation;
 mod callee_at_position;
 mod checked_rewrite;
@@ -22,7 +22,6 @@ mod indentation;
 mod inline_alias;
 mod inline_function;
 mod inline_variable;
-mod macros;
 mod markdown_references;
 mod module_references;
 mod move_blockers;
@@ -31,6 +30,7 @@ mod name_occurrences;
 mod organize_aliases;
 mod parentheses;
 mod parsed_file;
+mod phoenix_view_callers;
 mod pipes;
 mod qualify_types;
 mod reflection;
@@ -41,8 +41,8 @@ mod rename_variable;
 mod request;
 mod split_module;
 mod underscore_unused;
+mod unsafe_macro_arguments;
 mod unused_aliases;
-mod views;
 
 pub use aiex_contract::Refactoring;
 pub use aiex_syntax::splice::{Splice, apply};
@@ -58,7 +58,7 @@ use aiex_contract::Operands;
 use aiex_graph::{CodeGraph, Target};
 use aiex_syntax::chunk::Span;
 use aiex_syntax::parse_tree;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use checked_rewrite::Draft;
 use parsed_file::{ParsedFile, Rejection};
 use request::{Selection, SourceRange};
@@ -211,8 +211,10 @@ fn planned(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> Re
         Refactoring::OrganizeAliases => {
             at?.plan(|file, place| organize_aliases::organize_aliases(file, place, name))
         }
-        Refactoring::AddImpl => at?.plan(|file, place| annotations::add_impl(file, place, graph)),
-        Refactoring::AddSpec => at?.plan(annotations::add_spec),
+        Refactoring::AddImpl => {
+            at?.plan(|file, place| add_impl_and_spec::add_impl(file, place, graph))
+        }
+        Refactoring::AddSpec => at?.plan(add_impl_and_spec::add_spec),
         Refactoring::MoveFunction => {
             let target = callee_at_position::named(graph, sources, target);
             move_function::move_function(graph, sources, &target, name)

@@ -6,7 +6,7 @@ pub mod doctest;
 pub mod literal;
 pub mod names;
 pub mod scope;
-pub mod sources;
+pub mod source_provider;
 pub mod splice;
 mod syntax;
 pub mod typespec;

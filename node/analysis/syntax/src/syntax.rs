@@ -4,7 +4,7 @@ mod heex;
 mod kinds;
 mod node;
 mod string;
-mod unclosed;
+mod unterminated_string;
 
 pub use heex::{Tag, read_template};
 pub use kinds::{Kinds, kinds};
@@ -128,7 +128,7 @@ pub fn syntax_errors(text: &str) -> Vec<SyntaxError> {
     };
     let mut errors = Vec::new();
     if tree.root_node().has_error() {
-        if let Some(start) = unclosed::unclosed_text(text) {
+        if let Some(start) = unterminated_string::unclosed_text(text) {
             // Everything else that the parser stumbles over comes from it.
             let message = "the text that begins here has no end";
             return vec![SyntaxError::at(text, start, message)];

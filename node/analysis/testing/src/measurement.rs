@@ -14,7 +14,7 @@ pub use test_review::{TestWorth, worth_of_tests};
 
 use crate::mutation::Mutant;
 use aiex_graph::CodeGraph;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

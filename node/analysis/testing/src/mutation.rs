@@ -6,7 +6,7 @@
 mod operators;
 
 use aiex_reading::definitions;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::{line, parse};
 use operators::Mutation;

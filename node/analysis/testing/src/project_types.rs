@@ -1,7 +1,7 @@
 //! The named types of a project, for reading specs.
 
 use aiex_graph::CodeGraph;
-use aiex_reading::module::ModuleInfo;
+use aiex_reading::module_facts::ModuleInfo;
 use aiex_syntax::typespec::{Spec, Type, TypeScope, TypeSource};
 
 /// Types looked up in a graph.

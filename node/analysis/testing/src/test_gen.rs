@@ -5,33 +5,33 @@
 //! ([`crate::measurement`]) tells which of them prove something ([`judge`]). Values that were recorded are tried again
 //! after a change ([`recorded`], [`trial`], [`compare`], [`updates`]). Nothing is run here.
 
+mod candidate_arguments;
 mod discovered_calls;
 mod effects;
-mod examples;
-mod header;
+mod existing_calls;
 mod imported_file;
-mod observations;
-mod parameters;
 mod probe;
+mod probe_results;
+mod properties_from_names;
 mod propose;
-mod recorded_values;
-mod relations;
 mod render;
 mod score;
 mod seed_values;
+mod test_file_header;
 mod testable;
 mod trial_filter;
+mod update_recorded_values;
 
 pub use imported_file::written;
-pub use observations::{
+pub use probe::probe_script;
+pub use probe_results::{
     Argument, CallOutcome, Observation, agreed, read_observations, with_observations,
 };
-pub use probe::probe_script;
 pub use propose::propose;
-pub use recorded_values::{Comparison, Recorded, Today, compare, recorded, trial, updates};
 pub use render::render;
 pub use score::{Score, Share, judge, trim};
 pub use trial_filter::{Dropped, Filtered, TestResult, filter};
+pub use update_recorded_values::{Comparison, Recorded, Today, compare, recorded, trial, updates};
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

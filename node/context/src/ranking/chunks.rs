@@ -2,7 +2,7 @@
 
 use super::{RankedFile, is_test};
 use aiex_graph::CodeGraph;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::Chunk;
 
 pub(crate) struct Chunks<'a> {

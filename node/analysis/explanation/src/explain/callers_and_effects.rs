@@ -3,7 +3,7 @@
 use super::module_role::listed;
 use super::{Evidence, Fact, Reader, at, shortened};
 use aiex_graph::{Edge, Resolution};
-use aiex_reading::module::{Call, CallForm};
+use aiex_reading::module_facts::{Call, CallForm};
 use aiex_reading::side_effects::{Effect, of_local, of_remote};
 use aiex_syntax::chunk::Chunk;
 use std::collections::{BTreeMap, HashSet, VecDeque};

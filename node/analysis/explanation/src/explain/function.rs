@@ -1,7 +1,7 @@
 //! A function clause by clause, or a test.
 
 use super::callers_and_effects::{callees, callers, effects, how_it_stands, plural};
-use super::external_references::requests_of;
+use super::incoming_references::requests_of;
 use super::module::risks;
 use super::module_role::one;
 use super::reaching_tests::function_tests;
@@ -11,7 +11,7 @@ use super::{
 use aiex_findings as findings;
 use aiex_graph::Resolution;
 use aiex_reading::clause::{Clause, clauses};
-use aiex_reading::module::{CallForm, FileAnalysis};
+use aiex_reading::module_facts::{CallForm, FileAnalysis};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
 use aiex_syntax::doctest;
 

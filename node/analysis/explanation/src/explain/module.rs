@@ -1,15 +1,15 @@
 //! A module, section by section.
 
 use super::callers_and_effects::{callees, callers, effects, plural};
-use super::external_references::{application, requests, supervisors};
+use super::incoming_references::{application, requests, supervisors};
 use super::module_role::{self, one};
-use super::otp_structure::{process, routes, schema, supervision, types};
+use super::processes_routes_and_types::{process, routes, schema, supervision, types};
 use super::reaching_tests::module_tests;
 use super::{Fact, Reader, Section, fact, first_line, first_line_of, first_paragraph, shortened};
 use aiex_findings as findings;
 use aiex_findings::Finding;
 use aiex_reading::clause::clauses;
-use aiex_reading::module::{FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_reading::otp;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
 

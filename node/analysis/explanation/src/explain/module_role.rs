@@ -2,7 +2,7 @@
 
 use super::{Fact, fact};
 use aiex_graph::CodeGraph;
-use aiex_reading::module::{FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 
 /// Modules to `use` and what that makes of a module.

@@ -3,7 +3,7 @@
 use super::callers_and_effects::{MAX_PLACES, plural};
 use super::module_role::listed;
 use super::{Fact, Reader, at, fact, shortened};
-use aiex_reading::module::ModuleInfo;
+use aiex_reading::module_facts::ModuleInfo;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
 use std::collections::{BTreeMap, HashSet};
 

@@ -2,7 +2,7 @@
 
 use super::{Hit, LintContext, Rule, Severity};
 use aiex_graph::metrics::is_interface;
-use aiex_reading::module::{ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
 
 /// Share of a module's public functions that must be documented before the rest counts as forgotten.

@@ -3,7 +3,7 @@
 use super::missing_doc::{is_callback, is_deprecated};
 use super::{Hit, LintContext, Rule, Severity};
 use aiex_graph::metrics::is_interface;
-use aiex_reading::module::ModuleForm;
+use aiex_reading::module_facts::ModuleForm;
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 
 /// Share of a module's public functions that must have a spec before the rest counts as forgotten.

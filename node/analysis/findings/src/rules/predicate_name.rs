@@ -3,7 +3,7 @@
 use super::missing_doc::is_callback;
 use super::{Hit, LintContext, Rule, Severity};
 use aiex_reading::Located;
-use aiex_reading::module::ModuleForm;
+use aiex_reading::module_facts::ModuleForm;
 use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 use aiex_syntax::line;
 use std::collections::HashSet;

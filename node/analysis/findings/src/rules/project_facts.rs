@@ -3,7 +3,7 @@
 use super::unused_public;
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::collections::HashSet;
 
 /// Facts about a whole project that rules ask for.

@@ -8,10 +8,10 @@ use super::unused_private::renders_templates;
 use super::{Hit, LintContext, Rule, Severity, word_search};
 use aiex_graph::CodeGraph;
 use aiex_graph::module_path::application;
-use aiex_reading::module::{FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_reading::otp::WITHOUT_CALLBACKS;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::collections::{HashMap, HashSet};
 
 pub(super) const RULE: Rule = Rule {

@@ -1,7 +1,7 @@
 //! Tests that say little about what they run.
 
 use super::{Hit, LintContext, Rule, Severity};
-use aiex_reading::assertion::{Strength, strength};
+use aiex_reading::assertion_strength::{Strength, strength};
 use aiex_syntax::{argument_nodes, call_name, do_block, keyword_value, line, slice, walk};
 
 pub(super) const MISSING: Rule = Rule {

@@ -4,7 +4,7 @@ use super::Neighbour;
 use super::schema_idiom::{SchemaIdiom, idioms};
 use aiex_graph::CodeGraph;
 use aiex_graph::mix_file::{MIX_FILE, is_mix_file, read_mix_file};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// See the module.

@@ -2,10 +2,10 @@
 
 use aiex_graph::CodeGraph;
 use aiex_graph::module_path::application;
-use aiex_reading::module::{FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_reading::otp;
 use aiex_syntax::chunk::ChunkKind;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::collections::BTreeMap;
 
 /// Most schemas that are looked at.

@@ -6,7 +6,7 @@
 
 use super::resolution::implied;
 use super::{ChunkPosition, CodeGraph, Resolution};
-use aiex_reading::module::{Call, CallForm};
+use aiex_reading::module_facts::{Call, CallForm};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

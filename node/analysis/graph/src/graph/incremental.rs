@@ -2,7 +2,7 @@
 //! changed files are looked up anew.
 
 use super::{CallOrigin, CodeGraph};
-use aiex_reading::module::{FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::Chunk;
 use std::sync::Arc;
 

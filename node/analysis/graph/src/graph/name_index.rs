@@ -1,6 +1,6 @@
 //! Finds chunks by id and functions by name. It keeps numbers only: the names stay in the analyses.
 
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use hashbrown::hash_table::{Entry, HashTable};
 use std::hash::{BuildHasher, RandomState};

@@ -1,7 +1,7 @@
 //! From a call as written to the definition it means.
 
 use super::{CallOrigin, ChunkPosition, CodeGraph, CompactEdge, Resolution};
-use aiex_reading::module::{Call, CallForm, FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{Call, CallForm, FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use std::sync::Arc;
 

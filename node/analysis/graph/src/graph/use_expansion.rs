@@ -3,7 +3,7 @@
 //! `use ShopWeb, :html` calls `ShopWeb.html/0`; what it and its helpers quote holds in the module.
 
 use super::CodeGraph;
-use aiex_reading::module::{Alias, Directive};
+use aiex_reading::module_facts::{Alias, Directive};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -114,7 +114,7 @@ impl CodeGraph {
     /// The full name of a module that a brought alias makes short.
     pub(super) fn through_brought(&self, from: &str, written: &str) -> Option<String> {
         let aliases = &self.brought.get(from)?.aliases;
-        let full = super::templates::resolve(aliases, written);
+        let full = super::template_owners::resolve(aliases, written);
         (full != written).then_some(full)
     }
 }

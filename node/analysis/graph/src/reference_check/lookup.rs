@@ -3,9 +3,9 @@
 use super::Mention;
 use crate::graph::CodeGraph;
 use crate::mix_file::{is_mix_file, read_mix_file};
-use aiex_reading::module::{Call, Directive, FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{Call, Directive, FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_syntax::names::is_standard;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{call_name, parse, walk};
 use std::collections::HashSet;
 

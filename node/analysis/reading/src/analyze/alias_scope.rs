@@ -1,6 +1,6 @@
 //! The aliases in force at a point of the text.
 
-use crate::module::Alias;
+use crate::module_facts::Alias;
 use aiex_syntax::alias_text;
 
 /// Lexical stack of aliases; scopes are marks in it.

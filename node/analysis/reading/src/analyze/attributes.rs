@@ -1,8 +1,8 @@
 //! Module attributes: documentation, specs, types, behaviours, and the plain ones.
 
 use super::definition_head::small;
-use super::walker::{ModuleScope, Walker};
-use crate::module::{Attribute, TypeDef};
+use super::walk_state::{ModuleScope, Walker};
+use crate::module_facts::{Attribute, TypeDef};
 use aiex_syntax::chunk::{ChunkKind, Doc};
 use aiex_syntax::{
     argument_nodes, call_name, kinds, left, operand, operator, right, slice, string_value, target,

@@ -1,7 +1,7 @@
 //! The hot walk: calls and tokens of one statement, in one pass of a cursor over its nodes.
 
-use super::walker::{ModuleScope, Walker};
-use crate::module::{Alias, CallForm};
+use super::walk_state::{ModuleScope, Walker};
+use crate::module_facts::{Alias, CallForm};
 use aiex_syntax::{Kinds, kinds, right, slice};
 use tree_sitter::Node;
 

@@ -1,8 +1,8 @@
 //! Calls as the hot walk meets them: local, remote, captured, delegated, by module, function and arguments.
 
 use super::call_walk::{Ancestor, NONE, Nested, Pass, Triple};
-use super::walker::{ModuleScope, Walker};
-use crate::module::{Call, CallForm};
+use super::walk_state::{ModuleScope, Walker};
+use crate::module_facts::{Call, CallForm};
 use aiex_syntax::scope::is_template;
 use aiex_syntax::{
     argument_nodes, keyword_value, kinds, left, named_children, operand, remote_name, right, slice,

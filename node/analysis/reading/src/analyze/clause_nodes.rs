@@ -1,7 +1,7 @@
 //! From the chunks of a file back to the nodes of their clauses.
 
 use super::definition_head::{DefinitionHead, parse_head};
-use crate::module::FileAnalysis;
+use crate::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::{SyntaxTree, argument_nodes, call_name, walk};
 use std::collections::HashMap;

@@ -1,7 +1,7 @@
 //! `def` and its kin: clauses gathered into groups.
 
 use super::definition_head::{DefinitionHead, parse_head};
-use super::walker::{ModuleScope, Walker};
+use super::walk_state::{ModuleScope, Walker};
 use aiex_syntax::chunk::{ChunkKind, Doc, FunctionKind};
 use aiex_syntax::{argument_nodes, do_block, keyword_value, kinds, named_children};
 use tree_sitter::Node;

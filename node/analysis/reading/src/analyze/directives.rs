@@ -1,7 +1,7 @@
 //! `alias`, `import`, `require`, `use`: what they add to the environment and to the module's facts.
 
-use super::walker::{ModuleScope, Walker};
-use crate::module::{Alias, Directive, QuotedDirective};
+use super::walk_state::{ModuleScope, Walker};
+use crate::module_facts::{Alias, Directive, QuotedDirective};
 use aiex_syntax::{
     alias_text, argument_nodes, call_name, keyword_pairs, kinds, left, named_children, right,
     slice, without_do,

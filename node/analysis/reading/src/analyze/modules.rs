@@ -1,7 +1,7 @@
 //! `defmodule`, `defprotocol`, `defimpl`: names, forms and what ends with them.
 
-use super::walker::{MAX_NESTING, ModuleScope, Walker};
-use crate::module::{ModuleForm, ModuleInfo};
+use super::walk_state::{MAX_NESTING, ModuleScope, Walker};
+use crate::module_facts::{ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{ChunkKind, Doc};
 use aiex_syntax::{
     argument_nodes, do_block, keyword_value, kinds, named_children, slice, span, statements,

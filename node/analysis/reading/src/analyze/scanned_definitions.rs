@@ -1,8 +1,8 @@
 //! Doors for the line scanner: modules and definitions known only by the text of their first line.
 
-use super::walker::{ModuleScope, Walker};
+use super::walk_state::{ModuleScope, Walker};
 use crate::fallback_parser::{Scanned, What};
-use crate::module::{Alias, ModuleForm};
+use crate::module_facts::{Alias, ModuleForm};
 use aiex_syntax::chunk::{ChunkKind, Span};
 
 impl Walker<'_> {

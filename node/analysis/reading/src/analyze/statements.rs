@@ -1,9 +1,9 @@
 //! Statements at the level of a module or file, each sent to the chunk it belongs to.
 
 use super::call_walk::Nested;
-use super::containers::holds_definitions;
-use super::walker::{MAX_NESTING, ModuleScope, Walker};
-use crate::module::StructField;
+use super::enclosing_blocks::holds_definitions;
+use super::walk_state::{MAX_NESTING, ModuleScope, Walker};
+use crate::module_facts::StructField;
 use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 use aiex_syntax::{
     argument_nodes, call_name, do_block, keyword_pairs, kinds, named_children, operand, slice,
@@ -45,7 +45,7 @@ impl Walker<'_> {
         let inside = scope.module.is_some();
         match name {
             "defmodule" | "defprotocol" | "defimpl" => {
-                scope.pending = super::walker::Pending::default();
+                scope.pending = super::walk_state::Pending::default();
                 self.module(scope, node, name);
                 scope.last = None;
             }
@@ -242,7 +242,7 @@ impl Walker<'_> {
 
     /// What the parser could not place: the whole definitions inside are still worth having.
     fn debris(&mut self, scope: &mut ModuleScope, node: Node<'_>) {
-        scope.pending = super::walker::Pending::default();
+        scope.pending = super::walk_state::Pending::default();
         if self.nesting >= MAX_NESTING {
             return;
         }

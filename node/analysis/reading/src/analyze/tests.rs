@@ -1,7 +1,7 @@
 //! Single files: identities, hashes and texts that want to break the walk.
 
 use super::analyze_file;
-use crate::module::Call;
+use crate::module_facts::Call;
 use aiex_syntax::chunk::Chunk;
 
 fn chunk(text: &str, name: &str) -> Chunk {

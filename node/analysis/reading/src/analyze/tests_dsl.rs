@@ -1,6 +1,6 @@
 //! ExUnit's `test`, `property`, `describe`, `setup`.
 
-use super::walker::{MAX_NESTING, ModuleScope, Walker};
+use super::walk_state::{MAX_NESTING, ModuleScope, Walker};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::{argument_nodes, call_name, do_block, slice, statements, string_value};
 use tree_sitter::Node;

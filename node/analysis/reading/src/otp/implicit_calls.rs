@@ -4,7 +4,7 @@
 use super::named_callbacks::{self, OF_PLUGS};
 use super::{is_router, is_supervisor, render_calls, routing, schemas, supervision, views};
 use crate::analyze::{Located, definitions};
-use crate::module::{Call, CallForm, FileAnalysis, ModuleInfo};
+use crate::module_facts::{Call, CallForm, FileAnalysis, ModuleInfo};
 use aiex_syntax::SyntaxTree;
 use aiex_syntax::chunk::ChunkKind;
 

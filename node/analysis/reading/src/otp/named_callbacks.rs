@@ -2,7 +2,7 @@
 //! `@on_load :open`. Of a module that is named it calls what its kind of module has: `plug Shop.Guard`.
 
 use super::full_name;
-use crate::module::{FileAnalysis, ModuleInfo};
+use crate::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::{
     argument_nodes, call_name, keyword_value, kinds, left, line, named_children, operand, operator,

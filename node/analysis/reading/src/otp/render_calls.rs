@@ -3,7 +3,7 @@
 use super::named_callbacks::NamedCallback;
 use super::views::Views;
 use crate::analyze::Located;
-use crate::module::ModuleInfo;
+use crate::module_facts::ModuleInfo;
 use aiex_syntax::{
     argument_nodes, call_name, kinds, line, named_children, operator, right, slice, walk,
 };

@@ -2,7 +2,7 @@
 
 use super::resource_routes::{self, Resource};
 use super::{full_name, quote};
-use crate::module::{FileAnalysis, ModuleInfo};
+use crate::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::{
     alias_text, argument_nodes, call_name, do_block, keyword_value, kinds, line, named_children,

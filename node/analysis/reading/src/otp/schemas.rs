@@ -2,7 +2,7 @@
 
 use super::routes::block_calls;
 use super::{full_name, quote};
-use crate::module::{FileAnalysis, ModuleInfo};
+use crate::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::{
     SyntaxTree, alias_text, argument_nodes, call_name, kinds, line, slice, string_value, walk,

@@ -2,7 +2,7 @@
 
 use super::{full_name, quote};
 use crate::analyze::Located;
-use crate::module::ModuleInfo;
+use crate::module_facts::ModuleInfo;
 use aiex_syntax::{
     alias_text, argument_nodes, call_name, keyword_pairs, kinds, left, line, named_children,
     operator, remote_name, right, slice, walk,

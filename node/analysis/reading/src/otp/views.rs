@@ -1,7 +1,7 @@
 //! The view that `render` asks: the one that `put_view` names on the way there, else the one named like the controller.
 
 use super::full_name;
-use crate::module::ModuleInfo;
+use crate::module_facts::ModuleInfo;
 use aiex_syntax::{
     argument_nodes, call_name, keyword_pairs, kinds, left, operator, remote_name, right, slice,
     walk,

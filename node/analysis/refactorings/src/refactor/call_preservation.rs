@@ -4,7 +4,7 @@ use super::{Plan, apply, parsed, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_reading::analyze_file;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::sync::Arc;
 
 /// Builds the graph of the changed project and compares the calls. `moved` gives the new module of a chunk that moves.

@@ -3,7 +3,7 @@
 use super::request::SourceRange;
 use aiex_graph::{CodeGraph, Target};
 use aiex_syntax::chunk::{ChunkKind, FunctionKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::borrow::Cow;
 
 /// Reads `path:LINE:COLUMN`: the function of the project that is called or defined there, else the line.

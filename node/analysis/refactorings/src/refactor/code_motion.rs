@@ -3,12 +3,12 @@
 //! What gives the same value always goes anywhere. What may raise goes only to where it surely runs next: not into a
 //! branch, a function or a `try`, nor past something that acts. What acts runs there once, too.
 
-mod branching;
 mod control_flow;
 mod effects;
 mod known_functions;
 mod lexical_context;
 mod local_functions;
+mod no_match_risk;
 mod spec_types;
 mod type_inference;
 

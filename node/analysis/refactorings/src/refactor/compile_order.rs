@@ -4,9 +4,9 @@ use super::module_references::{ModuleReferences, ReferenceKind};
 use super::text_of;
 use crate::error::Error;
 use aiex_graph::CodeGraph;
-use aiex_reading::module::{Call, FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{Call, FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::collections::BTreeSet;
 
 /// Finds two modules that would wait for each other if functions moved to the module `to`, which may be a new one.

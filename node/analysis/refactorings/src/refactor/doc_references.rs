@@ -4,7 +4,7 @@ use super::Splice;
 use super::module_references::names_in;
 use super::name_occurrences::{FunctionGroup, enclosing_module};
 use aiex_graph::{module_aliases, resolve_alias};
-use aiex_reading::module::{Alias, FileAnalysis};
+use aiex_reading::module_facts::{Alias, FileAnalysis};
 use aiex_syntax::{
     argument_nodes, call_name, named_children, operand, operator, parse_tree, slice, walk,
 };

@@ -3,13 +3,13 @@
 use super::evaluation_order::is_sequence;
 use super::module_references::{ModuleReferences, ReferenceKind};
 use super::name_occurrences::FunctionGroup;
+use super::phoenix_view_callers::rendering;
 use super::rename_preconditions::chunk_of;
-use super::views::rendering;
 use super::{Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{call_name, line, operand, operator, parse_tree};
 use tree_sitter::Node;
 

@@ -1,8 +1,8 @@
 //! When an expression runs: within its statement, and on the way from one place of a block to another.
 
 use super::code_motion::Grade;
-use super::macros::{self, Treatment};
 use super::parsed_file::{ParsedFile, Rejection};
+use super::unsafe_macro_arguments::{self, Treatment};
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::{
     argument_nodes, call_name, keyword_pairs, left, named_children, operator, right, target, walk,
@@ -328,7 +328,7 @@ fn argument(file: &ParsedFile<'_>, child: Node<'_>, arguments: Node<'_>) -> Resu
 
 /// What a macro may do with an argument besides evaluating it.
 fn of_macro(file: &ParsedFile<'_>, call: Node<'_>, is_first: bool) -> Result<(), Hindrance> {
-    match macros::treatment(file, call, is_first) {
+    match unsafe_macro_arguments::treatment(file, call, is_first) {
         Treatment::Evaluates => Ok(()),
         Treatment::MayLeaveOut(reason) => Err(Hindrance::Perhaps(Obstacle {
             reason,

@@ -1,14 +1,14 @@
 //! What a plan claims: which definitions go and which come. The compiled modules can then speak against it; they know
 //! what libraries call by name, and no text of the project does.
 
-use super::annotations::callbacks;
+use super::add_impl_and_spec::callbacks;
 use super::{FileEdit, Plan, Warning, Weight, apply, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_reading::analyze_file;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::ChunkKind;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What the files of a plan define.

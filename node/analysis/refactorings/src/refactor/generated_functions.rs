@@ -4,10 +4,10 @@ use super::name_occurrences::{enclosing_module, is_quoted};
 use super::{parsed, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Target};
-use aiex_reading::module::ModuleInfo;
+use aiex_reading::module_facts::ModuleInfo;
 use aiex_reading::parse_head;
 use aiex_syntax::chunk::FunctionKind;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{argument_nodes, call_name, left, line, operator, target, walk};
 use tree_sitter::Node;
 

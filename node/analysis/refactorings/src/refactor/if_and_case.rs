@@ -3,10 +3,10 @@
 use super::checked_rewrite::{Draft, Piece};
 use super::evaluation_order::is_sequence;
 use super::indentation::shifted;
-use super::macros::none_reads;
 use super::parsed_file::{ParsedFile, Rejection};
 use super::rename_preconditions::is_imported_everywhere;
 use super::request::Selection;
+use super::unsafe_macro_arguments::none_reads;
 use aiex_syntax::{
     argument_nodes, call_name, do_block, keyword_value, left, named_children, operator, right,
 };

@@ -1,6 +1,6 @@
 //! Puts the body of a private function where it is called, and removes the function.
 
-mod calls;
+mod call_sites;
 
 use super::checked_rewrite::{Draft, Piece};
 use super::code_motion::{Grade, Origin, Risk, may_swap, means_the_same, runs_later};
@@ -11,13 +11,13 @@ use super::name_occurrences::{self, FunctionGroup};
 use super::parentheses::needs_parentheses;
 use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_reading::{analyze_file, parse_head};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::{
     argument_nodes, call_name, do_block, keyword_value, named_children, operator, right,
 };
-use calls::CallSite;
+use call_sites::CallSite;
 use tree_sitter::Node;
 
 const HINT: &str = "only a private function of one clause and plain parameters can be inlined";
@@ -53,7 +53,7 @@ pub(super) fn inline_function<'a>(
         let refusal = Rejection::new(at, "it is listed here by name and arity", hint);
         return Err(refusal.about(&name));
     }
-    let sites = calls::sites(file, &analysis, chunk).map_err(about)?;
+    let sites = call_sites::sites(file, &analysis, chunk).map_err(about)?;
     let mut draft = Draft::new(file);
     draft.subject = Some(name);
     for site in &sites {

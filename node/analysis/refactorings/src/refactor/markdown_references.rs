@@ -1,7 +1,7 @@
 //! Markdown beside the code: nothing runs it, but people follow it.
 
 use super::{FileEdit, Plan, Splice, Warning, Weight};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 
 /// What was keeps the names of its time.
 const OF_THE_PAST: [&str; 3] = ["CHANGELOG", "CHANGES", "HISTORY"];

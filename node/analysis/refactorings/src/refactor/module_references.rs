@@ -7,7 +7,7 @@ pub(super) use computed::{Computed, Spelled};
 pub(super) use texts::{last, names_in, names_in_template};
 
 use aiex_reading::analyze_file;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_reading::otp::{Routing, routing};
 use aiex_syntax::{
     alias_text, argument_nodes, call_name, keyword_value, left, named_children, parse_tree, right,

@@ -15,9 +15,9 @@ use super::unused_aliases;
 use super::{FileEdit, Plan, Splice, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Resolution, Target};
-use aiex_reading::module::{CallForm, FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{CallForm, FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{line, operator};
 use std::collections::BTreeMap;
 

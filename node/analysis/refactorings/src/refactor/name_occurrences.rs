@@ -2,7 +2,7 @@
 
 use super::doc_references::documentation;
 use super::module_references::ModuleReferences;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_reading::parse_head;
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::{

@@ -2,10 +2,10 @@
 
 use super::checked_rewrite::{Draft, Piece};
 use super::evaluation_order::way;
-use super::macros::none_reads;
 use super::parentheses::{OpenEnded, is_delimited, openness};
 use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
+use super::unsafe_macro_arguments::none_reads;
 use aiex_syntax::{
     argument_nodes, arguments, call_name, do_block, left, named_children, operator, right, target,
 };

@@ -2,7 +2,7 @@
 
 use super::Splice;
 use super::parsed_file::ParsedFile;
-use aiex_reading::module::ModuleInfo;
+use aiex_reading::module_facts::ModuleInfo;
 use aiex_syntax::{
     argument_nodes, call_name, left, line, named_children, operand, operator, right, walk,
 };

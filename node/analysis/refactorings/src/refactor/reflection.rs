@@ -4,8 +4,8 @@ use super::module_references::ModuleReferences;
 use super::{Plan, Refactoring, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
-use aiex_reading::module::{FileAnalysis, ModuleInfo};
-use aiex_syntax::sources::SourceText;
+use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{
     argument_nodes, call_name, kinds, line, operand, operator, parse_tree, remote_name, slice, walk,
 };

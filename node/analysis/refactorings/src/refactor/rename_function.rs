@@ -1,7 +1,7 @@
 //! Renaming a function across a project.
 
 mod bare_atoms;
-mod conventions;
+mod called_by_convention;
 mod dynamic_calls;
 mod markdown;
 mod route_helpers;
@@ -15,8 +15,8 @@ use super::rename_preconditions;
 use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Resolution, Target, accepts};
-use aiex_reading::module::FileAnalysis;
-use aiex_syntax::sources::SourceText;
+use aiex_reading::module_facts::FileAnalysis;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{argument_nodes, call_name, keyword_value, parse_tree, slice};
 use bare_atoms::Atom;
 use dynamic_calls::{Choice, choice};
@@ -69,8 +69,8 @@ pub(super) fn rename(
     let family = rename_preconditions::family(graph, info, file, chunk)?;
     for subject in &family {
         rename_preconditions::collisions(graph, subject, new_name)?;
-        conventions::refuse_asked(graph, sources, subject)?;
-        conventions::refuse_overriding(graph, sources, subject, &family)?;
+        called_by_convention::refuse_asked(graph, sources, subject)?;
+        called_by_convention::refuse_overriding(graph, sources, subject, &family)?;
     }
     let mut rename = Rename {
         graph,
@@ -80,7 +80,7 @@ pub(super) fn rename(
         edits: BTreeMap::new(),
         warnings: family
             .iter()
-            .filter_map(|subject| conventions::of_libraries(graph, subject))
+            .filter_map(|subject| called_by_convention::of_libraries(graph, subject))
             .collect(),
         atoms: Vec::new(),
     };
@@ -220,7 +220,7 @@ impl Rename<'_> {
             if start == end {
                 continue;
             }
-            conventions::refuse_quoted(self.graph, subject, self.new_name, &edge)?;
+            called_by_convention::refuse_quoted(self.graph, subject, self.new_name, &edge)?;
             let written = text.get(start..end).unwrap_or_default();
             if let Some(root) = root.filter(|_| edge.resolution == Resolution::Delegate) {
                 self.delegate(file, text, root, start, subject);

@@ -4,7 +4,7 @@ use super::identifier::unfit;
 use super::name_occurrences::FunctionGroup;
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Resolution, accepts};
-use aiex_reading::module::{FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::names::is_reserved;
 

@@ -16,9 +16,9 @@ use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::module_path::{Neighbour, place_of};
 use aiex_graph::{CodeGraph, Target};
-use aiex_reading::module::{FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{line, operator};
 use std::collections::BTreeMap;
 

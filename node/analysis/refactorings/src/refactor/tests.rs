@@ -30,7 +30,7 @@ fn graph(sources: &Sources) -> CodeGraph {
     CodeGraph::build(
         &sources
             .iter()
-            .filter(|(path, _)| !aiex_syntax::sources::is_document(path))
+            .filter(|(path, _)| !aiex_syntax::source_provider::is_document(path))
             .map(|(p, t)| Arc::new(analyze_file(p, t)))
             .collect::<Vec<_>>(),
     )

@@ -4,7 +4,7 @@ use super::{MUTANTS_MAX, MeasuredFile, MeasuredFunction, application, test_files
 use crate::mutation::{Mutant, mutants, spread};
 use aiex_graph::CodeGraph;
 use aiex_syntax::literal::quote;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 
 /// Written for Elixir 1.14 and later, with nothing but what ships with it.
 const SCRIPT: &str = concat!(

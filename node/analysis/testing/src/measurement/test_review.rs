@@ -3,7 +3,7 @@
 use super::{Fate, Measurement, MeasurementRequest, application, test_files};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::ChunkKind;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// Most files whose functions are measured: those that the tests call most.

@@ -1,6 +1,6 @@
 //! Tests for the calls that the search has found.
 
-use super::observations::{Argument, CallOutcome, Observation};
+use super::probe_results::{Argument, CallOutcome, Observation};
 use super::render::body;
 use super::{Origin, ProposedTest, TestBody, TestProposal};
 use aiex_syntax::literal::{Literal, argument_list};

@@ -1,15 +1,15 @@
 //! A test file that somebody else wrote, as a proposal: each of its tests is tried, judged and kept by itself; what
 //! stands around them stays as it is.
 
-mod units;
+mod removable_parts;
 
-use super::{Origin, ProposedTest, Skipped, TestBody, TestProposal, header};
+use super::{Origin, ProposedTest, Skipped, TestBody, TestProposal, test_file_header};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_refactorings::remove_idle_aliases;
 use aiex_syntax::splice::{Splice, apply};
 use aiex_syntax::{parse, syntax_errors};
-use units::{Unit, UnitKind, units};
+use removable_parts::{Unit, UnitKind, units};
 
 /// Longest text of a test file that is taken, in bytes.
 const WRITTEN_BYTES_MAX: usize = 256 << 10;
@@ -32,7 +32,7 @@ pub fn written(graph: &CodeGraph, module: &str, text: &str) -> Result<TestPropos
         let reason = format!("line {}: {}", error.line, error.message);
         return Err(Error::UnreadableTests { reason });
     }
-    let mut proposal = header::empty(graph, module, file);
+    let mut proposal = test_file_header::empty(graph, module, file);
     let text = renamed(text, &proposal.test_module);
     let found = units(parse(&text).root(), &text, module);
     for unit in &found {
@@ -70,7 +70,7 @@ pub fn written(graph: &CodeGraph, module: &str, text: &str) -> Result<TestPropos
 
 /// The first module that tests gets another name.
 fn renamed(text: &str, name: &str) -> String {
-    let found = units::test_module(parse(text).root(), text);
+    let found = removable_parts::test_module(parse(text).root(), text);
     match found {
         Some(old) => format!("{}{name}{}", &text[..old.start], &text[old.end..]),
         None => text.to_owned(),

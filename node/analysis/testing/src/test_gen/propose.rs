@@ -1,26 +1,26 @@
 //! From a module to proposed tests and candidate calls.
 
+use super::candidate_arguments::{Inputs, Signature};
 use super::effects::{CallSafety, judge};
-use super::examples::Finder;
-use super::parameters::{Inputs, Signature};
-use super::recorded_values::code_mark;
-use super::relations::{Relation, relations};
+use super::existing_calls::Finder;
+use super::properties_from_names::{Relation, relations};
 use super::render::body;
 use super::seed_values::Vocabulary;
 use super::testable::{is_process_callback, is_testable};
+use super::update_recorded_values::code_mark;
 use super::{
     CandidateCall, Expect, MAX_CALLS_PER_FUNCTION, MAX_FUNCTIONS, Origin, ProposedTest, Purpose,
-    RANDOM_INPUTS, Searched, Skipped, TestBody, TestProposal, header,
+    RANDOM_INPUTS, Searched, Skipped, TestBody, TestProposal, test_file_header,
 };
 use crate::error::Error;
 use crate::project_types::ProjectTypes;
 use aiex_graph::CodeGraph;
 use aiex_graph::module_path::application;
-use aiex_reading::module::{ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, Doc};
 use aiex_syntax::doctest;
 use aiex_syntax::literal::Literal;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::typespec::{Generators, Randomness, assertions};
 
 /// Proposes tests for the public functions of a module.
@@ -71,7 +71,7 @@ pub fn propose(
         finder: Finder::new(graph, sources),
         vocabulary,
         randomness: randomness(sources, application(&file.path)),
-        proposal: header::empty(graph, module, file),
+        proposal: test_file_header::empty(graph, module, file),
     };
     proposer.module_doctest();
     for chunk in public.iter().take(MAX_FUNCTIONS) {

@@ -1,6 +1,6 @@
 //! A proposal as the text of a test file, as `mix format` leaves it.
 
-use super::recorded_values::{MARKED, RECORDED};
+use super::update_recorded_values::{MARKED, RECORDED};
 use super::{Origin, ProposedTest, RANDOM_INPUTS, TestBody, TestProposal, imported_file};
 use aiex_syntax::literal::{LINE_WIDTH, Literal, fits, layout, opens_in_place, quote};
 use std::collections::BTreeMap;

@@ -269,7 +269,7 @@ impl Reader<'_> {
         }
         let own = match module {
             Some(module) => of_module(module, name),
-            None => match super::branching::grade(self.file, name, node) {
+            None => match super::no_match_risk::grade(self.file, name, node) {
                 Some(grade) => grade,
                 None => of_kernel(name)
                     .unwrap_or_else(|| of_own_function(self, node, name, arguments.len())),

@@ -6,10 +6,10 @@ use crate::refactor::doc_references::{documentations, shown_arity};
 use crate::refactor::module_references::names_in;
 use crate::refactor::{parsed, text_of};
 use aiex_graph::{Edge, Resolution};
-use aiex_reading::module::CallForm;
+use aiex_reading::module_facts::CallForm;
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::left;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::Splice;
 
 pub(super) fn follow(

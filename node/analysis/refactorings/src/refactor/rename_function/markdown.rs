@@ -5,7 +5,7 @@ use crate::refactor::doc_references::qualified;
 use crate::refactor::markdown_references::{self, TextMention};
 use crate::refactor::name_occurrences::FunctionGroup;
 use aiex_graph::CodeGraph;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::Splice;
 
 /// Follows `Shop.Cart.total/1` in documents, or says where it stands.

@@ -4,7 +4,7 @@ use super::super::module_references::last;
 use super::super::name_occurrences::FunctionGroup;
 use super::super::rename_preconditions::chunk_of;
 use aiex_graph::CodeGraph;
-use aiex_reading::module::CallForm;
+use aiex_reading::module_facts::CallForm;
 use aiex_syntax::names::underscore;
 use aiex_syntax::{call_name, remote_name};
 use tree_sitter::Node;

@@ -7,7 +7,7 @@ use crate::refactor::module_references::{
 };
 use crate::refactor::parsed;
 use crate::refactor::request::position;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::splice::{Splice, apply};
 use tree_sitter::Tree;
 

@@ -9,10 +9,10 @@ use crate::refactor::request::position;
 use crate::refactor::{Warning, Weight, text_of};
 use aiex_graph::{CodeGraph, module_aliases, resolve_alias};
 use aiex_reading::analyze_file;
-use aiex_reading::module::{Alias, FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{Alias, FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::names::underscore;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::{Splice, apply};
 
 /// The splices of one template, and the mentions left alone.

@@ -8,7 +8,7 @@ use crate::refactor::module_references::{ModuleReferences, ReferenceKind};
 use crate::refactor::move_function::redirected;
 use crate::refactor::parsed_file::ParsedFile;
 use crate::refactor::qualify_types::own_types;
-use aiex_reading::module::CallForm;
+use aiex_reading::module_facts::CallForm;
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::splice::{Splice, apply};
 use aiex_syntax::walk;

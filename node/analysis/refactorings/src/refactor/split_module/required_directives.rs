@@ -8,7 +8,7 @@ use crate::refactor::parsed_file::ParsedFile;
 use crate::refactor::rename_preconditions::is_imported_everywhere;
 use crate::refactor::unused_aliases::without;
 use aiex_graph::{Resolution, admits};
-use aiex_reading::module::Directive;
+use aiex_reading::module_facts::Directive;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use aiex_syntax::splice::Splice;
 use aiex_syntax::{call_name, do_block, named_children, operand, operator, walk};

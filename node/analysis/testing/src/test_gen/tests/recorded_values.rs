@@ -1,7 +1,7 @@
 //! Values that tests have recorded, after a change of the code.
 
 use super::*;
-use crate::test_gen::recorded_values::code_mark;
+use crate::test_gen::update_recorded_values::code_mark;
 
 fn tax(half: &str, mark: &str) -> [(&'static str, String); 2] {
     let code = format!(

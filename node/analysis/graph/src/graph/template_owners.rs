@@ -3,7 +3,7 @@
 //! `embed_templates` says it outright. Older projects go by names: `templates/cart/show.html.heex` belongs to `CartView`, and
 //! `cart_live.html.heex` to the `CartLive` beside it.
 
-use aiex_reading::module::{Alias, Call, FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{Alias, Call, FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use aiex_syntax::names::underscore;
 use std::collections::HashMap;

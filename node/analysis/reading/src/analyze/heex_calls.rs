@@ -1,8 +1,8 @@
 //! HEEx, in `~H` and in files of its own: components are calls of one argument, and what its code calls is called from here.
 
 use super::call_walk::Pass;
-use super::walker::{ModuleScope, Walker};
-use crate::module::{Call, CallForm, FileAnalysis};
+use super::walk_state::{ModuleScope, Walker};
+use crate::module_facts::{Call, CallForm, FileAnalysis};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::scope::is_template;
 use aiex_syntax::{MAX_PARSED_BYTES, Tag, named_children, parse_tree, read_template, slice};

@@ -1,7 +1,7 @@
 //! Which functions are callbacks: those of behaviours in the project, and of well-known ones outside.
 
 use aiex_graph::{CodeGraph, accepts};
-use aiex_reading::module::{ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::Chunk;
 
 /// Behaviour and its callbacks, where `use` or `@behaviour` names it.

@@ -1,10 +1,10 @@
 //! Calls with literal arguments that the project already makes, in code and in tests.
 
 use aiex_graph::CodeGraph;
-use aiex_reading::module::CallForm;
+use aiex_reading::module_facts::CallForm;
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::literal::{Literal, from_keywords, from_node};
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{argument_nodes, left, operator, parse_tree, right};
 use std::collections::HashMap;
 use tree_sitter::{Node, Tree};

@@ -2,7 +2,7 @@
 
 use super::module_role::one;
 use super::{Fact, fact, shortened};
-use aiex_reading::module::ModuleInfo;
+use aiex_reading::module_facts::ModuleInfo;
 use aiex_reading::otp::{MessageKind, ModuleFacts};
 
 pub(super) fn process(facts: &ModuleFacts, path: &str) -> Vec<Fact> {

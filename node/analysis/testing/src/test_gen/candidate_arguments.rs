@@ -2,7 +2,7 @@
 
 use crate::project_types::{ProjectTypes, specs};
 use aiex_reading::clause::{Clause, Parameter, clauses};
-use aiex_reading::module::ModuleInfo;
+use aiex_reading::module_facts::ModuleInfo;
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::literal::Literal;
 use aiex_syntax::names::underscore;

@@ -2,7 +2,7 @@
 
 use super::TestProposal;
 use aiex_graph::CodeGraph;
-use aiex_reading::module::FileAnalysis;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::names::underscore;
 use std::collections::BTreeMap;
 

@@ -2,7 +2,7 @@
 
 use super::{Fact, Reader, fact, shortened};
 use aiex_graph::mix_file::{is_mix_file, mix_file_above, read_mix_file};
-use aiex_reading::module::{FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_reading::otp::{self, ModuleFacts, Route, RoutedRequest, is_router, is_supervisor};
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 

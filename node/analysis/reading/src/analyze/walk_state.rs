@@ -2,7 +2,7 @@
 
 use super::alias_scope::AliasScope;
 use super::call_walk::Ancestor;
-use crate::module::{Call, FileAnalysis, ModuleInfo, QuotedDirective};
+use crate::module_facts::{Call, FileAnalysis, ModuleInfo, QuotedDirective};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind, ParserUsed, Span};
 use std::collections::HashMap;
 use tree_sitter::Node;

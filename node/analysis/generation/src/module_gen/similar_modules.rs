@@ -3,7 +3,7 @@
 use super::ModuleKind;
 use super::schema_idiom::has_table;
 use aiex_graph::CodeGraph;
-use aiex_reading::module::{FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use std::cmp::Reverse;
 
 /// Lists the modules of a kind, the nearest to a name first: those that share most of its namespace, then most of its words.

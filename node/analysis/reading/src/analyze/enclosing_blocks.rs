@@ -2,7 +2,7 @@
 
 use super::definition_head::parse_head;
 use super::statements::is_definition;
-use super::walker::{MAX_NESTING, ModuleScope, Walker};
+use super::walk_state::{MAX_NESTING, ModuleScope, Walker};
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::{argument_nodes, call_name, kinds, named_children, statements, walk};
 use tree_sitter::Node;

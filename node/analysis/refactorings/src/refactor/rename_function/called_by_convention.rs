@@ -7,10 +7,10 @@ use super::super::rename_preconditions::chunk_of;
 use super::super::{Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Edge, Resolution};
-use aiex_reading::module::{CallForm, Directive};
+use aiex_reading::module_facts::{CallForm, Directive};
 use aiex_reading::otp::WITHOUT_CALLBACKS;
 use aiex_syntax::chunk::ChunkKind;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 
 /// Modules whose `use` asks for nothing that a project could name otherwise, beside those that findings know.
 const OF_ELIXIR: [&str; 6] = [

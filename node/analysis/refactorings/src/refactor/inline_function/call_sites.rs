@@ -2,7 +2,7 @@
 
 use super::refuse;
 use crate::refactor::parsed_file::{ParsedFile, Rejection};
-use aiex_reading::module::{CallForm, FileAnalysis};
+use aiex_reading::module_facts::{CallForm, FileAnalysis};
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::{argument_nodes, left, operator, right, target};
 use tree_sitter::Node;

@@ -1,6 +1,6 @@
 //! The parts of a test file that can go by themselves.
 
-use aiex_reading::assertion::{Strength, strength};
+use aiex_reading::assertion_strength::{Strength, strength};
 use aiex_syntax::{
     argument_nodes, call_name, do_block, keyword_value, kinds, line, remote_name, slice,
     statements, string_value, walk,

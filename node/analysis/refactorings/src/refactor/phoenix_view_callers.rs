@@ -5,8 +5,8 @@ use super::name_occurrences::FunctionGroup;
 use super::{Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
-use aiex_reading::module::CallForm;
-use aiex_syntax::sources::SourceText;
+use aiex_reading::module_facts::CallForm;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{kinds, line, parse_tree, walk};
 
 /// Words that tell of a chosen view.
@@ -26,7 +26,7 @@ pub(super) fn rendering(
     };
     let mut warnings = Vec::new();
     for file in graph.files().filter(|file| !file.is_template()) {
-        let named = |call: &&aiex_reading::module::Call| {
+        let named = |call: &&aiex_reading::module_facts::Call| {
             call.form == CallForm::Named && call.function == subject.name && call.arity == 1
         };
         let named: Vec<_> = file.calls.iter().filter(named).collect();

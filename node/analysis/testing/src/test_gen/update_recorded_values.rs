@@ -11,7 +11,7 @@ use aiex_graph::CodeGraph;
 use aiex_graph::module_path::application;
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::literal::Literal;
-use aiex_syntax::sources::SourceText;
+use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::Splice;
 use aiex_syntax::{
     argument_nodes, call_name, do_block, kinds, left, named_children, operator, parse, right,
