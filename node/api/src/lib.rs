@@ -3,29 +3,29 @@
 //! Converts and authorizes; decides nothing. Inner services are reached through their handles only.
 
 mod client_tls;
+mod cluster_settings_watch;
 mod cluster_view;
 mod connections;
 mod convert;
 mod error;
+mod fetch_peer_workspaces;
 mod grpc;
 mod http;
 mod inspection;
 mod layers;
 mod metrics;
 mod owner_routing;
-mod peer_workspaces;
 mod peers;
 mod relay;
 mod relayed_stream;
 mod server;
 mod services;
-mod settings;
 mod slow_calls;
 mod status_metrics;
 mod tasks;
 mod templates;
 mod tokens;
-mod workspace_copies;
+mod workspace_replication;
 
 pub use client_tls::ClientTls;
 pub use error::Error;

@@ -2,6 +2,7 @@
 //!
 //! Both end gracefully when their token is cancelled: no new connections, running calls finish.
 
+use crate::fetch_peer_workspaces::PeerWorkspaces;
 use crate::grpc::admin_service::AdminService;
 use crate::grpc::budget_service::BudgetService;
 use crate::grpc::cluster_service::ClusterService;
@@ -14,10 +15,9 @@ use crate::http;
 use crate::http::operations::{self, Operations};
 use crate::layers::authenticate::authenticate;
 use crate::layers::trace::trace;
-use crate::peer_workspaces::PeerWorkspaces;
 use crate::services::Services;
-use crate::workspace_copies::Copies;
-use crate::{connections, settings, tasks};
+use crate::workspace_replication::Copies;
+use crate::{cluster_settings_watch, connections, tasks};
 use aiex_proto::FILE_DESCRIPTOR_SET;
 use aiex_proto::peer::v1::workspace_copies_server::{SERVICE_NAME, WorkspaceCopiesServer};
 use aiex_proto::v1::admin_server::AdminServer;
@@ -49,8 +49,10 @@ pub async fn serve_clients(
 ) -> Result<(), crate::Error> {
     let routes = peer_routes(Arc::clone(&services)).await?;
     services.coordinator.serve_to_peers(routes);
-    services.spawn(settings::follow(Arc::clone(&services)));
-    services.spawn(settings::rotate(Arc::clone(&services.journal)));
+    services.spawn(cluster_settings_watch::follow(Arc::clone(&services)));
+    services.spawn(cluster_settings_watch::rotate(Arc::clone(
+        &services.journal,
+    )));
     let contract = client_router(Arc::clone(&services)).await?;
     let tls = services.client_tls.clone();
     if let Some(tls) = &tls {

@@ -4,7 +4,7 @@ use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::relay::Caller;
 use crate::services::Services;
-use crate::workspace_copies::Copies;
+use crate::workspace_replication::Copies;
 use aiex_context::{FILES_MAX, ManifestEntry, Question};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, workspaces_server::Workspaces};

@@ -4,16 +4,16 @@
 //! Routes, failover and translation are `aiex-llm`'s, wire formats are `aiex-dialect`'s.
 
 mod admission;
-mod answer;
 pub(super) mod body;
 mod call_metrics;
 mod google;
 mod models;
+mod response_stream;
 mod unknown_address;
 
 pub(super) use unknown_address::{other_method, unknown};
 
-use super::routes::{self, HttpRoute};
+use super::openapi_routes::{self, HttpRoute};
 use crate::layers::trace::REQUEST_ID_HEADER;
 use crate::services::Services;
 use aiex_agent::{Clock, SystemClock};
@@ -62,11 +62,11 @@ pub(crate) fn router(services: Arc<Services>, bodies: Arc<Semaphore>) -> Router 
         calls: Arc::new(Semaphore::new(CALLS_MAX)),
         bodies,
     });
-    routes::router(routes(), endpoint)
+    openapi_routes::router(routes(), endpoint)
 }
 
 pub(super) fn routes() -> Vec<HttpRoute<Arc<GatewayEndpoint>>> {
-    let streamed = [routes::JSON, "text/event-stream"];
+    let streamed = [openapi_routes::JSON, "text/event-stream"];
     let speaking = |path, summary, dialect: Dialect| {
         let handler = move |State(endpoint): State<Arc<GatewayEndpoint>>, request: Request| async move {
             let visit = Visit::begin(&request);
@@ -162,7 +162,12 @@ async fn serve(
         .gateway
         .pass_until(call.paid_by(payer(asked.principal)), ended.boxed());
     match passed.await {
-        Ok(answered) => Ok(answer::response(answered, dialect, account, asked.place)),
+        Ok(answered) => Ok(response_stream::response(
+            answered,
+            dialect,
+            account,
+            asked.place,
+        )),
         Err(error) => Err(account.refused(&error)),
     }
 }

@@ -3,11 +3,11 @@
 //! For clients that have neither the terminal program nor gRPC. A translation: it calls the client contract as any client
 //! would, in the caller's name, and speaks the lines of `aiex serve stdio`. Nothing of the project can be changed this way.
 
+mod in_process_client;
 mod lines;
-mod local_client;
 
 use super::gateway::body;
-use super::routes::{self, HttpRoute};
+use super::openapi_routes::{self, HttpRoute};
 use crate::convert::error::Refusal;
 use crate::layers::authenticate::bearer;
 use crate::services::Services;
@@ -21,7 +21,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use futures_util::StreamExt;
 use http::header::CONTENT_TYPE;
-use local_client::Contract;
+use in_process_client::Contract;
 use schemars::{JsonSchema, schema_for};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -63,7 +63,7 @@ pub(crate) fn router(services: Arc<Services>, contract: Router, bodies: Arc<Sema
         contract,
         bodies,
     };
-    routes::router(routes(), Arc::new(endpoint))
+    openapi_routes::router(routes(), Arc::new(endpoint))
 }
 
 pub(super) fn routes() -> Vec<HttpRoute<Arc<TurnEndpoint>>> {
