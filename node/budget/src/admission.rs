@@ -9,12 +9,12 @@ use futures_util::{FutureExt, future::BoxFuture};
 
 use crate::{
     Budgets, Error, Figures, Measure, Name, Price, Row, Subject,
+    attempt_journal::OpenAttempt,
     budgets::Inner,
     calendar::day_number,
-    journal::OpenAttempt,
     refusal::{Limited, to_llm},
-    reporting::Pause,
     unpriced,
+    usage_sync::Pause,
 };
 
 /// How long an attempt waits for the ledger, or for a little to come back.

@@ -10,11 +10,11 @@ use tokio::sync::{Notify, mpsc};
 
 use crate::{
     DatedPrice, Error, Measure, Name, Price, Team, Unpriced, UsageRow,
+    attempt_journal::Journal,
     calendar::{Period, day_number, period},
-    journal::Journal,
     prices_and_teams::{self, Book},
-    reporting::Pause,
     usage::day_key,
+    usage_sync::Pause,
 };
 
 /// How long this node goes by its copy of prices and teams.

@@ -6,19 +6,19 @@
 //! file of this node and soon after in the cluster. Leasing and counting are the ledger's; nothing here knows a provider.
 
 mod admission;
+mod attempt_journal;
 mod budgets;
 mod calendar;
 mod error;
-mod journal;
 mod name;
 mod price;
 mod prices_and_teams;
 mod refusal;
-mod reporting;
 mod tasks;
 mod unpriced;
 mod unreported_usage;
 mod usage;
+mod usage_sync;
 
 pub use budgets::{BudgetStatus, Budgets, Clock};
 pub use calendar::day_text;
