@@ -4,7 +4,7 @@
 //! stand with the request for which they were looked up, before its words, and stay there.
 
 use crate::Error;
-use crate::history::{self, Fitting, History, Kept, shorten};
+use crate::history_truncation::{self, Fitting, History, Kept, shorten};
 use crate::metrics::PROMPT_TOKENS;
 use crate::tokens::Tokenizer;
 use aiex_session::{ContentBlock, Message, Role, Shown};
@@ -149,7 +149,7 @@ pub fn begins(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> usize {
 fn messages_of(input: &AssembleInput<'_>) -> (Vec<Message>, Vec<Message>) {
     let words_last = |message: &Message| {
         let mut message = message.clone();
-        if history::is_request(&message) && message.content.len() > 1 {
+        if history_truncation::is_request(&message) && message.content.len() > 1 {
             message.content.rotate_left(1);
         }
         message

@@ -1,7 +1,7 @@
 //! The list of a workspace's files, and the id that names exactly this list.
 
 use crate::Error;
-use crate::contents::{ContentHash, FILE_BYTES_MAX};
+use crate::content_store::{ContentHash, FILE_BYTES_MAX};
 use serde::{Deserialize, Serialize};
 
 /// Most files of one workspace.
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     fn entry(path: &str, content: &str) -> ManifestEntry {
-        let hash = crate::contents::content_hash(content.as_bytes());
+        let hash = crate::content_store::content_hash(content.as_bytes());
         ManifestEntry {
             path: path.into(),
             hash,

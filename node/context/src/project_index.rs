@@ -1,7 +1,7 @@
 //! One workspace, understood: its graph, its texts, and search over its chunks. Immutable.
 
-use crate::analyses::IndexedFile;
-use crate::contents::{ContentHash, hex};
+use crate::analysis_cache::IndexedFile;
+use crate::content_store::{ContentHash, hex};
 use crate::metrics::SEARCH_SECONDS;
 use crate::ranking::{Chunks, Features, Question, RankedFile, measured, rank};
 use crate::text_cache::{TextRead, Texts};

@@ -2,25 +2,25 @@
 //!
 //! BM25 and the call graph name the candidates; [`features`] measures each of them, [`forest`] orders them.
 
-mod chunks;
+mod bm25;
+mod chunk_numbering;
 mod features;
 mod forest;
-mod matches;
 mod query_kind;
 mod trigrams;
 
-pub(crate) use chunks::Chunks;
+pub(crate) use chunk_numbering::Chunks;
 pub use features::{FEATURES, Features};
 pub use forest::{LEVELS, Tree, VALUE_ONE};
 
 use crate::postings::FilePostings;
+use crate::query_symbols::{Mention, mentions};
 use crate::search_terms::{Term, joined, terms};
-use crate::symbols::{Mention, mentions};
 use aiex_graph::CodeGraph;
 use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
+use bm25::Matches;
 use features::Measure;
-use matches::Matches;
 use query_kind::QueryKind;
 use std::collections::HashMap;
 

@@ -1,7 +1,7 @@
 //! File texts, the recently used ones in memory.
 
 use crate::Error;
-use crate::contents::{ContentHash, Contents};
+use crate::content_store::{ContentHash, Contents};
 use moka::policy::EvictionPolicy;
 use moka::sync::Cache;
 use std::sync::Arc;

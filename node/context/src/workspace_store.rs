@@ -3,8 +3,8 @@
 //! Everything here blocks on files and computation: call it from blocking threads. Tiers: indexes,
 //! analyses and texts in memory; analyses on disk; contents compressed on disk.
 
-use crate::analyses::{Analyses, IndexedFile};
-use crate::contents::{self, ContentHash, Contents, HashFolder};
+use crate::analysis_cache::{Analyses, IndexedFile};
+use crate::content_store::{self, ContentHash, Contents, HashFolder};
 use crate::manifest::{Manifest, ManifestEntry};
 use crate::metrics::{DISK_BYTES, HOT_BYTES, INDEX_SECONDS};
 use crate::project_index::{ProjectFile, ProjectIndex};
@@ -134,7 +134,7 @@ impl WorkspaceStore {
             .map(|file| file.hash)
             .collect();
         Ok(SyncResult {
-            workspace_id: contents::hex(&id),
+            workspace_id: content_store::hex(&id),
             missing,
         })
     }
@@ -166,7 +166,7 @@ impl WorkspaceStore {
         let unknown = || Error::UnknownWorkspace {
             workspace_id: workspace_id.chars().take(80).collect(),
         };
-        let id = contents::from_hex(workspace_id).ok_or_else(unknown)?;
+        let id = content_store::from_hex(workspace_id).ok_or_else(unknown)?;
         if let Some(index) = self.indexes.get(&id) {
             return Ok(index);
         }
@@ -202,7 +202,7 @@ impl WorkspaceStore {
         self.manifests.for_each_file(|path, _| {
             let modified = path.metadata().and_then(|meta| meta.modified());
             let name = path.file_name().and_then(|name| name.to_str());
-            if let (Ok(modified), Some(id)) = (modified, name.and_then(contents::from_hex)) {
+            if let (Ok(modified), Some(id)) = (modified, name.and_then(content_store::from_hex)) {
                 by_age.push((modified, id));
             }
         })?;
@@ -341,7 +341,7 @@ fn retain(folder: &HashFolder, kept: &HashSet<ContentHash>) -> Result<usize, Err
         let name = path
             .file_name()
             .and_then(|name| name.to_str())
-            .and_then(contents::from_hex);
+            .and_then(content_store::from_hex);
         unnamed.extend(name.filter(|name| !kept.contains(name)));
     })?;
     for name in &unnamed {

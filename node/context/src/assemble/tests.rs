@@ -87,7 +87,7 @@ fn check(assembled: &Assembled, input: &AssembleInput<'_>) {
     let messages: u32 = assembled
         .messages
         .iter()
-        .map(|message| history::message_tokens(tokenizer, message))
+        .map(|message| history_truncation::message_tokens(tokenizer, message))
         .sum();
     let tools: u32 = input.tools.iter().map(|tool| tokenizer.count(tool)).sum();
     let recounted = tokenizer.count(&assembled.system) + tools + messages;
@@ -192,7 +192,9 @@ fn ten_new_beginnings_keep_what_was_said() {
     let (transcript, facts) = planted(60, 250);
     let (mut beginnings, mut last, mut kept_tokens) = (0, 0, 0_u64);
     let mut whole_tokens = 0_u64;
-    for turn_begins in (0..transcript.len()).filter(|at| history::is_request(&transcript[*at])) {
+    for turn_begins in
+        (0..transcript.len()).filter(|at| history_truncation::is_request(&transcript[*at]))
+    {
         let transcript = &transcript[..=turn_begins];
         let input = input(transcript, turn_begins, 24_000);
         let assembled = assemble(tokenizer(), &input).unwrap();
@@ -206,12 +208,12 @@ fn ten_new_beginnings_keep_what_was_said() {
         kept_tokens += u64::from(assembled.total_tokens);
         let all = transcript
             .iter()
-            .map(|message| history::message_tokens(tokenizer(), message));
+            .map(|message| history_truncation::message_tokens(tokenizer(), message));
         whole_tokens += all.map(u64::from).sum::<u64>();
         let text = format!("{:?}", assembled.messages);
         let turn = transcript
             .iter()
-            .filter(|message| history::is_request(message))
+            .filter(|message| history_truncation::is_request(message))
             .count()
             - 1;
         let lost: Vec<&String> = facts[..turn * 3]
@@ -235,7 +237,7 @@ fn a_prompt_begins_like_the_one_before_but_for_new_beginnings() {
     for at in (0..transcript.len()).filter(asked) {
         let turn_begins = (0..=at)
             .rev()
-            .find(|at| history::is_request(&transcript[*at]))
+            .find(|at| history_truncation::is_request(&transcript[*at]))
             .unwrap();
         let input = input(&transcript[..=at], turn_begins, 24_000);
         let assembled = assemble(tokenizer(), &input).unwrap();

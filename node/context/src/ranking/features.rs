@@ -4,8 +4,8 @@
 //! functions, would take only those for answers, and be wrong whenever somebody wants to change a private one.
 
 use super::Question;
-use super::chunks::Chunks;
-use super::matches::Matches;
+use super::bm25::Matches;
+use super::chunk_numbering::Chunks;
 use super::query_kind::QueryKind;
 use super::trigrams::Trigrams;
 use crate::search_terms::{Term, parts};

@@ -1,7 +1,7 @@
 //! Workspaces that this store lacks but another one has: how they are read there and brought here.
 
-use super::{WorkspaceStore, contents};
-use crate::contents::ContentHash;
+use super::{WorkspaceStore, content_store};
+use crate::content_store::ContentHash;
 use crate::manifest::{Manifest, ManifestEntry};
 use crate::{Error, ProjectIndex};
 use std::sync::{Arc, PoisonError};
@@ -33,7 +33,7 @@ impl WorkspaceStore {
     /// # Errors
     /// The disk's.
     pub fn files(&self, workspace_id: &str) -> Result<Option<WorkspaceFiles>, Error> {
-        let Some(id) = contents::from_hex(workspace_id) else {
+        let Some(id) = content_store::from_hex(workspace_id) else {
             return Ok(None);
         };
         let manifest = self.manifest(&id)?;

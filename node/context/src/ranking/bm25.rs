@@ -1,6 +1,6 @@
 //! BM25 of all chunks for the terms of a question.
 
-use super::chunks::Chunks;
+use super::chunk_numbering::Chunks;
 use crate::postings::Posting;
 use crate::search_terms::Term;
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! A file on its way into a prompt: whole, or the parts that a question is about, in their order and with their `end`.
 
-use crate::contents::hex;
+use crate::content_store::hex;
 use crate::project_index::{Hit, ProjectIndex};
 use crate::search_terms::{Term, terms};
 use aiex_syntax::chunk::Span;

@@ -4,7 +4,7 @@
 //! two analyses. What analysis itself would answer differently now is never read from disk.
 
 use crate::Error;
-use crate::contents::{ContentHash, HashFolder};
+use crate::content_store::{ContentHash, HashFolder};
 use crate::metrics::{ANALYSES_TOTAL, TIER_COMPUTED, TIER_HOT, TIER_WARM};
 use crate::postings::FilePostings;
 use aiex_reading::analyze_file;
