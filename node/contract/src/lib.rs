@@ -5,20 +5,20 @@
 
 mod error_code;
 mod event;
-mod event_types;
+mod event_type_versions;
 mod ids;
 mod message;
-mod received;
 mod refactoring;
 mod task;
 mod tool_outcome;
+mod unknown_events;
 
 pub use error_code::ErrorCode;
 pub use event::{
     Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Recorded, Shown, TurnEnd,
     Verdict, VerdictStep,
 };
-pub use event_types::{EVENT_TYPES, known_schema_version, schema_version};
+pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
 pub use ids::{Seq, SessionId, TurnNumber};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
