@@ -7,7 +7,7 @@ use crate::frames::Framing;
 use crate::reader::{self, ReadReply};
 use crate::reply::Reply;
 use crate::request::Request;
-use crate::wire_calls::fitted;
+use crate::tool_call_renaming::fitted;
 use crate::writer::WriteReply;
 use crate::{anthropic, gemini, ollama, openai_chat, openai_responses};
 use http::header::{AUTHORIZATION, HeaderValue};

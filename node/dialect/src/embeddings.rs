@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::json_writer::JsonText;
 use crate::raw_json::{Fields, elements};
 use crate::reply::Usage;
-use crate::request_preview::Glance;
+use crate::request_peek::Glance;
 use crate::{gemini, ollama};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

@@ -4,7 +4,7 @@
 //! optional field, the next request goes without it, or with the nearest value that is accepted. What the answer means is
 //! never touched: messages, tools, the form of the answer, stop sequences. Pure: who asks again is the caller's business.
 
-mod fields;
+mod optional_fields;
 mod replacements;
 mod sealed_reasoning;
 

@@ -2,10 +2,10 @@
 //!
 //! No tree is built: schemas, arguments and unknown fields keep their bytes and the order of their keys.
 
-use crate::defaults::asks_nothing;
 use crate::dialect::Dialect;
 use crate::droppable_fields::is_hint;
 use crate::error::Error;
+use crate::no_op_field_values::asks_nothing;
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use std::borrow::Cow;

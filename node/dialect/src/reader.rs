@@ -1,6 +1,6 @@
 //! Reads a provider's streamed answer from bytes cut anywhere.
 
-use crate::block_order::BlockOrder;
+use crate::deinterleave_blocks::BlockOrder;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;

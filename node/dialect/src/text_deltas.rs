@@ -1,6 +1,6 @@
 //! Text and thoughts that come in fragments without a beginning or an end of their own.
 
-use crate::block_order::BlockOrder;
+use crate::deinterleave_blocks::BlockOrder;
 use crate::error::Error;
 use crate::message::Block;
 

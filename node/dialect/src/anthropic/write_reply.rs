@@ -1,14 +1,14 @@
 //! An answer as message events, and as a whole message.
 
-use crate::arguments::as_object;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
 use crate::json_writer::JsonText;
 use crate::message::Block;
 use crate::reply::{Reply, Stop, Usage};
+use crate::sanitize_call_id::wire_id;
 use crate::signature::Signature;
-use crate::wire_id::wire_id;
+use crate::tool_arguments::as_object;
 use crate::writer::{WriteReply, frame};
 
 const SELF: Dialect = Dialect::Anthropic;

@@ -1,19 +1,19 @@
 //! A request as a messages body.
 
-use crate::arguments::{NO_PARAMETERS, as_object, parameters};
 use crate::dialect::{Dialect, Quirks};
 use crate::droppable_fields::{put_extra, refuse, refuse_penalties};
 use crate::error::Error;
 use crate::json_writer::JsonText;
-use crate::message::{Block, Message, Role, Source};
-use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
-use crate::schema::closed;
-use crate::tool_results::told;
-use crate::tools::put_tools;
-use crate::turns::{
+use crate::merge_turns::{
     CacheableBlock, Turn, says_something, system_count, turns, turns_where, with_one_prompt,
 };
-use crate::wire_id::wire_id;
+use crate::message::{Block, Message, Role, Source};
+use crate::output_schema::closed;
+use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
+use crate::sanitize_call_id::wire_id;
+use crate::tool_arguments::{NO_PARAMETERS, as_object, parameters};
+use crate::tool_results::told;
+use crate::tools::put_tools;
 
 const SELF: Dialect = Dialect::Anthropic;
 /// Most output tokens when the client sets no limit: this dialect demands one.

@@ -1,6 +1,6 @@
 //! generateContent answers: each frame is a whole one, and so is an answer that was not streamed.
 
-use crate::block_order::BlockOrder;
+use crate::deinterleave_blocks::BlockOrder;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;

@@ -4,7 +4,7 @@ use super::schema::to_json_schema;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::message::{Block, Message, Role, Source};
-use crate::open_calls::OpenCalls;
+use crate::pair_tool_results::OpenCalls;
 use crate::raw_json::{Fields, Json};
 use crate::request::{Effort, Extra, Function, OutputFormat, Request, Thinking, Tool, ToolChoice};
 use crate::signature::Signature;

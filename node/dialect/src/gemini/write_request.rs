@@ -1,18 +1,18 @@
 //! A request as a generateContent body.
 
-use crate::arguments::{as_object, parameters};
 use crate::dialect::Dialect;
 use crate::droppable_fields::put_extra;
 use crate::error::Error;
 use crate::json_writer::JsonText;
-use crate::message::{Block, Message, Role, Source};
-use crate::request::{Effort, OutputFormat, Request, Thinking, Tool, ToolChoice};
-use crate::tool_results::told;
-use crate::tools::{Offer, offers};
-use crate::turns::{
+use crate::merge_turns::{
     CacheableBlock, Turn, called_names, says_something, system_count, turns_where, with_one_prompt,
 };
-use crate::wire_id::wire_id;
+use crate::message::{Block, Message, Role, Source};
+use crate::request::{Effort, OutputFormat, Request, Thinking, Tool, ToolChoice};
+use crate::sanitize_call_id::wire_id;
+use crate::tool_arguments::{as_object, parameters};
+use crate::tool_results::told;
+use crate::tools::{Offer, offers};
 use std::collections::HashMap;
 
 const SELF: Dialect = Dialect::Gemini;

@@ -1,6 +1,6 @@
 //! What takes the place of an optional field that a model refuses.
 
-use super::fields::{OPTIONAL, Substitute};
+use super::optional_fields::{OPTIONAL, Substitute};
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::json_edit::{put_at, value_at};

@@ -1,6 +1,6 @@
 //! Chat lines as an answer; an answer that is not streamed is one line.
 
-use crate::block_order::BlockOrder;
+use crate::deinterleave_blocks::BlockOrder;
 use crate::error::Error;
 use crate::event::Event;
 use crate::frames::Frame;

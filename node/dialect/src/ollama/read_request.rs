@@ -3,7 +3,7 @@
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::message::{Block, Message, Role, Source};
-use crate::open_calls::OpenCalls;
+use crate::pair_tool_results::OpenCalls;
 use crate::raw_json::{Fields, Json};
 use crate::request::{Effort, Extra, Function, OutputFormat, Request, Thinking, Tool};
 

@@ -1,17 +1,17 @@
 //! A request as a chat body.
 
-use crate::arguments::as_object;
 use crate::dialect::Dialect;
 use crate::droppable_fields::{put_extra, refuse};
 use crate::error::Error;
 use crate::json_writer::JsonText;
+use crate::merge_turns::{CacheableBlock, Turn, called_names, turns};
 use crate::message::{Block, Role, Source};
 use crate::openai_chat::put_function;
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
-use crate::request_preview::InputSize;
+use crate::request_peek::InputSize;
+use crate::tool_arguments::as_object;
 use crate::tool_results::told;
 use crate::tools::put_tools;
-use crate::turns::{CacheableBlock, Turn, called_names, turns};
 use std::collections::HashMap;
 
 const SELF: Dialect = Dialect::Ollama;

@@ -1,6 +1,6 @@
 //! Chat-completion chunks, and whole completions, as an answer.
 
-use crate::block_order::BlockOrder;
+use crate::deinterleave_blocks::BlockOrder;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;

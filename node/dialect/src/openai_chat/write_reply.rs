@@ -7,7 +7,7 @@ use crate::event::Event;
 use crate::json_writer::JsonText;
 use crate::message::Block;
 use crate::reply::{Reply, Stop, Usage};
-use crate::wire_id::wire_id;
+use crate::sanitize_call_id::wire_id;
 use crate::writer::{ReplyHeader, WriteReply, frame};
 
 const SELF: Dialect = Dialect::OpenaiChat;

@@ -1,16 +1,16 @@
 //! A request as a chat-completions body.
 
-use crate::arguments::parameters;
 use crate::dialect::{Dialect, Quirks};
 use crate::droppable_fields::put_extra;
 use crate::error::Error;
 use crate::json_writer::JsonText;
+use crate::merge_turns::{CacheableBlock, Turn, turns};
 use crate::message::{Block, Message, Role, Source};
 use crate::request::{Function, OutputFormat, Request, Thinking, ToolChoice};
+use crate::sanitize_call_id::wire_id;
+use crate::tool_arguments::parameters;
 use crate::tool_results::{part_media, told};
 use crate::tools::put_tools;
-use crate::turns::{CacheableBlock, Turn, turns};
-use crate::wire_id::wire_id;
 
 const SELF: Dialect = Dialect::OpenaiChat;
 /// Longest id of a call.

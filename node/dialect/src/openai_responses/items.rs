@@ -1,14 +1,14 @@
 //! Output items, as they stand in requests, whole answers and events alike.
 
 use super::namespace::parted;
-use crate::arguments::is_object;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::json_writer::JsonText;
 use crate::message::Block;
 use crate::raw_json::Fields;
+use crate::sanitize_call_id::wire_id;
 use crate::signature::Signature;
-use crate::wire_id::wire_id;
+use crate::tool_arguments::is_object;
 
 const SELF: Dialect = Dialect::OpenaiResponses;
 /// Longest id of a call.

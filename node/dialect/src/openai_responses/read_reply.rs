@@ -1,7 +1,7 @@
 //! Response events, and whole responses, as an answer.
 
 use super::items::reasoning_text;
-use crate::block_order::BlockOrder;
+use crate::deinterleave_blocks::BlockOrder;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;

@@ -1,18 +1,18 @@
 //! A request as a responses body.
 
 use super::items::{put_call, sealed_item};
-use crate::arguments::NO_PARAMETERS;
 use crate::dialect::Dialect;
 use crate::droppable_fields::{put_extra, refuse, refuse_penalties};
 use crate::error::Error;
 use crate::json_writer::JsonText;
+use crate::merge_turns::{CacheableBlock, Turn, system_count, turns, turns_where};
 use crate::message::{Block, Message, Role, Source};
 use crate::openai_chat::{choice_name, is_openai, put_function, put_schema};
 use crate::request::{Effort, Function, OutputFormat, Request, Thinking, ToolChoice};
+use crate::sanitize_call_id::wire_id;
+use crate::tool_arguments::NO_PARAMETERS;
 use crate::tool_results::told;
 use crate::tools::put_tools;
-use crate::turns::{CacheableBlock, Turn, system_count, turns, turns_where};
-use crate::wire_id::wire_id;
 
 const SELF: Dialect = Dialect::OpenaiResponses;
 const ID_BYTES_MAX: usize = 64;

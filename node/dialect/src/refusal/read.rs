@@ -1,9 +1,9 @@
 //! What a provider's refusal means: status, error object and headers of any dialect to one kind.
 
 use super::{Refusal, RefusalKind};
+use crate::non_api_response::page_title;
 use crate::rate_limit::{RateLimit, duration_ms, retry_after_ms};
 use crate::raw_json::{Fields, elements};
-use crate::wrong_endpoint::page_title;
 use http::HeaderMap;
 
 /// Most characters shown of a provider's text.

@@ -6,7 +6,7 @@ use crate::dialect::Dialect;
 use crate::event::Event;
 use crate::message::{Block, Message, Role};
 use crate::request::{Request, Tool, ToolChoice};
-use crate::wire_id::wire_name;
+use crate::sanitize_call_id::wire_name;
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet, VecDeque};
 
