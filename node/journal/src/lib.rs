@@ -8,7 +8,7 @@ mod cluster_keys;
 mod entry;
 mod error;
 #[cfg(test)]
-mod map_state;
+mod in_memory_state;
 pub mod metrics;
 mod record_key;
 mod sealed_blob;

@@ -4,7 +4,7 @@ use super::{OpenedKeys, stored_head, stored_keys};
 use crate::cluster_keys::KnownRing;
 use crate::entry::{Head, to_bytes};
 use crate::error::Error;
-use crate::map_state::Map;
+use crate::in_memory_state::Map;
 use crate::record_key;
 use crate::sealed_event::{PlainEvent, open, seal};
 use aiex_coordinator::StateTx;

@@ -3,7 +3,7 @@
 use super::SessionMachine;
 use crate::cluster_keys::KnownRing;
 use crate::entry::{AppendEntry, ApplyResult, Entry, Head, Wrapped, from_bytes, to_bytes};
-use crate::map_state::Map;
+use crate::in_memory_state::Map;
 use crate::record_key;
 use crate::session_keys::{OpenedKeys, wrapper_of};
 use aiex_coordinator::{StateMachine, StateReader};
