@@ -1,7 +1,7 @@
 //! What somebody's own tool asks, in the dialect that tool speaks, and the steps of its answer.
 
 use crate::error::Error;
-use crate::meter::Payer;
+use crate::metering_trait::Payer;
 use crate::translate;
 use aiex_dialect::{Dialect, Effort, Event, Glance, Refusal, Request, Thinking, Usage};
 use bytes::Bytes;

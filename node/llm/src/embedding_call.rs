@@ -1,6 +1,6 @@
 //! What somebody's own tool wants embedded, in OpenAI's dialect.
 
-use crate::meter::Payer;
+use crate::metering_trait::Payer;
 use aiex_dialect::{Dialect, Glance, Refusal, Usage};
 use bytes::Bytes;
 

@@ -12,12 +12,12 @@ use crate::client_call::{ClientCall, ClientSteps};
 use crate::config::{ProviderConfig, TimeoutConfig};
 use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::{Error, ErrorKind, Stage};
+use crate::key_reference::KeySource;
 use crate::offline::events_of;
 use crate::provider::Provider;
 use crate::request::ModelRequest;
-use crate::secret::KeySource;
 use crate::stream::{Reply, ReplyStream, StreamEvent};
-use crate::translate::{self, UnnamedReply, VisibleBlock, written_tools};
+use crate::translate::{self, UnnamedReply, VisibleBlock, tools_as_text};
 use aiex_dialect::{Assembly, Dialect, Event, Misdirected, Quirks, Refusal, StreamReader};
 use body::Body;
 use bytes::Bytes;
@@ -142,7 +142,7 @@ impl HttpProvider {
     /// The body of a call. Equal requests give equal bytes.
     fn body(&self, attempt: &Attempt, request: &ModelRequest) -> Result<Bytes, Error> {
         let without_tools = (self.lacks_tools(&attempt.model) && !request.tools.is_empty())
-            .then(|| written_tools::written(request));
+            .then(|| tools_as_text::written(request));
         let request = without_tools.as_ref().unwrap_or(request);
         let request = translate::request(&attempt.model, request, &self.options)?;
         let body = attempt

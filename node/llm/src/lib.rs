@@ -8,21 +8,21 @@
 mod breaker;
 mod client_answer;
 mod client_call;
+mod client_error;
 mod clock;
 mod config;
 mod embedding_call;
 mod error;
 mod gateway;
 mod http_provider;
-mod meter;
+mod key_reference;
+mod metering_trait;
 mod metrics;
 mod offline;
 mod provider;
 mod rate_limiter;
-mod refusal;
 mod request;
 mod retry;
-mod secret;
 mod stream;
 mod tasks;
 mod template;
@@ -37,10 +37,10 @@ pub use config::{
 pub use embedding_call::{EmbeddingAnswer, EmbeddingCall};
 pub use error::{Error, ErrorKind, Stage};
 pub use gateway::{Gateway, ModelRoute};
-pub use meter::{Bill, Intent, Meter, Outcome, Payer, Reservation, Unlimited};
+pub use key_reference::{SecretRef, SecretResolver, SecretString, check_key};
+pub use metering_trait::{Bill, Intent, Meter, Outcome, Payer, Reservation, Unlimited};
 pub use provider::{OfflineEngine, Provider};
 pub use request::{ModelRequest, ToolSpec};
-pub use secret::{SecretRef, SecretResolver, SecretString, check_key};
 pub use stream::{Reply, ReplyStream, StreamEvent};
 pub use template::{PromptContext, TEMPLATE_BYTES_MAX, Templates};
 

@@ -1,6 +1,6 @@
 //! One request to a model, in no provider's dialect.
 
-use crate::meter::Payer;
+use crate::metering_trait::Payer;
 use aiex_session::{Message, Task};
 use serde::{Deserialize, Serialize};
 

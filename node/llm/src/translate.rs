@@ -3,7 +3,7 @@
 //! A session keeps no note of which provider wrote a signature, so it is treated as a client of the
 //! Anthropic dialect: signatures of others are wrapped with their home and go nowhere else.
 
-pub(crate) mod written_tools;
+pub(crate) mod tools_as_text;
 
 use crate::config::ProviderConfig;
 use crate::error::{Error, ErrorKind, Stage};

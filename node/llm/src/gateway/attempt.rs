@@ -7,7 +7,7 @@ use super::target::{Rest, Target, Ticket, lock};
 use crate::breaker::scatter;
 use crate::config::RetryConfig;
 use crate::error::{Error, ErrorKind, Stage};
-use crate::meter::{Meter, Unlimited};
+use crate::metering_trait::{Meter, Unlimited};
 use crate::metrics;
 use crate::retry::{RetryDecision, backoff_ms, verdict};
 use aiex_dialect::Usage;

@@ -1,8 +1,8 @@
 //! What one attempt uses: set aside before it is sent, settled exactly once, however it ends.
 
-use super::token_scale::TokenScale;
+use super::token_calibration::TokenScale;
 use crate::error::Error;
-use crate::meter::{Bill, Intent, Meter, Outcome, Reservation};
+use crate::metering_trait::{Bill, Intent, Meter, Outcome, Reservation};
 use aiex_dialect::Usage;
 use std::sync::Arc;
 use tracing::Span;

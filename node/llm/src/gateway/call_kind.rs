@@ -4,7 +4,7 @@ use crate::client_call::{ClientCall, ClientStep};
 use crate::config::TimeoutConfig;
 use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::Error;
-use crate::meter::Intent;
+use crate::metering_trait::Intent;
 use crate::provider::Provider;
 use crate::request::ModelRequest;
 use crate::stream::StreamEvent;

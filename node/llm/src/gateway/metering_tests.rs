@@ -3,7 +3,7 @@
 use super::tests::{Play, Player, gateway_of, request};
 use super::*;
 use crate::error::ErrorKind;
-use crate::meter::{Bill, Intent, Reservation};
+use crate::metering_trait::{Bill, Intent, Reservation};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! One provider and model, with everything that can make it wait: breaker, pause, pace.
 
-use super::token_scale::TokenScale;
+use super::token_calibration::TokenScale;
 use crate::breaker::{Breaker, scatter};
 use crate::config::{BreakerConfig, TimeoutConfig};
 use crate::error::Error;

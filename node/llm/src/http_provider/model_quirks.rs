@@ -3,7 +3,7 @@
 use super::{Attempt, HttpProvider};
 use crate::client_call::ClientCall;
 use crate::error::{Error, ErrorKind};
-use crate::translate::written_tools;
+use crate::translate::tools_as_text;
 use aiex_dialect::{Dialect, Lessons, RefusalKind};
 use bytes::Bytes;
 use std::collections::{HashMap, HashSet};
@@ -74,7 +74,7 @@ impl Attempt {
     /// Marks a refusal that the next request heeds.
     pub(super) fn learn(&self, error: &mut Error, body: &Bytes) {
         // a client's own tool waits for calls in its dialect
-        if self.of_session && written_tools::are_refused(&error.message) {
+        if self.of_session && tools_as_text::are_refused(&error.message) {
             lock(&self.learned.without_tools).insert(self.model.clone());
             // also when another session has learnt it meanwhile
             error.amended = body.windows(TOOLS.len()).any(|part| part == TOOLS);

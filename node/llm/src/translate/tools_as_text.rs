@@ -61,7 +61,7 @@ fn in_words(block: &ContentBlock) -> ContentBlock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::meter::Payer;
+    use crate::metering_trait::Payer;
     use crate::request::ToolSpec;
     use aiex_session::{Role, Task};
     use serde_json::json;
