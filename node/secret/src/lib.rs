@@ -4,7 +4,7 @@
 //! off where it cannot be part of the secret. Pure: who reads the file says which one it was. Nothing here repeats a secret.
 
 mod decoding;
-mod wrapping;
+mod strip_decoration;
 
 use thiserror::Error;
 
@@ -46,9 +46,11 @@ pub enum Flaw {
 /// A [`Flaw`] when there is none.
 pub fn key(saved: &[u8]) -> Result<String, Flaw> {
     let text = decoding::text(saved)?;
-    let lines = text.lines().filter(|line| !wrapping::trim(line).is_empty());
+    let lines = text
+        .lines()
+        .filter(|line| !strip_decoration::trim(line).is_empty());
     let lines = lines.count();
-    let inner = wrapping::unwrap_key(&text);
+    let inner = strip_decoration::unwrap_key(&text);
     match inner {
         "" => Err(Flaw::Empty),
         _ if is_document(inner) => Err(Flaw::Document),
@@ -68,7 +70,7 @@ pub fn key(saved: &[u8]) -> Result<String, Flaw> {
 pub fn phrase(saved: &[u8]) -> Result<String, Flaw> {
     let text = match std::str::from_utf8(saved) {
         Ok(text) => text.trim().to_owned(),
-        Err(_) => wrapping::trim(&decoding::text(saved)?).to_owned(),
+        Err(_) => strip_decoration::trim(&decoding::text(saved)?).to_owned(),
     };
     match text.is_empty() {
         true => Err(Flaw::Empty),
@@ -89,7 +91,7 @@ fn is_unexpanded(text: &str) -> bool {
         .strip_prefix('%')
         .and_then(|rest| rest.strip_suffix('%'));
     let name = braced.or(shell).or(windows);
-    name.is_some_and(|name| name.contains('_') && wrapping::is_constant_name(name))
+    name.is_some_and(|name| name.contains('_') && strip_decoration::is_constant_name(name))
 }
 
 #[cfg(test)]
