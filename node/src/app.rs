@@ -4,7 +4,7 @@ use crate::args::Args;
 use crate::config::{Config, NodeConfig, is_everywhere};
 use crate::data_dir::DataDir;
 use crate::shutdown::{self, StopSignals};
-use crate::{first_token, membership, models, restore, secrets, tasks};
+use crate::{first_token, llm_gateway, peer_settings, restore, secrets, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
 use aiex_api::{ClientTls, Life, Operations, Readiness, Services, TokenDirectory};
 use aiex_budget::Budgets;
@@ -74,7 +74,7 @@ impl App {
         let master_key = load_security(&layout.master_key).await?;
         let workspaces = open_context(&layout).await?;
         let budgets = open_budgets(&handle, layout.model_calls).await?;
-        let gateway = models::gateway(config.llm, &workspaces, &budgets)?;
+        let gateway = llm_gateway::gateway(config.llm, &workspaces, &budgets)?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let master_key_name = master_key.id();
         let store = Arc::new(SessionStore::new(handle.clone(), Arc::new(master_key)));
@@ -255,7 +255,7 @@ async fn start_coordinator(
     env!("CARGO_PKG_VERSION").clone_into(&mut settings.version);
     settings.zone.clone_from(&config.cluster.zone);
     settings.restore = restore;
-    settings.peers = membership::peer_settings(&config.cluster, layout)?;
+    settings.peers = peer_settings::peer_settings(&config.cluster, layout)?;
     let planned = settings.planned_nodes;
     let (handle, coordinator) = Coordinator::start(settings, Arc::new(SessionMachine)).await?;
     let is_chosen = config.node.planned_nodes != NodeConfig::default().planned_nodes;

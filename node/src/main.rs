@@ -6,8 +6,8 @@ mod args;
 mod config;
 mod data_dir;
 mod first_token;
-mod membership;
-mod models;
+mod llm_gateway;
+mod peer_settings;
 mod readiness;
 mod restore;
 mod secrets;
@@ -58,7 +58,7 @@ fn main() -> ExitCode {
                 config::FIRST_TOKEN => secrets::first_token(key).map(|_| ()),
                 _ => secrets::provider_key(key).map(|_| ()),
             })
-            .and_then(|()| models::check(&config.llm)),
+            .and_then(|()| llm_gateway::check(&config.llm)),
     };
     if let Err(error) = checked {
         return refuse(&error);
