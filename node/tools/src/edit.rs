@@ -5,13 +5,13 @@
 //! last line alone. Bytes that no splice covers stay as they are; what is written gets the line ends of its file.
 
 mod diff;
-mod format;
+mod indexed_text;
 mod line_endings;
 mod locate;
 mod merge;
 mod mismatch;
 mod patch;
-mod source;
+mod patch_format;
 mod unified;
 
 use std::{fmt, ops::Range};
@@ -19,12 +19,12 @@ use std::{fmt, ops::Range};
 use serde::{Deserialize, Serialize};
 
 pub use diff::unified_diff;
-pub use format::{FileEdit, FileEditKind, parse_patch};
 pub use line_endings::with_ends_of;
 pub use merge::three_way;
+pub use patch_format::{FileEdit, FileEditKind, parse_patch};
 
 use crate::error::Error;
-use source::Source;
+use indexed_text::Source;
 
 /// Most replacements or hunks in one call.
 pub const EDITS_MAX: usize = 200;

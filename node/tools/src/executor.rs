@@ -4,14 +4,14 @@
 //! executors of one project, in one process or more, may share a state directory.
 
 mod apply;
-mod changes;
 mod commands;
-mod files;
+mod compact_edits;
 mod finish_write;
 mod guess_path;
 mod interrupted_calls;
-mod new_text;
 mod outcome_builder;
+mod plan_writes;
+mod read_list_search;
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -22,19 +22,19 @@ use std::{
 use crate::{
     Cancellation, ToolCall, ToolOutcome, ToolSpec,
     access_log::AccessLog,
+    allowed_roots::Workspace,
     content_store::Contents,
     error::{Error, Result},
     ledger::{CallKey, CallRecord, Intent, Ledger},
     lock::Lock,
-    output::bounded,
+    output_sanitizing::bounded,
     path::WorkspacePath,
     policy::Policy,
     sandbox::{Sandbox, Tier},
-    specs::{Effect, effect_of, specs},
-    syntax::SyntaxCheck,
+    syntax_check_trait::SyntaxCheck,
+    tool_schemas::{Effect, effect_of, specs},
     toolchain::Toolchain,
     verification_plan::warnings::CompilerWarning,
-    workspace::Workspace,
 };
 use outcome_builder::OutcomeBuilder;
 

@@ -3,6 +3,7 @@
 //! Linked by the node and by the terminal program. Knows no session, no model and no network.
 
 mod access_log;
+mod allowed_roots;
 mod arguments;
 mod byte_ranges;
 mod cancellation;
@@ -16,18 +17,17 @@ mod executor;
 mod fake_environment;
 mod ledger;
 mod lock;
-mod output;
+mod output_sanitizing;
 mod path;
 mod policy;
 pub mod sandbox;
 mod search;
-mod specs;
-mod syntax;
-mod test_run;
+mod syntax_check_trait;
+mod test_report;
+mod tool_schemas;
 mod toolchain;
 mod verification_plan;
 mod walk;
-mod workspace;
 
 pub use aiex_contract::{
     FileAccess, PutBack, ToolCall, ToolOutcome, ToolStatus, Verdict, VerdictStep,
@@ -41,9 +41,9 @@ pub use error::{Error, Result};
 pub use executor::{Capabilities, Config, Executor};
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use policy::{OutsideDirectory, Policy};
-pub use specs::{Effect, ToolSpec, effect_of, few_specs, needs_approval, specs};
-pub use syntax::{SyntaxCheck, SyntaxProblem};
-pub use test_run::{RunStatus, TestReport, TestResult, TestRun};
+pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};
+pub use test_report::{RunStatus, TestReport, TestResult, TestRun};
+pub use tool_schemas::{Effect, ToolSpec, effect_of, few_specs, needs_approval, specs};
 
 /// A file before and after, as texts.
 pub type FileChange = aiex_contract::FileChange<String>;

@@ -3,7 +3,9 @@
 pub(crate) mod mixfile;
 pub(crate) mod warnings;
 
-use crate::{FileChange, Verdict, VerdictStep, output::clip, syntax::SyntaxCheck};
+use crate::{
+    FileChange, Verdict, VerdictStep, output_sanitizing::clip, syntax_check_trait::SyntaxCheck,
+};
 
 /// Longest detail of one step, in bytes.
 pub(crate) const DETAIL_BYTES_MAX: usize = 4_000;

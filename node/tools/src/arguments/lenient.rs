@@ -10,7 +10,7 @@ use crate::{
     Effect,
     arguments::{ARGUMENTS_BYTES_MAX, EditFile, EditFiles, ListFiles, WriteFile},
     error::{Error, Result},
-    specs::specs,
+    tool_schemas::specs,
 };
 
 /// Other names that models give to arguments, and the right ones.

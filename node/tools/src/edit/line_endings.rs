@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use similar::{Algorithm, capture_diff_slices};
 
-use super::source::Source;
+use super::indexed_text::Source;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 

@@ -5,9 +5,9 @@
 
 use super::{
     Grade, Hunk, HunkLine, Replacement, Splice,
+    indexed_text::{Source, bare},
     line_endings::{adopted, differ_in_ends},
     mismatch::Problem,
-    source::{Source, bare},
 };
 
 /// Line-wise grades, strictest first.

@@ -1,6 +1,6 @@
 //! Says why an old text has no single place, in a form the next attempt can use.
 
-use super::{Grade, edit_error, source::Source};
+use super::{Grade, edit_error, indexed_text::Source};
 use crate::error::Error;
 
 /// Candidates shown for a text that is not found.

@@ -1,6 +1,6 @@
 //! The apply-patch format: `*** Begin Patch`, file sections, `@@` hunks, `*** End Patch`.
 
-use super::{FileEdit, FileEditKind, Hunk, HunkLine, edit_error, source::bare};
+use super::{FileEdit, FileEditKind, Hunk, HunkLine, edit_error, indexed_text::bare};
 use crate::error::Error;
 
 const HINT: &str = "use `*** Update File:`, `*** Add File:` or `*** Delete File:` sections inside `*** Begin Patch` and `*** End Patch`";

@@ -2,7 +2,9 @@
 //!
 //! The counts in `@@` lines are not believed, for they are often wrong; the lines are.
 
-use super::{FileEdit, FileEditKind, Hunk, HunkLine, edit_error, patch::hunk_line, source::bare};
+use super::{
+    FileEdit, FileEditKind, Hunk, HunkLine, edit_error, indexed_text::bare, patch::hunk_line,
+};
 use crate::error::Error;
 
 /// Reads all files of a diff. A diff without `---`/`+++` lines has one file with an empty path.

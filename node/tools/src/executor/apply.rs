@@ -5,8 +5,8 @@
 
 use super::{
     Executor,
-    changes::{PlannedFile, WritePlan},
     outcome_builder::OutcomeBuilder,
+    plan_writes::{PlannedFile, WritePlan},
 };
 use crate::{
     ToolCall, ToolOutcome,

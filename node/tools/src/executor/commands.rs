@@ -1,10 +1,10 @@
 //! The tools that run programs: `run_command`, `verify`, `run_tests`.
 
-mod effects;
+mod changed_files;
 mod fake_environment_run;
-mod jobs;
 mod mix;
 mod project_copy;
+mod sandbox_job_builder;
 mod tests_run;
 mod verification;
 
@@ -22,8 +22,8 @@ use crate::{
     path::WorkspacePath,
     sandbox::Finished,
 };
-use effects::Sources;
-use jobs::Start;
+use changed_files::Sources;
+use sandbox_job_builder::Start;
 
 /// Time a command gets unless the call says otherwise.
 const COMMAND_DEFAULT: Duration = Duration::from_secs(120);

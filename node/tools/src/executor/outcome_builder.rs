@@ -2,7 +2,7 @@
 
 use crate::{
     FileChange, ToolOutcome, ToolStatus, Verdict, access_log::AccessLog, error::Error,
-    output::bounded,
+    output_sanitizing::bounded,
 };
 
 pub(super) struct OutcomeBuilder;

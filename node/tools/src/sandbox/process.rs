@@ -29,7 +29,7 @@ use crate::{
     cancellation::Cancellation,
     clock::Stopwatch,
     error::{Error, Result},
-    output::without_controls,
+    output_sanitizing::without_controls,
 };
 
 /// Open files of one process.

@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, path::Path};
 
-use crate::output::clip;
+use crate::output_sanitizing::clip;
 
 /// Longest message of one warning, in bytes.
 const MESSAGE_BYTES_MAX: usize = 400;

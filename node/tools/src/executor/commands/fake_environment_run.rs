@@ -14,7 +14,7 @@ use crate::{
     error::Result,
     fake_environment::{FakeMachine, SCRIPT, TASK, other_commit},
     path::WorkspacePath,
-    test_run::RawRun,
+    test_report::RawRun,
 };
 
 /// The name of the build directory, beside those of Mix's environments.

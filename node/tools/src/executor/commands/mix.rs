@@ -2,7 +2,7 @@
 
 use std::{fs, path::PathBuf, time::Duration};
 
-use super::{super::Executor, jobs::Start, project_copy::Copy};
+use super::{super::Executor, project_copy::Copy, sandbox_job_builder::Start};
 use crate::{
     access_log::AccessLog,
     confined_directory::Root,

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{super::Executor, jobs::Start};
+use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{
     FileChange,
     error::{Error, Result},

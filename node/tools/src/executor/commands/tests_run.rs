@@ -2,7 +2,7 @@
 
 use std::{io::Read as _, time::Duration};
 
-use super::{super::Executor, jobs::Start, project_copy::Copy};
+use super::{super::Executor, project_copy::Copy, sandbox_job_builder::Start};
 use crate::{
     ToolCall, ToolStatus, Verdict,
     access_log::AccessLog,
@@ -10,9 +10,9 @@ use crate::{
     error::{Error, Result},
     fake_environment::{self, FakeMachine, Variables},
     lock::Lock,
-    output::{clip, without_controls},
+    output_sanitizing::{clip, without_controls},
     path::WorkspacePath,
-    test_run::{FORMATTER, FORMATTER_MODULE, RawRun, TestReport},
+    test_report::{FORMATTER, FORMATTER_MODULE, RawRun, TestReport},
 };
 
 /// Time one run gets unless the call says otherwise; the first one may compile the project.

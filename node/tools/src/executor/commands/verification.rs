@@ -1,10 +1,10 @@
 //! Climbs the ladder for a change: parse, format, compile, affected tests; a step not taken says why.
 
+mod affected_projects;
 mod affected_tests;
 mod broken_project;
 mod compile;
 mod format;
-mod scope;
 
 use super::super::Executor;
 use crate::{

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use super::{
     super::{super::Executor, mix::MixTask, project_copy::Copy},
-    scope::{AffectedProject, Build},
+    affected_projects::{AffectedProject, Build},
 };
 use crate::{
     FileChange, VerdictStep,

@@ -9,7 +9,7 @@ use super::{
         project_copy::Copy,
     },
     NOT_THE_CHANGE,
-    scope::{AffectedProject, Build},
+    affected_projects::{AffectedProject, Build},
 };
 use crate::{
     FileChange, VerdictStep,

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::super::{
-    super::{Executor, changes::WritePlan},
+    super::{Executor, plan_writes::WritePlan},
     mix::MixTask,
 };
 use crate::{

@@ -5,10 +5,10 @@ use std::borrow::Cow;
 use super::Executor;
 use crate::{
     ByteRanges,
+    allowed_roots::ResolvedPath,
     digest::content_hash,
     edit::Change,
     error::{Error, Result},
-    workspace::ResolvedPath,
 };
 
 /// Where a new text comes from.

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{Executor, new_text::NewText};
+use super::{Executor, compact_edits::NewText};
 use crate::{
     ToolCall,
     access_log::AccessLog,
+    allowed_roots::ResolvedPath,
     arguments::{self, EditFile, EditFiles, FILES_MAX, FileChangeArguments, WriteFile},
     confined_directory::TEXT_BYTES_MAX,
     digest::{content_hash, names, short},
     edit::{Applied, Change, FileEditKind, Grade, apply, parse_patch, three_way},
     error::{Error, Result},
-    workspace::ResolvedPath,
 };
 
 /// One file before and after; `None` where it does not exist.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::output::{clip, floor_boundary, without_controls};
+use crate::output_sanitizing::{clip, floor_boundary, without_controls};
 
 /// The ExUnit formatter that a run loads beside the project.
-pub(crate) const FORMATTER: &str = include_str!("test_run/result_lines.exs");
+pub(crate) const FORMATTER: &str = include_str!("test_report/result_lines.exs");
 /// Its module.
 pub(crate) const FORMATTER_MODULE: &str = "Aiex.ResultLines";
 /// Tests in one report; more make it incomplete, and it says so.

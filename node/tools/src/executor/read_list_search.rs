@@ -8,7 +8,7 @@ use crate::{
     confined_directory::TextFile,
     digest::short,
     error::{Error, Result},
-    output::floor_boundary,
+    output_sanitizing::floor_boundary,
     search::{glob, glob_matches, matcher, search},
     walk::{WalkFilter, walk},
 };
