@@ -1,8 +1,8 @@
 //! Plain HTTP: what probes and scrapers ask, what people's own tools ask models, and questions without gRPC.
 
 pub(crate) mod gateway;
-mod openapi_routes;
 pub(crate) mod operations;
+mod route_builder;
 pub(crate) mod turns;
 
 use crate::services::Services;
@@ -28,9 +28,9 @@ pub(crate) fn client_port(services: Arc<Services>, contract: Router) -> Router {
 pub fn openapi() -> Value {
     let mut paths = json!({});
     let probes = json!({"tags": ["Operations"], "security": [], "servers": [{"url": "http://127.0.0.1:7403"}]});
-    openapi_routes::describe(turns::routes(), &json!({"tags": ["Questions"]}), &mut paths);
-    openapi_routes::describe(gateway::routes(), &json!({"tags": ["Gateway"]}), &mut paths);
-    openapi_routes::describe(operations::routes(), &probes, &mut paths);
+    route_builder::describe(turns::routes(), &json!({"tags": ["Questions"]}), &mut paths);
+    route_builder::describe(gateway::routes(), &json!({"tags": ["Gateway"]}), &mut paths);
+    route_builder::describe(operations::routes(), &probes, &mut paths);
     json!({
         "openapi": "3.1.0",
         "info": {"title": "Aiex over HTTP", "version": env!("CARGO_PKG_VERSION")},

@@ -13,7 +13,7 @@ mod unknown_address;
 
 pub(super) use unknown_address::{other_method, unknown};
 
-use super::openapi_routes::{self, HttpRoute};
+use super::route_builder::{self, HttpRoute};
 use crate::layers::trace::REQUEST_ID_HEADER;
 use crate::services::Services;
 use aiex_agent::{Clock, SystemClock};
@@ -62,11 +62,11 @@ pub(crate) fn router(services: Arc<Services>, bodies: Arc<Semaphore>) -> Router 
         calls: Arc::new(Semaphore::new(CALLS_MAX)),
         bodies,
     });
-    openapi_routes::router(routes(), endpoint)
+    route_builder::router(routes(), endpoint)
 }
 
 pub(super) fn routes() -> Vec<HttpRoute<Arc<GatewayEndpoint>>> {
-    let streamed = [openapi_routes::JSON, "text/event-stream"];
+    let streamed = [route_builder::JSON, "text/event-stream"];
     let speaking = |path, summary, dialect: Dialect| {
         let handler = move |State(endpoint): State<Arc<GatewayEndpoint>>, request: Request| async move {
             let visit = Visit::begin(&request);

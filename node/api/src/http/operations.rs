@@ -1,6 +1,6 @@
 //! The operations port: liveness, readiness, start-up, metrics. No session data passes here.
 
-use super::openapi_routes::{self, HttpRoute};
+use super::route_builder::{self, HttpRoute};
 use crate::services::{Life, Services};
 use crate::status_metrics;
 use aiex_coordinator::NodeState;
@@ -56,7 +56,7 @@ impl Operations {
 
 /// Routes of the operations port.
 pub(crate) fn router(operations: Operations) -> Router {
-    openapi_routes::router(routes(), operations)
+    route_builder::router(routes(), operations)
 }
 
 pub(super) fn routes() -> Vec<HttpRoute<Operations>> {

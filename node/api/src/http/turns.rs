@@ -7,7 +7,7 @@ mod in_process_client;
 mod lines;
 
 use super::gateway::body;
-use super::openapi_routes::{self, HttpRoute};
+use super::route_builder::{self, HttpRoute};
 use crate::convert::error::Refusal;
 use crate::layers::authenticate::bearer;
 use crate::services::Services;
@@ -63,7 +63,7 @@ pub(crate) fn router(services: Arc<Services>, contract: Router, bodies: Arc<Sema
         contract,
         bodies,
     };
-    openapi_routes::router(routes(), Arc::new(endpoint))
+    route_builder::router(routes(), Arc::new(endpoint))
 }
 
 pub(super) fn routes() -> Vec<HttpRoute<Arc<TurnEndpoint>>> {
