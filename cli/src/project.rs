@@ -2,7 +2,7 @@
 
 mod moved_directories;
 pub(crate) mod path_dependents;
-mod repository;
+mod repository_name;
 mod root;
 pub(crate) mod source_hashes;
 
@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::project_state::ProjectState;
 use aiex_analysis::{MIX_FILE, read_mix_file};
 use moved_directories::ProjectLocation;
-use repository::{Repository, origin_url, plain_url};
+use repository_name::{Repository, origin_url, plain_url};
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 //! Ignored files, dependencies, build output and symbolic links are never followed or sent. Hashes are kept by
 //! size and time of change, so that a second walk reads only what changed.
 
-use super::repository::is_worktree;
+use super::repository_name::is_worktree;
 use crate::config::PROJECT_FILE;
 use crate::error::Error;
 use aiex_proto::code::ErrorCode;
