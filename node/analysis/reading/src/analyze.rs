@@ -10,9 +10,9 @@ mod definitions;
 mod directives;
 mod enclosing_blocks;
 mod heex_calls;
+mod module_level_statements;
 mod modules;
 mod scanned_definitions;
-mod statements;
 mod tests_dsl;
 mod walk_state;
 

@@ -1,7 +1,7 @@
 //! Module-level code around definitions: `if`, `for`, `quote`, `Enum.each(…, fn … end)`.
 
 use super::definition_head::parse_head;
-use super::statements::is_definition;
+use super::module_level_statements::is_definition;
 use super::walk_state::{MAX_NESTING, ModuleScope, Walker};
 use aiex_syntax::chunk::FunctionKind;
 use aiex_syntax::{argument_nodes, call_name, kinds, named_children, statements, walk};
