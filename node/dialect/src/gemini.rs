@@ -4,7 +4,7 @@
 
 mod read_reply;
 mod read_request;
-mod schema;
+mod to_json_schema;
 mod write_reply;
 mod write_request;
 

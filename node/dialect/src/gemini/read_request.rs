@@ -1,6 +1,6 @@
 //! A client's generateContent body as a request.
 
-use super::schema::to_json_schema;
+use super::to_json_schema::to_json_schema;
 use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::message::{Block, Message, Role, Source};
