@@ -18,7 +18,7 @@ fn profiles_and_diagnostics_tell_of_nodes_and_not_of_people() -> Result<()> {
         .run(0, &["ask", "what does Shop.Price do to marzipan?"])?
         .expect(0)?;
 
-    let profile = world.document(0, &["show", "node", "n2", "--profile", "--seconds", "2"])?;
+    let profile = world.document(0, &["show", "node", "n2", "--profile", "--seconds", "5"])?;
     ensure!(file_of(&profile)?.contains("Profile of node n2"));
     ensure!(
         profile["cpu"].to_string().contains("tokio::runtime"),

@@ -10,7 +10,7 @@ use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Bytes between two samples of a thread; a prime, so that it does not keep step with a pattern of sizes.
-const INTERVAL: usize = 1_048_573;
+const INTERVAL: usize = 1_048_583;
 /// Innermost frames that are kept of a stack.
 const FRAMES: usize = 40;
 /// The table of samples. One whose bucket is full is left out, which begins to matter above 3 GiB.
