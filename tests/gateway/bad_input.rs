@@ -35,7 +35,8 @@ fn error_of(answer: &Answer) -> Result<Value> {
 fn nobody_is_anonymous() -> Result<()> {
     let world = World::start(script(), "")?;
     let token = world.node.token()?;
-    let wrong = format!("{}x", &token[..token.len() - 1]);
+    let other = if token.ends_with('x') { 'y' } else { 'x' };
+    let wrong = format!("{}{other}", &token[..token.len() - 1]);
     let mut client = Client::connect(&world.node.address)?;
     for path in PATHS {
         for headers in [
