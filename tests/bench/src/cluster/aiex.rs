@@ -6,7 +6,7 @@ use aiex_client::{Client, Endpoints, Token};
 use aiex_placement::slot_of;
 use aiex_proto::v1::{
     AddNoteRequest, CreateSessionRequest, DecommissionNodeRequest, DrainNodeRequest,
-    ListNodesRequest, ListShardsRequest, ShowClusterRequest,
+    ListNodesRequest, ListSessionsRequest, ListShardsRequest, ShowClusterRequest,
 };
 use anyhow::{Context as _, ensure};
 use async_trait::async_trait;
@@ -15,6 +15,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 use uuid::Uuid;
 
 /// Only for nodes that live as long as a measurement.
@@ -25,6 +26,8 @@ const SETTINGS: &str = "[telemetry]\nlog_filter = \"warn\"\n";
 const CREATED_AT_ONCE: usize = 16;
 
 pub(crate) struct Aiex {
+    /// When the first node had read every shard for a client.
+    pub(crate) serving_since: Instant,
     nodes: NodeSettings,
     members: Members,
     /// By member.
@@ -99,7 +102,14 @@ impl Aiex {
             Ok(token.trim().to_owned())
         })
         .await?;
+        wait_for("the first node to serve", async || {
+            members.check()?;
+            let client = connect(&loopback(founder[0]), &token).await?;
+            Ok(client.list(ListSessionsRequest::default()).await?)
+        })
+        .await?;
         let mut aiex = Self {
+            serving_since: Instant::now(),
             nodes,
             members,
             addresses: vec![loopback(founder[0])],

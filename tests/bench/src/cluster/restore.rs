@@ -9,7 +9,7 @@ use aiex_proto::v1::ListSessionsRequest;
 use anyhow::ensure;
 use std::collections::BTreeSet;
 use std::io::Write as _;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 const AREA: &str = "restore";
 /// Five minutes for 10 GiB.
@@ -31,16 +31,23 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         .await?;
     file.sync_all()?;
     let gib = file.metadata()?.len() as f64 / f64::from(1 << 30);
-    let line = |what, begun: Instant| {
-        Line::new(AREA, what, begun.elapsed().as_secs_f64() / gib, "s/GiB")
-            .note(format!("of {gib:.2} GiB"))
+    let line = |what, took: Duration| {
+        Line::new(AREA, what, took.as_secs_f64() / gib, "s/GiB").note(format!("of {gib:.2} GiB"))
     };
-    report.add(line("taking a backup", begun));
+    report.add(line("taking a backup", begun.elapsed()));
 
     let begun = Instant::now();
     let restored = aiex.restore(&backup, &bench.binaries, &after).await?;
     report.add(
-        line("from it to three nodes with all copies", begun).goal(Goal::at_most(SECONDS_PER_GIB)),
+        line(
+            "from it to a node that serves",
+            restored.serving_since - begun,
+        )
+        .goal(Goal::at_most(SECONDS_PER_GIB)),
+    );
+    report.add(
+        line("from it to three nodes with all copies", begun.elapsed())
+            .goal(Goal::at_most(SECONDS_PER_GIB)),
     );
     ensure!(
         !written.is_empty() && written.is_subset(&heads(&restored).await?),
