@@ -137,10 +137,13 @@ impl Quota {
         Ok(read.await?.pop().map(|(_, usage)| usage))
     }
 
-    /// Keeps what has a limit, as far as this node knows; everything while it knows nothing.
-    pub fn retain_limited<T>(&self, things: &mut Vec<T>, key: impl Fn(&T) -> &Vec<u8>) {
-        if let Some(limits) = self.handle.local().ok().and_then(|it| it.quota.known()) {
-            things.retain(|thing| limits.keys.contains(key(thing)));
+    /// Tells which keys have a limit, as far as this node knows; all of them while it knows nothing.
+    pub fn limited(&self) -> impl Fn(&[u8]) -> bool + use<> {
+        let limits = self.handle.local().ok().and_then(|it| it.quota.known());
+        move |key| {
+            limits
+                .as_ref()
+                .is_none_or(|limits| limits.keys.contains(key))
         }
     }
 

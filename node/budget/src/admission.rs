@@ -45,8 +45,7 @@ impl Budgets {
     async fn admit(&self, intent: Intent) -> Result<Box<dyn Reservation>, aiex_llm::Error> {
         let (book, quota) = (self.book().await, self.inner.cluster.quota());
         let (team, price) = (book.team(&intent.payer.user), book.price(&intent.target));
-        let mut names = binding(&intent, team);
-        quota.retain_limited(&mut names, |(key, _)| key);
+        let names = binding(&intent, team, quota.limited());
         if price.is_none() && unpriced::may_cost(&intent.target) {
             let refuses = |(_, name): &&(_, Name)| {
                 name.measure() == Measure::Money && book.is_priced_only(&name.to_string())
@@ -168,8 +167,12 @@ fn figures(bill: &Bill, price: Price, expected_micro_usd: u64) -> Figures {
     }
 }
 
-/// Every budget that there may be for such an attempt, with its key.
-fn binding(intent: &Intent, team: Option<&str>) -> Vec<(Vec<u8>, Name)> {
+/// Every budget that binds such an attempt, with its key.
+fn binding(
+    intent: &Intent,
+    team: Option<&str>,
+    is_limited: impl Fn(&[u8]) -> bool,
+) -> Vec<(Vec<u8>, Name)> {
     let mut subjects = vec![
         Subject::Everybody,
         Subject::User(intent.payer.user.clone()),
@@ -181,8 +184,7 @@ fn binding(intent: &Intent, team: Option<&str>) -> Vec<(Vec<u8>, Name)> {
     // A route may have the name of its only target.
     subjects.sort_unstable();
     subjects.dedup();
-    let names = Name::of_all(&subjects);
-    names.map(|name| (name.key(), name)).collect()
+    Name::of_all(&subjects, is_limited)
 }
 
 /// What a call takes of each budget.

@@ -103,14 +103,29 @@ impl Name {
         })
     }
 
-    /// Returns the names of all budgets that may bind calls of these subjects.
-    pub(crate) fn of_all(subjects: &[Subject]) -> impl Iterator<Item = Self> {
-        let measures = Measure::ALL.iter().copied();
-        let pairs = measures.flat_map(|m| Window::ALL.iter().map(move |w| (m, *w)));
-        pairs.flat_map(|(measure, window)| {
-            let names = subjects.iter().cloned();
-            names.filter_map(move |subject| Self::new(measure, window, subject).ok())
-        })
+    /// Returns the budgets that bind calls of these subjects, each with its key. It runs for every call, and of its hundred
+    /// candidates few have a limit: nothing is allocated for the others.
+    pub(crate) fn of_all(
+        subjects: &[Subject],
+        is_limited: impl Fn(&[u8]) -> bool,
+    ) -> Vec<(Vec<u8>, Self)> {
+        let subjects: Vec<_> = subjects.iter().map(|it| (it, it.to_string())).collect();
+        let (mut found, mut key) = (Vec::new(), String::with_capacity(128));
+        for (measure, window) in Measure::ALL
+            .iter()
+            .flat_map(|m| Window::ALL.iter().map(move |w| (*m, *w)))
+        {
+            for (subject, written) in &subjects {
+                key.clear();
+                key.extend([measure.name(), "/", window.name(), "/", written]);
+                if is_limited(key.as_bytes())
+                    && let Ok(name) = Self::new(measure, window, (*subject).clone())
+                {
+                    found.push((name.key(), name));
+                }
+            }
+        }
+        found
     }
 
     /// Returns what is counted.

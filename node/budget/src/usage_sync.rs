@@ -104,10 +104,11 @@ impl Budgets {
         let quota = self.inner.cluster.quota();
         let subject = [Subject::Model(pause.target.clone())];
         let is_rate = |name: &Name| matches!(name.window(), Window::Minute | Window::Hour);
-        let names =
-            Name::of_all(&subject).filter(|it| is_rate(it) && it.measure() != Measure::Money);
-        let mut keys: Vec<Vec<u8>> = names.map(|name| name.key()).collect();
-        quota.retain_limited(&mut keys, |key| key);
+        let names = Name::of_all(&subject, quota.limited()).into_iter();
+        let keys: Vec<_> = names
+            .filter(|(_, it)| is_rate(it) && it.measure() != Measure::Money)
+            .map(|(key, _)| key)
+            .collect();
         for key in keys {
             if let Err(error) = quota.lower(&key, 0).await {
                 let error = Error::from(error);

@@ -31,6 +31,10 @@ pub(crate) fn mend(json: &mut [u8]) {
 
 /// Where the next half stands, and what belongs there. Two escapes that make a pair are a whole character.
 fn next_half(json: &[u8], from: usize) -> Option<(usize, &'static [u8])> {
+    // most frames have neither, and this search takes many bytes at a step
+    if from == 0 && !json.contains(&b'\\') && !json.contains(&0xed) {
+        return None;
+    }
     let mut at = from;
     loop {
         at += json

@@ -7,7 +7,7 @@
 use crate::Stacks;
 use std::alloc::{GlobalAlloc, Layout};
 use std::cell::Cell;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
 
 /// Bytes between two samples of a thread; a prime, so that it does not keep step with a pattern of sizes.
 const INTERVAL: usize = 1_048_583;
@@ -22,8 +22,10 @@ struct HeapSample {
     frames: [AtomicUsize; FRAMES],
 }
 
-/// Addresses of the sampled allocations, 0 for a free slot. Apart from the stacks, because every `free` looks here.
+/// Addresses of the sampled allocations, 0 for a free slot.
 static ADDRESSES: [AtomicUsize; BUCKETS * SLOTS] = [const { AtomicUsize::new(0) }; BUCKETS * SLOTS];
+/// Samples in each bucket. Every `free` looks here, so it is small enough to stay in the nearest cache.
+static OCCUPIED: [AtomicU8; BUCKETS] = [const { AtomicU8::new(0) }; BUCKETS];
 static SAMPLES: [HeapSample; BUCKETS * SLOTS] = [const {
     HeapSample {
         bytes: AtomicUsize::new(0),
@@ -38,33 +40,40 @@ thread_local! {
 /// The allocator `A`, sampled.
 pub struct SamplingAllocator<A>(pub A);
 
+// Not inlined: a copy at each allocation of the program would crowd the cache for instructions.
 // SAFETY: every call goes to `A` as it came; addresses are only compared.
 unsafe impl<A: GlobalAlloc> GlobalAlloc for SamplingAllocator<A> {
+    #[inline(never)]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         allocated(unsafe { self.0.alloc(layout) }, layout.size())
     }
 
+    #[inline(never)]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         allocated(unsafe { self.0.alloc_zeroed(layout) }, layout.size())
     }
 
+    #[inline(never)]
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         freed(block);
         allocated(unsafe { self.0.realloc(block, layout, size) }, size)
     }
 
+    #[inline(never)]
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
         freed(block);
         unsafe { self.0.dealloc(block, layout) }
     }
 }
 
+#[inline]
 fn bucket(address: usize) -> std::ops::Range<usize> {
     let hash = (address as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - BUCKETS.ilog2());
     let first = hash as usize * SLOTS;
     first..first + SLOTS
 }
 
+#[inline]
 fn allocated(block: *mut u8, size: usize) -> *mut u8 {
     let left = UNTIL_SAMPLE.get();
     match size.checked_sub(left) {
@@ -77,11 +86,17 @@ fn allocated(block: *mut u8, size: usize) -> *mut u8 {
     block
 }
 
+#[inline]
 fn freed(block: *mut u8) {
-    for slot in &ADDRESSES[bucket(block.addr())] {
-        if slot.load(Relaxed) == block.addr() {
-            slot.store(0, Relaxed);
-        }
+    let slots = bucket(block.addr());
+    let occupied = &OCCUPIED[slots.start / SLOTS];
+    if occupied.load(Relaxed) > 0
+        && let Some(slot) = ADDRESSES[slots]
+            .iter()
+            .find(|slot| slot.load(Relaxed) == block.addr())
+    {
+        slot.store(0, Relaxed);
+        occupied.fetch_sub(1, Relaxed);
     }
 }
 
@@ -96,6 +111,7 @@ fn sample(address: usize, bytes: usize) {
     let Some(slot) = bucket(address).find(claim) else {
         return;
     };
+    OCCUPIED[slot / SLOTS].fetch_add(1, Relaxed);
     SAMPLES[slot].bytes.store(bytes, Relaxed);
     let mut frames = SAMPLES[slot].frames.iter();
     // SAFETY: the unwinder of Unix systems may run on many threads at once. The locked one would wait for whoever reads

@@ -18,7 +18,8 @@ const RULES: &[(&str, &str, &str)] = &[
     ),
     (
         "aiex_token",
-        "aiex_",
+        // every log line has a target that begins with aiex_
+        "aiex_[0-9a-f]{4}",
         r"aiex_[0-9a-f]{16}_[A-Za-z0-9_-]{16,}",
     ),
     ("api_key", "sk-", r"(?-u:\b)sk-[A-Za-z0-9_-]{16,}"),

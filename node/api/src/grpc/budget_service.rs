@@ -221,7 +221,7 @@ impl Budgets for BudgetService {
 }
 
 /// Who sees only what is their own sees the limits that may bind them, not those of other people.
-fn is_visible(permit: &Permit<BudgetRead>, subject: &Subject) -> bool {
+pub(crate) fn is_visible(permit: &Permit<BudgetRead>, subject: &Subject) -> bool {
     match subject {
         Subject::Everybody | Subject::Team(_) | Subject::Model(_) => true,
         Subject::User(user) => permit.covers(user).is_ok(),

@@ -20,7 +20,13 @@ fn intent() -> Intent {
 
 #[test]
 fn an_attempt_is_bound_by_everything_that_names_it() {
-    let names = binding(&intent(), Some("core"));
+    let names = binding(&intent(), Some("core"), |_| true);
+    for (key, name) in &names {
+        assert_eq!(
+            binding(&intent(), Some("core"), |asked| asked == key),
+            [(key.clone(), name.clone())]
+        );
+    }
     for name in [
         "money/month/all",
         "requests/minute/team:core",
