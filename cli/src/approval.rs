@@ -1,15 +1,21 @@
 //! Asks the person before something changes. Every answer is stored before it has an effect.
 //!
-//! Answers come from `--yes`, from an earlier run, or from a person: a line typed at the terminal, or what a served
+//! Answers come from `--yes`, from a rule, from an earlier run, or from a person: a line typed at the terminal, or what a served
 //! client sends. Without any of them the answer is no.
 
-use crate::environment::Environment;
+pub(crate) mod rules;
+
+use crate::environment::{Environment, now_unix_ms};
 use crate::error::Error;
+use crate::hunks::{PartialEdit, hunks};
+use crate::invocation::Invocation;
 use crate::output::Output;
+use crate::output::printable;
 use crate::present::preview::preview;
 use crate::project_state::{Decision, ProjectState};
-use aiex_tools::ToolCall;
-use serde_json::json;
+use aiex_tools::{FileChange, ToolCall};
+use rules::AllowRule;
+use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::mpsc::Receiver;
@@ -18,6 +24,8 @@ use tokio::task::JoinHandle;
 
 /// Questions that may wait behind the one being asked.
 const WAITING_MAX: usize = 256;
+/// Whole files that a question carries.
+const CHANGES_BYTES_MAX: usize = 1 << 20;
 
 /// One thing that needs an answer.
 #[derive(Debug, Clone)]
@@ -29,6 +37,67 @@ pub(crate) struct ApprovalPrompt {
     pub(crate) reason: String,
     /// The call that waits here for the answer; none when the cluster waits.
     pub(crate) call: Option<ToolCall>,
+    /// What an edit would make of its files; empty when that is not known.
+    pub(crate) changes: Vec<FileChange>,
+}
+
+impl ApprovalPrompt {
+    /// The line that a served client answers.
+    pub(crate) fn line(&self, preview: &str) -> Value {
+        let texts = self
+            .changes
+            .iter()
+            .flat_map(|change| change.before.iter().chain(&change.after));
+        let fits = texts.map(String::len).sum::<usize>() <= CHANGES_BYTES_MAX;
+        json!({
+            "type": "question", "call_id": self.call_id, "name": self.tool, "reason": self.reason, "preview": preview,
+            "changes": if fits { &self.changes[..] } else { &[] }, "by_hunk": fits && self.is_divisible(),
+            "rule": self.rule().map(|rule| rule.allows),
+        })
+    }
+
+    fn rule(&self) -> Option<AllowRule> {
+        AllowRule::of_call(&self.tool, &self.arguments)
+    }
+
+    /// A refactoring proves itself as a whole, and an undo is byte for byte.
+    fn is_divisible(&self) -> bool {
+        let arguments: Value = serde_json::from_str(&self.arguments).unwrap_or_default();
+        arguments["put_back"] != true
+            && arguments["verify"] != false
+            && hunks(&self.changes).len() > 1
+    }
+}
+
+/// Asks about something that is no tool call.
+pub(crate) fn confirm(invocation: &Invocation, name: &str, preview: &str) -> Result<bool, Error> {
+    let (output, person) = (&invocation.output, invocation.person.clone());
+    match person {
+        Person::Nobody => return Ok(false),
+        Person::Terminal => {
+            output.question(&format!("{preview}\n{}? [y]es, [N]o: ", wording(name)));
+        }
+        Person::Client(_) => output.line(
+            &json!({"type": "question", "call_id": name, "name": name, "preview": preview}),
+        )?,
+    }
+    let answer = invocation.block_on(async {
+        Ok(tokio::task::spawn_blocking(move || person.answer())
+            .await
+            .ok()
+            .flatten())
+    })?;
+    Ok(answer.is_some_and(|answer| matches!(answer.words.trim(), "y" | "Y" | "yes" | "all")))
+}
+
+/// What a person is asked, without the question mark.
+pub(crate) fn wording(tool: &str) -> String {
+    match tool {
+        "run_command" => "Run this command".to_owned(),
+        "write_file" | "edit_file" | "edit_files" => "Make this change".to_owned(),
+        "restore" => "Put these files back".to_owned(),
+        tool => format!("Allow {}", printable(tool)),
+    }
 }
 
 /// Who answers what neither `--yes` nor an earlier run has answered.
@@ -40,7 +109,7 @@ pub(crate) enum Person {
     Client(Arc<Mutex<Receiver<ApprovalChoice>>>),
 }
 
-/// What a client says to a question, in the words of the terminal: `yes`, `all`, anything else is no.
+/// What a client says to a question, in the words of the terminal: `yes`, `all`, `rule`, `hunks 1 3`; anything else is no.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ApprovalChoice {
     pub(crate) call_id: String,
@@ -57,19 +126,19 @@ impl Person {
         }
     }
 
-    /// Waits for the answer to the call; `None` when none will come. Blocks.
-    fn answer(&self, call_id: &str) -> Option<String> {
+    /// Waits for the next answer; `None` when none will come. One from the terminal names no call. Blocks.
+    fn answer(&self) -> Option<ApprovalChoice> {
         match self {
             Self::Nobody => None,
             Self::Terminal => {
-                let mut line = String::new();
-                std::io::stdin().read_line(&mut line).ok().map(|_| line)
+                let mut words = String::new();
+                std::io::stdin().read_line(&mut words).ok()?;
+                Some(ApprovalChoice {
+                    call_id: String::new(),
+                    words,
+                })
             }
-            Self::Client(answers) => {
-                let answers = answers.lock().ok()?;
-                let answer = answers.iter().find(|answer| answer.call_id == call_id)?;
-                Some(answer.words)
-            }
+            Self::Client(answers) => answers.lock().ok()?.recv().ok(),
         }
     }
 }
@@ -82,8 +151,9 @@ pub(crate) struct Approver<'a> {
     output: &'a Output,
     state: ProjectState,
     waiting: VecDeque<ApprovalPrompt>,
-    /// The question at the terminal and the thread that reads the line.
-    asking: Option<(ApprovalPrompt, JoinHandle<Option<String>>)>,
+    asking: Option<ApprovalPrompt>,
+    /// The thread that reads the next answer. It outlasts a question that somebody else answered.
+    reader: Option<JoinHandle<Option<ApprovalChoice>>>,
 }
 
 impl<'a> Approver<'a> {
@@ -95,6 +165,7 @@ impl<'a> Approver<'a> {
             state,
             waiting: VecDeque::new(),
             asking: None,
+            reader: None,
         }
     }
 
@@ -110,7 +181,12 @@ impl<'a> Approver<'a> {
         if let Some(decision) = self.state.decision(&question.call_id) {
             return Ok(Some((question, decision)));
         }
+        let rule = question
+            .rule()
+            .filter(|rule| rule.is_in_force(&self.state, now_unix_ms()));
+        let by_rule = rule.map(|rule| format!("approved by the rule {}: {}", rule.id, rule.allows));
         let at_once = match (self.yes, &self.person) {
+            _ if by_rule.is_some() => by_rule.as_deref().map(|reason| (true, reason)),
             (true, _) => Some((true, "approved with --yes")),
             (false, Person::Nobody) => {
                 Some((false, "denied: nobody to ask, and --yes was not given"))
@@ -118,7 +194,7 @@ impl<'a> Approver<'a> {
             (false, Person::Terminal | Person::Client(_)) => None,
         };
         if let Some((granted, reason)) = at_once {
-            let decision = self.store(&question, granted, reason)?;
+            let decision = self.store(&question, granted, reason, None)?;
             return Ok(Some((question, decision)));
         }
         if self.asking.is_some() {
@@ -150,56 +226,115 @@ impl<'a> Approver<'a> {
             .map_or(Ok(None), |question| self.ask(question, root))
     }
 
-    /// The answer of the person; never while nothing is asked. Cancel-safe. `None` when it could not be
-    /// stored, in which case the question stays unanswered.
-    pub(crate) async fn answered(&mut self) -> Option<(ApprovalPrompt, Decision)> {
-        let line = match &mut self.asking {
-            Some((_, reader)) => reader.await.ok().flatten(),
-            None => std::future::pending().await,
-        };
-        let (question, _) = self.asking.take()?;
-        let answer = line.unwrap_or_default().trim().to_lowercase();
-        let (granted, reason) = match answer.as_str() {
-            "y" | "yes" => (true, "approved by the person"),
-            "a" | "all" => {
+    /// True when a question would go to a client, which draws whole files itself.
+    pub(crate) fn shows_changes(&self) -> bool {
+        !self.yes && matches!(self.person, Person::Client(_))
+    }
+
+    /// What was decided about a call, in this run or an earlier one.
+    pub(crate) fn decision(&self, call_id: &str) -> Option<Decision> {
+        self.state.decision(call_id)
+    }
+
+    /// Takes back the cluster's question about a call, which was answered elsewhere; true when it was open here.
+    pub(crate) fn withdraw(&mut self, call_id: &str) -> bool {
+        let is_it =
+            |question: &ApprovalPrompt| question.call_id == call_id && question.call.is_none();
+        let waiting = self.waiting.len();
+        self.waiting.retain(|question| !is_it(question));
+        self.asking.take_if(|question| is_it(question)).is_some() || self.waiting.len() < waiting
+    }
+
+    /// Makes an answer from elsewhere this machine's own.
+    pub(crate) fn adopt(&self, decision: &Decision) -> Result<(), Error> {
+        self.state.remember_decision(decision)
+    }
+
+    /// The answer of the person; never while nothing is asked. Cancel-safe.
+    ///
+    /// # Errors
+    /// When it cannot be stored.
+    pub(crate) async fn answered(&mut self) -> Result<(ApprovalPrompt, Decision), Error> {
+        loop {
+            if self.reader.is_none() && self.asking.is_none() {
+                std::future::pending::<()>().await;
+            }
+            let person = self.person.clone();
+            let reader = self
+                .reader
+                .get_or_insert_with(|| tokio::task::spawn_blocking(move || person.answer()));
+            let choice = reader.await.ok().flatten();
+            self.reader = None;
+            let names_calls = matches!(self.person, Person::Client(_));
+            let is_meant = |question: &mut ApprovalPrompt| {
+                !names_calls
+                    || choice
+                        .as_ref()
+                        .is_none_or(|choice| choice.call_id == question.call_id)
+            };
+            if let Some(question) = self.asking.take_if(is_meant) {
+                let words = choice.map(|choice| choice.words.trim().to_lowercase());
+                return self
+                    .decide(&question, &words.unwrap_or_default())
+                    .map(|decision| (question, decision));
+            }
+        }
+    }
+
+    fn decide(&mut self, question: &ApprovalPrompt, words: &str) -> Result<Decision, Error> {
+        let numbers = words
+            .strip_prefix("hunks ")
+            .filter(|_| question.is_divisible());
+        let numbers =
+            numbers.map(|numbers| Vec::from_iter(numbers.split(' ').flat_map(str::parse)));
+        let partial = numbers.and_then(|numbers| PartialEdit::of(&question.changes, &numbers));
+        let reason = match (words, question.rule(), &partial) {
+            (_, _, Some(partial)) => {
+                format!("approved by the person, without {}", partial.declined())
+            }
+            ("y" | "yes", ..) => "approved by the person".to_owned(),
+            ("a" | "all", ..) => {
                 self.yes = true;
-                (
-                    true,
-                    "approved by the person, with the rest of this command",
+                "approved by the person, with the rest of this command".to_owned()
+            }
+            ("r" | "rule", Some(rule), _) => {
+                rule.store(&self.state, now_unix_ms())?;
+                format!(
+                    "approved by the person, who made the rule {}: {}",
+                    rule.id, rule.allows
                 )
             }
-            _ => (false, "denied by the person"),
+            _ => return self.store(question, false, "denied by the person", None),
         };
-        let decision = self.store(&question, granted, reason).ok()?;
-        Some((question, decision))
+        self.store(question, true, &reason, partial)
     }
 
     fn start(&mut self, question: ApprovalPrompt, root: &Path) -> Result<(), Error> {
-        let theme = self.output.side_theme;
-        let preview = preview(&question.tool, &question.arguments, root, theme);
+        let preview = preview(
+            &question.tool,
+            &question.arguments,
+            Some(root),
+            self.output.side_theme,
+        );
         if matches!(self.person, Person::Client(_)) {
-            self.output.line(&json!({
-                "type": "question", "call_id": question.call_id, "name": question.tool,
-                "reason": question.reason, "preview": preview,
-            }))?;
+            self.output.line(&question.line(&preview))?;
         } else {
             self.ask_terminal(&question, &preview);
         }
-        let (person, call_id) = (self.person.clone(), question.call_id.clone());
-        let reader = tokio::task::spawn_blocking(move || person.answer(&call_id));
-        self.asking = Some((question, reader));
+        self.asking = Some(question);
         Ok(())
     }
 
     /// With `--quiet`, too: nobody can agree to what is not shown.
     fn ask_terminal(&self, question: &ApprovalPrompt, preview: &str) {
-        let asked = match question.tool.as_str() {
-            "run_command" => "Run this command".to_owned(),
-            "write_file" | "edit_file" | "edit_files" => "Make this change".to_owned(),
-            tool if question.reason.is_empty() => format!("Allow {tool}"),
-            tool => format!("Allow {tool} ({})", question.reason),
-        };
-        let text = format!("{asked}? [y]es, [a]ll of this command, [N]o: ");
+        let rule = question
+            .rule()
+            .map(|rule| format!("[r]ule: always {}, ", printable(&rule.allows)));
+        let text = format!(
+            "{}? [y]es, [a]ll of this command, {}[N]o: ",
+            wording(&question.tool),
+            rule.unwrap_or_default()
+        );
         let text = self.output.side_theme.strong(&text);
         self.output
             .question(&format!("{}\n{text}", preview.trim_end_matches('\n')));
@@ -210,11 +345,13 @@ impl<'a> Approver<'a> {
         question: &ApprovalPrompt,
         granted: bool,
         reason: &str,
+        partial: Option<PartialEdit>,
     ) -> Result<Decision, Error> {
         let decision = Decision {
             call_id: question.call_id.clone(),
             granted,
             reason: reason.to_owned(),
+            partial,
         };
         self.state.remember_decision(&decision)?;
         Ok(decision)
@@ -232,6 +369,7 @@ mod tests {
             arguments: "{}".into(),
             reason: String::new(),
             call: None,
+            changes: Vec::new(),
         }
     }
 

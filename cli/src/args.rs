@@ -8,6 +8,9 @@ mod inspection;
 mod keys_and_templates;
 mod refactor;
 mod session;
+mod team;
+mod time_travel;
+mod tools;
 mod update;
 
 pub(crate) use budget::{
@@ -18,8 +21,8 @@ use clap::{Args, Parser, Subcommand, ValueHint};
 pub(crate) use code_and_cluster::{
     Analyze, AnalyzeCode, AnalyzeTests, AnalyzeWhat, Complete, Decommission, DecommissionNode,
     DecommissionWhat, Drain, DrainNode, DrainWhat, Explain, ExplainCode, ExplainWhat, List,
-    ListWhat, Local, Man, Revoke, RevokeWhat, Serve, Set, SetCluster, SetWhat, Show, ShowContext,
-    ShowWhat, Switch,
+    ListWhat, Local, Man, Revoke, RevokeWhat, Serve, ServeWhat, Set, SetCluster, SetWhat, Show,
+    ShowContext, ShowWhat, Switch,
 };
 pub(crate) use create::{
     Create, CreateBackup, CreateIndex, CreateModule, CreateNote, CreateProject, CreateTests,
@@ -36,6 +39,15 @@ pub(crate) use session::{
     ShowSession,
 };
 use std::ffi::OsString;
+pub(crate) use team::{
+    AttachSession, AttachWhat, CancelWhat, DecideWhat, RenameWhat, RequestWhat, ShareSession,
+    ShareWhat, SharedRole, SteerWhat,
+};
+pub(crate) use time_travel::{
+    CompareWhat, CreateCheckpoint, ReplayWhat, RestoreWhat, RewindSession, RewindWhat, Rewound,
+    TagWhat,
+};
+pub(crate) use tools::{CreateRule, CreateServer, RunWhat};
 pub(crate) use update::{Review, ReviewTests, ReviewWhat, Update, UpdateTests, UpdateWhat};
 
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
@@ -101,33 +113,90 @@ pub(crate) struct Global {
     pub(crate) no_color: bool,
 }
 
-/// The verbs, in the order of the help.
+// The verbs, in the order of the help.
 #[derive(Debug, Subcommand)]
+// only the verb that was typed gets its options built
+#[command(defer = true)]
 pub(crate) enum Command {
+    /// Talk in a conversation that fills the terminal
     Chat(Chat),
+    /// Ask a question or give an instruction
     Ask(Ask),
+    /// Explain code
     Explain(Explain),
+    /// Analyze code on this machine
     Analyze(Analyze),
+    /// Change code without changing what it does
     Refactor(Refactor),
+    /// Create a project, a module, tests, an index, a checkpoint, a token, a budget, a backup and more
     Create(Create),
+    /// Update recorded tests after a change of the code
     Update(Update),
+    /// Review the tests of a file
     Review(Review),
+    #[command(subcommand)]
+    Run(RunWhat),
+    /// Put the files of the last change back
     Undo(Undo),
+    #[command(subcommand)]
+    Rewind(RewindWhat),
+    #[command(subcommand)]
+    Restore(RestoreWhat),
+    #[command(subcommand)]
+    Compare(CompareWhat),
+    #[command(subcommand)]
+    Tag(TagWhat),
+    /// List what the cluster or this project has
     List(List),
+    /// Show one thing in full
     Show(Show),
+    #[command(subcommand)]
+    Attach(AttachWhat),
+    #[command(subcommand)]
+    Share(ShareWhat),
+    #[command(subcommand)]
+    Steer(SteerWhat),
+    #[command(subcommand)]
+    Cancel(CancelWhat),
+    /// Agree to a call that waits
+    #[command(subcommand)]
+    Approve(DecideWhat),
+    /// Refuse a call that waits, which ends its turn
+    #[command(subcommand)]
+    Deny(DecideWhat),
+    #[command(subcommand)]
+    Request(RequestWhat),
+    /// Go on with a session, from any machine
     Resume(Resume),
+    #[command(subcommand)]
+    Rename(RenameWhat),
+    #[command(subcommand)]
+    Replay(ReplayWhat),
+    /// Make a new session from a point of another
     Fork(Fork),
+    /// Write a session or a checkpoint out
     Export(Export),
+    /// Read a session from a file
     Import(Import),
+    /// Put something away
     Archive(Archive),
+    /// Remove a budget, or a person from their team
     Remove(Remove),
+    /// Take a right away
     Revoke(Revoke),
+    /// Replace the key that everything in the cluster is sealed with
     Rotate(Rotate),
+    /// Make a node hand its work over, before it is stopped or upgraded
     Drain(Drain),
+    /// Take a node out of the cluster for good
     Decommission(Decommission),
+    /// Change what holds for all nodes
     Set(Set),
+    /// Free what a dead node holds
     Release(Release),
+    /// Collect what a bug report needs
     Report(BugReport),
+    /// Serve another program
     Serve(Serve),
     /// Start the private node of this machine
     Start(Local),
@@ -137,6 +206,7 @@ pub(crate) enum Command {
     ///
     /// Each line is ok, warn or fail, with a hint. The private node is not started. Exit 1 when a check fails.
     Doctor,
+    /// Print a completion script for a shell
     Complete(Complete),
     /// Print the version
     Version {
@@ -184,6 +254,9 @@ Examples:
   aiex chat --continue                      go on in the last session of this project
   aiex chat --session 0199c1d2-…")]
 pub(crate) struct Chat {
+    /// Print line by line, for screen readers and simple terminals
+    #[arg(long)]
+    pub(crate) plain: bool,
     /// Go on in the last session of this project
     #[arg(long, short, conflicts_with = "session")]
     pub(crate) r#continue: bool,

@@ -1,410 +1,323 @@
-//! A conversation that fills the terminal. What is asked runs as the verbs of the command line run, each a served request
-//! whose lines come back here; this part only decides what a key or a line means, and draws.
+//! A conversation in the terminal. All it does is a verb of the command line, run as a served request whose lines come
+//! back here. One of them follows the session, so what is stored, what is written right now and what somebody else does
+//! all come the same way.
 //!
-//! [`screen`] is the rim: it owns the terminal, and carries out each [`ChatAction`].
+//! [`Chat`] only decides. `event_loop` and `plain_mode` are its two rims, and `runner` starts the requests for both.
 
+mod blocks;
 mod conversation;
+mod dialogs;
+mod diff_view;
 mod draw;
-pub(crate) mod event_loop;
+mod event_loop;
 mod highlighting;
 mod input_box;
+mod keys;
 mod markdown;
-mod slash_commands;
+mod mentions;
+mod plain_mode;
+mod raw_terminal;
+mod replies;
+mod runner;
+pub(crate) mod settings;
+pub(crate) mod slash_commands;
+mod status_line;
 mod styled;
 #[cfg(test)]
 mod tests;
 
-use crate::args::{Cli, Command, Global};
-use crate::theme::Theme;
-use aiex_contract::Event;
+use crate::args::{self, Cli, Command};
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
 use conversation::Conversation;
-use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use dialogs::{ApprovalDialog, RewindDialog};
 use input_box::Prompt;
-use serde::Deserialize;
-use serde_json::Value;
+use runner::Runner;
+use settings::ChatSettings;
 use slash_commands::SlashCommand;
-use std::collections::VecDeque;
+use status_line::StatusFacts;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
 /// Questions that may wait for the running one.
 const QUEUE_MAX: usize = 20;
+/// Events that are shown of a session at first.
+const TAIL_EVENTS: u64 = 500;
+
+/// `aiex chat`.
+pub(crate) fn run(invocation: &Invocation, args: &args::Chat) -> Result<Exit, Error> {
+    if invocation.output.json || !(args.plain || has_terminal(invocation)) {
+        return Err(Error::usage(
+            "a chat needs a terminal",
+            "ask one question with: aiex ask TEXT; talk through pipes with --plain; programs use: aiex serve stdio",
+        ));
+    }
+    let goes_on = args.r#continue || invocation.global.session.is_some();
+    let session = goes_on.then(|| invocation.session_id(None)).transpose()?;
+    open(invocation, session, args.turn.model.as_deref(), args.plain)
+}
+
+pub(crate) fn has_terminal(invocation: &Invocation) -> bool {
+    invocation.environment.stdin_is_terminal
+        && invocation.environment.stdout_is_terminal
+        && !invocation.output.json
+}
+
+/// Runs until the person leaves.
+pub(crate) fn open(
+    invocation: &Invocation,
+    session: Option<String>,
+    model: Option<&str>,
+    plain: bool,
+) -> Result<Exit, Error> {
+    let mut settings = invocation.settings(model)?;
+    if invocation.environment.no_color || invocation.global.no_color {
+        settings.chat.theme = settings::ColorTheme::Mono;
+    }
+    let plain = plain || settings.chat.plain || invocation.environment.is_dumb_terminal;
+    let mut chat = Chat::new(settings.chat, settings.model);
+    let mut runner = Runner::new(invocation, &mut chat)?;
+    chat.switch_to(session, TAIL_EVENTS);
+    chat.refresh_status();
+    let ended = match plain {
+        true => plain_mode::run(&mut chat, &mut runner),
+        false => event_loop::run(&mut chat, &mut runner)
+            .map_err(|error| Error::internal(format!("the terminal fails: {error}"))),
+    };
+    runner.leave(&chat);
+    ended.map(|()| Exit::Done)
+}
 
 /// What the rim is to do.
 #[derive(Debug)]
-pub(super) enum ChatAction {
+enum ChatAction {
     /// Run a verb; the lines it gives have this id.
     Run {
         id: u64,
         cli: Box<Cli>,
         text: bool,
     },
-    /// Ask the running request to stop.
     Cancel {
         id: u64,
     },
     Answer {
         id: u64,
         call_id: String,
-        words: &'static str,
+        words: String,
     },
+    /// Work in this machine's checkout of a project.
+    FindProject(String),
+    ListMentions,
     /// Let the person write the prompt in their editor.
     Edit,
     Suspend,
     Leave,
 }
 
-/// Something that waits for yes or no.
-#[derive(Debug, Deserialize)]
-struct PendingApproval {
-    call_id: String,
-    name: String,
-    #[serde(default)]
-    reason: String,
-    #[serde(default)]
-    preview: String,
+/// What a request is for, and so what its lines mean.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Purpose {
+    Follow,
+    Status,
+    /// Carries the tools of a turn.
+    Turn,
+    /// Prints a text.
+    Verb,
+    /// Changes files outside of turns, and prints a text.
+    Command,
+    Rewind,
+    /// Its event says all.
+    Quiet,
+    Steer(String),
 }
 
-/// The request that runs.
-#[derive(Debug)]
-struct Work {
-    id: u64,
-    since: Instant,
-    shows: Shows,
-    cancelled: bool,
+impl Purpose {
+    /// True when only one such may run.
+    const fn is_exclusive(&self) -> bool {
+        matches!(self, Self::Turn | Self::Command | Self::Rewind)
+    }
 }
 
-/// Where a request says what is to be shown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Shows {
-    /// In its events, as a turn does.
-    Events,
-    /// In the text of its last line.
-    Text,
-    /// In a list of events that were stored before.
-    Earlier,
-}
-
-#[derive(Debug)]
-pub(super) struct Chat {
+#[derive(Debug, Default)]
+struct Chat {
+    settings: ChatSettings,
     conversation: Conversation,
     prompt: Prompt,
-    question: Option<PendingApproval>,
-    work: Option<Work>,
+    /// The first one that is ours to answer is shown.
+    approvals: Vec<ApprovalDialog>,
+    rewind: Option<RewindDialog>,
+    requests: BTreeMap<u64, Purpose>,
+    last_id: u64,
+    actions: Vec<ChatAction>,
     queue: VecDeque<String>,
-    requests: u64,
     session: Option<String>,
-    title: String,
     model: Option<String>,
-    default_model: String,
-    node: String,
-    /// Lines between the last one and the bottom of the screen.
-    above: usize,
+    facts: StatusFacts,
+    busy_since: Option<Instant>,
+    /// What is told once the session is shown; `None` while it is.
+    loading: Option<Vec<String>>,
+    /// True from the making of a session until its first turn is seen.
+    is_unused: bool,
     details: bool,
+    /// True right after an Esc that had nothing to stop.
+    escaped: bool,
     /// Said in the last line until the next key.
     remark: String,
 }
 
 impl Chat {
-    pub(super) fn new(theme: Theme, model: Option<String>) -> Self {
+    fn new(settings: ChatSettings, model: Option<String>) -> Self {
         Self {
-            conversation: Conversation::new(theme),
-            prompt: Prompt::new(),
-            question: None,
-            work: None,
-            queue: VecDeque::new(),
-            requests: 0,
-            session: None,
-            title: String::new(),
+            settings,
             model,
-            default_model: String::new(),
-            node: String::new(),
-            above: 0,
-            details: false,
-            remark: String::new(),
+            ..Self::default()
         }
     }
 
-    pub(super) fn is_working(&self) -> bool {
-        self.work.is_some()
+    fn request(&self, is_it: impl Fn(&Purpose) -> bool) -> Option<u64> {
+        self.requests
+            .iter()
+            .find(|(_, purpose)| is_it(purpose))
+            .map(|(id, _)| *id)
     }
 
-    /// The session that is shown, once there is one.
-    pub(super) fn session(&self) -> Option<&str> {
-        self.session.as_deref()
+    fn is_busy(&self) -> bool {
+        self.loading.is_some()
+            || self.conversation.is_running()
+            || self.request(Purpose::is_exclusive).is_some()
     }
 
-    pub(super) fn prompt_text(&self) -> String {
-        self.prompt.text()
+    /// The place of the approval that is shown. Where the tools are, only they ask: they know the files.
+    fn shown_approval(&self) -> Option<usize> {
+        let has_tools = self.request(|it| *it == Purpose::Turn).is_some();
+        self.approvals
+            .iter()
+            .position(|it| it.request.is_some() || !has_tools)
     }
 
-    pub(super) fn set_prompt(&mut self, text: &str) {
-        self.prompt.set(text.trim_end());
+    /// Shows another session, or none.
+    fn switch_to(&mut self, session: Option<String>, tail: u64) {
+        if let Some(id) = self.request(|it| *it == Purpose::Follow) {
+            self.requests.remove(&id);
+            self.actions.push(ChatAction::Cancel { id });
+        }
+        self.approvals.retain(|it| it.request.is_some());
+        (self.conversation, self.loading, self.facts.presence) = Default::default();
+        self.session = session;
+        self.follow(tail);
     }
 
-    pub(super) fn set_files(&mut self, files: Vec<String>) {
-        self.prompt.files = files;
-    }
-
-    /// Says something in the last line.
-    pub(super) fn remark(&mut self, text: impl Into<String>) {
-        self.remark = text.into();
-    }
-
-    /// Goes on with a session that was begun before, and shows what was said there.
-    pub(super) fn resume(&mut self, session: String) -> ChatAction {
-        let command = slash_commands::show_events(session.clone());
-        self.session = Some(session);
-        self.run(Global::default(), command, Shows::Earlier)
-    }
-
-    pub(super) fn paste(&mut self, text: &str) {
-        if !self.prompt.paste(text) {
-            self.remark("that is too long for a question: name a file instead");
+    fn follow(&mut self, tail: u64) {
+        if self.session.is_some() && self.request(|it| *it == Purpose::Follow).is_none() {
+            self.loading = Some(Vec::new());
+            self.run_words(
+                &["attach", "session", "--tail", &tail.to_string()],
+                Purpose::Follow,
+            );
         }
     }
 
-    pub(super) fn key(&mut self, key: KeyEvent) -> Option<ChatAction> {
-        self.remark.clear();
-        let control = key.modifiers.contains(KeyModifiers::CONTROL);
-        match key.code {
-            KeyCode::Char('c') if control => return self.interrupt(),
-            KeyCode::Esc if self.question.is_none() => return self.stop(),
-            KeyCode::Char('z') if control => return Some(ChatAction::Suspend),
-            KeyCode::Char('o') if control => self.details = !self.details,
-            KeyCode::PageUp => self.above += 10,
-            KeyCode::PageDown => self.above = self.above.saturating_sub(10),
-            _ if self.question.is_some() => return self.answer(key.code),
-            KeyCode::Char('d') if control && self.prompt.is_empty() => return self.leave(),
-            KeyCode::Char('g') if control => return Some(ChatAction::Edit),
-            KeyCode::Enter if key.modifiers.is_empty() => return self.enter(),
-            _ => self.prompt.key(key),
+    fn refresh_status(&mut self) {
+        if self.request(|it| *it == Purpose::Status).is_none() {
+            let model = self.model.as_ref().map(|model| format!("--model={model}"));
+            let words = ["show", "status"].into_iter().chain(model.as_deref());
+            self.run_words(&Vec::from_iter(words), Purpose::Status);
         }
-        None
     }
 
-    fn answer(&mut self, key: KeyCode) -> Option<ChatAction> {
-        let words = match key {
-            KeyCode::Char('y' | 'Y') => "yes",
-            KeyCode::Char('a' | 'A') => "all",
-            KeyCode::Char('n' | 'N') | KeyCode::Esc => "no",
-            _ => {
-                self.remark("y: yes   a: all of this turn   n: no");
-                return None;
+    /// Takes what was typed. While a turn runs, a question steers it or waits for its end.
+    fn submit(&mut self, text: String, steers: bool) {
+        self.conversation.scroll_to_end();
+        let read = match text.split_at_checked(1) {
+            _ if text.is_empty() => return,
+            Some(("/", line)) => slash_commands::read(line),
+            Some(("!", line)) => {
+                slash_commands::verb(&["run", "command", "--", "sh", "-c", line.trim()])
             }
+            _ if steers && self.conversation.is_running() => {
+                return self.run_words(
+                    &["steer", "turn", "--", &text],
+                    Purpose::Steer(text.clone()),
+                );
+            }
+            _ => Ok(slash_commands::ask(text.clone(), self.model.clone())),
         };
-        let question = self.question.take()?;
-        if words != "no" {
-            self.conversation
-                .previewed(&question.call_id, &question.preview);
-        }
-        Some(ChatAction::Answer {
-            id: self.work.as_ref()?.id,
-            call_id: question.call_id,
-            words,
-        })
-    }
-
-    /// Esc: ends what runs.
-    fn stop(&mut self) -> Option<ChatAction> {
-        let work = self.work.as_mut()?;
-        work.cancelled = true;
-        Some(ChatAction::Cancel { id: work.id })
-    }
-
-    /// Ctrl-C: ends what runs, else empties the prompt, else leaves.
-    fn interrupt(&mut self) -> Option<ChatAction> {
-        if self.work.is_some() {
-            self.question = None;
-            return self.stop();
-        }
-        if self.prompt.is_empty() {
-            return Some(ChatAction::Leave);
-        }
-        self.prompt.take();
-        None
-    }
-
-    fn leave(&mut self) -> Option<ChatAction> {
-        if self.work.is_some() {
-            self.remark("a turn runs here: Esc ends it, then leave");
-            return None;
-        }
-        Some(ChatAction::Leave)
-    }
-
-    fn enter(&mut self) -> Option<ChatAction> {
-        if self.prompt.text().ends_with('\\') {
-            self.prompt.key(KeyEvent::from(KeyCode::Backspace));
-            self.prompt.key(KeyEvent::from(KeyCode::Enter));
-            return None;
-        }
-        let text = self.prompt.take();
-        self.above = 0;
-        if text.is_empty() {
-            return None;
-        }
-        if self.work.is_some() {
-            if self.queue.len() >= QUEUE_MAX {
-                self.prompt.set(&text);
-                self.remark(format!("{QUEUE_MAX} questions wait already"));
-            } else {
-                self.queue.push_back(text);
-            }
-            return None;
-        }
-        self.begin(text)
-    }
-
-    fn begin(&mut self, text: String) -> Option<ChatAction> {
-        let Some(line) = text.strip_prefix('/') else {
-            self.conversation.asked(&text);
-            let question = slash_commands::ask(text, self.model.clone());
-            return Some(self.run(Global::default(), question, Shows::Events));
-        };
-        match slash_commands::read(line) {
-            Ok(SlashCommand::Help) => self.help(),
-            Ok(SlashCommand::New) => {
-                self.session = None;
-                self.title.clear();
-                self.conversation
-                    .told("a new session begins with the next question");
-            }
+        match read {
+            Ok(SlashCommand::Verb(cli)) => self.verb(cli, text),
+            Ok(SlashCommand::Help) => self.conversation.explained(&slash_commands::help()),
             Ok(SlashCommand::Model(name)) => {
-                self.remark(format!("asks {name} from now on"));
+                self.remark = format!("asks {name} from now on");
                 self.model = Some(name);
             }
-            Ok(SlashCommand::Quit) => return Some(ChatAction::Leave),
-            Ok(SlashCommand::Verb(cli)) => {
-                self.conversation.asked(&text);
-                let shows = match slash_commands::runs_a_turn(&cli.command) {
-                    true => Shows::Events,
-                    false => Shows::Text,
-                };
-                return Some(self.run(cli.global, cli.command, shows));
+            Ok(SlashCommand::Quit) => self.actions.push(ChatAction::Leave),
+            Ok(SlashCommand::History) => self.switch_to(self.session.clone(), u64::MAX),
+            Ok(SlashCommand::Open(_)) if self.request(Purpose::is_exclusive).is_some() => {
+                self.enqueue(text);
             }
-            Err(error) => {
-                self.conversation.failed(&serde_json::json!({
-                    "code": error.code(), "message": error.to_string(), "hint": error.hint(),
-                }));
-            }
-        }
-        None
-    }
-
-    fn run(&mut self, global: Global, command: Command, shows: Shows) -> ChatAction {
-        self.requests += 1;
-        self.work = Some(Work {
-            id: self.requests,
-            since: Instant::now(),
-            shows,
-            cancelled: false,
-        });
-        let session = global.session.or_else(|| self.session.clone());
-        let global = Global { session, ..global };
-        ChatAction::Run {
-            id: self.requests,
-            cli: Box::new(Cli { global, command }),
-            text: shows == Shows::Text,
+            Ok(SlashCommand::Open(session)) => self.switch_to(session, TAIL_EVENTS),
+            Err(error) => self
+                .conversation
+                .failed(error.code(), &error.to_string(), error.hint()),
         }
     }
 
-    fn help(&mut self) {
-        let width = slash_commands::COMMANDS
-            .iter()
-            .map(|command| command.name.len())
-            .max();
-        let width = width.unwrap_or_default();
-        let commands = slash_commands::COMMANDS
-            .iter()
-            .map(|command| format!("/{:width$}  {}\n", command.name, command.does));
-        let keys = "\nEvery verb of `aiex --help` works with a / before it. @ names a file, Tab completes.\n\
-                    Enter sends, a \\ before it or Ctrl-J begins a line, Ctrl-G opens your editor.\n\
-                    Esc ends what runs, Ctrl-O shows all details, Page Up and Down scroll, Ctrl-D leaves.";
-        self.conversation
-            .told(&(commands.collect::<String>() + keys));
-    }
-
-    /// Takes a line of a request; what it leads to.
-    pub(super) fn hear(&mut self, line: &Value) -> Option<ChatAction> {
-        let ours = self.work.as_ref().is_some_and(|work| line["id"] == work.id);
-        if let Some(event) = line.get("event") {
-            if ours || line["id"] == 0 {
-                self.event(event);
-            }
-            return None;
-        }
-        if line["id"] == 0 {
-            self.started(line);
-        }
-        if !ours {
-            return None;
-        }
-        let shows = self.work.take()?.shows;
-        self.question = None;
-        let text = match shows {
-            Shows::Events if self.conversation.has_answer() => None,
-            Shows::Events => line["result"]["text"].as_str(),
-            Shows::Text => line["text"].as_str(),
-            Shows::Earlier => {
-                self.earlier(&line["result"]);
-                None
-            }
+    fn verb(&mut self, cli: Box<Cli>, typed: String) {
+        let purpose = match &cli.command {
+            command if slash_commands::runs_a_turn(command) => Purpose::Turn,
+            Command::Rewind(_) => Purpose::Rewind,
+            Command::Run(_) | Command::Restore(_) => Purpose::Command,
+            Command::Share(_) | Command::Steer(_) | Command::Request(_) => Purpose::Quiet,
+            _ => Purpose::Verb,
         };
-        self.conversation.rest();
-        if let Some(text) = text {
-            self.conversation.told(text);
+        let waits = match cli.command {
+            Command::Resume(_) => self.request(Purpose::is_exclusive).is_some(),
+            _ => purpose.is_exclusive() && self.is_busy(),
+        };
+        if waits {
+            return self.enqueue(typed);
         }
-        if line["error"].is_object() && line["result"].is_null() {
-            self.conversation.failed(&line["error"]);
+        // a shell would take the project's last session, which is not on this screen
+        if self.session.is_none()
+            && cli.global.session.is_none()
+            && cli.command.changes_default_session()
+        {
+            return self.conversation.failed(
+                "usage",
+                "this chat has no session yet",
+                "ask something, or open one: /list sessions, /attach session ID",
+            );
         }
-        let next = self.queue.pop_front()?;
-        self.begin(next)
+        self.conversation.typed(&typed, purpose == Purpose::Turn);
+        self.run(cli, purpose);
     }
 
-    fn earlier(&mut self, session: &Value) {
-        let title = session["session"]["title"].as_str().unwrap_or_default();
-        title.clone_into(&mut self.title);
-        for event in session["events"].as_array().into_iter().flatten() {
-            self.event(event);
+    fn enqueue(&mut self, text: String) {
+        if self.queue.len() < QUEUE_MAX {
+            return self.queue.push_back(text);
+        }
+        self.prompt.set(&text);
+        self.remark = format!("{QUEUE_MAX} questions wait already");
+    }
+
+    fn run_words(&mut self, words: &[&str], purpose: Purpose) {
+        match slash_commands::parse(words) {
+            Ok(cli) => self.run(cli, purpose),
+            Err(error) => self
+                .conversation
+                .failed(error.code(), &error.to_string(), error.hint()),
         }
     }
 
-    /// The answer to the first request, which found the cluster and its models.
-    fn started(&mut self, line: &Value) {
-        if line["error"].is_object() {
-            self.conversation.failed(&line["error"]);
-        }
-        if let Some(name) = line["result"]["default_model"].as_str() {
-            name.clone_into(&mut self.default_model);
-        }
-    }
-
-    fn event(&mut self, event: &Value) {
-        let text = event["text"].as_str().unwrap_or_default();
-        match event["type"].as_str().unwrap_or("event") {
-            "event" => {
-                if let Some(event) = Event::received(&event["event"]) {
-                    self.conversation.event(&event);
-                }
-            }
-            "delta" if event["kind"] == "text" => self.conversation.write(text),
-            "delta" | "progress" => {
-                if let Some(line) = text.lines().rfind(|line| !line.trim().is_empty()) {
-                    line.trim().clone_into(&mut self.conversation.activity);
-                }
-            }
-            "answer_restarted" => self.conversation.restart_answer(),
-            "note" | "warning" => self.conversation.told(text),
-            "question" => self.question = PendingApproval::deserialize(event).ok(),
-            "session" => {
-                self.session = event["session_id"].as_str().map(str::to_owned);
-                self.title = event["title"].as_str().unwrap_or_default().to_owned();
-            }
-            "attached" => event["node_id"]
-                .as_str()
-                .unwrap_or_default()
-                .clone_into(&mut self.node),
-            _ => {}
-        }
+    fn run(&mut self, mut cli: Box<Cli>, purpose: Purpose) {
+        self.last_id += 1;
+        cli.global.session = cli.global.session.or_else(|| self.session.clone());
+        let text = matches!(purpose, Purpose::Verb | Purpose::Command | Purpose::Rewind);
+        self.requests.insert(self.last_id, purpose);
+        self.actions.push(ChatAction::Run {
+            id: self.last_id,
+            cli,
+            text,
+        });
     }
 }

@@ -1,9 +1,14 @@
-//! One file per command; this one only routes.
+//! One file for a command, or for the few about one thing; this one only routes.
 
 mod analyze_code;
 mod analyze_tests;
+mod approval_rules;
+mod approvals;
 mod archive_session;
 mod ask;
+mod attach_session;
+mod checkpoints;
+mod compare_session;
 mod complete;
 mod create_backup;
 mod create_budget;
@@ -35,17 +40,24 @@ mod list_teams;
 mod list_templates;
 mod list_tokens;
 mod man;
+mod mcp_servers;
 mod new_file;
 mod refactor_code;
 mod release_budgets;
 mod remove_budget;
 mod remove_member;
+mod replay_session;
 mod report_diagnostics;
+mod restore_checkpoint;
 mod resume_session;
 mod review_tests;
 mod revoke_key;
 mod revoke_token;
+mod rewind_session;
 mod rotate_keys;
+mod run_command;
+mod serve_acp;
+mod serve_mcp;
 mod serve_stdio;
 mod set_cluster;
 mod set_template;
@@ -57,31 +69,66 @@ mod show_local;
 mod show_node;
 mod show_node_profile;
 mod show_session;
+mod show_status;
 mod show_template;
 mod show_usage;
 mod start_local;
 mod stop_local;
 mod test_measurement;
 mod undo;
+mod update_session;
 mod update_tests;
 mod version;
 
 use crate::args::{
-    AnalyzeWhat, ArchiveWhat, Command, CreateWhat, DecommissionWhat, DrainWhat, ExplainWhat,
-    ExportWhat, ForkWhat, ImportWhat, ListWhat, RefactorWhat, ReleaseWhat, RemoveWhat, ResumeWhat,
-    ReviewWhat, RevokeWhat, RotateWhat, SetWhat, ShowWhat, UpdateWhat,
+    AnalyzeWhat, ArchiveWhat, AttachWhat, CancelWhat, Command, CompareWhat, CreateWhat,
+    DecommissionWhat, DrainWhat, ExplainWhat, ExportWhat, ForkWhat, ImportWhat, ListWhat,
+    RefactorWhat, ReleaseWhat, RemoveWhat, RenameWhat, ReplayWhat, RequestWhat, RestoreWhat,
+    ResumeWhat, ReviewWhat, RevokeWhat, RewindWhat, RotateWhat, RunWhat, ServeWhat, SetWhat,
+    ShareWhat, ShowWhat, SteerWhat, TagWhat, UpdateWhat,
 };
 use crate::chat;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output;
+pub(crate) use analyze_code::graph_of;
 use clap::error::ErrorKind;
 
 /// Runs the command and says how it ended.
+#[allow(clippy::too_many_lines, reason = "a flat list, one arm for each verb")]
 pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Error> {
     match command {
-        Command::Chat(args) => chat::event_loop::run(invocation, &args),
+        Command::Chat(args) => chat::run(invocation, &args),
+        Command::Attach(AttachWhat::Session(args)) => attach_session::run(invocation, &args),
+        Command::Share(ShareWhat::Session(args)) => update_session::share(invocation, args),
+        Command::Rename(RenameWhat::Session { title }) => {
+            update_session::rename(invocation, &title)
+        }
+        Command::Steer(SteerWhat::Turn { text }) => update_session::steer(invocation, &text),
+        Command::Cancel(CancelWhat::Turn) => update_session::cancel(invocation),
+        Command::Approve(call) => approvals::decide(invocation, call, true),
+        Command::Deny(call) => approvals::decide(invocation, call, false),
+        Command::Request(RequestWhat::Approval { from, within }) => {
+            approvals::request(invocation, &from, within)
+        }
+        Command::Run(RunWhat::Command { argv }) => run_command::run(invocation, &argv),
+        Command::Rewind(RewindWhat::Session(args)) => rewind_session::run(invocation, &args),
+        Command::Replay(ReplayWhat::Session { file }) => replay_session::run(invocation, &file),
+        Command::Restore(RestoreWhat::Checkpoint {
+            checkpoint,
+            before,
+            change,
+        }) => restore_checkpoint::run(invocation, &checkpoint, before, change),
+        Command::Tag(TagWhat::Checkpoint { checkpoint, tag }) => {
+            checkpoints::tag(invocation, &checkpoint, &tag)
+        }
+        Command::Compare(CompareWhat::Checkpoint { from, to }) => {
+            checkpoints::compare(invocation, &from, to.as_deref())
+        }
+        Command::Compare(CompareWhat::Session { first, second }) => {
+            compare_session::run(invocation, &first, second.as_deref())
+        }
         Command::Ask(args) => ask::run(invocation, args),
         Command::Explain(args) => match args.what {
             ExplainWhat::Code(args) => explain_code::run(invocation, args),
@@ -110,6 +157,9 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             ForkWhat::Session(args) => fork_session::run(invocation, args),
         },
         Command::Export(args) => match args.what {
+            ExportWhat::Checkpoint { checkpoint, output } => {
+                checkpoints::export(invocation, &checkpoint, &output)
+            }
             ExportWhat::Session(args) => export_session::run(invocation, &args),
         },
         Command::Import(args) => match args.what {
@@ -119,10 +169,13 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             ArchiveWhat::Session(args) => archive_session::run(invocation, &args),
         },
         Command::Remove(args) => match args.what {
+            RemoveWhat::Server { name } => mcp_servers::remove(invocation, &name),
+            RemoveWhat::Tag { name } => checkpoints::untag(invocation, &name),
             RemoveWhat::Budget { name } => remove_budget::run(invocation, name),
             RemoveWhat::Member { user } => remove_member::run(invocation, user),
         },
         Command::Revoke(args) => match args.what {
+            RevokeWhat::Rule { id } => approval_rules::revoke(invocation, &id),
             RevokeWhat::Token { id } => revoke_token::run(invocation, id),
             RevokeWhat::Key { name } => revoke_key::run(invocation, name),
         },
@@ -140,7 +193,11 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             ReleaseWhat::Budgets { node } => release_budgets::run(invocation, node),
         },
         Command::Report(args) => report_diagnostics::run(invocation, args.what),
-        Command::Serve(_) => serve_stdio::run(invocation),
+        Command::Serve(args) => match args.what {
+            ServeWhat::Stdio => serve_stdio::run(invocation),
+            ServeWhat::Acp => serve_acp::run(invocation),
+            ServeWhat::Mcp { read_only } => serve_mcp::run(invocation, read_only),
+        },
         Command::Start(_) => start_local::run(invocation),
         Command::Stop(_) => stop_local::run(invocation),
         Command::Doctor => doctor::run(invocation),
@@ -157,6 +214,9 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
         CreateWhat::Tests(args) => create_tests::run(invocation, args),
         CreateWhat::Index(args) => create_index::run(invocation, &args),
         CreateWhat::Note(args) => create_note::run(invocation, args),
+        CreateWhat::Checkpoint(args) => checkpoints::create(invocation, &args),
+        CreateWhat::Rule(args) => approval_rules::create(invocation, args),
+        CreateWhat::Server(args) => mcp_servers::create(invocation, args),
         CreateWhat::Token(args) => create_token::run(invocation, args),
         CreateWhat::Backup(args) => create_backup::run(invocation, &args),
         CreateWhat::Budget(args) => create_budget::run(invocation, &args),
@@ -169,6 +229,10 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
 fn list(invocation: &Invocation, what: ListWhat) -> Result<Exit, Error> {
     match what {
         ListWhat::Sessions(args) => list_sessions::run(invocation, &args),
+        ListWhat::Approvals => approvals::list(invocation),
+        ListWhat::Checkpoints => checkpoints::list(invocation),
+        ListWhat::Rules => approval_rules::list(invocation),
+        ListWhat::Servers => mcp_servers::list(invocation),
         ListWhat::Models => list_models::run(invocation),
         ListWhat::Nodes => list_nodes::run(invocation),
         ListWhat::Shards => list_shards::run(invocation),
@@ -194,6 +258,8 @@ fn show(invocation: &Invocation, what: ShowWhat) -> Result<Exit, Error> {
         ShowWhat::Context(args) => show_context::run(invocation, args),
         ShowWhat::Node(args) if args.profile => show_node_profile::run(invocation, args),
         ShowWhat::Node(args) => show_node::run(invocation, args.id),
+        ShowWhat::Checkpoint { checkpoint } => checkpoints::show(invocation, &checkpoint),
+        ShowWhat::Status(turn) => show_status::run(invocation, turn.model.as_deref()),
         ShowWhat::Cluster => show_cluster::run(invocation),
         ShowWhat::Local => show_local::run(invocation),
         ShowWhat::Budget { name } => show_budget::run(invocation, &name),

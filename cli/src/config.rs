@@ -3,8 +3,10 @@
 //! The user file says where the cluster is. The project file travels with a repository that a stranger may have
 //! written, so it can only take away: it never names an endpoint, a token or a directory outside the project.
 
+use crate::chat::settings::ChatSettings;
 use crate::environment::{self, Environment};
 use crate::error::Error;
+use aiex_checkpoints::Retention;
 use aiex_client::{Endpoints, Token};
 use aiex_proto::code::ErrorCode;
 use figment::Figment;
@@ -42,6 +44,13 @@ pub(crate) struct Settings {
     /// Runs commands even where no sandbox works. Off unless set here by name.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) allow_unsandboxed: bool,
+    /// Runs nothing on the word of another terminal: what was approved there is asked again here.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) approve_here: bool,
+    #[serde(skip_serializing)]
+    pub(crate) checkpoints: Retention,
+    #[serde(skip_serializing)]
+    pub(crate) chat: ChatSettings,
 }
 
 /// What the project file may say.

@@ -44,6 +44,8 @@ pub(crate) struct Environment {
     /// `VISUAL` or `EDITOR`: the person's editor, with its arguments.
     pub(crate) editor: Option<OsString>,
     pub(crate) no_color: bool,
+    /// One that cannot move its cursor.
+    pub(crate) is_dumb_terminal: bool,
     pub(crate) stdin_is_terminal: bool,
     pub(crate) stdout_is_terminal: bool,
     pub(crate) stderr_is_terminal: bool,
@@ -75,6 +77,7 @@ impl Environment {
             Some(dir) => cwd.join(dir),
             None => place("XDG_DATA_HOME", ".local/share")?.join("aiex/local"),
         };
+        let is_dumb_terminal = var("TERM").is_some_and(|term| term == "dumb");
         Ok(Self {
             config_dir,
             state_dir,
@@ -91,7 +94,8 @@ impl Environment {
                 .or_else(|| home.as_ref().map(|home| home.join(".mix"))),
             home,
             editor: var("VISUAL").or_else(|| var("EDITOR")),
-            no_color: var("NO_COLOR").is_some() || var("TERM").is_some_and(|term| term == "dumb"),
+            no_color: var("NO_COLOR").is_some() || is_dumb_terminal,
+            is_dumb_terminal,
             stdin_is_terminal: std::io::stdin().is_terminal(),
             stdout_is_terminal: std::io::stdout().is_terminal(),
             stderr_is_terminal: std::io::stderr().is_terminal(),

@@ -58,6 +58,10 @@ impl Error {
                 ErrorCode::PermissionDenied,
                 "check who owns it and its mode",
             ),
+            io::ErrorKind::AlreadyExists => (
+                ErrorCode::Conflict,
+                "choose another name, or remove it first",
+            ),
             io::ErrorKind::ReadOnlyFilesystem => (
                 ErrorCode::PermissionDenied,
                 "the file system is read-only; choose another directory",
@@ -119,5 +123,19 @@ impl From<aiex_client::Error> for Error {
             message: error.message,
             hint: error.hint,
         }
+    }
+}
+
+impl From<aiex_checkpoints::Error> for Error {
+    fn from(error: aiex_checkpoints::Error) -> Self {
+        use aiex_checkpoints::Error as Cause;
+        let code = match &error {
+            Cause::Io { path, source } => return Self::file("use", path, source),
+            Cause::BadTag(_) => return Self::usage(error.to_string(), error.hint()),
+            Cause::NotFound(_) => ErrorCode::NotFound,
+            Cause::TooLarge { .. } => ErrorCode::LimitReached,
+            Cause::Damaged { .. } => ErrorCode::Internal,
+        };
+        Self::refused(code, error.to_string(), error.hint())
     }
 }

@@ -12,8 +12,16 @@ use tokio::sync::watch;
 pub(crate) enum Interrupt {
     /// A signal.
     Terminal(Signals),
-    /// The number of cancels so far.
-    Client(watch::Receiver<u32>),
+    /// What the client wished last.
+    Client(watch::Receiver<StopRequest>),
+}
+
+/// How a client wants a request to end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StopRequest {
+    Cancel,
+    /// Its turn goes on in the cluster.
+    Detach,
 }
 
 /// What listens, from the first wait on: a signal that comes between two waits is heard by the second.
@@ -74,6 +82,11 @@ impl Interrupt {
             // Nobody is left who could ask for it.
             std::future::pending::<()>().await;
         }
+    }
+
+    /// True when the wish that was heard is to leave the turn running.
+    pub(crate) fn detaches(&self) -> bool {
+        matches!(self, Self::Client(wish) if *wish.borrow() == StopRequest::Detach)
     }
 
     /// Ends at once when a stop is wanted: for work that leaves nothing to cancel.

@@ -3,18 +3,20 @@
 use crate::approval::Person;
 use crate::args::Global;
 use crate::config::{Flags, PROJECT_FILE, ProjectSettings, Settings};
-use crate::default_session;
-use crate::environment::Environment;
+use crate::environment::{Environment, now_unix_ms};
 use crate::error::Error;
 use crate::interrupt::Interrupt;
 use crate::local_node::{LocalNode, Renewal};
 use crate::output::{Output, printable};
 use crate::project::Project;
+use crate::project::source_hashes::{self, Tree};
 use crate::project_state::ProjectState;
-use crate::tool_host::ExecutorLocation;
+use crate::tool_host::{ExecutorLocation, Limits};
 use crate::turn::Where;
+use crate::{default_session, mcp_servers};
 use aiex_client::{Backoff, Client, Config, Endpoints, Token};
 use aiex_proto::code::ErrorCode;
+use std::collections::BTreeMap;
 use std::fs;
 use std::future::Future;
 use std::path::Path;
@@ -84,6 +86,36 @@ impl Invocation {
             allow_unsandboxed: settings.allow_unsandboxed,
             search_path: self.environment.search_path.clone(),
             mix_home: self.environment.mix_home.clone(),
+            programs: Vec::new(),
+            checkpoints: None,
+            servers: Vec::new(),
+        }
+    }
+
+    /// The same for tools that change the person's own tree: with checkpoints and MCP servers.
+    pub(crate) fn working_tree(
+        &self,
+        workplace: &Workplace,
+        settings: &Settings,
+    ) -> ExecutorLocation {
+        let is_project = !workplace.project.is_home(&self.environment);
+        ExecutorLocation {
+            checkpoints: is_project.then(|| (self.checkpoints(workplace), settings.checkpoints)),
+            servers: mcp_servers::list(&workplace.state),
+            ..self.tools_place(workplace, settings)
+        }
+    }
+
+    pub(crate) fn checkpoints(&self, workplace: &Workplace) -> aiex_checkpoints::Config {
+        aiex_checkpoints::Config {
+            root: workplace.project.root.clone(),
+            store: workplace.project.state_dir.join("checkpoints"),
+            hidden: self
+                .environment
+                .own_directories()
+                .iter()
+                .flat_map(fs::canonicalize)
+                .collect(),
         }
     }
 
@@ -235,6 +267,44 @@ impl Invocation {
         future: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
         to_end(self.interrupt.or(future))
+    }
+}
+
+impl Workplace {
+    /// What the project's own file forbids.
+    pub(crate) fn limits(&self) -> Limits {
+        Limits {
+            dry_run: false,
+            read_only: self.settings.read_only,
+            denied_tools: self.settings.deny_tools.clone(),
+        }
+    }
+
+    /// The paths of the files that a turn would send.
+    pub(crate) fn source_paths(&self) -> Result<Vec<String>, Error> {
+        let now_ns = now_unix_ms().saturating_mul(1_000_000);
+        let tree = Tree::walk(
+            &self.project.root,
+            &self.settings.exclude,
+            &self.state.hashes(),
+            now_ns,
+        )?;
+        Ok(tree.files.into_iter().map(|file| file.path).collect())
+    }
+
+    /// The texts of the Elixir files among them.
+    pub(crate) fn elixir_sources(&self) -> Result<BTreeMap<String, String>, Error> {
+        let paths = self.source_paths()?.into_iter().filter(|path| {
+            [".ex", ".exs", ".heex"]
+                .iter()
+                .any(|end| path.ends_with(end))
+        });
+        let text = |path: &str| {
+            String::from_utf8(source_hashes::read(&self.project.root.join(path)).ok()?).ok()
+        };
+        Ok(paths
+            .filter_map(|path| text(&path).map(|text| (path, text)))
+            .collect())
     }
 }
 

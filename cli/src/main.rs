@@ -5,22 +5,24 @@
 mod approval;
 mod args;
 mod chat;
+mod code_target;
 mod commands;
 mod config;
+mod default_session;
 mod environment;
 mod error;
 mod exit_code;
+mod hunks;
 mod interrupt;
 mod invocation;
 mod local_node;
+mod mcp_servers;
 mod output;
 mod present;
 mod project;
-
-mod code_target;
-mod default_session;
 mod project_state;
 mod served_commands;
+mod session_calls;
 mod standard_input;
 mod theme;
 mod tool_host;

@@ -1,12 +1,14 @@
 //! Text for people: tables, diffs, verdicts, transcripts. Pure: data in, text out.
 
 pub(crate) mod amounts;
+pub(crate) mod checkpoint_diff;
 pub(crate) mod diff;
 pub(crate) mod failed_call;
 pub(crate) mod flame_graph;
 pub(crate) mod html_escape;
 pub(crate) mod preview;
 pub(crate) mod table;
+pub(crate) mod team_events;
 pub(crate) mod transcript;
 pub(crate) mod unpriced_models;
 pub(crate) mod verification_line;

@@ -91,6 +91,11 @@ impl Project {
         }
     }
 
+    /// The roots of this machine's checkouts of a project, as far as this program was used in them.
+    pub(crate) fn checkouts(environment: &Environment, name: &str) -> Vec<PathBuf> {
+        moved_directories::roots_of(name, &environment.state_dir.join("projects"))
+    }
+
     /// Opens what is remembered of the project, also when it was moved since.
     ///
     /// # Errors

@@ -1,7 +1,9 @@
 //! What this program remembers of one working tree, outside the tree: the last session, file hashes, decisions.
 
 use crate::error::Error;
+use crate::hunks::PartialEdit;
 use crate::project::source_hashes::Hashes;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -29,6 +31,9 @@ pub(crate) struct Decision {
     pub(crate) call_id: String,
     pub(crate) granted: bool,
     pub(crate) reason: String,
+    /// Set when only some hunks were agreed to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) partial: Option<PartialEdit>,
 }
 
 impl ProjectState {
@@ -125,12 +130,26 @@ impl ProjectState {
         append().map_err(|error| Error::file("write", &path, &error))
     }
 
-    fn read<T: for<'de> Deserialize<'de>>(&self, name: &str) -> Option<T> {
+    /// Reads one of its JSON files; a damaged one counts as missing.
+    pub(crate) fn read<T: for<'de> Deserialize<'de>>(&self, name: &str) -> Option<T> {
         let bytes = fs::read(self.dir.join(name)).ok()?;
         serde_json::from_slice(&bytes).ok()
     }
 
-    fn write<T: Serialize>(&self, name: &str, value: &T) -> Result<(), Error> {
+    /// Changes one of its JSON files, while no other process does.
+    pub(crate) fn update<T: Default + Serialize + DeserializeOwned, R>(
+        &self,
+        name: &str,
+        change: impl FnOnce(&mut T) -> Result<R, Error>,
+    ) -> Result<R, Error> {
+        let locked = File::open(&self.dir).and_then(|dir| dir.lock().map(|()| dir));
+        let _lock = locked.map_err(|error| Error::file("lock", &self.dir, &error))?;
+        let mut value = self.read(name).unwrap_or_default();
+        let result = change(&mut value)?;
+        self.write(name, &value).map(|()| result)
+    }
+
+    pub(crate) fn write<T: Serialize>(&self, name: &str, value: &T) -> Result<(), Error> {
         let bytes =
             serde_json::to_vec(value).map_err(|error| Error::internal(error.to_string()))?;
         replace_file(&self.dir.join(name), &bytes)
@@ -223,6 +242,7 @@ mod tests {
             call_id: "c-1".into(),
             granted,
             reason: String::new(),
+            partial: None,
         };
         assert_eq!(state.decision("c-1"), None);
         state.remember_decision(&decide(false)).expect("written");

@@ -9,12 +9,14 @@ use crate::args::{Cli, Global};
 use crate::commands;
 use crate::environment::Environment;
 use crate::error::Error;
+use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::Output;
 use crate::output::served_reply::{Responder, WriteLine};
 pub(crate) use in_flight::{InFlight, REQUESTS_MAX};
 use serde_json::Value;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 
 /// How a client wants to be answered.
 #[derive(Debug, Clone, Copy, Default)]
@@ -56,6 +58,27 @@ impl Requests {
         write: WriteLine,
     ) -> Result<(), Error> {
         let Cli { global, command } = cli;
+        self.start_with(id, global, manner, write, |invocation| {
+            commands::run(invocation, command)
+        })
+    }
+
+    /// The same requests, for another working directory.
+    pub(crate) fn at(&self, cwd: PathBuf) -> Self {
+        let mut moved = self.clone();
+        moved.environment.cwd = cwd;
+        moved
+    }
+
+    /// As [`Requests::start`], for work that is no verb.
+    pub(crate) fn start_with(
+        &self,
+        id: Value,
+        global: Global,
+        manner: Manner,
+        write: WriteLine,
+        run: impl FnOnce(&Invocation) -> Result<Exit, Error> + Send + 'static,
+    ) -> Result<(), Error> {
         let running = self.in_flight.begin(&id)?;
         let global = Global {
             endpoint: global.endpoint.or_else(|| self.global.endpoint.clone()),
@@ -72,7 +95,7 @@ impl Requests {
                 interrupt: running.interrupt(),
                 person: running.person(manner.questions),
             };
-            let ended = catch_unwind(AssertUnwindSafe(|| commands::run(&invocation, command)))
+            let ended = catch_unwind(AssertUnwindSafe(|| run(&invocation)))
                 .unwrap_or_else(|_| Err(Error::internal("the request broke off")));
             let leaving = running.leave();
             let _client_may_be_gone = invocation.output.end(&ended);

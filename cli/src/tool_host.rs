@@ -3,17 +3,23 @@
 //! The thread ends when the host is dropped and its call is done. Whoever leaves earlier says so with
 //! [`ToolHost::cancel`] and waits for the calls that run: their files are then put back, or their outcome is known.
 
+mod checkpointing;
+
 use crate::error::Error;
+use crate::invocation::{Invocation, to_end};
+use crate::mcp_servers::{Connections, PinnedServer};
+use crate::session_calls::request_id;
+use aiex_checkpoints::Retention;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::{
-    Cancellation, Config, Effect, Executor, OutsideDirectory, Policy, SyntaxCheck, SyntaxProblem,
+    Config, Effect, Executor, FileChange, OutsideDirectory, Policy, SyntaxCheck, SyntaxProblem,
     ToolCall, ToolOutcome, ToolStatus, effect_of, needs_approval,
 };
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc as blocking;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
 /// Calls that may wait; the node sends the calls of one model reply together.
 const CALLS_MAX: usize = 256;
@@ -72,16 +78,19 @@ enum HostRequest {
 pub(crate) struct Finished {
     pub(crate) call_id: String,
     pub(crate) outcome: ToolOutcome,
+    /// For the person, not the model.
+    pub(crate) warning: Option<String>,
 }
 
 /// The handle on the thread.
-#[derive(Debug)]
 pub(crate) struct ToolHost {
     calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<Finished>,
     /// Calls that were handed over and did not come back.
     running: usize,
-    cancellation: Cancellation,
+    executor: Arc<Executor>,
+    /// What the running program said last.
+    pub(crate) progress: watch::Receiver<String>,
     pub(crate) capabilities: Capabilities,
 }
 
@@ -96,14 +105,18 @@ pub(crate) struct ExecutorLocation {
     pub(crate) allow_unsandboxed: bool,
     pub(crate) search_path: Option<OsString>,
     pub(crate) mix_home: Option<PathBuf>,
+    /// What may run beside Mix and Elixir.
+    pub(crate) programs: Vec<String>,
+    pub(crate) checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
+    pub(crate) servers: Vec<PinnedServer>,
 }
 
 /// A host whose executor is still probing the machine.
-#[derive(Debug)]
 pub(crate) struct Starting {
+    progress: watch::Receiver<String>,
     calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<Finished>,
-    ready: oneshot::Receiver<Result<(Capabilities, Cancellation), Error>>,
+    ready: oneshot::Receiver<Result<(Capabilities, Arc<Executor>), Error>>,
 }
 
 impl ToolHost {
@@ -115,15 +128,22 @@ impl ToolHost {
         let (calls, queue) = blocking::sync_channel::<HostRequest>(CALLS_MAX);
         let (answers, finished) = mpsc::channel(CALLS_MAX);
         let (tell_ready, ready) = oneshot::channel();
+        let (tell_progress, progress) = watch::channel(String::new());
         let work = move || {
+            let mut servers = Connections::new(place.servers.clone());
+            let checkpoints = place.checkpoints.clone().map(|(config, retention)| {
+                checkpointing::prune_in_background(config.clone(), retention);
+                config
+            });
+            let tell = move |line: &str| drop(tell_progress.send_replace(line.to_owned()));
             let executor = match open(place) {
-                Ok(executor) => executor,
+                Ok(executor) => Arc::new(executor.telling_progress(tell)),
                 Err(error) => {
                     let _nobody_waits = tell_ready.send(Err(error));
                     return;
                 }
             };
-            let known = (capabilities(&executor), executor.cancellation());
+            let known = (capabilities(&executor), Arc::clone(&executor));
             if tell_ready.send(Ok(known)).is_err() {
                 return;
             }
@@ -139,11 +159,17 @@ impl ToolHost {
                         continue;
                     }
                 };
-                let outcome = executor.run(&call);
+                let run = || {
+                    servers
+                        .run(&executor, &call)
+                        .unwrap_or_else(|| executor.run(&call))
+                };
+                let (outcome, warning) = checkpointing::around(checkpoints.as_ref(), &call, run);
                 if answers
                     .blocking_send(Finished {
                         call_id: call.call_id,
                         outcome,
+                        warning,
                     })
                     .is_err()
                 {
@@ -158,6 +184,7 @@ impl ToolHost {
                 Error::internal(format!("the thread for tools does not start: {error}"))
             })?;
         Ok(Starting {
+            progress,
             calls,
             finished,
             ready,
@@ -188,6 +215,45 @@ impl ToolHost {
         answered.await.map_err(|_| thread_ended())
     }
 
+    /// What an edit would make of its files; nothing for other calls.
+    pub(crate) fn preview(&self, call: &ToolCall) -> Vec<FileChange> {
+        self.executor.preview(call).unwrap_or_default()
+    }
+
+    /// Runs a call that belongs to no turn and shows its progress. An interruption waits until it has ended.
+    pub(crate) async fn call(
+        &mut self,
+        invocation: &Invocation,
+        name: &str,
+        arguments: String,
+    ) -> Result<ToolOutcome, Error> {
+        self.run(ToolCall {
+            call_id: request_id(),
+            name: name.to_owned(),
+            arguments,
+        })?;
+        let (mut progress, mut interrupt) = (self.progress.clone(), invocation.interrupt.clone());
+        let finished = loop {
+            tokio::select! {
+                finished = self.finished() => break finished.ok_or_else(thread_ended)?,
+                Ok(()) = progress.changed() => {
+                    let line = progress.borrow().clone();
+                    invocation.output.progress(&line);
+                }
+                () = interrupt.wanted() => {
+                    self.cancel();
+                    self.idle().await;
+                    return Err(Error::Interrupted);
+                }
+            }
+        };
+        invocation.output.rest();
+        if let Some(warning) = &finished.warning {
+            invocation.output.warn(warning);
+        }
+        Ok(finished.outcome)
+    }
+
     /// True while a call has no outcome.
     pub(crate) const fn is_running(&self) -> bool {
         self.running > 0
@@ -200,7 +266,7 @@ impl ToolHost {
 
     /// Has the calls end soon, each with its outcome. The host runs nothing afterwards.
     pub(crate) fn cancel(&self) {
-        self.cancellation.cancel();
+        self.executor.cancellation().cancel();
     }
 
     fn ask(&self, wanted: HostRequest) -> Result<(), Error> {
@@ -226,15 +292,41 @@ impl Starting {
     /// # Errors
     /// When the executor cannot be opened.
     pub(crate) async fn ready(self) -> Result<ToolHost, Error> {
-        let (capabilities, cancellation) = self.ready.await.map_err(|_| thread_ended())??;
+        let (capabilities, executor) = self.ready.await.map_err(|_| thread_ended())??;
         Ok(ToolHost {
             calls: self.calls,
             finished: self.finished,
             running: 0,
-            cancellation,
+            executor,
+            progress: self.progress,
             capabilities,
         })
     }
+}
+
+/// Runs one call in the project, as far as its `.aiex.toml` allows. `programs` may run beside Mix and Elixir.
+pub(crate) fn run_once(
+    invocation: &Invocation,
+    name: &str,
+    arguments: String,
+    programs: &[String],
+) -> Result<ToolOutcome, Error> {
+    let workplace = invocation.workplace()?;
+    if let Some(reason) = workplace.limits().refusal(name) {
+        return Ok(denied(&reason));
+    }
+    let place = invocation.working_tree(&workplace, &invocation.settings(None)?);
+    let starting = ToolHost::start(ExecutorLocation {
+        programs: programs.to_vec(),
+        ..place
+    })?;
+    to_end(async {
+        starting
+            .ready()
+            .await?
+            .call(invocation, name, arguments)
+            .await
+    })
 }
 
 fn thread_ended() -> Error {
@@ -261,7 +353,7 @@ impl SyntaxCheck for ElixirSyntax {
     }
 }
 
-fn open(place: ExecutorLocation) -> Result<Executor, Error> {
+pub(crate) fn open(place: ExecutorLocation) -> Result<Executor, Error> {
     let outside = place
         .read_outside
         .into_iter()
@@ -276,6 +368,7 @@ fn open(place: ExecutorLocation) -> Result<Executor, Error> {
         policy: Policy {
             outside,
             hidden: place.own_directories,
+            programs: place.programs,
             allow_unsandboxed: place.allow_unsandboxed,
             ..Policy::default()
         },

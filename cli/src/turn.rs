@@ -4,6 +4,7 @@
 //! asked for, and a lost node is followed to wherever the session goes on.
 
 mod driver;
+mod follower;
 mod interrupted_calls;
 #[cfg(test)]
 mod tests;
@@ -16,23 +17,27 @@ use crate::args::ChangeOptions;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Route, Workplace, to_end};
+use crate::output::printable;
 use crate::project_state::ProjectState;
 use crate::tool_host::{Limits, Starting, ToolHost};
+use crate::{mcp_servers, session_calls};
 use aiex_client::{Client, OpenSession, SessionStream, event_of};
-use aiex_contract::Task;
+use aiex_contract::{SessionChange, Task};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
     ArchiveSessionRequest, CreateSessionRequest, Executor, GetSessionRequest, Prompt,
     SessionDetail, SessionSummary,
 };
 use driver::Driver;
+pub(crate) use follower::follow;
 use interrupted_calls::EarlierCalls;
 use std::collections::BTreeSet;
-pub(crate) use turn_state::{Follow, Progress};
+pub(crate) use turn_state::ToolUse;
+use turn_state::{Follow, Progress};
 pub(crate) use upload_sources::send_sources;
 use uuid::Uuid;
 use view::View;
-pub(crate) use view::{activity, step};
+pub(crate) use view::{activity, step, tool_line};
 
 /// Which session a turn runs in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,6 +65,7 @@ struct PreparedTurn<'a, Tools> {
     model: String,
     reconnect_deadline_ms: Option<u64>,
     yes: bool,
+    approve_here: bool,
 }
 
 /// Runs a turn and returns how it ended.
@@ -192,17 +198,17 @@ fn prepare<'a>(
     }
     let settings = invocation.settings(model)?;
     // The executor probes the sandbox on its own thread while the node is found.
-    let tools = ToolHost::start(invocation.tools_place(&workplace, &settings))?;
+    let tools = ToolHost::start(invocation.working_tree(&workplace, &settings))?;
     let limits = Limits {
         dry_run: change.dry_run,
-        read_only: workplace.settings.read_only,
-        denied_tools: workplace.settings.deny_tools.clone(),
+        ..workplace.limits()
     };
     Ok(PreparedTurn {
         route: invocation.route(&settings)?,
         model: settings.model.clone().unwrap_or_default(),
         reconnect_deadline_ms: settings.reconnect_deadline_ms,
         yes: change.yes,
+        approve_here: settings.approve_here,
         invocation,
         workplace,
         tools,
@@ -223,6 +229,7 @@ impl<'a> PreparedTurn<'a, Starting> {
             model: self.model,
             reconnect_deadline_ms: self.reconnect_deadline_ms,
             yes: self.yes,
+            approve_here: self.approve_here,
         })
     }
 }
@@ -265,6 +272,20 @@ impl<Tools> PreparedTurn<'_, Tools> {
             }
         };
         self.workplace.state.remember_session(&summary.session_id)?;
+        if let (Task::Ask { .. }, Some(tools)) =
+            (&order.task, mcp_servers::offer(&self.workplace.state))
+            && let Err(error) = session_calls::update(
+                client,
+                &summary.session_id,
+                &SessionChange::OfferTools { tools },
+            )
+            .await
+        {
+            self.invocation.output.warn(&printable(&format!(
+                "the tools of MCP servers are not offered: {error}; {}",
+                error.hint()
+            )));
+        }
         Ok((summary, earlier))
     }
 }
@@ -306,6 +327,9 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             root: self.workplace.project.root.clone(),
             local: self.route.local,
             limits: self.limits,
+            approve_here: self.approve_here,
+            answers_in_doubt: 0,
+            is_leaving: false,
             interrupt: self.invocation.interrupt.clone(),
             answered: BTreeSet::new(),
             recorded: BTreeSet::new(),
@@ -318,7 +342,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
     }
 }
 
-fn check_project(summary: &SessionSummary, workplace: &Workplace) -> Result<(), Error> {
+pub(crate) fn check_project(summary: &SessionSummary, workplace: &Workplace) -> Result<(), Error> {
     if summary.project.is_empty() || workplace.project.is_called(&summary.project) {
         return Ok(());
     }

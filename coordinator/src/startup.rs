@@ -32,7 +32,7 @@ use crate::{
 const FOUNDER: NodeId = NodeId(1);
 /// The newest kind of entry and request that this program knows. Raised by the first change of a release
 /// that older ones cannot read, and never by two: the next release must get into a cluster of this one.
-pub const FEATURE_LEVEL: u32 = 2;
+pub const FEATURE_LEVEL: u32 = 3;
 /// Longest that a founder waits for the groups that it has just made.
 const FOUND_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest wait for the connections of a node that had no cluster.

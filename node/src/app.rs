@@ -81,7 +81,7 @@ impl App {
         let (ours, known, now) = (gateway.clone(), workspaces.clone(), clock.clone());
         let kept = Arc::clone(&store);
         let dependencies = Dependencies::new(config.agent, kept, ours, known, now)?;
-        let agent = Agent::new(dependencies.naming_shards(shard_of(&handle)));
+        let agent = Agent::new(in_cluster(dependencies, &handle));
         let tokens = Arc::new(TokenDirectory::new(handle.clone(), clock));
         let awaits_copies =
             config.cluster.founder.is_some() && handle.table().awaits_copies(handle.node_id());
@@ -238,9 +238,14 @@ fn client_tls(config: &NodeConfig) -> Result<Option<ClientTls>, aiex_api::Error>
         .transpose()
 }
 
-fn shard_of(handle: &Handle) -> aiex_agent::ShardOf {
-    let handle = handle.clone();
-    Arc::new(move |session| u32::from(handle.shard_of(session.as_bytes()).0))
+/// Tells the agent what it needs to know of the cluster.
+fn in_cluster(dependencies: Dependencies, handle: &Handle) -> Dependencies {
+    let (shards, cluster) = (handle.clone(), handle.clone());
+    dependencies
+        .naming_shards(Arc::new(move |session| {
+            u32::from(shards.shard_of(session.as_bytes()).0)
+        }))
+        .at_feature_level(move || cluster.table().feature_level)
 }
 
 async fn start_coordinator(

@@ -30,7 +30,8 @@ use aiex_proto::v1::{
     ClusterKeyReply, GetTemplateRequest, InspectNodeReply, InspectNodeRequest, KeyInfo,
     ListKeysReply, ListKeysRequest, ListTemplatesReply, ListTemplatesRequest, RemoveKeyReply,
     RemoveKeyRequest, RotateClusterKeyReply, RotateClusterKeyRequest, SetKeyRequest,
-    SetTemplateRequest, ShowClusterKeyRequest, TemplateInfo,
+    SetTemplateRequest, ShowClusterKeyRequest, TemplateInfo, UpdateSessionReply,
+    UpdateSessionRequest,
 };
 use bytes::Bytes;
 use futures_util::stream::FuturesUnordered;
@@ -283,6 +284,8 @@ unary! {
     idempotent SessionsClient.fork(ForkSessionRequest) -> SessionSummary;
     /// Puts a session away; it can still be read.
     idempotent SessionsClient.archive(ArchiveSessionRequest) -> SessionSummary;
+    /// Renames, shares or steers a session, or answers an approval.
+    idempotent SessionsClient.update(UpdateSessionRequest) -> UpdateSessionReply;
     /// Leaves a remark in a session; a retry carries the same `request_id`.
     idempotent SessionsClient.add_note(AddNoteRequest) -> AddNoteReply;
     /// Itemises what the next model call would contain.

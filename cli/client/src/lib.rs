@@ -11,6 +11,7 @@ mod error;
 mod recorded_event;
 mod retry;
 mod session_stream;
+mod stream_item;
 #[cfg(test)]
 mod tests;
 
@@ -20,4 +21,5 @@ pub use endpoints::{ENDPOINTS_MAX, Endpoints};
 pub use error::Error;
 pub use recorded_event::{event_of, payload_of};
 pub use retry::Backoff;
-pub use session_stream::{OpenSession, SessionStream, StreamItem};
+pub use session_stream::{OpenSession, SessionStream};
+pub use stream_item::{StreamItem, StreamUpdate};

@@ -11,14 +11,14 @@ mod tests;
 
 use crate::client::service;
 use crate::retry::Backoff;
-use crate::{Client, Error, payload_of};
+use crate::{Client, Error, StreamItem, StreamUpdate, payload_of};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::client_frame::Frame as ClientSays;
 use aiex_proto::v1::server_frame::Frame as ServerSays;
 use aiex_proto::v1::sessions_client::SessionsClient;
 use aiex_proto::v1::{
-    ApprovalAnswer, ApprovalRequest, CancelTurn, ClientFrame, Delta, Executor, Open, Prompt,
-    ServerFrame, SessionEvent, ToolCall, ToolResult,
+    ApprovalAnswer, CancelTurn, ClientFrame, Executor, Open, Prompt, ServerFrame, SessionEvent,
+    ToolResult,
 };
 use pending::Pending;
 use serde_json::Value;
@@ -64,36 +64,6 @@ impl OpenSession {
     }
 }
 
-/// What a session says, each event once and in order.
-#[derive(Debug, Clone, PartialEq)]
-pub enum StreamItem {
-    /// Attached, for the first time or again.
-    Attached {
-        node_id: String,
-        shard: u32,
-        head_seq: u64,
-        again: bool,
-    },
-    /// A committed event.
-    Event(SessionEvent),
-    /// Uncommitted text of the answer being written.
-    Delta(Delta),
-    /// A call to run; answered with [`SessionStream::tool_result`].
-    ToolCall(ToolCall),
-    /// A question for a person; answered with [`SessionStream::answer_approval`].
-    ApprovalRequest(ApprovalRequest),
-    /// Everything committed before the attach was handed over.
-    CaughtUp { seq: u64 },
-    /// The partial answer shown so far is void.
-    AnswerRestarted { turn: u32 },
-    /// The link is down; the next attempt follows. Comes once per attempt.
-    Reconnecting {
-        attempt: u32,
-        waited_ms: u64,
-        reason: String,
-    },
-}
-
 /// One attached client. See the module's text for what it promises.
 #[derive(Debug)]
 pub struct SessionStream {
@@ -105,6 +75,7 @@ pub struct SessionStream {
     parsed: Option<(u64, Value)>,
     ready: VecDeque<StreamItem>,
     attached_before: bool,
+    presence: bool,
     gaps: u32,
 }
 
@@ -130,7 +101,20 @@ impl SessionStream {
     /// # Errors
     /// What the cluster refused, or `Unavailable` when the deadline passed.
     pub async fn open(client: &Client, open: OpenSession) -> Result<Self, Error> {
+        Self::start(client, open, false).await
+    }
+
+    /// Attaches, and has [`SessionStream::next_update`] tell who else is.
+    ///
+    /// # Errors
+    /// As [`SessionStream::open`].
+    pub async fn open_with_presence(client: &Client, open: OpenSession) -> Result<Self, Error> {
+        Self::start(client, open, true).await
+    }
+
+    async fn start(client: &Client, open: OpenSession, presence: bool) -> Result<Self, Error> {
         let mut stream = Self {
+            presence,
             client: client.clone(),
             pending: Pending::new(),
             parsed: None,
@@ -163,11 +147,26 @@ impl SessionStream {
     /// `Unavailable` when the session stayed unreachable beyond the deadline.
     pub async fn next(&mut self) -> Result<StreamItem, Error> {
         loop {
-            if let Some(item) = self.ready.pop_front() {
+            if let StreamUpdate::Item(item) = self.next_update().await? {
                 return Ok(item);
+            }
+        }
+    }
+
+    /// As [`SessionStream::next`], with presence.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn next_update(&mut self) -> Result<StreamUpdate, Error> {
+        loop {
+            if let Some(item) = self.ready.pop_front() {
+                return Ok(StreamUpdate::Item(item));
             }
             match &mut self.link {
                 StreamState::Up { incoming, .. } => match incoming.message().await {
+                    Ok(Some(ServerFrame {
+                        frame: Some(ServerSays::Presence(presence)),
+                    })) => return Ok(StreamUpdate::Presence(presence)),
                     Ok(Some(frame)) => self.receive(frame)?,
                     Ok(None) => self.lose("the node closed the stream".to_owned()).await,
                     Err(status) => {
@@ -188,12 +187,12 @@ impl SessionStream {
                         self.reattach().await?;
                     } else {
                         *announced = true;
-                        return Ok(StreamItem::Reconnecting {
+                        return Ok(StreamUpdate::Item(StreamItem::Reconnecting {
                             attempt: backoff.attempts() + 1,
                             waited_ms: u64::try_from(since.elapsed().as_millis())
                                 .unwrap_or(u64::MAX),
                             reason: reason.clone(),
-                        });
+                        }));
                     }
                 }
             }
@@ -255,7 +254,7 @@ impl SessionStream {
             return Ok(());
         };
         match frame {
-            ServerSays::Opened(_) => {}
+            ServerSays::Opened(_) | ServerSays::Presence(_) => {}
             ServerSays::Event(event) => self.receive_event(event)?,
             ServerSays::Delta(delta) => self.ready.push_back(StreamItem::Delta(delta)),
             ServerSays::ToolCall(call) => match self.pending.tool_asked(&call.call_id) {
@@ -400,6 +399,7 @@ impl SessionStream {
             session_id: self.open.session_id.clone(),
             last_seq: self.open.last_seq,
             executor: self.open.executor.clone(),
+            presence: self.presence,
         };
         let first = ClientFrame {
             frame: Some(ClientSays::Open(open)),

@@ -125,7 +125,6 @@ pub(crate) enum UsageBy {
     Model,
 }
 
-/// Remove a budget, or a person from their team
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Remove {
@@ -135,6 +134,16 @@ pub(crate) struct Remove {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RemoveWhat {
+    /// Take an MCP server's tools away from the agent
+    Server {
+        /// Its name, as shown by 'aiex list servers'
+        name: String,
+    },
+    /// Take a tag off its checkpoint
+    Tag {
+        /// The tag
+        name: String,
+    },
     /// Remove a budget, so that nothing is limited by it any more
     Budget {
         /// Its name, as shown by 'aiex list budgets'
@@ -149,7 +158,6 @@ pub(crate) enum RemoveWhat {
     },
 }
 
-/// Free what a dead node holds
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Release {

@@ -7,7 +7,6 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::Shell;
 use std::path::PathBuf;
 
-/// Explain code
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Explain {
@@ -38,7 +37,6 @@ pub(crate) struct ExplainCode {
     pub(crate) turn: TurnOptions,
 }
 
-/// Analyze code on this machine
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Analyze {
@@ -103,7 +101,6 @@ pub(crate) struct AnalyzeTests {
     pub(crate) coverage: bool,
 }
 
-/// List what the cluster has
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct List {
@@ -114,6 +111,14 @@ pub(crate) struct List {
 #[derive(Debug, Subcommand)]
 pub(crate) enum ListWhat {
     Sessions(ListSessions),
+    /// List the calls that wait for your word, in any session
+    Approvals,
+    /// List the checkpoints of this project
+    Checkpoints,
+    /// List what runs in this project without a question
+    Rules,
+    /// List the MCP servers of this project
+    Servers,
     /// List the models that can be asked
     Models,
     /// List the nodes of the cluster
@@ -138,7 +143,6 @@ pub(crate) enum ListWhat {
     Templates,
 }
 
-/// Show one thing in full
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Show {
@@ -150,6 +154,13 @@ pub(crate) struct Show {
 pub(crate) enum ShowWhat {
     Session(ShowSession),
     Context(ShowContext),
+    /// Show what the step of a checkpoint changed
+    Checkpoint {
+        /// Number or tag
+        checkpoint: String,
+    },
+    /// Show your model, the tightest budget, the cluster's lag, and how many approvals wait for you
+    Status(TurnOptions),
     Node(ShowNode),
     /// Show how the cluster is doing, and why
     ///
@@ -185,7 +196,6 @@ pub(crate) struct ShowContext {
     pub(crate) turn: TurnOptions,
 }
 
-/// Take a right away
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Revoke {
@@ -195,6 +205,11 @@ pub(crate) struct Revoke {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RevokeWhat {
+    /// Be asked about a command again
+    Rule {
+        /// Its id, as shown by 'aiex list rules'
+        id: String,
+    },
     /// Make a token useless at once
     Token {
         /// Id of the token, as shown by 'aiex list tokens'
@@ -209,7 +224,6 @@ pub(crate) enum RevokeWhat {
     },
 }
 
-/// Make a node hand its work over, before it is stopped or upgraded
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Drain {
@@ -240,7 +254,6 @@ pub(crate) struct DrainNode {
     pub(crate) off: bool,
 }
 
-/// Take a node out of the cluster for good
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Decommission {
@@ -270,7 +283,6 @@ pub(crate) struct DecommissionNode {
     pub(crate) wait: bool,
 }
 
-/// Change what holds for all nodes
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Set {
@@ -312,7 +324,6 @@ pub(crate) enum Switch {
     Off,
 }
 
-/// Serve another program
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Serve {
@@ -330,9 +341,16 @@ pub(crate) enum ServeWhat {
 Examples:
   echo '{\"id\":1,\"method\":\"explain_code\",\"params\":{\"target\":\"Shop.Cart\"}}' | aiex serve stdio")]
     Stdio,
+    /// Be the agent of an editor, by the Agent Client Protocol
+    Acp,
+    /// Offer this project's code graph and verified edits to another agent, by the Model Context Protocol
+    Mcp {
+        /// Offer no tool that changes files or runs code
+        #[arg(long)]
+        read_only: bool,
+    },
 }
 
-/// `start local`, `stop local`.
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Local {
@@ -346,7 +364,6 @@ pub(crate) enum LocalWhat {
     Local,
 }
 
-/// Print a completion script for a shell
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:

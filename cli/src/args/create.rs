@@ -1,11 +1,13 @@
 //! `aiex create …`
 
-use super::{ChangeOptions, CreateBudget, CreateKey, CreatePrice, CreateTeam, TurnOptions};
+use super::{
+    ChangeOptions, CreateBudget, CreateCheckpoint, CreateKey, CreatePrice, CreateRule,
+    CreateServer, CreateTeam, TurnOptions,
+};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use std::fmt;
 use std::path::PathBuf;
 
-/// Create a project, a module, tests, an index, a note, a token, a budget, a price, a team, a provider's key or a backup
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Create {
@@ -20,6 +22,9 @@ pub(crate) enum CreateWhat {
     Tests(CreateTests),
     Index(CreateIndex),
     Note(CreateNote),
+    Checkpoint(CreateCheckpoint),
+    Rule(CreateRule),
+    Server(CreateServer),
     Token(CreateToken),
     Budget(CreateBudget),
     Price(CreatePrice),
@@ -213,7 +218,7 @@ pub(crate) struct CreateToken {
 }
 
 /// Reads `90m`, `12h` or `30d` as milliseconds.
-fn lifetime_ms(text: &str) -> Result<u64, String> {
+pub(super) fn lifetime_ms(text: &str) -> Result<u64, String> {
     let unit = text.chars().last().unwrap_or(' ');
     let factor_ms = match unit {
         's' => 1_000,

@@ -1,6 +1,9 @@
 //! Options of every verb that do nothing for the one that was typed: told, so that nobody counts on them.
 
-use super::{ArchiveWhat, Cli, Command, CreateWhat, ExportWhat, ForkWhat, ResumeWhat, ShowWhat};
+use super::{
+    ArchiveWhat, AttachWhat, Cli, Command, CompareWhat, CreateWhat, ExportWhat, ForkWhat, ListWhat,
+    ResumeWhat, RewindWhat, ShareWhat, ShowWhat,
+};
 
 impl Cli {
     /// What was given and has no effect, in sentences.
@@ -35,11 +38,40 @@ impl Command {
             | Self::Complete(_)
             | Self::Version { check: false }
             | Self::Review(_)
+            | Self::Restore(_)
+            | Self::Tag(_)
+            | Self::Replay(_)
+            | Self::Compare(CompareWhat::Checkpoint { .. })
             | Self::Man(_) => false,
-            Self::Create(args) => !matches!(args.what, CreateWhat::Project(_)),
-            Self::Show(args) => !matches!(args.what, ShowWhat::Local),
+            Self::Create(args) => !matches!(
+                args.what,
+                CreateWhat::Project(_)
+                    | CreateWhat::Checkpoint(_)
+                    | CreateWhat::Rule(_)
+                    | CreateWhat::Server(_)
+            ),
+            Self::List(args) => !matches!(
+                args.what,
+                ListWhat::Checkpoints | ListWhat::Rules | ListWhat::Servers
+            ),
+            Self::Show(args) => !matches!(args.what, ShowWhat::Local | ShowWhat::Checkpoint { .. }),
             _ => true,
         }
+    }
+
+    /// True when it would change the project's last session, for want of a named one.
+    pub(crate) fn changes_default_session(&self) -> bool {
+        let changes = matches!(
+            self,
+            Self::Share(_)
+                | Self::Rename(_)
+                | Self::Steer(_)
+                | Self::Cancel(_)
+                | Self::Request(_)
+                | Self::Rewind(_)
+                | Self::Archive(_)
+        );
+        changes && self.session_argument().is_none()
     }
 
     fn has_session(&self) -> bool {
@@ -50,6 +82,17 @@ impl Command {
             | Self::Refactor(_)
             | Self::Update(_)
             | Self::Undo(_)
+            | Self::Compare(CompareWhat::Session { .. })
+            | Self::Run(_)
+            | Self::Rewind(_)
+            | Self::Attach(_)
+            | Self::Share(_)
+            | Self::Steer(_)
+            | Self::Cancel(_)
+            | Self::Approve(_)
+            | Self::Deny(_)
+            | Self::Request(_)
+            | Self::Rename(_)
             | Self::Resume(_)
             | Self::Fork(_)
             | Self::Export(_)
@@ -67,6 +110,9 @@ impl Command {
     /// The session that is named without an option.
     fn session_argument(&self) -> Option<&str> {
         let session = match self {
+            Self::Attach(AttachWhat::Session(args)) => &args.session,
+            Self::Share(ShareWhat::Session(args)) => &args.session,
+            Self::Rewind(RewindWhat::Session(args)) => &args.session,
             Self::Resume(args) => match &args.what {
                 ResumeWhat::Session(args) => &args.session,
             },
@@ -75,6 +121,7 @@ impl Command {
             },
             Self::Export(args) => match &args.what {
                 ExportWhat::Session(args) => &args.session,
+                ExportWhat::Checkpoint { .. } => return None,
             },
             Self::Archive(args) => match &args.what {
                 ArchiveWhat::Session(session) => session,

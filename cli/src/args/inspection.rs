@@ -24,7 +24,6 @@ pub(crate) struct ShowNode {
     pub(crate) output: Option<PathBuf>,
 }
 
-/// Collect what a bug report needs
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct BugReport {

@@ -18,7 +18,6 @@ pub(crate) struct CreateKey {
     pub(crate) name: String,
 }
 
-/// Replace the key that everything in the cluster is sealed with
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Rotate {

@@ -5,7 +5,6 @@ use aiex_contract::{Operands, Refactoring};
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand, ValueEnum, ValueHint};
 
-/// Change code without changing what it does
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Refactor {

@@ -14,8 +14,7 @@ pub(crate) struct SessionId {
 
 /// Declares a verb whose only noun is `session`.
 macro_rules! session_verb {
-    ($(#[$doc:meta])* $verb:ident { $noun:ident }) => {
-        $(#[$doc])*
+    ($verb:ident { $noun:ident }) => {
         #[derive(Debug, Args)]
         #[command(arg_required_else_help = true)]
         pub(crate) struct $verb {
@@ -26,23 +25,18 @@ macro_rules! session_verb {
 }
 
 session_verb! {
-    /// Go on with a session, from any machine
     Resume { ResumeWhat }
 }
 session_verb! {
-    /// Make a new session from a point of another
     Fork { ForkWhat }
 }
 session_verb! {
-    /// Write a session to a file
     Export { ExportWhat }
 }
 session_verb! {
-    /// Read a session from a file
     Import { ImportWhat }
 }
 session_verb! {
-    /// Put something away
     Archive { ArchiveWhat }
 }
 
@@ -95,6 +89,14 @@ pub(crate) struct ForkSession {
 pub(crate) enum ExportWhat {
     /// Write all events as NDJSON
     Session(ExportSession),
+    /// Write the files of a checkpoint into a new directory
+    Checkpoint {
+        /// Number or tag
+        checkpoint: String,
+        /// Directory to make
+        #[arg(long, short, value_name = "DIR", value_hint = ValueHint::DirPath)]
+        output: PathBuf,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -128,6 +130,9 @@ pub(crate) enum ArchiveWhat {
 /// List the sessions of this project
 #[derive(Debug, Args)]
 pub(crate) struct ListSessions {
+    /// Only those with all of these words in their title, last request, owner or project
+    #[arg(value_name = "WORD")]
+    pub(crate) search: Vec<String>,
     /// Sessions of every project
     #[arg(long)]
     pub(crate) everywhere: bool,

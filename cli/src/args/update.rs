@@ -3,7 +3,6 @@
 use super::ChangeOptions;
 use clap::{Args, Subcommand, ValueHint};
 
-/// Update recorded tests after a change of the code
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Update {
@@ -37,7 +36,6 @@ pub(crate) struct UpdateTests {
     pub(crate) change: ChangeOptions,
 }
 
-/// Review the tests of a file
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct Review {

@@ -1,246 +1,324 @@
-//! What was said and done in a session, as blocks on a screen. Fed with the lines that verbs give their clients, so that what
-//! is stored, what is written right now and what another person does look the same.
+//! What was said and done in a session, as blocks. Only those on the screen are laid out, so its length costs nothing.
 
-use super::{markdown, styled};
+use super::blocks::{ChatBlock, LayoutOptions};
+use super::markdown;
+use crate::hunks::hunks;
 use crate::output::printable;
+use crate::present::{team_events, transcript};
 use crate::theme::Theme;
-use crate::turn::{Follow, Progress, activity, step};
-use aiex_contract::{Event, TurnEnd, text_of};
-use ratatui::style::{Color, Modifier, Style};
-use ratatui::text::{Line, Span};
-use serde_json::Value;
-use std::collections::HashSet;
+use crate::turn::{ToolUse, activity, step};
+use aiex_contract::{ErrorCode, Event, FileChange, TurnEnd, text_of};
+use ratatui::text::Line;
+use std::collections::HashMap;
 
-/// Lines of one step that are shown while details are hidden.
-const FOLDED_LINES: usize = 20;
+/// Colours are taken out when the screen is drawn.
+const THEME: Theme = Theme { enabled: true };
+/// Blocks whose lines are kept for the next picture.
+const LAID_OUT_MAX: usize = 200;
 
-#[derive(Debug, Clone, PartialEq)]
-enum ChatBlock {
-    Asked(String),
-    Answer(String),
-    /// Text for people with the colours of a theme.
-    Told(String),
-}
-
-/// A block with its lines for one width.
-#[derive(Debug)]
-struct RenderedBlock {
-    block: ChatBlock,
-    lines: Vec<Line<'static>>,
-    /// Width and fold that the lines were made for.
-    made_for: Option<(usize, bool)>,
-}
-
-/// The blocks so far. An answer that is being written is the last one.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Conversation {
-    shown: Vec<RenderedBlock>,
-    progress: Progress,
-    previewed: HashSet<String>,
-    /// True while the last block grows.
-    is_writing: bool,
-    /// The question that was typed here and has not come back as an event.
-    pending: Option<String>,
-    theme: Theme,
+    blocks: Vec<ChatBlock>,
+    /// So many of the last blocks are an answer that is not committed yet.
+    unfinished: usize,
+    laid_out: HashMap<usize, Vec<Line<'static>>>,
+    laid_out_for: Option<(LayoutOptions, String)>,
+    /// The block at the lower edge, and how many of its lines lie above that; none while the end is followed.
+    anchor: Option<(usize, isize)>,
+    /// Lines to move up by in the next picture.
+    to_scroll: isize,
+    /// Blocks that the plain mode has printed.
+    printed: usize,
+    calls: HashMap<String, ToolUse>,
+    last_seq: u64,
+    last_started: u32,
+    last_finished: u32,
+    /// True when what starts the next turn was typed here, and is shown already.
+    is_typed: bool,
+    /// Numbers and headlines.
+    pub(super) turns: Vec<(u32, String)>,
+    pub(super) prompt_tokens: u64,
+    pub(super) you: String,
     /// What goes on right now.
     pub(super) activity: String,
 }
 
 impl Conversation {
-    pub(super) fn new(theme: Theme) -> Self {
-        Self {
-            shown: Vec::new(),
-            progress: Progress::new(Follow::Latest),
-            previewed: HashSet::new(),
-            is_writing: false,
-            pending: None,
-            theme,
-            activity: String::new(),
-        }
+    pub(super) const fn is_running(&self) -> bool {
+        self.last_started > self.last_finished
+    }
+
+    pub(super) fn has_call(&self, call_id: &str) -> bool {
+        self.calls.contains_key(call_id)
+    }
+
+    /// Learns of a turn from somewhere else than its first event.
+    pub(super) fn knows_of(&mut self, turn: u32) {
+        self.last_started = self.last_started.max(turn);
+    }
+
+    /// The request of a turn is over; its last events may still be on their way.
+    pub(super) fn request_ended(&mut self, turn: Option<u32>) {
+        self.is_typed &= turn.is_some_and(|turn| turn > self.last_started);
+        self.knows_of(turn.unwrap_or_default());
+    }
+
+    /// No more events will come.
+    pub(super) const fn lost(&mut self) {
+        self.last_started = self.last_finished;
+    }
+
+    pub(super) const fn forget_session(&mut self) {
+        (self.last_seq, self.last_started, self.last_finished) = (0, 0, 0);
     }
 
     /// Shows what a person typed, before the cluster has heard of it.
-    pub(super) fn asked(&mut self, text: &str) {
-        self.add(ChatBlock::Asked(text.to_owned()));
-        self.pending = Some(text.to_owned());
+    pub(super) fn typed(&mut self, text: &str, starts_turn: bool) {
+        self.add(ChatBlock::Asked {
+            text: text.to_owned(),
+            by: String::new(),
+        });
+        self.is_typed |= starts_turn;
     }
 
-    /// Shows text for people, in the colours of a theme.
     pub(super) fn told(&mut self, text: &str) {
         if !text.trim().is_empty() {
             self.add(ChatBlock::Told(text.trim_end().to_owned()));
         }
     }
 
-    pub(super) fn failed(&mut self, error: &Value) {
-        let part = |name: &str| printable(error[name].as_str().unwrap_or_default()).into_owned();
-        let label = self.theme.bad(&format!("error[{}]", part("code")));
-        let mut text = format!("{label}: {}", part("message"));
-        if !part("hint").is_empty() {
-            text.push_str(&format!("\n{}: {}", self.theme.place("hint"), part("hint")));
+    pub(super) fn explained(&mut self, text: &str) {
+        self.add(ChatBlock::Help(text.to_owned()));
+    }
+
+    pub(super) fn failed(&mut self, code: &str, message: &str, hint: &str) {
+        let mut text = format!(
+            "{}: {}",
+            THEME.bad(&format!("error[{}]", printable(code))),
+            printable(message)
+        );
+        if !hint.is_empty() {
+            text += &format!("\n{}: {}", THEME.place("hint"), printable(hint));
         }
         self.told(&text);
     }
 
-    /// Remembers that the change of a call was shown when it was approved.
-    pub(super) fn previewed(&mut self, call_id: &str, preview: &str) {
-        self.previewed.insert(call_id.to_owned());
-        self.told(preview);
+    pub(super) fn doing(&mut self, text: &str) {
+        if let Some(line) = text.trim().lines().next_back() {
+            line.trim().clone_into(&mut self.activity);
+        }
     }
 
     /// Shows a piece of an answer that is not committed yet.
     pub(super) fn write(&mut self, text: &str) {
-        if !self.is_writing {
-            self.add(ChatBlock::Answer(String::new()));
-            self.is_writing = true;
-        }
-        if let Some(last) = self.shown.last_mut()
-            && let ChatBlock::Answer(answer) = &mut last.block
+        let mut open = String::new();
+        if self.unfinished > 0
+            && let Some(ChatBlock::Answer(last)) = self.blocks.pop()
         {
-            answer.push_str(text);
-            last.made_for = None;
+            (open, self.unfinished) = (last, self.unfinished - 1);
         }
+        self.laid_out.remove(&self.blocks.len());
+        let pieces = markdown::pieces(open + text, text.contains('\n'));
+        self.unfinished += pieces.len();
+        self.blocks
+            .extend(pieces.into_iter().map(ChatBlock::Answer));
     }
 
-    /// Takes an answer back that was lost with its node.
+    /// Takes back what is not committed.
     pub(super) fn restart_answer(&mut self) {
-        if std::mem::take(&mut self.is_writing) {
-            self.shown.pop();
-        }
+        let kept = self.blocks.len() - std::mem::take(&mut self.unfinished);
+        self.blocks.truncate(kept);
+        self.laid_out.retain(|place, _| *place < kept);
     }
 
-    /// Shows a committed event.
-    pub(super) fn event(&mut self, event: &Event) {
-        self.progress.apply(event);
-        if let Some(now) = activity(event) {
-            self.activity = now;
+    /// Shows a committed event, once.
+    pub(super) fn event(&mut self, seq: u64, actor: &str, event: Event) {
+        if seq <= self.last_seq {
+            return;
         }
+        if std::mem::replace(&mut self.last_seq, seq) == 0 && seq > 1 {
+            self.told(&THEME.faint(&format!("{} earlier events: /history shows them", seq - 1)));
+        }
+        self.doing(&activity(&event).unwrap_or_default());
         match event {
-            Event::TurnStarted { task, .. } => {
-                let asked = task.asked();
-                if self.pending.take().is_none() {
-                    self.add(ChatBlock::Asked(asked));
+            Event::TurnStarted { turn, task, .. } => {
+                self.knows_of(turn);
+                self.turns.push((turn, task.headline()));
+                if !std::mem::take(&mut self.is_typed) {
+                    self.add(ChatBlock::Asked {
+                        text: task.asked(),
+                        by: team_events::name(actor),
+                    });
                 }
             }
+            Event::ModelCallIntended { prompt_tokens, .. } => self.prompt_tokens = prompt_tokens,
             Event::ModelReplied { content, .. } => {
                 self.restart_answer();
-                let text = text_of(content);
-                if !text.trim().is_empty() {
-                    self.add(ChatBlock::Answer(text));
-                }
+                let pieces = markdown::pieces(text_of(&content), true).into_iter();
+                self.blocks.extend(
+                    pieces
+                        .filter(|piece| !piece.trim().is_empty())
+                        .map(ChatBlock::Answer),
+                );
             }
-            Event::NoteAdded { text, .. } => {
-                let text = format!("{} {}", self.theme.faint("note:"), printable(text));
-                self.told(&text);
-            }
-            Event::TurnFinished { end, .. } => self.ended(end),
-            other => {
-                if let Some(text) = step(other, &self.progress, &self.previewed, self.theme) {
-                    self.told(&text);
-                }
-            }
+            Event::ToolCallIntended {
+                call_id,
+                name,
+                arguments,
+                ..
+            } => drop(self.calls.insert(call_id, ToolUse { name, arguments })),
+            Event::ToolCallFinished { .. } => self.call_finished(&event),
+            // the output of a command stands above it already
+            Event::NoteAdded { text, .. }
+                if text.starts_with("I ran: ") && team_events::name(actor) == self.you => {}
+            Event::NoteAdded { text, .. } => self.told(&transcript::note(actor, &text, THEME)),
+            Event::TurnFinished { turn, end } => self.turn_finished(turn, &end),
+            other => self.told(&team_events::line(&other, THEME).unwrap_or_default()),
         }
     }
 
-    fn ended(&mut self, end: &TurnEnd) {
+    fn call_finished(&mut self, event: &Event) {
+        let Event::ToolCallFinished {
+            call_id,
+            changes,
+            output,
+            ..
+        } = event
+        else {
+            return;
+        };
+        let texts = changes.iter().map(FileChange::shown);
+        let summary =
+            step(event, self.calls.remove(call_id).as_ref(), false, THEME).unwrap_or_default();
+        // that of an edit is its diff once more
+        let output = if changes.is_empty() {
+            THEME.faint(printable(&output.shown()).trim_end())
+        } else {
+            String::new()
+        };
+        self.add(ChatBlock::Call {
+            summary,
+            hunks: hunks(&Vec::from_iter(texts)),
+            output,
+        });
+    }
+
+    fn turn_finished(&mut self, turn: u32, end: &TurnEnd) {
         self.restart_answer();
         self.activity.clear();
+        self.last_finished = turn;
         match end {
             TurnEnd::Completed => {}
+            TurnEnd::Failed {
+                code: ErrorCode::ApprovalDenied,
+                ..
+            } => self.told(&THEME.warning("the turn ends here: say what to do instead")),
             TurnEnd::Failed {
                 code,
                 message,
                 hint,
-            } => self.failed(&serde_json::json!({"code": code, "message": message, "hint": hint})),
+            } => self.failed(code.as_str(), message, hint),
             TurnEnd::Cancelled { reason } => {
-                let text = format!("cancelled: {}", printable(reason));
-                self.told(&self.theme.warning(&text));
+                self.told(&THEME.warning(&format!("cancelled: {}", printable(reason))));
             }
-            TurnEnd::LimitReached { limit } => {
-                let text = format!("the turn reached its limit of {}", printable(limit));
-                self.told(&self.theme.warning(&text));
-            }
+            TurnEnd::LimitReached { limit } => self.told(&THEME.warning(&format!(
+                "the turn reached its limit of {}",
+                printable(limit)
+            ))),
         }
     }
 
-    /// Nothing runs any more.
-    pub(super) fn rest(&mut self) {
-        self.activity.clear();
-        self.pending = None;
-    }
-
-    /// Whether the turn that ran last has said its answer here.
-    pub(super) fn has_answer(&self) -> bool {
-        matches!(
-            self.shown.last().map(|shown| &shown.block),
-            Some(ChatBlock::Answer(_))
-        )
-    }
-
+    /// Adds a block before the answer that is being written: there it will stand in the log, too.
     fn add(&mut self, block: ChatBlock) {
-        self.is_writing = false;
-        self.shown.push(RenderedBlock {
-            block,
-            lines: Vec::new(),
-            made_for: None,
-        });
+        let place = self.blocks.len() - self.unfinished;
+        self.blocks.insert(place, block);
+        self.laid_out.retain(|other, _| *other < place);
     }
 
-    /// Lays out what changed since the last call; how many lines there are.
-    pub(super) fn lay_out(&mut self, width: usize, details: bool) -> usize {
-        for shown in &mut self.shown {
-            if shown.made_for != Some((width, details)) {
-                shown.lines = shown.block.lines(width, details);
-                shown.made_for = Some((width, details));
+    /// Moves the view up, or down by a negative number.
+    pub(super) const fn scroll(&mut self, lines: isize) {
+        self.to_scroll += lines;
+    }
+
+    pub(super) const fn scroll_to_end(&mut self) {
+        self.anchor = None;
+    }
+
+    pub(super) const fn is_scrolled(&self) -> bool {
+        self.anchor.is_some()
+    }
+
+    /// The lines that fit on the screen.
+    pub(super) fn view(&mut self, options: LayoutOptions, height: usize) -> Vec<Line<'static>> {
+        let wanted = Some((options, self.you.clone()));
+        if self.laid_out_for != wanted || self.laid_out.len() > LAID_OUT_MAX {
+            self.laid_out.clear();
+            self.laid_out_for = wanted;
+        }
+        let lines = self.ending_at_anchor(options, height);
+        if lines.len() == height || self.anchor.is_none() {
+            return lines;
+        }
+        // scrolled beyond the beginning
+        self.scroll(lines.len().cast_signed() - height.cast_signed());
+        self.ending_at_anchor(options, height)
+    }
+
+    fn ending_at_anchor(&mut self, options: LayoutOptions, height: usize) -> Vec<Line<'static>> {
+        let Some(last) = self.blocks.len().checked_sub(1) else {
+            self.anchor = None;
+            return Vec::new();
+        };
+        let (anchor, up) = (
+            self.anchor.filter(|(place, _)| *place <= last),
+            std::mem::take(&mut self.to_scroll),
+        );
+        let mut length = |place| self.lines(place, options).len().cast_signed();
+        let (mut place, mut below) = anchor.map_or((last, up), |(place, above)| {
+            (place, length(place) - above + up)
+        });
+        while below < 0 && place < last {
+            place += 1;
+            below += length(place);
+        }
+        while below >= length(place) && place > 0 {
+            below -= length(place);
+            place -= 1;
+        }
+        below = below.clamp(0, length(place));
+        self.anchor = ((place, below) != (last, 0)).then_some((place, length(place) - below));
+        let mut upwards = Vec::new();
+        for place in (0..=place).rev() {
+            let lines = self
+                .lines(place, options)
+                .iter()
+                .rev()
+                .skip(std::mem::take(&mut below).cast_unsigned());
+            upwards.extend(lines.take(height - upwards.len()).cloned());
+            if upwards.len() == height {
+                break;
             }
         }
-        self.shown.iter().map(|shown| shown.lines.len()).sum()
+        upwards.reverse();
+        upwards
     }
 
-    /// The lines from `first` on, as they were laid out.
-    pub(super) fn lines(&self, first: usize, count: usize) -> Vec<Line<'static>> {
-        let lines = self.shown.iter().flat_map(|shown| &shown.lines);
-        lines.skip(first).take(count).cloned().collect()
+    fn lines(&mut self, place: usize, options: LayoutOptions) -> &[Line<'static>] {
+        self.laid_out
+            .entry(place)
+            .or_insert_with(|| self.blocks[place].lines(options, &self.you))
     }
-}
 
-impl ChatBlock {
-    fn lines(&self, width: usize, details: bool) -> Vec<Line<'static>> {
-        let mut lines = match self {
-            Self::Asked(text) => asked(text, width),
-            Self::Answer(text) => markdown::lines(text, width),
-            Self::Told(text) => told(text, width, details),
+    /// The lines of the blocks that were finished since the last call.
+    pub(super) fn news(&mut self, options: LayoutOptions) -> Vec<Line<'static>> {
+        let finished = self.blocks.len() - self.unfinished;
+        let new = self.blocks[std::mem::replace(&mut self.printed, finished)..finished].iter();
+        // nothing can be unfolded there, and a reader need not hear every file that was read
+        let options = |block: &ChatBlock| LayoutOptions {
+            details: !matches!(block, ChatBlock::Call { hunks, .. } if hunks.is_empty()),
+            ..options
         };
-        lines.push(Line::default());
-        lines
+        new.flat_map(|block| block.lines(options(block), &self.you))
+            .collect()
     }
-}
-
-fn asked(text: &str, width: usize) -> Vec<Line<'static>> {
-    let strong = Style::default().add_modifier(Modifier::BOLD);
-    let lines = text.lines().enumerate().flat_map(|(number, line)| {
-        let mark = if number == 0 { "› " } else { "  " };
-        let mark = Span::styled(mark, strong.fg(Color::Cyan));
-        let line = Line::from(vec![mark, Span::styled(styled::plain(line), strong)]);
-        styled::wrapped(&line, width, 2)
-    });
-    lines.collect()
-}
-
-fn told(text: &str, width: usize, details: bool) -> Vec<Line<'static>> {
-    let all = styled::of_theme(text);
-    let shown = if details || all.len() <= FOLDED_LINES {
-        all.len()
-    } else {
-        FOLDED_LINES - 1
-    };
-    let mut lines: Vec<Line<'static>> = all[..shown]
-        .iter()
-        .flat_map(|line| styled::wrapped(line, width, 4))
-        .collect();
-    if shown < all.len() {
-        let more = format!("  … {} more lines (Ctrl-O)", all.len() - shown);
-        lines.push(Line::from(more).style(Style::default().add_modifier(Modifier::DIM)));
-    }
-    lines
 }

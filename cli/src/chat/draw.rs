@@ -1,168 +1,102 @@
-//! The screen: the conversation, what is asked or typed below it, and one line that says how things are.
+//! The screen: the conversation, a dialog or what may be typed next, the prompt, and the status line.
 
-use super::{Chat, styled};
+use super::Chat;
+use super::blocks::LayoutOptions;
+use super::styled::{cut, faint, plain};
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
-use ratatui::style::{Color, Modifier, Style};
+use ratatui::style::Color;
 use ratatui::text::{Line, Span, Text};
-use unicode_width::UnicodeWidthStr as _;
+use ratatui::widgets::{Paragraph, Wrap};
 
 /// Below this nothing can be read.
 const COLUMNS_MIN: u16 = 20;
 const ROWS_MIN: u16 = 6;
-/// Candidates for the word that is typed.
-const CANDIDATES_SHOWN: usize = 5;
+const CANDIDATES_SHOWN: usize = 6;
 
 impl Chat {
     pub(super) fn draw(&mut self, frame: &mut Frame<'_>) {
         let area = frame.area();
         if area.width < COLUMNS_MIN || area.height < ROWS_MIN {
-            frame.render_widget("too small", area);
-            return;
+            let text = format!("too small: {COLUMNS_MIN}×{ROWS_MIN} is needed");
+            return frame.render_widget(Paragraph::new(text).wrap(Wrap::default()), area);
         }
         let width = usize::from(area.width);
-        let below = match &self.question {
-            Some(_) => self.question_lines(width),
-            None => self.candidate_lines(width),
+        let options = LayoutOptions {
+            width,
+            details: self.details,
+            side_by_side: self.settings.side_by_side,
         };
-        let half = area.height / 2;
-        let prompt = if self.question.is_some() {
-            0
-        } else {
-            self.prompt.height(area.width - 2)
-        };
-        let rows = Layout::vertical([
-            Constraint::Min(1),
-            Constraint::Length(u16::try_from(below.len()).unwrap_or(half).min(half)),
-            Constraint::Length(1),
-            Constraint::Length(prompt.min(half.saturating_sub(1))),
-            Constraint::Length(1),
-        ]);
-        let [conversation, extra, rule, prompt, status] = rows.areas(area);
-        self.draw_conversation(frame, conversation);
-        // of a long preview the end is the part with the question
-        let skipped = below.len().saturating_sub(usize::from(extra.height));
-        frame.render_widget(Text::from(below[skipped..].to_vec()), extra);
-        frame.render_widget(Line::from("─".repeat(width)).style(faint()), rule);
-        if prompt.height > 0 {
-            let [mark, text] =
-                Layout::horizontal([Constraint::Length(2), Constraint::Min(1)]).areas(prompt);
-            frame.render_widget(Span::styled("› ", Style::default().fg(Color::Cyan)), mark);
-            self.prompt.draw(frame, text);
-        }
-        frame.render_widget(self.status(width), status);
-    }
+        let prompt = self.prompt.height(area.width - 2).min(area.height / 2 - 1);
+        let free = area.height - prompt - 2;
+        let dialog = self.dialog(options, usize::from(free - free / 4));
+        let rows = [dialog.len().min(free.into()) as u16, 1, prompt, 1].map(Constraint::Length);
+        let [above, extra, rule, prompt, status] =
+            Layout::vertical([&[Constraint::Fill(1)], &rows[..]].concat()).areas(area);
 
-    fn draw_conversation(&mut self, frame: &mut Frame<'_>, area: Rect) {
-        let height = usize::from(area.height);
-        let all = self
-            .conversation
-            .lay_out(usize::from(area.width), self.details);
-        self.above = self.above.min(all.saturating_sub(height));
-        let first = all.saturating_sub(height + self.above);
-        let lines = self.conversation.lines(first, height);
         // a short conversation stands right above the prompt
-        let empty = area
-            .height
-            .saturating_sub(u16::try_from(lines.len()).unwrap_or(area.height));
-        let area = Rect {
-            y: area.y + empty,
-            height: area.height - empty,
-            ..area
-        };
-        frame.render_widget(Text::from(lines), area);
+        let lines = self.conversation.view(options, above.height.into());
+        let height = lines.len() as u16;
+        frame.render_widget(
+            Text::from(lines),
+            Rect {
+                y: above.bottom() - height,
+                height,
+                ..above
+            },
+        );
+        frame.render_widget(Text::from(dialog), extra);
+        frame.render_widget(Line::styled("─".repeat(width), faint()), rule);
+        let [mark, text] =
+            Layout::horizontal([Constraint::Length(2), Constraint::Min(1)]).areas(prompt);
+        frame.render_widget(Span::styled("› ", Color::Cyan), mark);
+        self.prompt.draw(frame, text, self.invitation());
+        frame.render_widget(self.status_line(width), status);
+        for cell in &mut frame.buffer_mut().content {
+            self.settings.theme.apply(cell);
+        }
     }
 
-    fn question_lines(&self, width: usize) -> Vec<Line<'static>> {
-        let Some(question) = &self.question else {
-            return Vec::new();
-        };
-        let asked = match question.name.as_str() {
-            "run_command" => "Run this command?".to_owned(),
-            "write_file" | "edit_file" | "edit_files" => "Make this change?".to_owned(),
-            name if question.reason.is_empty() => format!("Allow {name}?"),
-            name => format!("Allow {name} ({})?", question.reason),
-        };
-        let mut lines: Vec<Line<'static>> = styled::of_theme(&question.preview)
+    fn dialog(&mut self, options: LayoutOptions, height: usize) -> Vec<Line<'static>> {
+        if let Some(rewind) = &self.rewind {
+            return rewind.lines(options.width, height);
+        }
+        let candidates = self.prompt.candidates();
+        if candidates.is_empty()
+            && let Some(place) = self.shown_approval()
+        {
+            return self.approvals[place].lines(options, height);
+        }
+        let line = |text: String| Line::styled(cut(&plain(&text), options.width), faint());
+        if candidates.is_empty() {
+            let queued = self.queue.iter().map(|text| {
+                line(format!(
+                    "  queued: {}",
+                    text.lines().next().unwrap_or_default()
+                ))
+            });
+            return queued.take(height.min(3)).collect();
+        }
+        let (chosen, room) = (self.prompt.chosen, height.min(CANDIDATES_SHOWN));
+        let shown = candidates
             .iter()
-            .flat_map(|line| styled::wrapped(line, width, 4))
-            .collect();
-        let strong = Style::default().add_modifier(Modifier::BOLD);
-        let asked = format!("{}  [y]es  [a]ll of this turn  [n]o", styled::plain(&asked));
-        lines.extend(styled::wrapped(&Line::from(asked).style(strong), width, 0));
-        lines
+            .enumerate()
+            .skip((chosen + 1).saturating_sub(room))
+            .take(room);
+        shown
+            .map(|(place, (name, help))| match place == chosen {
+                true => line(format!("▸ {name:18} {help}")).style(Color::Cyan),
+                false => line(format!("  {name:18} {help}")),
+            })
+            .collect()
     }
 
-    fn candidate_lines(&self, width: usize) -> Vec<Line<'static>> {
-        let candidates = self.prompt.candidates().into_iter().take(CANDIDATES_SHOWN);
-        let mut lines: Vec<Line<'static>> = candidates
-            .map(|name| Line::from(cut(&format!("  {name}"), width)).style(faint()))
-            .collect();
-        if let Some(first) = lines.first_mut() {
-            first.style = Style::default().fg(Color::Cyan);
+    fn invitation(&self) -> &'static str {
+        match (self.facts.drives(), self.conversation.is_running()) {
+            (false, _) => "Somebody else drives; / for commands",
+            _ if self.shown_approval().is_some() => "Answer above; / for commands",
+            (true, true) => "Enter steers, Tab queues",
+            (true, false) => "Ask, or tell what to do",
         }
-        lines
     }
-
-    fn status(&self, width: usize) -> Line<'static> {
-        let left = if !self.remark.is_empty() {
-            self.remark.clone()
-        } else if let Some(work) = &self.work {
-            let doing = match self.conversation.activity.as_str() {
-                _ if work.cancelled => "stopping",
-                _ if self.question.is_some() => "waiting for you",
-                "" => "working",
-                activity => activity,
-            };
-            let waiting = match self.queue.len() {
-                0 => String::new(),
-                waiting => format!(" · {waiting} waiting"),
-            };
-            let seconds = work.since.elapsed().as_secs();
-            format!("{seconds} s · {doing}{waiting} · Esc stops")
-        } else if self.above > 0 {
-            format!("{} lines below · Page Down", self.above)
-        } else {
-            "/help".to_owned()
-        };
-        let model = self.model.as_ref().unwrap_or(&self.default_model);
-        let parts = [model, &self.title, &self.node];
-        let right: Vec<&str> = parts
-            .into_iter()
-            .map(String::as_str)
-            .filter(|part| !part.is_empty())
-            .collect();
-        let left = cut(&styled::plain(&left.replace('\n', " ")), width);
-        let room = width.saturating_sub(left.width() + 2);
-        let right = cut(&styled::plain(&right.join(" · ")), room);
-        let gap = width.saturating_sub(left.width() + right.width());
-        Line::from(vec![
-            Span::styled(left, faint()),
-            Span::raw(" ".repeat(gap)),
-            Span::styled(right, faint()),
-        ])
-    }
-}
-
-/// The text as far as it fits, with a mark where it was cut.
-fn cut(text: &str, width: usize) -> String {
-    if text.width() <= width {
-        return text.to_owned();
-    }
-    let mut short = String::new();
-    for letter in text.chars() {
-        let next = unicode_width::UnicodeWidthChar::width(letter).unwrap_or(0);
-        if short.width() + next + 1 > width {
-            break;
-        }
-        short.push(letter);
-    }
-    if width > 0 {
-        short.push('…');
-    }
-    short
-}
-
-fn faint() -> Style {
-    Style::default().add_modifier(Modifier::DIM)
 }

@@ -1,39 +1,56 @@
 //! Where a person types: several lines, earlier prompts, names of files and commands.
 
+use super::mentions::Mentions;
 use super::slash_commands::COMMANDS;
+use super::styled::faint;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::Frame;
 use ratatui::layout::{Position, Rect};
-use ratatui::style::{Modifier, Style};
-use ratatui_textarea::{CursorMove, TextArea, WrapMode};
+use ratatui::style::Style;
+use ratatui_textarea::{TextArea, WrapMode};
 
 /// Earlier prompts that are kept.
 const HISTORY_MAX: usize = 200;
 /// Longest prompt, as for `aiex ask`.
 const BYTES_MAX: usize = 1 << 20;
+/// A longer text gets a label: nobody edits it in this box.
+const SHOWN_BYTES_MAX: usize = 2 << 10;
 
 #[derive(Debug)]
 pub(super) struct Prompt {
     area: TextArea<'static>,
-    history: Vec<String>,
+    pub(super) history: Vec<String>,
     /// Which earlier prompt is shown; none while a new one is typed.
     recalled: Option<usize>,
-    /// Files of the project, for `@`.
-    pub(super) files: Vec<String>,
+    /// Long texts, each with the label that stands for it in the box.
+    pasted: Vec<(String, String)>,
+    pub(super) mentions: Mentions,
+    /// The place of the candidate that Tab takes.
+    pub(super) chosen: usize,
+}
+
+impl Default for Prompt {
+    fn default() -> Self {
+        Self {
+            area: area(),
+            history: Vec::new(),
+            recalled: None,
+            pasted: Vec::new(),
+            mentions: Mentions::default(),
+            chosen: 0,
+        }
+    }
 }
 
 impl Prompt {
-    pub(super) fn new() -> Self {
-        Self {
-            area: area(""),
-            history: Vec::new(),
-            recalled: None,
-            files: Vec::new(),
-        }
-    }
-
     pub(super) fn text(&self) -> String {
-        self.area.lines().join("\n")
+        let labelled = self.area.lines().join("\n");
+        self.pasted
+            .iter()
+            .rev()
+            .fold(labelled, |text, (label, whole)| {
+                text.replacen(label, whole, 1)
+            })
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -41,7 +58,10 @@ impl Prompt {
     }
 
     pub(super) fn set(&mut self, text: &str) {
-        self.area = area(text);
+        self.area = area();
+        self.pasted.clear();
+        self.chosen = 0;
+        self.paste(text);
     }
 
     /// Empties the prompt and remembers what it was.
@@ -66,19 +86,44 @@ impl Prompt {
         if self.text().len() + text.len() > BYTES_MAX {
             return false;
         }
-        let text = super::styled::plain(&text.replace("\r\n", "\n").replace('\r', "\n"));
-        self.area.insert_str(text);
+        let text =
+            crate::output::printable(&text.replace("\r\n", "\n").replace('\r', "\n")).into_owned();
+        if text.len() <= SHOWN_BYTES_MAX {
+            self.area.insert_str(text);
+        } else {
+            let label = format!(
+                "[text {}: {} lines]",
+                self.pasted.len() + 1,
+                text.lines().count()
+            );
+            self.area.insert_str(&label);
+            self.pasted.push((label, text));
+        }
         true
+    }
+
+    /// Turns a backslash before the cursor into a new line; false when there is none.
+    pub(super) fn continue_line(&mut self) -> bool {
+        let goes_on = self.word().ends_with('\\');
+        if goes_on {
+            self.area.delete_char();
+            self.area.insert_newline();
+        }
+        goes_on
     }
 
     /// Edits, or walks through earlier prompts where the cursor cannot go further.
     pub(super) fn key(&mut self, key: KeyEvent) {
         let cursor = self.area.cursor();
         let last = self.area.lines().len() - 1;
+        let (chosen, choices) = (std::mem::take(&mut self.chosen), self.candidates().len());
+        let chooses = choices > 1 && self.recalled.is_none();
         match key.code {
+            KeyCode::Up if chooses => self.chosen = (chosen + choices - 1) % choices,
+            KeyCode::Down if chooses => self.chosen = (chosen + 1) % choices,
             KeyCode::Up if cursor.0 == 0 => self.recall(true),
             KeyCode::Down if cursor.0 == last => self.recall(false),
-            KeyCode::Tab => self.complete(),
+            KeyCode::Tab => self.complete(chosen),
             KeyCode::Enter => self.area.insert_newline(),
             KeyCode::Char('j') if key.modifiers == KeyModifiers::CONTROL => {
                 self.area.insert_newline();
@@ -104,30 +149,34 @@ impl Prompt {
         self.recalled = place;
     }
 
-    /// What the word under the cursor may become, best first.
-    pub(super) fn candidates(&self) -> Vec<String> {
+    /// What the word under the cursor may become, best first, each with a few words of help.
+    pub(super) fn candidates(&mut self) -> Vec<(String, &'static str)> {
         let word = self.word();
-        if let Some(start) = word.strip_prefix('/')
-            && self.text().trim_start() == word
-        {
-            let names = COMMANDS.iter().map(|command| format!("/{}", command.name));
-            return names.filter(|name| name[1..].starts_with(start)).collect();
-        }
-        match word.strip_prefix('@') {
-            Some(start) => closest(&self.files, start)
-                .into_iter()
-                .map(|file| format!("@{file}"))
+        match word.split_at_checked(1) {
+            Some(("/", start)) if self.area.lines() == [word.as_str()] => {
+                let fitting = COMMANDS
+                    .iter()
+                    .filter(|command| command.name.starts_with(start));
+                fitting
+                    .map(|command| (format!("/{}", command.name), command.does))
+                    .collect()
+            }
+            Some(("@", typed)) => self
+                .mentions
+                .closest(typed)
+                .iter()
+                .map(|name| (format!("@{name}"), ""))
                 .collect(),
-            None => Vec::new(),
+            _ => Vec::new(),
         }
     }
 
-    fn complete(&mut self) {
-        if let Some(first) = self.candidates().into_iter().next() {
+    fn complete(&mut self, chosen: usize) {
+        if let Some((name, _)) = self.candidates().get(chosen) {
             for _ in self.word().chars() {
                 self.area.delete_char();
             }
-            self.area.insert_str(format!("{first} "));
+            self.area.insert_str(format!("{name} "));
         }
     }
 
@@ -147,7 +196,8 @@ impl Prompt {
         u16::try_from(rows).unwrap_or(u16::MAX)
     }
 
-    pub(super) fn draw(&self, frame: &mut Frame<'_>, area: Rect) {
+    pub(super) fn draw(&mut self, frame: &mut Frame<'_>, area: Rect, invitation: &str) {
+        self.area.set_placeholder_text(invitation);
         frame.render_widget(&self.area, area);
         let (top, left) = self.area.scroll_offset();
         let cursor = self.area.screen_cursor();
@@ -164,45 +214,16 @@ impl Prompt {
     }
 }
 
-fn area(text: &str) -> TextArea<'static> {
-    let mut area = TextArea::new(text.split('\n').map(str::to_owned).collect());
+fn area() -> TextArea<'static> {
+    let mut area = TextArea::default();
     area.set_cursor_line_style(Style::default());
     // the terminal's own cursor stands there
     area.set_cursor_style(Style::default());
     area.set_wrap_mode(WrapMode::WordOrGlyph);
-    area.set_placeholder_text("Ask, or tell what to do");
-    area.set_placeholder_style(Style::default().add_modifier(Modifier::DIM));
-    area.move_cursor(CursorMove::Bottom);
-    area.move_cursor(CursorMove::End);
+
+    area.set_placeholder_style(faint());
+
     area
-}
-
-/// Files that have the letters of `wanted` in their order, those with them closest together first.
-fn closest(files: &[String], wanted: &str) -> Vec<String> {
-    let wanted = wanted.to_lowercase();
-    let mut found: Vec<(usize, &String)> = files
-        .iter()
-        .filter_map(|file| Some((spread(&file.to_lowercase(), &wanted)?, file)))
-        .collect();
-    found.sort();
-    found
-        .into_iter()
-        .take(8)
-        .map(|(_, file)| file.clone())
-        .collect()
-}
-
-/// How many letters stand between those that were typed, from the last place where they fit.
-fn spread(file: &str, wanted: &str) -> Option<usize> {
-    let mut rest = file;
-    let mut end = file.len();
-    for letter in wanted.chars().rev() {
-        end = rest.rfind(letter)?;
-        rest = &rest[..end];
-    }
-    let name = file.rfind('/').map_or(0, |slash| slash + 1);
-    let outside = if end < name { 100 } else { end - name };
-    Some(outside + file.len() - name)
 }
 
 #[cfg(test)]
@@ -210,14 +231,16 @@ mod tests {
     use super::*;
 
     fn typed(text: &str) -> Prompt {
-        let mut prompt = Prompt::new();
-        prompt.files = [
-            "lib/shop/cart.ex",
-            "lib/shop/price.ex",
-            "test/cart_test.exs",
-        ]
-        .map(str::to_owned)
-        .to_vec();
+        let mut prompt = Prompt::default();
+        prompt.mentions.set(
+            [
+                "lib/shop/cart.ex",
+                "lib/shop/price.ex",
+                "test/cart_test.exs",
+            ]
+            .map(str::to_owned)
+            .to_vec(),
+        );
         for letter in text.chars() {
             prompt.key(KeyEvent::from(KeyCode::Char(letter)));
         }
@@ -227,11 +250,11 @@ mod tests {
     #[test]
     fn names_are_completed_from_a_few_letters() {
         let mut prompt = typed("what is in @crt");
-        assert_eq!(prompt.candidates()[0], "@lib/shop/cart.ex");
+        assert_eq!(prompt.candidates()[0].0, "@lib/shop/cart.ex");
         prompt.key(KeyEvent::from(KeyCode::Tab));
         assert_eq!(prompt.text(), "what is in @lib/shop/cart.ex ");
         assert!(typed("a @zz").candidates().is_empty());
-        assert_eq!(typed("/und").candidates(), ["/undo"]);
+        assert_eq!(typed("/und").candidates()[0].0, "/undo");
         assert!(typed("a /und").candidates().is_empty());
     }
 
@@ -250,6 +273,9 @@ mod tests {
         key(&mut prompt, KeyCode::Down);
         key(&mut prompt, KeyCode::Down);
         assert!(prompt.is_empty());
+        let log = "a\tline\n".repeat(900);
+        assert!(prompt.paste(&log) && prompt.height(80) == 1);
+        assert_eq!(prompt.take(), log.trim());
         assert!(!prompt.paste(&"x".repeat(BYTES_MAX + 1)));
     }
 }

@@ -1,13 +1,56 @@
 //! An answer in Markdown as lines for a terminal.
 
 use super::highlighting::Painter;
-use super::styled::{plain, wrapped};
+use super::styled::{faint, plain, wrapped};
 use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 
 /// What fences of Elixir say.
 const ELIXIR: [&str; 5] = ["elixir", "ex", "exs", "iex", ""];
+
+/// A longer text is cut between two paragraphs, and one beyond the second limit wherever it can be.
+const PIECE_BYTES: usize = 2 << 10;
+const PIECE_BYTES_MAX: usize = 16 << 10;
+
+/// Cuts a text into pieces that can be laid out each by itself. Without `has_new_lines` only its length is looked at.
+pub(super) fn pieces(text: String, has_new_lines: bool) -> Vec<String> {
+    if text.len()
+        <= if has_new_lines {
+            PIECE_BYTES
+        } else {
+            PIECE_BYTES_MAX
+        }
+    {
+        return vec![text];
+    }
+    let (mut all, mut piece, mut fence) = (Vec::new(), String::new(), None::<&str>);
+    for mut line in text.split_inclusive('\n') {
+        let begins_paragraph =
+            fence.is_none() && piece.ends_with("\n\n") && !line.starts_with(char::is_whitespace);
+        if piece.len() >= PIECE_BYTES
+            && (begins_paragraph || piece.len() + line.len() > PIECE_BYTES_MAX)
+        {
+            all.push(std::mem::replace(
+                &mut piece,
+                fence.unwrap_or_default().to_owned(),
+            ));
+        }
+        if line.len() < 80 && line.trim_start().starts_with("```") {
+            fence = fence.xor(Some(line.trim_start()));
+        }
+        while piece.len() + line.len() > PIECE_BYTES_MAX {
+            let room = line.floor_char_boundary(PIECE_BYTES_MAX - piece.len());
+            let (head, rest) =
+                line.split_at(line[..room].rfind(' ').map_or(room, |blank| blank + 1));
+            all.push(std::mem::replace(&mut piece, fence.unwrap_or_default().to_owned()) + head);
+            line = rest;
+        }
+        piece.push_str(line);
+    }
+    all.push(piece);
+    all
+}
 
 /// Lays the text out for `width` columns.
 pub(super) fn lines(text: &str, width: usize) -> Vec<Line<'static>> {
@@ -201,10 +244,6 @@ impl Page {
     }
 }
 
-fn faint() -> Style {
-    Style::default().add_modifier(Modifier::DIM)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -215,6 +254,21 @@ mod tests {
             .map(|line| line.to_string().trim_end().to_owned())
             .collect();
         assert_eq!(lines.join("\n"), expected, "{text}");
+    }
+
+    #[test]
+    fn a_long_text_is_cut_without_a_loss_and_code_stays_code() {
+        for text in [
+            "one two\n\n".repeat(9_000),
+            "日本".repeat(9_000),
+            "a b\n".repeat(9_000),
+        ] {
+            let cut = pieces(text.clone(), true);
+            assert!(cut.iter().all(|piece| piece.len() <= PIECE_BYTES_MAX));
+            assert_eq!(cut.concat(), text);
+        }
+        let code = pieces(format!("```elixir\n{}```", "# a\n\n".repeat(9_000)), true);
+        assert!(code.len() > 1 && code.iter().all(|piece| piece.starts_with("```elixir\n")));
     }
 
     #[test]

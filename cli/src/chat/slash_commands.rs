@@ -1,6 +1,6 @@
 //! What begins with `/`: the few commands of the chat itself, and every verb of the command line.
 
-use crate::args::{self, ChangeOptions, Cli, Command, CreateWhat, ImportWhat};
+use crate::args::{self, ChangeOptions, Cli, Command, CreateWhat, ExportWhat, Global, ImportWhat};
 use crate::error::Error;
 use clap::error::ErrorKind;
 use std::ffi::OsString;
@@ -32,14 +32,30 @@ pub(super) const COMMANDS: &[CommandHelp] = &[
     named("show context", "what the next question would carry"),
     named("show usage", "what was used and what it cost"),
     named("list sessions", "the sessions of this project"),
-    named("quit", "leaves; the session stays"),
+    named("attach session", "ID: opens another session"),
+    named("share session", "--with WHO --role watch|approve|drive"),
+    named("request approval", "--from WHO: somebody else answers"),
+    named("list approvals", "what waits for you, in any session"),
+    named("list checkpoints", "every step that changed files"),
+    named("rewind session", "goes back one turn; --undo returns"),
+    named("history", "shows a long session from its beginning"),
+    named("quit", "leaves; a turn that runs goes on"),
 ];
+
+const KEYS: &str = "
+Every verb of `aiex --help` works with a / before it.
+@ names a file, module or function; ! runs a command in the sandbox.
+Enter sends or steers, Tab completes or queues, Ctrl-J begins a line.
+Esc ends what runs, Esc Esc goes back in time, Page Up and Down scroll.
+Ctrl-O unfolds, Ctrl-T turns diffs, Ctrl-G opens your editor, Ctrl-D leaves.";
 
 /// What a line with `/` asks for.
 #[derive(Debug)]
-pub(super) enum SlashCommand {
+pub(crate) enum SlashCommand {
     Help,
-    New,
+    /// Another session, or a new one.
+    Open(Option<String>),
+    History,
     Model(String),
     Quit,
     /// A verb of the command line.
@@ -50,43 +66,70 @@ pub(super) enum SlashCommand {
 ///
 /// # Errors
 /// What is wrong with it, with a hint.
-pub(super) fn read(line: &str) -> Result<SlashCommand, Error> {
+pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
     let words = words(line);
     let texts: Vec<&str> = words.iter().map(String::as_str).collect();
     match texts[..] {
         [] | ["help" | "?"] => return Ok(SlashCommand::Help),
-        ["new" | "clear"] => return Ok(SlashCommand::New),
-        ["quit" | "exit" | "q"] => return Ok(SlashCommand::Quit),
+        ["new" | "clear"] => return Ok(SlashCommand::Open(None)),
+        ["attach", "session", id] | ["attach", id] if id != "session" => {
+            return Ok(SlashCommand::Open(Some(id.to_owned())));
+        }
+        ["history"] => return Ok(SlashCommand::History),
+        ["quit" | "exit" | "q" | "detach"] => return Ok(SlashCommand::Quit),
         ["model", name] => return Ok(SlashCommand::Model(name.to_owned())),
         ["model"] => return read("list models"),
         _ => {}
     }
-    let line = std::iter::once("aiex").chain(texts).map(OsString::from);
-    let cli = args::parse(line).map_err(|refusal| match refusal.kind() {
-        ErrorKind::DisplayHelp => Error::usage(refusal.render().to_string(), ""),
-        ErrorKind::InvalidSubcommand => Error::usage(
-            format!("there is no command /{}", words.join(" ")),
-            "/help lists them",
-        ),
-        _ => {
-            let text = refusal.render().to_string();
-            let text = text.trim_start_matches("error: ").trim_end();
-            Error::usage(
-                text.split("\n\n").next().unwrap_or(text),
-                "/help lists the commands",
-            )
-        }
-    })?;
+    verb(&texts)
+}
+
+/// A verb that can run inside of a conversation.
+pub(super) fn verb(words: &[&str]) -> Result<SlashCommand, Error> {
+    let cli = parse(words)?;
     match elsewhere(&cli.command) {
         Some(reason) => Err(Error::usage(reason, "run it in a shell")),
-        None => Ok(SlashCommand::Verb(Box::new(cli))),
+        None => Ok(SlashCommand::Verb(cli)),
     }
+}
+
+pub(super) fn parse(words: &[&str]) -> Result<Box<Cli>, Error> {
+    let line = ["aiex"].iter().chain(words).map(OsString::from);
+    args::parse(line)
+        .map(Box::new)
+        .map_err(|refusal| match refusal.kind() {
+            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+                Error::usage(refusal.render().to_string(), "")
+            }
+            ErrorKind::InvalidSubcommand => Error::usage(
+                format!("there is no command /{}", words.join(" ")),
+                "/help lists them",
+            ),
+            _ => {
+                let text = refusal.render().to_string();
+                let text = text.trim_start_matches("error: ").trim_end();
+                Error::usage(
+                    text.split("\n\n").next().unwrap_or(text),
+                    "/help lists the commands",
+                )
+            }
+        })
+}
+
+pub(super) fn help() -> String {
+    let commands = COMMANDS
+        .iter()
+        .map(|command| format!("/{:17} {}\n", command.name, command.does));
+    commands.collect::<String>() + KEYS
 }
 
 /// Why a verb cannot run inside of a conversation.
 fn elsewhere(command: &Command) -> Option<&'static str> {
     match command {
-        Command::Chat(_) => Some("this is a chat already"),
+        Command::Chat(_) | Command::Attach(_) => Some("this is a chat already"),
+        Command::Export(args) if matches!(&args.what, ExportWhat::Session(it) if it.output.is_none()) => {
+            Some("without --output this verb writes to the terminal")
+        }
         Command::Serve(_) | Command::Complete(_) | Command::Man(_) => {
             Some("this verb serves other programs")
         }
@@ -103,12 +146,13 @@ fn elsewhere(command: &Command) -> Option<&'static str> {
 }
 
 /// Whether a verb runs a turn of the session, whose events say all that is to be shown.
-pub(super) fn runs_a_turn(command: &Command) -> bool {
+pub(crate) fn runs_a_turn(command: &Command) -> bool {
     match command {
         Command::Ask(_)
         | Command::Explain(_)
         | Command::Refactor(_)
         | Command::Update(_)
+        | Command::Resume(_)
         | Command::Undo(_) => true,
         Command::Create(args) => {
             matches!(args.what, CreateWhat::Module(_) | CreateWhat::Tests(_))
@@ -118,30 +162,17 @@ pub(super) fn runs_a_turn(command: &Command) -> bool {
 }
 
 /// A question as the verb `ask` takes it.
-pub(super) fn ask(text: String, model: Option<String>) -> Command {
-    Command::Ask(args::Ask {
+pub(super) fn ask(text: String, model: Option<String>) -> SlashCommand {
+    let command = Command::Ask(args::Ask {
         text: vec![text],
         r#continue: false,
         turn: args::TurnOptions { model },
         change: ChangeOptions::default(),
-    })
-}
-
-/// All events of a session, as stored.
-pub(super) fn show_events(session: String) -> Command {
-    let session = args::SessionId { id: Some(session) };
-    let what = args::ShowWhat::Session(args::ShowSession {
-        session,
-        at: 0,
-        events: true,
     });
-    Command::Show(args::Show { what })
-}
-
-/// What the chat asks first: it finds the cluster, and the model that answers.
-pub(super) fn list_models() -> Command {
-    let what = args::ListWhat::Models;
-    Command::List(args::List { what })
+    SlashCommand::Verb(Box::new(Cli {
+        global: Global::default(),
+        command,
+    }))
 }
 
 /// Words between blanks; quotes hold blanks together.

@@ -7,8 +7,43 @@ use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 /// Columns that a tab takes.
 const TAB: &str = "    ";
 
+pub(super) fn faint() -> Style {
+    Style::default().add_modifier(Modifier::DIM)
+}
+
+pub(super) fn strong() -> Style {
+    Style::default().add_modifier(Modifier::BOLD)
+}
+
+/// Text in the colours of a theme, broken into lines of this width.
+pub(super) fn themed(text: &str, width: usize) -> Vec<Line<'static>> {
+    of_theme(text)
+        .iter()
+        .flat_map(|line| wrapped(line, width, 4))
+        .collect()
+}
+
+/// The text as far as it fits, with a mark where it was cut.
+pub(super) fn cut(text: &str, width: usize) -> String {
+    if text.width() <= width {
+        return text.to_owned();
+    }
+    let mut short = String::new();
+    for letter in text.chars() {
+        let next = letter.width().unwrap_or(0);
+        if short.width() + next + 1 > width {
+            break;
+        }
+        short.push(letter);
+    }
+    if width > 0 {
+        short.push('…');
+    }
+    short
+}
+
 /// Reads text that was coloured by a [`crate::theme::Theme`].
-pub(super) fn of_theme(text: &str) -> Vec<Line<'static>> {
+fn of_theme(text: &str) -> Vec<Line<'static>> {
     let mut style = Style::default();
     let lines = text.lines().map(|line| {
         let mut spans = Vec::new();
@@ -84,14 +119,16 @@ impl Wrap {
             let shown: &str = if word.width() <= room { word } else { bare };
             return self.push(shown, style);
         }
-        let mut piece = String::new();
+        let (mut piece, mut columns) = (String::new(), 0);
         for letter in bare.chars() {
-            if self.column + piece.width() + letter.width().unwrap_or(0) > self.width {
+            if self.column + columns + letter.width().unwrap_or(0) > self.width {
+                columns = 0;
                 self.push(&std::mem::take(&mut piece), style);
                 self.end_line();
                 self.indent();
             }
             piece.push(letter);
+            columns += letter.width().unwrap_or(0);
         }
         piece.push_str(&word[bare.len()..]);
         self.push(&piece, style);

@@ -1,217 +1,212 @@
 //! A conversation without a terminal and without a cluster: keys and lines go in, pictures come out.
 
 use super::*;
-use ratatui::Terminal;
-use ratatui::backend::TestBackend;
-use serde_json::json;
+use crossterm::event::{KeyCode, KeyEvent};
+use ratatui::backend::{CrosstermBackend, TestBackend};
+use ratatui::layout::Rect;
+use ratatui::{Terminal, TerminalOptions, Viewport};
+use serde_json::{Value, json};
 
-struct Scene {
-    chat: Chat,
-    terminal: Terminal<TestBackend>,
-}
+/// The requests of [`running`].
+const TURN: u64 = 1;
+const FOLLOWER: u64 = 2;
 
-fn scene(width: u16, height: u16) -> Scene {
-    Scene {
-        chat: Chat::new(Theme { enabled: false }, Some("large".into())),
-        terminal: Terminal::new(TestBackend::new(width, height)).expect("a terminal"),
+impl Chat {
+    fn press(&mut self, key: KeyCode) {
+        self.key(KeyEvent::from(key));
+    }
+
+    fn type_in(&mut self, text: &str) {
+        text.chars()
+            .for_each(|letter| self.press(KeyCode::Char(letter)));
+    }
+
+    fn send(&mut self, text: &str, key: KeyCode) {
+        self.type_in(text);
+        self.press(key);
+    }
+
+    fn says(&mut self, id: u64, event: Value) {
+        self.hear(&json!({"id": id, "event": event}));
+    }
+
+    fn logs(&mut self, seq: u64, event: Value) {
+        self.says(
+            FOLLOWER,
+            json!({"type": "event", "seq": seq, "actor": "user:ana", "event": event}),
+        );
+    }
+
+    fn streams(&mut self, text: &str) {
+        self.says(
+            FOLLOWER,
+            json!({"type": "delta", "kind": "text", "text": text}),
+        );
+    }
+
+    /// What it asked of the rim since the last look.
+    fn wishes(&mut self) -> String {
+        format!("{:?}", std::mem::take(&mut self.actions))
+    }
+
+    fn picture(&mut self, width: u16, height: u16) -> String {
+        let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
+        terminal.draw(|frame| self.draw(frame)).unwrap();
+        let rows = terminal.backend().buffer().content.chunks(width.into());
+        rows.map(|row| {
+            String::from_iter(row.iter().map(|cell| cell.symbol()))
+                .trim_end()
+                .to_owned()
+                + "\n"
+        })
+        .collect()
     }
 }
 
-impl Scene {
-    fn type_in(&mut self, text: &str) -> Option<ChatAction> {
-        self.chat.paste(text);
-        self.press(KeyCode::Enter)
-    }
+/// A chat whose first turn runs.
+fn running() -> Chat {
+    let mut chat = Chat::new(ChatSettings::default(), Some("large".into()));
+    chat.send("Why does the total block?", KeyCode::Enter);
+    chat.says(TURN, json!({"type": "session", "session_id": "s"}));
+    let started = json!({"type": "turn_started", "turn": 1, "request_id": "r", "model": "large", "workspace_id": "",
+        "task": {"task": "ask", "text": "Why does the total block?"}});
+    chat.says(TURN, json!({"type": "event", "event": started}));
+    chat.logs(1, started);
+    chat.says(FOLLOWER, json!({"type": "caught_up"}));
+    chat.wishes();
+    chat
+}
 
-    fn press(&mut self, key: KeyCode) -> Option<ChatAction> {
-        self.chat.key(KeyEvent::from(key))
-    }
+fn ask_about_two_files(chat: &mut Chat) {
+    let change = |path| json!({"path": path, "before": "def total do\n  1\nend\n", "after": "def total do\n  # 日本語\n  2\nend\n"});
+    let changes = ["lib/cart.ex", "lib/order.ex"].map(change);
+    chat.says(TURN, json!({"type": "question", "call_id": "c", "name": "edit_files", "changes": changes, "by_hunk": true}));
+}
 
-    /// Events as the request with this number gives them.
-    fn hear(&mut self, id: u64, events: &[Value]) {
-        for event in events {
-            let line = json!({"id": id, "event": event});
-            assert!(self.chat.hear(&line).is_none());
+#[test]
+fn a_change_is_shown_side_by_side_and_taken_hunk_by_hunk() {
+    let mut chat = running();
+    ask_about_two_files(&mut chat);
+    chat.settings.side_by_side = true;
+    insta::assert_snapshot!("question", chat.picture(80, 18));
+    chat.type_in("hny");
+    assert!(chat.wishes().contains(r#"words: "hunks 2""#));
+}
+
+#[test]
+fn a_question_takes_no_letter_from_somebody_who_types() {
+    let mut chat = running();
+    chat.type_in("ple");
+    ask_about_two_files(&mut chat);
+    chat.type_in("ase say why");
+    assert_eq!(
+        (chat.wishes(), chat.prompt.text()),
+        ("[]".into(), "please say why".into())
+    );
+}
+
+#[test]
+fn enter_steers_tab_queues_and_what_came_too_late_is_asked_next() {
+    let mut chat = running();
+    chat.send("later", KeyCode::Tab);
+    assert!(chat.picture(40, 10).contains("queued: later"));
+    chat.send("now", KeyCode::Enter);
+    assert!(chat.wishes().contains("Steer"));
+    chat.hear(&json!({"id": 3, "error": {"code": "conflict"}}));
+    chat.hear(&json!({"id": TURN, "result": {"turn": 1}}));
+    assert!(
+        !chat.wishes().contains("later"),
+        "the turn's end is not on the screen yet"
+    );
+    chat.logs(
+        2,
+        json!({"type": "turn_finished", "turn": 1, "end": {"end": "completed"}}),
+    );
+    assert!(chat.wishes().contains("later"));
+    assert_eq!(chat.queue, ["now"]);
+    chat.press(KeyCode::Esc);
+    assert!(chat.wishes().contains("Cancel") && chat.queue.is_empty());
+}
+
+#[test]
+fn an_answer_stands_once_whatever_came_in_between() {
+    let mut chat = running();
+    chat.streams("It wa");
+    chat.says(FOLLOWER, json!({"type": "answer_restarted"}));
+    chat.streams("It ");
+    chat.logs(
+        2,
+        json!({"type": "turn_steered", "turn": 1, "request_id": "s", "text": "briefly"}),
+    );
+    chat.streams("waits");
+    assert!(chat.picture(40, 12).contains("briefly\n\nIt waits\n"));
+    for _ in 0..2 {
+        chat.logs(3, json!({"type": "model_replied", "turn": 1, "call_id": "m", "provider": "p", "stop": "end_turn",
+            "usage": {"input_tokens": 1, "output_tokens": 2}, "content": [{"type": "text", "text": "It waits."}]}));
+    }
+    assert_eq!(chat.picture(40, 20).matches("It").count(), 1);
+}
+
+#[test]
+fn tools_are_taken_on_arrival_and_not_from_a_machine_that_reconnects() {
+    for has_tools_at_first in [false, true] {
+        let mut chat = Chat::default();
+        chat.switch_to(Some("s".into()), TAIL_EVENTS);
+        for has_tools in [has_tools_at_first, false] {
+            chat.says(1, json!({"type": "presence", "title": "", "project": "shop", "driver": "ana", "you": "ana",
+                "running_turn": 1, "clients": [{"user": "ana", "role": "drive", "has_tools": has_tools}]}));
         }
-    }
-
-    fn picture(&mut self) -> String {
-        self.terminal
-            .draw(|frame| self.chat.draw(frame))
-            .expect("drawn");
-        let buffer = self.terminal.backend().buffer();
-        let width = usize::from(buffer.area.width);
-        let rows = buffer.content.chunks(width).map(|row| {
-            let row: String = row.iter().map(ratatui::buffer::Cell::symbol).collect();
-            row.trim_end().to_owned()
-        });
-        rows.collect::<Vec<_>>().join("\n")
+        assert_eq!(chat.wishes().contains("Resume"), !has_tools_at_first);
     }
 }
 
-fn event(event: Value) -> Value {
-    json!({"type": "event", "seq": 1, "event": event})
-}
-
-fn started(turn: u32, text: &str) -> Value {
-    event(
-        json!({"type": "turn_started", "turn": turn, "request_id": "r", "model": "large", "workspace_id": "",
-                 "task": {"task": "ask", "text": text}}),
-    )
-}
-
-/// A question, a change that is asked for, its verdict and the answer.
-fn play(scene: &mut Scene) {
-    let wish = scene.type_in("Why does the total block?");
-    assert!(
-        matches!(
-            wish,
-            Some(ChatAction::Run {
-                id: 1,
-                text: false,
-                ..
-            })
-        ),
-        "{wish:?}"
-    );
-    scene.hear(
-        1,
-        &[
-            json!({"type": "session", "session_id": "s", "title": "Why does the total block?"}),
-            json!({"type": "attached", "node_id": "n2", "again": false}),
-            started(1, "Why does the total block?"),
-            event(
-                json!({"type": "tool_call_intended", "turn": 1, "call_id": "c", "name": "edit_file",
-                         "arguments": "{\"path\":\"lib/cart.ex\"}"}),
-            ),
-            json!({"type": "question", "call_id": "c", "name": "edit_file",
-                   "preview": "  lib/cart.ex\n  -  def total, do: 1\n  +  def total, do: 2"}),
-        ],
-    );
-}
-
 #[test]
-fn a_change_is_asked_for_and_its_outcome_shown() {
-    let mut scene = scene(60, 16);
-    play(&mut scene);
-    insta::assert_snapshot!("question", scene.picture());
-    assert!(
-        scene.press(KeyCode::Char('x')).is_none(),
-        "neither yes nor no"
-    );
-    let wish = scene.press(KeyCode::Char('y'));
-    assert!(
-        matches!(
-            wish,
-            Some(ChatAction::Answer {
-                id: 1,
-                words: "yes",
-                ..
-            })
-        ),
-        "{wish:?}"
-    );
-    scene.hear(
-        1,
-        &[
-            event(json!({"type": "tool_call_finished", "turn": 1, "call_id": "c", "status": "ok", "accesses": [],
-                "output": {"inline": ""}, "changes": [{"path": "lib/cart.ex", "before": {"inline": "a\n"}, "after": {"inline": "b\n"}}],
-                "verdict": {"steps": [{"name": "parse", "status": "passed", "detail": "", "duration_ms": 1}, {"name": "tests", "status": "failed", "detail": "1 test, 1 failure", "duration_ms": 1}]}})),
-            json!({"type": "delta", "kind": "text", "text": "It **waits**"}),
-        ],
-    );
-    assert!(scene.picture().contains("It waits") || scene.picture().contains("It **waits"));
-    scene.hear(
-        1,
-        &[event(
-            json!({"type": "model_replied", "turn": 1, "call_id": "m", "provider": "p", "stop": "end_turn", "usage": {"input_tokens": 1, "output_tokens": 2},
-            "content": [{"type": "text", "text": "It **waits** for `Price`:\n\n- one\n- two"}]}),
-        )],
-    );
-    let ended = json!({"id": 1, "result": {"text": "It waits"}, "exit_code": 0});
-    assert!(scene.chat.hear(&ended).is_none());
-    assert!(!scene.chat.is_working());
-    insta::assert_snapshot!("answer", scene.picture());
-}
-
-#[test]
-fn questions_wait_for_their_turn_and_esc_ends_what_runs() {
-    let mut scene = scene(40, 10);
-    scene.type_in("one");
-    assert!(scene.type_in("two").is_none());
-    assert!(scene.picture().contains("1 waiting"));
-    assert!(matches!(
-        scene.press(KeyCode::Esc),
-        Some(ChatAction::Cancel { id: 1 })
+fn what_somebody_scrolled_to_stays_while_more_comes() {
+    let mut chat = running();
+    chat.streams(&String::from_iter(
+        (0..30).map(|number| format!("line {number}\n\n")),
     ));
-    let ended = json!({"id": 1, "error": {"code": "interrupted", "message": "interrupted", "hint": ""}, "exit_code": 130});
-    let next = scene.chat.hear(&ended);
-    assert!(
-        matches!(next, Some(ChatAction::Run { id: 2, .. })),
-        "{next:?}"
-    );
-    let late = json!({"id": 1, "event": {"type": "delta", "kind": "text", "text": "late"}});
-    scene.chat.hear(&late);
-    assert!(
-        !scene.picture().contains("late"),
-        "a request that ended has no say"
-    );
+    chat.picture(40, 10);
+    chat.press(KeyCode::PageUp);
+    let read = chat.picture(40, 10);
+    chat.streams("more\n\nthe end");
+    assert_eq!(chat.picture(40, 10), read);
+    chat.conversation.scroll(1_000);
+    assert!(chat.picture(40, 10).starts_with("› Why"));
+    chat.conversation.scroll(-1_000);
+    assert!(chat.picture(40, 10).contains("the end") && !chat.conversation.is_scrolled());
 }
 
 #[test]
-fn an_earlier_session_is_shown_and_a_verb_prints_its_text() {
-    let mut scene = scene(40, 14);
-    let wish = scene.chat.resume("s".into());
-    assert!(
-        matches!(
-            wish,
-            ChatAction::Run {
-                id: 1,
-                text: false,
-                ..
-            }
-        ),
-        "{wish:?}"
+fn one_more_word_writes_little_more_than_itself() {
+    let written = tempfile::tempfile().unwrap();
+    let options = TerminalOptions {
+        viewport: Viewport::Fixed(Rect::new(0, 0, 200, 50)),
+    };
+    let mut terminal = Terminal::with_options(CrosstermBackend::new(&written), options).unwrap();
+    let mut chat = running();
+    let [whole, more] = ["a paragraph\n\n".repeat(40) + "It", " waits".to_owned()].map(|text| {
+        chat.streams(&text);
+        terminal.draw(|frame| chat.draw(frame)).unwrap();
+        written.metadata().unwrap().len()
+    });
+    println!(
+        "{} bytes for one word, {whole} for the screen",
+        more - whole
     );
-    let events = [
-        json!({"seq": 1, "event": {"type": "turn_started", "turn": 1, "request_id": "r", "model": "", "workspace_id": "", "task": {"task": "undo", "turn": 0}}}),
-        json!({"seq": 2, "event": {"type": "turn_finished", "turn": 1, "end": {"end": "limit_reached", "limit": "tokens"}}}),
-    ];
-    let ended = json!({"id": 1, "result": {"session": {"title": "Cart"}, "events": events}, "exit_code": 0});
-    assert!(scene.chat.hear(&ended).is_none());
-    let wish = scene.type_in("/list nodes");
-    assert!(
-        matches!(
-            wish,
-            Some(ChatAction::Run {
-                id: 2,
-                text: true,
-                ..
-            })
-        ),
-        "{wish:?}"
-    );
-    let ended = json!({"id": 2, "result": {}, "text": "NODE  STATE\nn1    up\n", "exit_code": 0});
-    scene.chat.hear(&ended);
-    scene.type_in("/fly");
-    insta::assert_snapshot!("earlier", scene.picture());
+    assert!((5..80).contains(&(more - whole)));
 }
 
 #[test]
-fn no_size_breaks_the_picture() {
-    for (width, height) in [(1, 1), (20, 6), (21, 7), (39, 9), (400, 60)] {
-        let mut scene = scene(width, height);
-        play(&mut scene);
-        scene.picture();
-        scene.press(KeyCode::Char('n'));
-        scene
-            .chat
-            .paste("a long line that has to go on below, with wide letters 日本語");
-        let picture = scene.picture();
+fn the_question_can_be_read_at_every_size() {
+    for (width, height) in [(1, 1), (19, 30), (20, 6), (21, 7), (39, 9), (400, 60)] {
+        let mut chat = running();
+        ask_about_two_files(&mut chat);
+        assert_eq!(chat.picture(width, height).contains("[y]es"), width >= 20);
+        chat.paste("a long line that has to go on below, with wide letters 日本語");
         assert_eq!(
-            picture.lines().count().max(1),
-            usize::from(height).max(1),
-            "{picture}"
+            chat.picture(width, height).contains("Make this"),
+            width >= 20
         );
     }
 }

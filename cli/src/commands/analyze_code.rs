@@ -271,7 +271,7 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
 }
 
 /// Builds the graph of some files by path.
-pub(super) fn graph_of(texts: &BTreeMap<String, String>) -> CodeGraph {
+pub(crate) fn graph_of(texts: &BTreeMap<String, String>) -> CodeGraph {
     let texts: Vec<(&String, &String)> = texts.iter().collect();
     let files = in_parallel(&texts, processors(), |(path, text)| {
         Arc::new(analyze_file(path, text))

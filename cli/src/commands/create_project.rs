@@ -113,15 +113,15 @@ fn approve(
         arguments: call.arguments.clone(),
         reason: String::new(),
         call: None,
+        changes: Vec::new(),
     };
     let (person, state) = (invocation.person.clone(), workplace.state.clone());
     let mut approver = Approver::new(yes, person, &invocation.output, state);
     let (_, decision) = invocation.block_on(async {
-        let answer = match approver.ask(question, &workplace.project.root)? {
-            Some(answer) => Some(answer),
+        match approver.ask(question, &workplace.project.root)? {
+            Some(answer) => Ok(answer),
             None => approver.answered().await,
-        };
-        answer.ok_or_else(|| Error::internal("the answer could not be stored"))
+        }
     })?;
     if decision.granted {
         return Ok(());

@@ -12,6 +12,7 @@ pub(super) fn session(summary: &SessionSummary) -> Value {
         "owner": summary.owner, "state": summary.state, "head_seq": summary.head_seq, "turns": summary.turns,
         "created_unix_ms": summary.created_unix_ms, "updated_unix_ms": summary.updated_unix_ms,
         "parent_session_id": summary.parent_session_id, "shard": summary.shard,
+        "preview": summary.preview, "members": summary.members,
     })
 }
 

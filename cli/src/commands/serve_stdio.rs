@@ -13,7 +13,8 @@ use crate::output::line_out;
 use crate::output::served_reply::{WriteLine, error_line};
 use crate::served_commands::{REQUESTS_MAX, Requests};
 use aiex_proto::code::ErrorCode;
-use message::{ClientMessage, Hello, LINE_BYTES_MAX, MethodCall, RawLine, Refused, next_line};
+use message::{ClientMessage, Hello, LINE_BYTES_MAX, MethodCall, Refused};
+pub(super) use message::{RawLine, next_line};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::{Value, json};
 use std::io::BufRead;
@@ -117,7 +118,7 @@ impl Server {
     }
 }
 
-fn too_long() -> Error {
+pub(super) fn too_long() -> Error {
     Error::refused(
         ErrorCode::LimitReached,
         format!("a line is longer than {LINE_BYTES_MAX} bytes"),

@@ -35,11 +35,18 @@ pub(super) fn print(
         .either(&document(detail, events), |theme| {
             let zone = time_zone();
             let summary = detail.summary.clone().unwrap_or_default();
+            let mut members: Vec<_> = summary
+                .members
+                .iter()
+                .map(|(who, role)| format!("{who} ({role})"))
+                .collect();
+            members.sort();
             let rows = [
                 ("session", summary.session_id),
                 ("title", summary.title),
                 ("project", summary.project),
                 ("owner", summary.owner),
+                ("shared with", members.join(", ")),
                 ("state", summary.state),
                 ("changed", time(summary.updated_unix_ms, &zone)),
                 ("events", summary.head_seq.to_string()),

@@ -95,3 +95,18 @@ fn texts(change: &FileChange) -> Option<(&str, &str)> {
 fn text(content: Option<&Content>) -> Option<&str> {
     content.map_or(Some(""), Content::text)
 }
+
+/// A unified diff in colours.
+pub(crate) fn painted(diff: &str, theme: Theme) -> String {
+    let line = |line: &str| match line.chars().next() {
+        Some('+') => theme.good(line),
+        Some('-') => theme.bad(line),
+        Some('@') => theme.place(line),
+        _ => line.to_owned(),
+    };
+    printable(diff)
+        .lines()
+        .map(line)
+        .collect::<Vec<_>>()
+        .join("\n")
+}

@@ -1,15 +1,13 @@
 //! What a tool call would change, shown before a person is asked.
 
 use crate::output::printable;
-use crate::present::diff::unified;
+use crate::present::diff::{painted, unified};
 use crate::project::source_hashes;
 use crate::theme::Theme;
 use aiex_tools::ByteRanges;
 use serde::Deserialize;
+use std::collections::BTreeMap;
 use std::path::{Component, Path};
-
-/// Lines of arguments shown when the call is of a kind this program does not know.
-const LINES_SHOWN: usize = 30;
 
 /// The arguments of the tools that change files, as far as a preview needs them.
 #[derive(Debug, Default, Deserialize)]
@@ -25,6 +23,7 @@ struct Arguments {
     patch: Option<String>,
     files: Vec<Arguments>,
     argv: Vec<String>,
+    env: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -33,13 +32,23 @@ struct Edit {
     new: String,
 }
 
-/// A diff for changes, the command line for commands, else the arguments as they came.
-pub(crate) fn preview(tool: &str, arguments: &str, root: &Path, theme: Theme) -> String {
+/// A diff for changes, the command line for commands, else the arguments as they came. Without a `root` the
+/// files are on another machine.
+pub(crate) fn preview(tool: &str, arguments: &str, root: Option<&Path>, theme: Theme) -> String {
+    // another program's arguments may look like ours and mean something else
+    if aiex_tools::effect_of(tool).is_none() {
+        return raw(tool, arguments, theme);
+    }
     let Ok(parsed) = serde_json::from_str::<Arguments>(arguments) else {
         return raw(tool, arguments, theme);
     };
     if !parsed.argv.is_empty() {
-        return format!("  {}", theme.strong(&printable(&parsed.argv.join(" "))));
+        let settings = parsed
+            .env
+            .iter()
+            .map(|(name, value)| format!("{name}={value} "));
+        let line = settings.collect::<String>() + &parsed.argv.join(" ");
+        return format!("  {}", theme.strong(&printable(&line)));
     }
     let changes: Vec<String> = std::iter::once(&parsed)
         .chain(&parsed.files)
@@ -52,9 +61,23 @@ pub(crate) fn preview(tool: &str, arguments: &str, root: &Path, theme: Theme) ->
     }
 }
 
-fn file_preview(file: &Arguments, root: &Path, theme: Theme) -> Option<String> {
+fn file_preview(file: &Arguments, root: Option<&Path>, theme: Theme) -> Option<String> {
     if let Some(patch) = &file.patch {
-        return Some(painted(patch, theme));
+        return Some(format!("  {}", painted(patch, theme).replace('\n', "\n  ")));
+    }
+    if let (Some(content), None) = (&file.content, root) {
+        return Some(format!(
+            "  {} becomes\n  {}",
+            theme.strong(&printable(&file.path)),
+            printable(content).trim_end().replace('\n', "\n  ")
+        ));
+    }
+    if !file.places.is_empty() && root.is_none() {
+        return Some(format!(
+            "  {} changes in {} places",
+            printable(&file.path),
+            file.places.len()
+        ));
     }
     if let Some(content) = &file.content {
         let before = current(root, &file.path);
@@ -91,7 +114,8 @@ fn file_preview(file: &Arguments, root: &Path, theme: Theme) -> Option<String> {
 }
 
 /// The file as it is now, for a path that plainly stays inside; the tool itself enforces the boundary.
-fn current(root: &Path, path: &str) -> Option<String> {
+fn current(root: Option<&Path>, path: &str) -> Option<String> {
+    let root = root?;
     let plain = Path::new(path)
         .components()
         .all(|part| matches!(part, Component::Normal(_)));
@@ -106,24 +130,9 @@ fn current(root: &Path, path: &str) -> Option<String> {
     String::from_utf8(source_hashes::read(&real).ok()?).ok()
 }
 
-fn painted(patch: &str, theme: Theme) -> String {
-    let line = |line: &str| {
-        let line = printable(line);
-        format!(
-            "  {}",
-            match line.chars().next() {
-                Some('+') => theme.good(&line),
-                Some('-') => theme.bad(&line),
-                _ => line.into_owned(),
-            }
-        )
-    };
-    patch.lines().map(line).collect::<Vec<_>>().join("\n")
-}
-
 fn raw(tool: &str, arguments: &str, theme: Theme) -> String {
     let text = printable(arguments);
-    let lines: Vec<&str> = text.lines().take(LINES_SHOWN).collect();
+    let lines: Vec<&str> = text.lines().collect();
     format!(
         "  {} {}",
         theme.strong(&printable(tool)),

@@ -165,7 +165,7 @@ fn a_preview_shows_what_would_change() {
     let root = dir.path().canonicalize().expect("a real path");
     std::fs::write(root.join("a.ex"), "one\n").expect("a file");
     let see = |tool: &str, arguments: serde_json::Value| {
-        preview::preview(tool, &arguments.to_string(), &root, PLAIN)
+        preview::preview(tool, &arguments.to_string(), Some(&root), PLAIN)
     };
     assert_eq!(
         see(
@@ -202,7 +202,7 @@ fn a_preview_shows_what_would_change() {
         "  mix test"
     );
     assert!(see("later_tool", json!({"what": 1})).contains("later_tool"));
-    assert!(preview::preview("edit_file", "not json", &root, PLAIN).contains("not json"));
+    assert!(preview::preview("edit_file", "not json", Some(&root), PLAIN).contains("not json"));
 }
 
 #[test]

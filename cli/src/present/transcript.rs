@@ -13,24 +13,42 @@ use std::collections::HashMap;
 
 /// The whole conversation.
 pub(crate) fn transcript(events: &[SessionEvent], theme: Theme) -> String {
-    let mut names = HashMap::new();
-    let mut parts = Vec::new();
-    for recorded in events {
-        let Some(event) = event_of(recorded) else {
-            continue;
-        };
-        if let Event::ToolCallIntended { call_id, name, .. } = &event {
-            names.insert(call_id.clone(), name.clone());
-        }
-        if let Event::NoteAdded { text, .. } = &event {
-            parts.push(note(&recorded.actor, text, theme));
-        }
-        parts.extend(part(&event, &names, theme));
-    }
+    let mut transcriber = Transcriber::new(theme);
+    let parts: Vec<String> = events
+        .iter()
+        .filter_map(|event| transcriber.text(event))
+        .collect();
     if parts.is_empty() {
         "nothing was said yet".to_owned()
     } else {
         parts.join("\n")
+    }
+}
+
+/// Puts events into words, one after the other.
+pub(crate) struct Transcriber {
+    /// Of tools, by call.
+    names: HashMap<String, String>,
+    theme: Theme,
+}
+
+impl Transcriber {
+    pub(crate) fn new(theme: Theme) -> Self {
+        Self {
+            names: HashMap::new(),
+            theme,
+        }
+    }
+
+    pub(crate) fn text(&mut self, recorded: &SessionEvent) -> Option<String> {
+        match event_of(recorded)? {
+            Event::ToolCallIntended { call_id, name, .. } => {
+                self.names.insert(call_id, name);
+                None
+            }
+            Event::NoteAdded { text, .. } => Some(note(&recorded.actor, &text, self.theme)),
+            event => part(&event, &self.names, self.theme),
+        }
     }
 }
 
@@ -50,7 +68,7 @@ pub(crate) fn event_list(events: &[SessionEvent], zone: &TimeZone, theme: Theme)
     super::table::table(["SEQ", "TIME", "ACTOR", "EVENT"], &rows, "no events", theme)
 }
 
-fn note(actor: &str, text: &str, theme: Theme) -> String {
+pub(crate) fn note(actor: &str, text: &str, theme: Theme) -> String {
     let author = actor.strip_prefix("user:").unwrap_or(actor);
     let heading = theme.faint(&format!("note of {}:", printable(author)));
     format!("{heading} {}", printable(text).replace('\n', "\n  "))
@@ -114,6 +132,6 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
             }
         },
         Event::SessionArchived => Some(theme.faint("archived")),
-        _ => None,
+        other => super::team_events::line(other, theme),
     }
 }

@@ -89,6 +89,22 @@ pub(super) fn moved_to(root: &Path, states: &Path) -> Option<PathBuf> {
     })
 }
 
+/// Where projects with this name were worked on and still are.
+pub(super) fn roots_of(name: &str, states: &Path) -> Vec<PathBuf> {
+    let states = fs::read_dir(states)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .take(PLACES_MAX);
+    let named = states
+        .filter_map(|state| read(&state.path()))
+        .filter(|place| place.names.iter().any(|known| known == name));
+    named
+        .filter(|place| Directory::at(&place.root) == Some(place.directory))
+        .map(|place| place.root)
+        .collect()
+}
+
 /// Takes over what is remembered.
 pub(super) fn take_over(from: &Path, to: &Path) {
     // Without it the project begins anew, as in a fresh clone.

@@ -2,7 +2,7 @@
 
 use crate::approval::{ApprovalChoice, Person};
 use crate::error::Error;
-use crate::interrupt::Interrupt;
+use crate::interrupt::{Interrupt, StopRequest};
 use aiex_proto::code::ErrorCode;
 use serde_json::Value;
 use std::collections::HashMap;
@@ -35,7 +35,7 @@ struct State {
 /// The line to one request.
 #[derive(Debug)]
 struct RequestChannel {
-    cancels: watch::Sender<u32>,
+    cancels: watch::Sender<StopRequest>,
     answers: Sender<ApprovalChoice>,
 }
 
@@ -44,7 +44,7 @@ struct RequestChannel {
 pub(crate) struct Running {
     id: String,
     in_flight: InFlight,
-    cancels: watch::Receiver<u32>,
+    cancels: watch::Receiver<StopRequest>,
     answers: Arc<Mutex<Receiver<ApprovalChoice>>>,
 }
 
@@ -70,7 +70,7 @@ impl InFlight {
                 "wait until one of them has ended, or cancel it",
             ));
         }
-        let (cancels, cancelled) = watch::channel(0);
+        let (cancels, cancelled) = watch::channel(StopRequest::Cancel);
         let (answers, answered) = channel();
         lines.insert(key.clone(), RequestChannel { cancels, answers });
         Ok(Running {
@@ -90,6 +90,13 @@ impl InFlight {
 
     pub(crate) fn cancel_all(&self) {
         self.state().lines.values().for_each(RequestChannel::cancel);
+    }
+
+    /// Ends every request and no turn. A tool that runs is brought to its end first.
+    pub(crate) fn detach_all(&self) {
+        for line in self.state().lines.values() {
+            line.cancels.send_replace(StopRequest::Detach);
+        }
     }
 
     /// Hands an answer to a request; false when it is not running.
@@ -141,7 +148,7 @@ impl State {
 
 impl RequestChannel {
     fn cancel(&self) {
-        self.cancels.send_modify(|times| *times += 1);
+        self.cancels.send_replace(StopRequest::Cancel);
     }
 }
 

@@ -7,12 +7,15 @@ use super::view::View;
 use crate::approval::{ApprovalPrompt, Approver};
 use crate::error::Error;
 use crate::exit_code::Exit;
+use crate::hunks::DECLINED;
 use crate::interrupt::Interrupt;
 use crate::local_node::LocalNode;
+use crate::output::printable;
 use crate::project_state::Decision;
 use crate::tool_host::{Finished, Limits, ToolHost, denied};
 use aiex_client::{Client, SessionStream, StreamItem};
 use aiex_contract::Event;
+use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ApprovalAnswer, ApprovalRequest, Prompt, ToolResult};
 use aiex_tools::{ToolCall, ToolOutcome, needs_approval};
 use std::collections::BTreeSet;
@@ -32,6 +35,11 @@ pub(crate) struct Driver<'a> {
     pub(super) approver: Approver<'a>,
     pub(super) progress: Progress,
     pub(super) limits: Limits,
+    pub(super) approve_here: bool,
+    /// Answers that may still be refused because somebody else's came first.
+    pub(super) answers_in_doubt: usize,
+    /// True from a detach on: nothing new is begun.
+    pub(super) is_leaving: bool,
     pub(super) root: PathBuf,
     pub(super) interrupt: Interrupt,
     /// Calls whose outcome was sent, and those whose outcome the session has.
@@ -45,7 +53,8 @@ pub(crate) struct Driver<'a> {
 enum DriverEvent {
     Item(Result<StreamItem, aiex_client::Error>),
     Tool(Option<Finished>),
-    Answer(Option<(ApprovalPrompt, Decision)>),
+    Answer(Result<Box<(ApprovalPrompt, Decision)>, Error>),
+    Progress,
     Interrupt,
     CancelTimeout,
 }
@@ -89,6 +98,7 @@ impl Driver<'_> {
         if self.progress.end().is_none() {
             self.view.waiting();
         }
+        let mut progress = self.host.progress.clone();
         while !self.is_over() {
             if self.progress.end().is_some() && cancelled.is_none() {
                 // a limit, a denial or another client ended it while a call runs here
@@ -99,23 +109,38 @@ impl Driver<'_> {
             let next = tokio::select! {
                 item = self.stream.next() => DriverEvent::Item(item),
                 finished = self.host.finished() => DriverEvent::Tool(finished),
-                answer = self.approver.answered() => DriverEvent::Answer(answer),
+                answer = self.approver.answered() => DriverEvent::Answer(answer.map(Box::new)),
+                Ok(()) = progress.changed() => DriverEvent::Progress,
                 () = self.interrupt.wanted() => DriverEvent::Interrupt,
                 () = until(cancel_deadline) => DriverEvent::CancelTimeout,
             };
             match next {
+                DriverEvent::Item(Err(refusal))
+                    if self.answers_in_doubt > 0
+                        && matches!(refusal.code, ErrorCode::Conflict | ErrorCode::NotFound) =>
+                {
+                    self.answers_in_doubt -= 1;
+                }
+                DriverEvent::Progress => {
+                    let line = progress.borrow().clone();
+                    self.view.output.progress(&line);
+                }
                 DriverEvent::Item(item) => self.item(item?).await?,
                 DriverEvent::Tool(Some(finished)) => {
-                    self.answer_call(&finished.call_id, &finished.outcome)?;
+                    if let Some(warning) = &finished.warning {
+                        self.view.output.warn(&printable(warning));
+                    }
+                    self.answer_call(&finished.call_id, finished.outcome)?;
                 }
                 DriverEvent::Tool(None) => {
                     return Err(Error::internal("the thread for tools ended"));
                 }
-                DriverEvent::Answer(Some((question, decision))) => {
+                DriverEvent::Answer(answer) => {
+                    let (question, decision) = *answer?;
                     self.view.note_previewed(&question.call_id);
                     self.decided(&question, &decision)?;
                 }
-                DriverEvent::Answer(None) => {}
+                DriverEvent::Interrupt if self.interrupt.detaches() => self.is_leaving = true,
                 DriverEvent::Interrupt if cancelled.is_none() => {
                     cancelled = Some(Instant::now());
                     self.view.cancelling();
@@ -132,7 +157,9 @@ impl Driver<'_> {
     }
 
     fn is_over(&self) -> bool {
-        self.progress.end().is_some() && !self.host.is_running() && self.is_recorded()
+        (self.is_leaving || self.progress.end().is_some())
+            && !self.host.is_running()
+            && self.is_recorded()
     }
 
     /// True when the session has every outcome that was sent.
@@ -154,8 +181,10 @@ impl Driver<'_> {
                 self.view.recorded(&recorded, payload)?;
                 if let Some(event) = event.filter(|_| ours) {
                     self.view.event(&event, &self.progress)?;
+                    self.decided_elsewhere(event)?;
                 }
             }
+            StreamItem::ToolCall(_) | StreamItem::ApprovalRequest(_) if self.is_leaving => {}
             StreamItem::Delta(delta) => self.view.delta(&delta)?,
             StreamItem::ToolCall(call) => self.tool_called(ToolCall {
                 call_id: call.call_id,
@@ -197,20 +226,35 @@ impl Driver<'_> {
 
     /// Lets the question of a dry run pass, unstored, so that the call comes here to be shown and refused.
     fn approval_asked(&mut self, request: ApprovalRequest) -> Result<(), Error> {
-        if self.limits.dry_run && self.limits.refusal(&request.name).is_some() {
+        let call = ToolCall {
+            call_id: request.call_id,
+            name: request.name,
+            arguments: request.arguments_json,
+        };
+        if self.limits.dry_run && self.limits.refusal(&call.name).is_some() {
+            // nobody else is kept from their work for it
+            if self.progress.is_guarded(&call.call_id) {
+                return self.tool_called(call);
+            }
             self.stream.answer_approval(ApprovalAnswer {
-                call_id: request.call_id,
+                call_id: call.call_id,
                 granted: true,
                 reason: "a dry run: the change is shown and refused".to_owned(),
             });
             return Ok(());
         }
+        let changes = if self.approver.shows_changes() {
+            self.host.preview(&call)
+        } else {
+            Vec::new()
+        };
         self.ask(ApprovalPrompt {
-            call_id: request.call_id,
-            tool: request.name,
-            arguments: request.arguments_json,
+            call_id: call.call_id,
+            tool: call.name,
+            arguments: call.arguments,
             reason: request.reason,
             call: None,
+            changes,
         })
     }
 
@@ -220,7 +264,7 @@ impl Driver<'_> {
             if self.limits.dry_run {
                 self.progress.note_only_shown();
             }
-            return self.answer_call(&call.call_id, &denied(&reason));
+            return self.answer_call(&call.call_id, denied(&reason));
         }
         if !needs_approval(&call.name) {
             return self.host.run(call);
@@ -230,6 +274,7 @@ impl Driver<'_> {
             tool: call.name.clone(),
             arguments: call.arguments.clone(),
             reason: String::new(),
+            changes: Vec::new(),
             call: Some(call),
         })
     }
@@ -248,14 +293,66 @@ impl Driver<'_> {
             self.progress.note_denied();
         }
         match &question.call {
-            Some(call) if decision.granted => self.host.run(call.clone())?,
-            Some(call) => self.answer_call(&call.call_id, &denied(&decision.reason))?,
-            None => self.stream.answer_approval(ApprovalAnswer {
-                call_id: question.call_id.clone(),
-                granted: decision.granted,
-                reason: decision.reason.clone(),
-            }),
+            Some(call) if decision.granted => self.host.run(self.as_approved(call.clone()))?,
+            Some(call) => self.answer_call(&call.call_id, denied(&decision.reason))?,
+            None => {
+                self.answers_in_doubt += 1;
+                self.stream.answer_approval(ApprovalAnswer {
+                    call_id: question.call_id.clone(),
+                    granted: decision.granted,
+                    reason: decision.reason.clone(),
+                });
+            }
         }
+        self.ask_next()
+    }
+
+    /// A question that is open here was answered at another terminal. Any other grant is asked about again when its call
+    /// comes: it may have been meant for another machine.
+    fn decided_elsewhere(&mut self, event: Event) -> Result<(), Error> {
+        let Event::ApprovalDecided {
+            call_id,
+            granted,
+            by,
+            ..
+        } = event
+        else {
+            return Ok(());
+        };
+        if !self.approver.withdraw(&call_id) {
+            return Ok(());
+        }
+        let reason = format!("answered by {}", printable(by.trim_start_matches("user:")));
+        let decision = Decision {
+            call_id,
+            granted,
+            reason,
+            partial: None,
+        };
+        if !self.approve_here {
+            self.approver.adopt(&decision)?;
+        }
+        let tool = self
+            .progress
+            .call(&decision.call_id)
+            .map_or("", |used| &used.name);
+        self.view.approval(tool, &decision)?;
+        self.ask_next()
+    }
+
+    /// The call, or the part of it that the person agreed to.
+    pub(super) fn as_approved(&self, call: ToolCall) -> ToolCall {
+        match self
+            .approver
+            .decision(&call.call_id)
+            .and_then(|it| it.partial)
+        {
+            Some(partial) => partial.call(call.call_id),
+            None => call,
+        }
+    }
+
+    fn ask_next(&mut self) -> Result<(), Error> {
         if let Some((question, decision)) = self.approver.next(&self.root)? {
             return self.decided(&question, &decision);
         }
@@ -265,10 +362,15 @@ impl Driver<'_> {
     pub(super) fn answer_call(
         &mut self,
         call_id: &str,
-        outcome: &ToolOutcome,
+        mut outcome: ToolOutcome,
     ) -> Result<(), Error> {
+        if !outcome.changes.is_empty()
+            && let Some(partial) = self.approver.decision(call_id).and_then(|it| it.partial)
+        {
+            outcome.output += &format!("\n{DECLINED} {}\n", partial.declined());
+        }
         let outcome_json =
-            serde_json::to_string(outcome).map_err(|error| Error::internal(error.to_string()))?;
+            serde_json::to_string(&outcome).map_err(|error| Error::internal(error.to_string()))?;
         self.stream.tool_result(ToolResult {
             call_id: call_id.to_owned(),
             outcome_json,

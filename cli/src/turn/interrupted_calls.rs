@@ -58,14 +58,14 @@ impl Driver<'_> {
         let mut turn_runs = earlier.turn_runs;
         for call in earlier.calls {
             let call_id = call.call_id.clone();
-            let Some(outcome) = self.host.recall(call).await? else {
+            let Some(outcome) = self.host.recall(self.as_approved(call)).await? else {
                 continue;
             };
             if std::mem::take(&mut turn_runs) {
                 // whoever worked on it is gone, and nobody resumed it
                 self.stream.cancel_turn("its program ended");
             }
-            self.answer_call(&call_id, &outcome)?;
+            self.answer_call(&call_id, outcome)?;
         }
         let recorded = async {
             while !self.is_recorded() {

@@ -21,6 +21,8 @@ pub(crate) struct Progress {
     follow: Follow,
     turn: Option<u32>,
     calls: HashMap<String, ToolUse>,
+    /// Calls for which one yes is not enough.
+    guarded: BTreeSet<String>,
     report: TurnReport,
     end: Option<TurnEnd>,
     denied: bool,
@@ -55,6 +57,7 @@ impl Progress {
             follow,
             turn: None,
             calls: HashMap::new(),
+            guarded: BTreeSet::new(),
             report: TurnReport::default(),
             end: None,
             denied: false,
@@ -127,6 +130,9 @@ impl Progress {
                     self.report.verdict.clone_from(verdict);
                 }
             }
+            Event::ApprovalRequested { call_id, .. } => {
+                self.guarded.insert(call_id.clone());
+            }
             Event::ApprovalDecided { granted: false, .. } => self.denied = true,
             Event::TurnFinished { end, .. } => self.end = Some(end.clone()),
             _ => {}
@@ -153,6 +159,10 @@ impl Progress {
         let refused = matches!(&self.end, Some(TurnEnd::Failed { code, .. })
             if *code == ErrorCode::ApprovalDenied);
         self.only_shown && refused
+    }
+
+    pub(crate) fn is_guarded(&self, call_id: &str) -> bool {
+        self.guarded.contains(call_id)
     }
 
     /// The call behind an id.
@@ -192,12 +202,17 @@ fn turn_of(event: &Event) -> Option<u32> {
         | Event::ModelReplied { turn, .. }
         | Event::ModelCallFailed { turn, .. }
         | Event::ToolCallIntended { turn, .. }
+        | Event::ApprovalRequested { turn, .. }
+        | Event::ApprovalGiven { turn, .. }
+        | Event::TurnSteered { turn, .. }
         | Event::ApprovalDecided { turn, .. }
         | Event::ToolCallFinished { turn, .. }
         | Event::TurnFinished { turn, .. } => Some(*turn),
         Event::SessionCreated { .. }
         | Event::SessionRetitled { .. }
         | Event::SessionArchived
+        | Event::SessionShared { .. }
+        | Event::ToolsOffered { .. }
         | Event::NoteAdded { .. } => None,
     }
 }

@@ -3,12 +3,13 @@
 //! For a person the answer goes to stdout and the way to it to stderr. On a terminal the answer appears while it is
 //! written; otherwise only the committed text is printed.
 
-use super::turn_state::{Progress, TurnReport};
+use super::turn_state::{Progress, ToolUse, TurnReport};
 use crate::error::Error;
 use crate::output::{Output, printable};
 use crate::present::diff::{file_diff, summary};
 use crate::present::failed_call::explained;
 use crate::present::preview::preview;
+use crate::present::team_events;
 use crate::present::verification_line::ladder;
 use crate::project_state::Decision;
 use crate::theme::Theme;
@@ -25,7 +26,7 @@ const FAILURE_LINES_SHOWN: usize = 12;
 
 /// Where a turn is shown, and what of the present answer is on the screen.
 pub(crate) struct View<'a> {
-    output: &'a Output,
+    pub(super) output: &'a Output,
     /// Uncommitted text already printed; empty when nothing is.
     shown: String,
     /// True when the last committed answer is already on the screen.
@@ -85,7 +86,18 @@ impl<'a> View<'a> {
                 if let Some(now) = activity(other) {
                     self.output.progress(&now);
                 }
-                if let Some(text) = step(other, progress, &self.previewed, self.output.side_theme) {
+                let theme = self.output.side_theme;
+                let text = match other {
+                    Event::ToolCallFinished { call_id, .. } => step(
+                        other,
+                        progress.call(call_id),
+                        !self.previewed.contains(call_id),
+                        theme,
+                    ),
+                    Event::ApprovalDecided { call_id, .. } if !progress.is_guarded(call_id) => None,
+                    _ => team_events::line(other, theme),
+                };
+                if let Some(text) = text {
                     self.output.note(&text);
                 }
                 Ok(())
@@ -184,7 +196,7 @@ impl<'a> View<'a> {
             self.output
                 .note(&format!("{}: {reason}", printable(&call.name)));
             self.output
-                .note(&preview(&call.name, &call.arguments, root, theme));
+                .note(&preview(&call.name, &call.arguments, Some(root), theme));
         }
     }
 
@@ -294,7 +306,7 @@ impl<'a> View<'a> {
         Ok(())
     }
 
-    fn line(&self, value: impl FnOnce() -> Value) -> Result<(), Error> {
+    pub(super) fn line(&self, value: impl FnOnce() -> Value) -> Result<(), Error> {
         if self.output.json {
             self.output.line(&value())
         } else {
@@ -319,8 +331,8 @@ pub(crate) fn activity(event: &Event) -> Option<String> {
 /// The lines an event leaves behind on stderr.
 pub(crate) fn step(
     event: &Event,
-    progress: &Progress,
-    previewed: &HashSet<String>,
+    used: Option<&ToolUse>,
+    with_diffs: bool,
     theme: Theme,
 ) -> Option<String> {
     match event {
@@ -334,7 +346,6 @@ pub(crate) fn step(
             verdict,
             ..
         } => {
-            let used = progress.call(call_id);
             let line = used.map_or_else(
                 || call_id.clone(),
                 |used| tool_line(&used.name, &used.arguments),
@@ -353,7 +364,7 @@ pub(crate) fn step(
                 _ => format!("{} {line}: {ended}", theme.bad("✗")),
             }];
             lines.extend(indented(&text, theme));
-            if !previewed.contains(call_id) {
+            if with_diffs {
                 lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
             }
             lines.extend(verdict.as_ref().map(|verdict| ladder(verdict, theme)));
@@ -390,7 +401,7 @@ fn changed(changes: &[FileChange], theme: Theme) -> String {
 }
 
 /// `edit_file lib/a.ex`: the tool and the argument that says most.
-fn tool_line(name: &str, arguments: &str) -> String {
+pub(crate) fn tool_line(name: &str, arguments: &str) -> String {
     let arguments: Value = serde_json::from_str(arguments).unwrap_or(Value::Null);
     let list = |key: &str| -> Option<String> {
         let items = arguments.get(key)?.as_array()?;

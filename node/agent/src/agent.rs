@@ -10,14 +10,14 @@ use crate::learned_context_windows::Windows;
 use crate::session_actor::{
     ActorMessage, ActorParts, MAILBOX_MAX, NewNote, Note, NoteAdded, SessionActor,
 };
-use crate::session_operations::denied;
+use crate::session_operations::{denied, participant};
 use crate::tasks;
 use aiex_context::WorkspaceStore;
 use aiex_llm::{Gateway, OFFLINE, Templates};
 use aiex_security::{Marker, Permit, SessionArchive, SessionCreate, SessionWrite};
 use aiex_session::{
-    Actor, Append, Command, ErrorCode, EventStore, ExpectedSeq, Seq, SessionId, State, Task,
-    UNCLAIMED,
+    Actor, Append, Command, ErrorCode, Event, EventStore, ExpectedSeq, Seq, SessionChange,
+    SessionId, State, Task, UNCLAIMED,
 };
 use std::collections::BTreeMap;
 use std::collections::VecDeque;
@@ -39,6 +39,7 @@ pub struct Dependencies {
     pub(crate) templates: Templates,
     pub(crate) windows: Windows,
     shard_of: Option<ShardOf>,
+    feature_level: Box<dyn Fn() -> u32 + Send + Sync>,
 }
 
 /// Tells the number of the shard that keeps a session, for logs and traces.
@@ -65,6 +66,7 @@ impl Dependencies {
             templates: Templates::built_in()?,
             windows: Windows::default(),
             shard_of: None,
+            feature_level: Box::new(|| u32::MAX),
         })
     }
 
@@ -78,6 +80,32 @@ impl Dependencies {
     pub fn naming_shards(mut self, shard_of: ShardOf) -> Self {
         self.shard_of = Some(shard_of);
         self
+    }
+
+    /// Keeps events out of the log that not every node of the cluster can read.
+    #[must_use]
+    pub fn at_feature_level(mut self, level: impl Fn() -> u32 + Send + Sync + 'static) -> Self {
+        self.feature_level = Box::new(level);
+        self
+    }
+
+    pub(crate) fn check_feature_level<'a>(
+        &self,
+        events: impl Iterator<Item = &'a Event>,
+    ) -> Result<(), Error> {
+        let needed = events.map(Event::feature_level).max().unwrap_or(0);
+        if needed == 0 || needed <= (self.feature_level)() {
+            return Ok(());
+        }
+        Err(Error::Rejected {
+            code: ErrorCode::Conflict,
+            message: format!(
+                "sharing, steering, approvals by others and MCP tools need feature level {needed}"
+            ),
+            hint: format!(
+                "when all nodes are upgraded for good: aiex set cluster --feature-level {needed}"
+            ),
+        })
     }
 
     pub(crate) fn shard_of(&self, session: SessionId) -> Option<u32> {
@@ -194,12 +222,14 @@ impl Agent {
         last_seq: Seq,
         executor: Option<ExecutorInfo>,
     ) -> Result<Attachment, Error> {
-        self.check_owner(permit, session).await?;
+        self.check_member(permit, session).await?;
+        let person = participant(permit);
         let id = self.inner.numbers.next();
         let (frames, live) = frame_queue();
         let (actor, head) = self
             .ask(session, |reply| ActorMessage::Attach {
                 attachment: id,
+                person: person.clone(),
                 executor: executor.clone(),
                 frames: frames.clone(),
                 reply,
@@ -211,7 +241,7 @@ impl Agent {
         Ok(Attachment {
             id,
             session,
-            user: permit.principal().user.clone(),
+            person,
             head,
             position: last_seq.min(head),
             caught_up: false,
@@ -268,6 +298,25 @@ impl Agent {
             })
         };
         self.ask(session, message).await.map(|(_, added)| added)
+    }
+
+    /// Changes a session in the caller's name; gives its last event afterwards.
+    ///
+    /// # Errors
+    /// The aggregate's refusal, also for want of a role, or the store's.
+    pub async fn update(
+        &self,
+        permit: &Permit<SessionWrite>,
+        session: SessionId,
+        change: SessionChange,
+    ) -> Result<Seq, Error> {
+        self.check_member(permit, session).await?;
+        let message = |reply| ActorMessage::Change {
+            person: participant(permit),
+            change: change.clone(),
+            reply,
+        };
+        self.ask(session, message).await.map(|(_, head)| head)
     }
 
     /// Refuses what the permit does not reach.
@@ -407,7 +456,7 @@ async fn refuse_waiting(mut mailbox: mpsc::Receiver<ActorMessage>, error: Error)
     mailbox.close();
     while let Some(message) = mailbox.recv().await {
         match message {
-            ActorMessage::Attach { reply, .. } => {
+            ActorMessage::Attach { reply, .. } | ActorMessage::Change { reply, .. } => {
                 let _ = reply.send(Err(error.clone()));
             }
             ActorMessage::Archive { reply, .. } => {

@@ -7,7 +7,7 @@ use crate::client_frames::{AttachmentId, Incoming, Outgoing};
 use crate::error::Error;
 use crate::frame_queue::FrameReceiver;
 use crate::session_actor::ActorMessage;
-use aiex_session::{EventStore, Recorded, Seq, SessionId};
+use aiex_session::{EventStore, Participant, Recorded, Seq, SessionId};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -19,7 +19,7 @@ const REPLAY_PAGE_EVENTS: usize = 256;
 pub struct Attachment {
     pub(crate) id: AttachmentId,
     pub(crate) session: SessionId,
-    pub(crate) user: String,
+    pub(crate) person: Participant,
     /// The session's last event when the attachment began.
     pub(crate) head: Seq,
     /// The last event this client has seen.
@@ -35,7 +35,7 @@ pub struct Attachment {
 #[derive(Clone)]
 pub struct AttachmentSender {
     id: AttachmentId,
-    user: String,
+    person: Participant,
     actor: mpsc::Sender<ActorMessage>,
 }
 
@@ -47,7 +47,7 @@ impl AttachmentSender {
     pub async fn send(&self, incoming: Incoming) -> Result<(), Error> {
         let message = ActorMessage::FromClient {
             attachment: self.id,
-            user: self.user.clone(),
+            person: self.person.clone(),
             incoming,
             caller: tracing::Span::current(),
         };
@@ -80,7 +80,7 @@ impl Attachment {
     pub fn sender(&self) -> AttachmentSender {
         AttachmentSender {
             id: self.id,
-            user: self.user.clone(),
+            person: self.person.clone(),
             actor: self.actor.clone(),
         }
     }

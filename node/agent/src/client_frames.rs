@@ -1,6 +1,6 @@
 //! What flows between an attached client and its session, in no wire's terms.
 
-use aiex_session::{ErrorCode, Recorded, Seq, Task};
+use aiex_session::{ErrorCode, Recorded, Seq, SessionRole, Task};
 
 /// Names one attachment while it lasts.
 pub type AttachmentId = u64;
@@ -29,6 +29,8 @@ pub enum Outgoing {
         arguments: String,
         reason: String,
     },
+    /// Only for clients that asked for it.
+    Presence(Presence),
     /// The replay reached the head.
     CaughtUp { seq: Seq },
     /// Deltas shown so far were lost with a node; the answer starts again.
@@ -40,6 +42,27 @@ pub enum Outgoing {
         hint: String,
         retryable: bool,
     },
+}
+
+/// The session as it stands, and who is attached to it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Presence {
+    pub title: String,
+    pub project: String,
+    pub driver: String,
+    /// 0 while none runs.
+    pub running_turn: u32,
+    /// Whom this is sent to.
+    pub you: String,
+    pub clients: Vec<PresentClient>,
+}
+
+/// One attached client.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PresentClient {
+    pub user: String,
+    pub role: SessionRole,
+    pub has_tools: bool,
 }
 
 /// What a delta is a part of.
@@ -55,6 +78,8 @@ pub enum DeltaKind {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Incoming {
     Prompt(Prompt),
+    /// Asks for [`Presence`], now and at every change.
+    FollowPresence,
     ToolResult {
         call_id: String,
         /// JSON of [`aiex_tools::ToolOutcome`].

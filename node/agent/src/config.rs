@@ -1,5 +1,6 @@
 //! The limits of a turn. Each is named in `TurnEnd::LimitReached` when it is met.
 
+use crate::approval_policy::ApprovalPolicy;
 use serde::{Deserialize, Serialize};
 
 /// Limits and defaults of the agent.
@@ -24,6 +25,9 @@ pub struct Config {
     pub idle_ms_max: u64,
     /// What differs for the models of some routes.
     pub route: Vec<RouteLimits>,
+    /// Calls that need more than the first yes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub approval: Vec<ApprovalPolicy>,
 }
 
 /// What the model behind a route takes; absent settings are those of [`Config`].
@@ -101,6 +105,7 @@ impl Default for Config {
             tool_call_ms_max: 10 * 60 * 1000,
             idle_ms_max: 60 * 1000,
             route: Vec::new(),
+            approval: Vec::new(),
         }
     }
 }

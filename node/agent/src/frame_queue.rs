@@ -89,6 +89,7 @@ fn size_of_frame(frame: &Outgoing) -> usize {
         Outgoing::ToolCall { arguments, .. } | Outgoing::ApprovalRequest { arguments, .. } => {
             arguments.len()
         }
+        Outgoing::Presence(presence) => presence.clients.len() * FRAME_BYTES,
         Outgoing::CaughtUp { .. } | Outgoing::AnswerRestarted { .. } | Outgoing::Refused { .. } => {
             0
         }
@@ -111,7 +112,7 @@ fn size_of_event(event: &Event) -> usize {
             size(output) + changed.map(size).sum::<usize>() + accesses.len() * FRAME_BYTES
         }
         Event::ToolCallIntended { arguments, .. } => arguments.len(),
-        Event::NoteAdded { text, .. } => text.len(),
+        Event::NoteAdded { text, .. } | Event::TurnSteered { text, .. } => text.len(),
         Event::ModelReplied { content, .. } => content.iter().map(size_of_block).sum(),
         Event::TurnStarted { task, .. } => task.instruction().len(),
         _ => 0,

@@ -5,8 +5,8 @@
 
 use crate::prompt::may_use;
 use aiex_session::{
-    ContentBlock, ErrorCode, FinishedToolCall, Message, Role, StopReason, ToolCallIntent, Turn,
-    TurnEnd,
+    ContentBlock, ErrorCode, ExternalTool, FinishedToolCall, Message, Role, StopReason, Task,
+    ToolCallIntent, Turn, TurnEnd,
 };
 use aiex_tools::Effect;
 
@@ -30,7 +30,11 @@ pub(crate) struct Sorted {
 }
 
 /// Sorts the calls that a model asked for in its last reply.
-pub(crate) fn sorted(turn: &Turn, asked: &[RequestedCall<'_>]) -> Sorted {
+pub(crate) fn sorted(
+    turn: &Turn,
+    external: &[ExternalTool],
+    asked: &[RequestedCall<'_>],
+) -> Sorted {
     let mut sorted = Sorted::default();
     for (id, name, arguments) in asked {
         let intent = |arguments: String| ToolCallIntent {
@@ -39,6 +43,11 @@ pub(crate) fn sorted(turn: &Turn, asked: &[RequestedCall<'_>]) -> Sorted {
             name: (*name).to_owned(),
             arguments,
         };
+        // their arguments are their servers' to judge
+        if matches!(turn.task, Task::Ask { .. }) && external.iter().any(|tool| tool.name == *name) {
+            sorted.to_run.push(intent((*arguments).to_owned()));
+            continue;
+        }
         match judged(turn, name, arguments) {
             Ok(meant) => sorted.to_run.push(intent(meant)),
             Err(why) => {

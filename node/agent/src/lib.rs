@@ -5,6 +5,7 @@
 
 mod agent;
 mod answer_checks;
+mod approval_policy;
 mod attachment;
 mod calls_in_text;
 mod check_against_project;
@@ -35,12 +36,15 @@ mod undo;
 mod tests;
 
 pub use agent::{Agent, Dependencies, SESSIONS_AT_WORK_MAX, ShardOf};
+pub use approval_policy::{ApprovalPolicy, Risk};
 pub use attachment::{Attachment, AttachmentSender};
-pub use client_frames::{AttachmentId, DeltaKind, ExecutorInfo, Incoming, Outgoing, Prompt};
+pub use client_frames::{
+    AttachmentId, DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, PresentClient, Prompt,
+};
 pub use clock::{Clock, SystemClock};
 pub use config::{Config, RouteLimits, Tools};
 pub use error::Error;
 pub use metrics::describe_metrics;
-pub use offline_engine::AnalysisEngine;
+pub use offline_engine::{AnalysisEngine, IndexedSources};
 pub use session_actor::{ATTACHMENTS_PER_SESSION_MAX, Note, NoteAdded};
-pub use session_operations::{ContextQuestion, LIST_SESSIONS_MAX, SessionView};
+pub use session_operations::{ContextQuestion, LIST_SESSIONS_MAX, SessionView, participant};

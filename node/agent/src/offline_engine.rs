@@ -57,7 +57,7 @@ impl EngineRefusal {
 }
 
 /// The text of the workspace's files, as the analysis reads it.
-pub(crate) struct IndexedSources<'a>(pub(crate) &'a ProjectIndex);
+pub struct IndexedSources<'a>(pub &'a ProjectIndex);
 
 impl SourceText for IndexedSources<'_> {
     fn text(&self, path: &str) -> Option<Cow<'_, str>> {

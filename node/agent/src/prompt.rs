@@ -11,7 +11,7 @@ use crate::proposed_tests::{self, Proposed};
 use crate::session_actor::ModelFailure;
 use aiex_context::{AssembleInput, Assembled, Budget, ProjectIndex, Rules, Tokenizer, assemble};
 use aiex_llm::{ModelRequest, OFFLINE, Payer, ToolSpec};
-use aiex_session::{ErrorCode, Message, Shown, State, Task};
+use aiex_session::{ErrorCode, ExternalTool, Message, Shown, State, Task};
 use std::sync::Arc;
 
 /// A request ready to be sent, with what is recorded about it.
@@ -40,6 +40,7 @@ pub(crate) struct PromptInput {
     pub(crate) shown: ShownWith,
     /// True until the first call of the turn is recorded: what its request is shown with is looked up then.
     pub(crate) is_first: bool,
+    pub(crate) external_tools: Vec<ExternalTool>,
 }
 
 impl PromptInput {
@@ -57,6 +58,7 @@ impl PromptInput {
             owner: state.owner.clone(),
             shown: state.shown.clone(),
             is_first: turn.model_calls == 0,
+            external_tools: state.external_tools.clone(),
         };
         let messages = state.turn_messages();
         call.turn_begins += offline_fallback::begins(turn, messages).unwrap_or(0);
@@ -86,7 +88,7 @@ pub(crate) fn prepare(
         return Ok(for_offline(dependencies, call));
     }
     let limits = dependencies.limits_of(&call.model);
-    let tools = announced(limits.tools);
+    let tools = announced(limits.tools, &call.external_tools);
     let (assembled, shown) = assembled(dependencies, &call)?;
     let prompt_tokens = u64::from(assembled.total_tokens);
     let messages = match limits.tools {
@@ -124,7 +126,10 @@ pub(crate) fn assembled(
 ) -> Result<(Assembled, Vec<Shown>), ModelFailure> {
     let tokenizer = Tokenizer::o200k().map_err(context_failure)?;
     let limits = dependencies.limits_of(&call.model);
-    let tools: Vec<String> = announced(limits.tools).iter().map(shown).collect();
+    let tools: Vec<String> = announced(limits.tools, &call.external_tools)
+        .iter()
+        .map(shown)
+        .collect();
     let input = Input {
         call,
         tools: &tools,
@@ -202,7 +207,7 @@ pub(crate) fn may_use(task: &Task, tool: &str) -> bool {
 }
 
 /// The tools that a model is told of: the same for all tasks, so that all prompts begin alike.
-pub(crate) fn announced(tools: Tools) -> Vec<ToolSpec> {
+fn announced(tools: Tools, external: &[ExternalTool]) -> Vec<ToolSpec> {
     let specs = match tools {
         Tools::All => aiex_tools::specs(),
         Tools::Few => aiex_tools::few_specs(),
@@ -213,7 +218,16 @@ pub(crate) fn announced(tools: Tools) -> Vec<ToolSpec> {
         description: spec.description.to_owned(),
         input_schema: spec.input_schema,
     };
-    specs.into_iter().map(spec).collect()
+    let external = external
+        .iter()
+        .filter(|_| tools == Tools::All)
+        .cloned()
+        .map(|tool| ToolSpec {
+            name: tool.name,
+            description: tool.description,
+            input_schema: tool.input_schema,
+        });
+    specs.into_iter().map(spec).chain(external).collect()
 }
 
 /// The engine reads the task and the turn's own transcript; it has no window to fit.

@@ -10,6 +10,7 @@ mod model_calls;
 mod model_tasks;
 mod notes;
 mod steps;
+mod team;
 mod tool_calls;
 
 use crate::agent::Dependencies;
@@ -22,7 +23,8 @@ use crate::prompt::PreparedCall;
 use crate::session_operations::read_all;
 use aiex_llm::{Reply, StreamEvent};
 use aiex_session::{
-    Actor, Command, ErrorCode, OwnerEpoch, Seq, SessionId, State, Status, Task, TurnEnd,
+    Actor, Command, ErrorCode, OwnerEpoch, Participant, Seq, SessionChange, SessionId, SessionRole,
+    State, Status, Task, TurnEnd,
 };
 pub use clients::ATTACHMENTS_PER_SESSION_MAX;
 use clients::Client;
@@ -48,6 +50,7 @@ const TICK: Duration = Duration::from_secs(2);
 pub(crate) enum ActorMessage {
     Attach {
         attachment: AttachmentId,
+        person: Participant,
         executor: Option<ExecutorInfo>,
         frames: FrameSender,
         /// Answered with the head at the moment of attaching.
@@ -58,7 +61,7 @@ pub(crate) enum ActorMessage {
     },
     FromClient {
         attachment: AttachmentId,
-        user: String,
+        person: Participant,
         incoming: Incoming,
         /// The call the frame came with; a turn it starts belongs to the caller's trace.
         caller: Span,
@@ -68,6 +71,11 @@ pub(crate) enum ActorMessage {
         reply: oneshot::Sender<Result<(), Error>>,
     },
     Note(NewNote),
+    Change {
+        person: Participant,
+        change: SessionChange,
+        reply: oneshot::Sender<Result<Seq, Error>>,
+    },
     ModelPrepared {
         call_id: String,
         prepared: Result<PreparedCall, ModelFailure>,
@@ -127,6 +135,8 @@ pub(crate) struct SessionActor {
     dispatched: BTreeMap<String, Dispatched>,
     /// Which clients were asked about a call of the running turn.
     asked: BTreeSet<(String, AttachmentId)>,
+    /// True when clients came or went, or an event was written, since presence was told.
+    presence_is_stale: bool,
     /// The running turn, for logs and traces.
     turn_span: Option<Span>,
     stopping: CancellationToken,
@@ -166,6 +176,7 @@ impl SessionActor {
             model_call: None,
             dispatched: BTreeMap::new(),
             asked: BTreeSet::new(),
+            presence_is_stale: false,
             turn_span: None,
             stopping,
             tracker,
@@ -229,6 +240,7 @@ impl SessionActor {
             }
             let span = self.span();
             self.advance().instrument(span).await?;
+            self.tell_presence();
         }
     }
 
@@ -236,11 +248,12 @@ impl SessionActor {
         match message {
             ActorMessage::Attach {
                 attachment,
+                person,
                 executor,
                 frames,
                 reply,
             } => {
-                self.attach(attachment, executor, frames, reply);
+                self.attach(attachment, person, executor, frames, reply);
                 Ok(())
             }
             ActorMessage::Detach { attachment } => {
@@ -249,14 +262,19 @@ impl SessionActor {
             }
             ActorMessage::FromClient {
                 attachment,
-                user,
+                person,
                 incoming,
                 caller,
             } => {
-                let outcome = self.obey(attachment, &user, incoming, &caller).await;
+                let outcome = self.obey(attachment, &person, incoming, &caller).await;
                 self.refuse_or_fail(attachment, outcome)
             }
             ActorMessage::Archive { user, reply } => self.archive(user, reply).await,
+            ActorMessage::Change {
+                person,
+                change,
+                reply,
+            } => self.change_and_reply(&person, change, reply).await,
             ActorMessage::Note(note) => self.add_notes(note).await,
             ActorMessage::ModelPrepared { call_id, prepared } => {
                 self.model_prepared(&call_id, prepared).await
@@ -283,13 +301,30 @@ impl SessionActor {
     async fn obey(
         &mut self,
         attachment: AttachmentId,
-        user: &str,
+        person: &Participant,
         incoming: Incoming,
         caller: &Span,
     ) -> Result<(), Error> {
+        let owns = person.user == self.state.owner;
         match incoming {
-            Incoming::Prompt(prompt) => self.start_turn(attachment, prompt, user, caller).await,
+            Incoming::Prompt(prompt) => {
+                self.need_role(person, SessionRole::Drive)?;
+                self.start_turn(attachment, prompt, &person.user, caller)
+                    .await
+            }
+            Incoming::FollowPresence => {
+                self.follow_presence(attachment);
+                Ok(())
+            }
             Incoming::ToolResult { call_id, outcome } => {
+                // who was handed a call answers it, also after a hand-over
+                let holds = self
+                    .dispatched
+                    .get(&call_id)
+                    .is_some_and(|call| call.holder == attachment);
+                if !owns && !holds {
+                    self.need_role(person, SessionRole::Drive)?;
+                }
                 self.tool_answered(&call_id, &outcome).await
             }
             Incoming::ApprovalAnswer {
@@ -297,14 +332,22 @@ impl SessionActor {
                 granted,
                 reason,
             } => {
-                let command = Command::DecideApproval {
-                    call_id,
-                    granted,
-                    reason,
-                };
-                self.command(command, &Actor::User(user.to_owned())).await
+                self.change(
+                    person,
+                    SessionChange::Decide {
+                        call_id,
+                        granted,
+                        reason,
+                    },
+                )
+                .await
             }
-            Incoming::CancelTurn { reason } => self.cancel_turn(reason, user).await,
+            Incoming::CancelTurn { reason } => {
+                if !owns {
+                    self.need_role(person, SessionRole::Drive)?;
+                }
+                self.cancel_turn(reason, &person.user).await
+            }
         }
     }
 

@@ -9,9 +9,9 @@ use aiex_security::{
     Marker, Permit, SessionExport, SessionFork, SessionImport, SessionList, SessionRead,
 };
 use aiex_session::{
-    At, ContentBlock, ErrorCode, EventStore, FileChanges, Message, Recorded, Recorder, Role, Seq,
-    SessionDocument, SessionId, SessionSummary, State, Task, TokenUsage, Transcript, appends_of,
-    events_until, project,
+    At, ContentBlock, ErrorCode, Event, EventStore, FileChanges, Message, Participant, Recorded,
+    Recorder, Role, Seq, SessionDocument, SessionId, SessionSummary, State, Task, TokenUsage,
+    Transcript, appends_of, events_until, project,
 };
 use std::sync::Arc;
 
@@ -50,7 +50,12 @@ impl Agent {
         wanted: impl Fn(&SessionSummary) -> bool,
     ) -> Result<Vec<(SessionId, SessionSummary)>, Error> {
         let mut sessions = self.dependencies().store.summaries().await?;
-        sessions.retain(|(_, summary)| permit.covers(&summary.owner).is_ok() && wanted(summary));
+        let person = participant(permit);
+        let is_shared =
+            |summary: &SessionSummary| summary.access.role_of(&summary.owner, &person).is_some();
+        sessions.retain(|(_, summary)| {
+            (permit.covers(&summary.owner).is_ok() || is_shared(summary)) && wanted(summary)
+        });
         sessions.sort_by_key(|(session, summary)| {
             (std::cmp::Reverse(summary.updated_unix_ms), *session)
         });
@@ -68,7 +73,7 @@ impl Agent {
         session: SessionId,
         at: Option<At>,
     ) -> Result<SessionView, Error> {
-        self.check_owner(permit, session).await?;
+        self.check_member(permit, session).await?;
         let events = read_all(self.dependencies(), session).await?;
         tasks::computing(move || {
             let events = match at {
@@ -99,7 +104,7 @@ impl Agent {
         target: SessionId,
         title: Option<String>,
     ) -> Result<SessionSummary, Error> {
-        self.check_owner(permit, session).await?;
+        self.check_member(permit, session).await?;
         let events = read_all(self.dependencies(), session).await?;
         let recorder = self.recorder(&permit.principal().user);
         let copy = tasks::computing(move || {
@@ -121,7 +126,7 @@ impl Agent {
         permit: &Permit<SessionExport>,
         session: SessionId,
     ) -> Result<Vec<u8>, Error> {
-        self.check_owner(permit, session).await?;
+        self.check_member(permit, session).await?;
         let events = read_all(self.dependencies(), session).await?;
         tasks::computing(move || {
             aiex_session::export(session, &events)
@@ -145,6 +150,28 @@ impl Agent {
         let events = tasks::computing(move || brought_in(&document, &user, &recorder)).await?;
         self.write_copy(target, events, format!("import-{target}"))
             .await
+    }
+
+    /// Refuses a session that the permit does not reach and that is not shared with its holder.
+    pub(crate) async fn check_member<A: Marker>(
+        &self,
+        permit: &Permit<A>,
+        session: SessionId,
+    ) -> Result<(), Error> {
+        let Err(mut refusal) = permit.covers(&self.owner(session).await?) else {
+            return Ok(());
+        };
+        let summary: SessionSummary = project(&read_all(self.dependencies(), session).await?);
+        let person = participant(permit);
+        refusal.hint = format!(
+            "its owner lets you in with: aiex share session --with {}",
+            person.user
+        );
+        summary
+            .access
+            .role_of(&summary.owner, &person)
+            .map(drop)
+            .ok_or_else(|| denied(refusal))
     }
 
     /// Who owns a session.
@@ -173,7 +200,7 @@ impl Agent {
         permit: &Permit<A>,
         session: SessionId,
     ) -> Result<SessionSummary, Error> {
-        self.check_owner(permit, session).await?;
+        self.check_member(permit, session).await?;
         let events = read_all(self.dependencies(), session).await?;
         Ok(project(&events))
     }
@@ -191,7 +218,7 @@ impl Agent {
         let events = match session {
             None => Vec::new(),
             Some(session) => {
-                self.check_owner(permit, session).await?;
+                self.check_member(permit, session).await?;
                 read_all(self.dependencies(), session).await?
             }
         };
@@ -215,6 +242,8 @@ impl Agent {
         events: Vec<Recorded>,
         request_id: String,
     ) -> Result<SessionSummary, Error> {
+        self.dependencies()
+            .check_feature_level(events.iter().map(|recorded| &recorded.event))?;
         let store = Arc::clone(&self.dependencies().store);
         let write = async move {
             for append in appends_of(target, &events, &request_id)? {
@@ -245,7 +274,11 @@ fn brought_in(document: &[u8], user: &str, recorder: &Recorder) -> Result<Vec<Re
     let origin = document.session;
     let events = document.settled(recorder);
     let summary: SessionSummary = project(&events);
-    if summary.owner == user {
+    // a file lets nobody in
+    let shares = events
+        .iter()
+        .any(|recorded| matches!(recorded.event, Event::SessionShared { .. }));
+    if summary.owner == user && !shares {
         return Ok(events);
     }
     aiex_session::fork(origin, &events, summary.head_seq, None, recorder).map_err(wrong_point)
@@ -321,6 +354,16 @@ fn context_call(state: &State, wanted: ContextQuestion) -> PromptInput {
         owner: state.owner.clone(),
         is_first: !state.shown.contains_key(&turn_begins),
         shown: state.shown.clone(),
+        external_tools: state.external_tools.clone(),
+    }
+}
+
+/// The holder of a permit, as sessions know people.
+pub fn participant<A: Marker>(permit: &Permit<A>) -> Participant {
+    let principal = permit.principal();
+    Participant {
+        user: principal.user.clone(),
+        roles: principal.roles.iter().map(ToString::to_string).collect(),
     }
 }
 

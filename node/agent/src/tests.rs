@@ -12,4 +12,5 @@ mod misbehaving;
 mod notes;
 mod ownership;
 mod takeover;
+mod team;
 mod turns;

@@ -132,7 +132,7 @@ fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>]) -> Ste
         });
         return Step::IntendTools(intents.collect());
     }
-    let sorted = invalid_or_repeated_calls::sorted(turn, asked);
+    let sorted = invalid_or_repeated_calls::sorted(turn, &state.external_tools, asked);
     if let Some(end) = invalid_or_repeated_calls::given_up(turn, messages, &sorted) {
         return Step::Finish(end);
     }

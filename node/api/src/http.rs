@@ -1,6 +1,7 @@
 //! Plain HTTP: what probes and scrapers ask, what people's own tools ask models, and questions without gRPC.
 
 pub(crate) mod gateway;
+mod mcp;
 pub(crate) mod operations;
 mod route_builder;
 pub(crate) mod turns;
@@ -20,7 +21,9 @@ use tower::ServiceExt;
 pub(crate) fn client_port(services: Arc<Services>, contract: Router) -> Router {
     let bodies = gateway::room_for_bodies();
     let questions = turns::router(Arc::clone(&services), contract.clone(), Arc::clone(&bodies));
-    let plain = questions.merge(gateway::router(services, bodies));
+    let plain = questions
+        .merge(mcp::router(Arc::clone(&services)))
+        .merge(gateway::router(services, bodies));
     by_protocol(contract, plain)
 }
 
@@ -30,6 +33,7 @@ pub fn openapi() -> Value {
     let probes = json!({"tags": ["Operations"], "security": [], "servers": [{"url": "http://127.0.0.1:7403"}]});
     route_builder::describe(turns::routes(), &json!({"tags": ["Questions"]}), &mut paths);
     route_builder::describe(gateway::routes(), &json!({"tags": ["Gateway"]}), &mut paths);
+    route_builder::describe(mcp::routes(), &json!({"tags": ["Agents"]}), &mut paths);
     route_builder::describe(operations::routes(), &probes, &mut paths);
     json!({
         "openapi": "3.1.0",

@@ -3,6 +3,8 @@
 use crate::error_code::ErrorCode;
 use crate::ids::{Seq, SessionId, TurnNumber};
 use crate::message::{ContentBlock, StopReason, Usage};
+use crate::session_access::{ApprovalTerms, SessionRole};
+use crate::session_change::ExternalTool;
 use crate::task::Task;
 use serde::{Deserialize, Serialize};
 
@@ -78,6 +80,17 @@ pub struct FileChange<T = Content> {
     pub after: Option<T>,
 }
 
+impl FileChange {
+    /// The same with plain texts; see [`Content::shown`].
+    pub fn shown(&self) -> FileChange<String> {
+        FileChange {
+            path: self.path.clone(),
+            before: self.before.as_ref().map(Content::shown),
+            after: self.after.as_ref().map(Content::shown),
+        }
+    }
+}
+
 /// How far an edit was verified, rung by rung.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
@@ -151,6 +164,15 @@ pub enum Event {
         title: String,
     },
     SessionArchived,
+    /// `user:NAME` or `role:NAME` got a role, or lost it. A new driver replaces the one before.
+    SessionShared {
+        with: String,
+        role: Option<SessionRole>,
+    },
+    /// The tools that models are told of beside ours, from now on.
+    ToolsOffered {
+        tools: Vec<ExternalTool>,
+    },
     /// A remark of a person or a program. It starts nothing; the next prompt carries it, marked as what it is.
     NoteAdded {
         /// Chosen by who left it; a repeat leaves no second one.
@@ -163,6 +185,12 @@ pub enum Event {
         task: Task,
         model: String,
         workspace_id: String,
+    },
+    /// An addition to the turn's request. The model reads it as soon as no call is open.
+    TurnSteered {
+        turn: TurnNumber,
+        request_id: String,
+        text: String,
     },
     /// Written before the provider is called.
     ModelCallIntended {
@@ -201,6 +229,21 @@ pub enum Event {
         tool_use_id: Option<String>,
         name: String,
         arguments: String,
+    },
+    /// The first yes is not enough for this call.
+    ApprovalRequested {
+        turn: TurnNumber,
+        call_id: String,
+        terms: ApprovalTerms,
+    },
+    /// A yes that does not meet the terms yet; the one that does is the decision.
+    ApprovalGiven {
+        turn: TurnNumber,
+        call_id: String,
+        by: String,
+        /// True when the request went to this person or their role.
+        was_asked: bool,
+        reason: String,
     },
     ApprovalDecided {
         turn: TurnNumber,

@@ -3,7 +3,7 @@
 use crate::event::Event;
 
 /// Every event type and the schema version this build writes.
-pub const EVENT_TYPES: [(&str, u32); 12] = [
+pub const EVENT_TYPES: [(&str, u32); 17] = [
     ("session_created", 1),
     ("session_retitled", 1),
     ("session_archived", 1),
@@ -16,6 +16,11 @@ pub const EVENT_TYPES: [(&str, u32); 12] = [
     ("approval_decided", 1),
     ("tool_call_finished", 1),
     ("turn_finished", 1),
+    ("session_shared", 1),
+    ("tools_offered", 1),
+    ("turn_steered", 1),
+    ("approval_requested", 1),
+    ("approval_given", 1),
 ];
 
 impl Event {
@@ -34,6 +39,23 @@ impl Event {
             Event::ApprovalDecided { .. } => "approval_decided",
             Event::ToolCallFinished { .. } => "tool_call_finished",
             Event::TurnFinished { .. } => "turn_finished",
+            Event::SessionShared { .. } => "session_shared",
+            Event::ToolsOffered { .. } => "tools_offered",
+            Event::TurnSteered { .. } => "turn_steered",
+            Event::ApprovalRequested { .. } => "approval_requested",
+            Event::ApprovalGiven { .. } => "approval_given",
+        }
+    }
+
+    /// The feature level from which every node of a cluster can read it.
+    pub const fn feature_level(&self) -> u32 {
+        match self {
+            Event::SessionShared { .. }
+            | Event::ToolsOffered { .. }
+            | Event::TurnSteered { .. }
+            | Event::ApprovalRequested { .. }
+            | Event::ApprovalGiven { .. } => 3,
+            _ => 0,
         }
     }
 

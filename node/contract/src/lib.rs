@@ -9,6 +9,8 @@ mod event_type_versions;
 mod ids;
 mod message;
 mod refactoring;
+mod session_access;
+mod session_change;
 mod task;
 mod tool_outcome;
 mod unknown_events;
@@ -22,5 +24,7 @@ pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version}
 pub use ids::{Seq, SessionId, TurnNumber};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
+pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
+pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus};

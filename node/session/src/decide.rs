@@ -1,9 +1,11 @@
 //! Whether a command may happen, and what happens then. Pure: no clock, no ids of its own.
 
 mod note_rules;
+mod team_rules;
 mod turn_rules;
 
 pub use note_rules::NOTE_BYTES_MAX;
+pub use team_rules::{decide_change, need_role};
 
 use crate::command::{Actor, Command, Rejection};
 use crate::state::{State, Status, Turn};

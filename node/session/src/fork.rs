@@ -7,7 +7,7 @@ use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionId, TurnEnd};
 
 /// Copies a session up to `at` into the first events of a new one, with their times and authors.
 ///
-/// The first event names the parent. Retitlings are folded into the title, archiving is left out, and
+/// The first event names the parent. Retitlings are folded into the title, archiving and sharing are left out, and
 /// a turn that runs at `at` is cancelled in the copy: its tool calls belong to the parent.
 /// Every copied event keeps its own time and author; write them with [`crate::appends_of`].
 ///
@@ -76,6 +76,9 @@ impl Recorder {
 fn is_header(event: &Event) -> bool {
     matches!(
         event,
-        Event::SessionCreated { .. } | Event::SessionRetitled { .. } | Event::SessionArchived
+        Event::SessionCreated { .. }
+            | Event::SessionRetitled { .. }
+            | Event::SessionArchived
+            | Event::SessionShared { .. }
     )
 }

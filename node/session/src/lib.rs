@@ -22,15 +22,18 @@ mod undo;
 mod unified_diff;
 
 pub use aiex_contract::{
-    Content, ContentBlock, EVENT_TYPES, ErrorCode, Event, FileAccess, FileChange, ForkPoint,
-    INLINE_BYTES_MAX, Message, Operation, Recorded, Refactoring, Role, Seq, SessionId, Shown,
-    StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict, VerdictStep, schema_version,
+    ApprovalTerms, Content, ContentBlock, EVENT_TYPES, EXTERNAL_TOOL_PREFIX, ErrorCode, Event,
+    ExternalTool, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Message, Operation,
+    Participant, Recorded, Refactoring, Role, Seq, SessionAccess, SessionChange, SessionId,
+    SessionRole, Shown, StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict, VerdictStep,
+    schema_version,
 };
 pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};
 pub use command::{Actor, Command, Rejection, ToolCallIntent, ToolCallOutcome};
 pub use decide::{
     NAME_BYTES_MAX, NOTE_BYTES_MAX, TITLE_CHARS_MAX, TOOL_CALLS_PER_REPLY_MAX, decide,
+    decide_change, need_role,
 };
 pub use error::Error;
 pub use event_store::{

@@ -7,8 +7,8 @@ mod evolve;
 mod notes;
 
 use aiex_contract::{
-    Content, ContentBlock, ForkPoint, Message, Role, Seq, Shown, StopReason, Task, TurnNumber,
-    Usage, Verdict,
+    Content, ContentBlock, ExternalTool, ForkPoint, Message, Role, Seq, SessionAccess, Shown,
+    StopReason, Task, TurnNumber, Usage, Verdict,
 };
 pub(crate) use notes::text_digest;
 pub use notes::{NOTE_REQUESTS_MAX, NoteRequest, Notes};
@@ -58,6 +58,13 @@ pub struct State {
     /// Tool calls whose turn ended before their outcome was known. A late outcome is still taken.
     pub abandoned_calls: BTreeMap<String, AbandonedCall>,
     pub notes: Notes,
+    pub access: SessionAccess,
+    /// What models are told of beside our tools.
+    pub external_tools: Vec<ExternalTool>,
+    /// Requests that steered the last turn.
+    pub steered_by: Vec<String>,
+    /// What they said while a call was open.
+    pub unread_steering: Vec<String>,
 }
 
 /// A turn that a request started, kept to recognise the request's repeat.

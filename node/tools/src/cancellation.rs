@@ -27,7 +27,8 @@ impl Cancellation {
         rustix::io::write(&*self.0, &1u64.to_ne_bytes()).ok();
     }
 
-    pub(crate) fn is_wanted(&self) -> bool {
+    /// True from the wish on.
+    pub fn is_wanted(&self) -> bool {
         self.wait(Duration::ZERO)
     }
 

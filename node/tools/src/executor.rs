@@ -6,6 +6,7 @@
 mod apply;
 mod commands;
 mod compact_edits;
+mod external_tools;
 mod finish_write;
 mod guess_path;
 mod interrupted_calls;
@@ -20,17 +21,17 @@ use std::{
 };
 
 use crate::{
-    Cancellation, ToolCall, ToolOutcome, ToolSpec,
+    Cancellation, FileChange, ToolCall, ToolOutcome, ToolSpec,
     access_log::AccessLog,
     allowed_roots::Workspace,
-    content_store::Contents,
+    content_store::{Contents, Keep},
     error::{Error, Result},
     ledger::{CallKey, CallRecord, Intent, Ledger},
     lock::Lock,
     output_sanitizing::bounded,
     path::WorkspacePath,
     policy::Policy,
-    sandbox::{Sandbox, Tier},
+    sandbox::{Finished, Job, Sandbox, Tier},
     syntax_check_trait::SyntaxCheck,
     tool_schemas::{Effect, effect_of, specs},
     toolchain::Toolchain,
@@ -80,6 +81,7 @@ pub struct Executor {
     /// Whether a text is formatted, by path and content: the formatter is slow to start.
     formatted: Mutex<HashMap<String, bool>>,
     cancellation: Cancellation,
+    progress: Box<dyn Fn(&str) + Send + Sync>,
     /// Warnings for which the last change of a project was refused, while they last.
     refused: Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>,
 }
@@ -114,6 +116,7 @@ impl Executor {
             sandbox: OnceLock::new(),
             formatted: Mutex::default(),
             cancellation: Cancellation::new()?,
+            progress: Box::new(|_| {}),
             refused: Mutex::default(),
         };
         // whoever holds the lock is alive and completes its own write
@@ -121,6 +124,33 @@ impl Executor {
             executor.recover(&lock)?;
         }
         Ok(executor)
+    }
+
+    /// Has programs say what they are at while they run, a line at a time.
+    #[must_use]
+    pub fn telling_progress(mut self, tell: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        self.progress = Box::new(tell);
+        self
+    }
+
+    /// What a write would make of its files, before formatting. `None` for other calls, and for one that would fail.
+    pub fn preview(&self, call: &ToolCall) -> Option<Vec<FileChange>> {
+        effect_of(&call.name).filter(|effect| *effect == Effect::Write)?;
+        let planned = self.plan(call, &mut AccessLog::default()).ok()?.files;
+        for before in planned.iter().filter_map(|file| file.before.as_ref()) {
+            // the base of a merge, if a part of this is written after the file moved on
+            self.contents.put(before, Keep::IfPossible).ok()?;
+        }
+        Some(
+            planned
+                .into_iter()
+                .map(|file| FileChange {
+                    path: file.path,
+                    before: file.before,
+                    after: file.after,
+                })
+                .collect(),
+        )
     }
 
     /// Carries out a call, or gives the recorded answer when the id was carried out before.
@@ -216,6 +246,13 @@ impl Executor {
             Some(Effect::Write) => self.write(call, key)?,
             Some(Effect::Execute) => self.execute(call, key)?,
         })
+    }
+
+    /// Runs a job, and tells its name with the last line that it wrote.
+    fn run_job(&self, name: &str, job: &Job) -> Result<Finished> {
+        (self.progress)(name);
+        self.sandbox()
+            .run(job, &|line| (self.progress)(&format!("{name}: {line}")))
     }
 
     fn toolchain(&self) -> &Toolchain {

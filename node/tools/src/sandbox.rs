@@ -13,6 +13,7 @@ mod process;
 mod seccomp;
 
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +25,7 @@ use crate::{
 };
 pub(crate) use job::{Access, Finished, Job, Mount};
 pub use landlock::reexec_main_if_child;
+pub use process::ServerProcess;
 
 /// How well commands are fenced in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,8 +145,23 @@ impl Sandbox {
     ///
     /// # Errors
     /// [`Error::NoSandbox`] below policy; an I/O error when the program cannot be started; [`Error::Cancelled`].
-    pub(crate) fn run(&self, job: &Job) -> Result<Finished> {
-        let command = match self.tier {
+    pub(crate) fn run(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
+        process::run(
+            self.command(job)?,
+            job.stdin.as_deref(),
+            job.time_limit,
+            &self.cancelled,
+            progress,
+        )
+    }
+
+    /// Starts a job and leaves it running.
+    pub(crate) fn start(&self, job: &Job) -> Result<ServerProcess> {
+        process::start(self.command(job)?, Stdio::piped()).map(ServerProcess)
+    }
+
+    fn command(&self, job: &Job) -> Result<process::PreparedCommand> {
+        Ok(match self.tier {
             Tier::Bubblewrap => {
                 let program = self.bubblewrap.as_deref().unwrap_or(Path::new("bwrap"));
                 bubblewrap::command(program, job, &self.home)?
@@ -156,12 +173,6 @@ impl Sandbox {
                     reason: self.note.clone(),
                 });
             }
-        };
-        process::run(
-            command,
-            job.stdin.as_deref(),
-            job.time_limit,
-            &self.cancelled,
-        )
+        })
     }
 }

@@ -5,7 +5,7 @@ use aiex_proto::code::{CODE_HEADER, ErrorCode, HINT_HEADER};
 use aiex_proto::v1::client_frame::Frame as ClientSays;
 use aiex_proto::v1::server_frame::Frame as ServerSays;
 use aiex_proto::v1::sessions_server::{Sessions, SessionsServer};
-use aiex_proto::v1::*;
+use aiex_proto::v1::{UpdateSessionReply, UpdateSessionRequest, *};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::net::TcpListener;
@@ -346,6 +346,13 @@ impl Sessions for TestNode {
         &self,
         _: Request<ArchiveSessionRequest>,
     ) -> Result<Response<SessionSummary>, Status> {
+        Err(Status::unimplemented("not part of this test"))
+    }
+
+    async fn update(
+        &self,
+        _: Request<UpdateSessionRequest>,
+    ) -> Result<Response<UpdateSessionReply>, Status> {
         Err(Status::unimplemented("not part of this test"))
     }
 

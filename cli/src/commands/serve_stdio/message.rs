@@ -158,7 +158,7 @@ impl ClientMessage {
 
 /// A line as it came.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum RawLine {
+pub(crate) enum RawLine {
     Text(Vec<u8>),
     /// It was longer than a line may be, and was skipped.
     TooLong,
@@ -166,7 +166,7 @@ pub(super) enum RawLine {
 }
 
 /// Reads up to the next newline; the last line may lack it.
-pub(super) fn next_line(input: &mut impl BufRead) -> io::Result<RawLine> {
+pub(crate) fn next_line(input: &mut impl BufRead) -> io::Result<RawLine> {
     let mut line = Vec::new();
     let limit = LINE_BYTES_MAX as u64 + 1;
     input.by_ref().take(limit).read_until(b'\n', &mut line)?;

@@ -4,7 +4,7 @@ use aiex_proto::v1::client_frame::Frame as ClientSays;
 use aiex_proto::v1::server_frame::Frame as ServerSays;
 use aiex_proto::v1::sessions_server::Sessions;
 use aiex_proto::v1::workspaces_server::Workspaces;
-use aiex_proto::v1::*;
+use aiex_proto::v1::{UpdateSessionReply, UpdateSessionRequest, *};
 use serde_json::json;
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -239,6 +239,13 @@ impl Sessions for Node {
     ) -> Result<Response<SessionSummary>, Status> {
         Err(Status::unimplemented("not part of this test"))
     }
+    async fn update(
+        &self,
+        _: Request<UpdateSessionRequest>,
+    ) -> Result<Response<UpdateSessionReply>, Status> {
+        Err(Status::unimplemented("not part of this test"))
+    }
+
     async fn add_note(&self, _: Request<AddNoteRequest>) -> Result<Response<AddNoteReply>, Status> {
         Err(Status::unimplemented("not part of this test"))
     }

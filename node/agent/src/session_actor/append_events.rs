@@ -46,6 +46,7 @@ impl SessionActor {
         if events.is_empty() {
             return Ok(());
         }
+        self.dependencies.check_feature_level(events.iter())?;
         let now = self.dependencies.clock.now_unix_ms();
         let append = Append {
             session: self.session,
@@ -83,6 +84,8 @@ impl SessionActor {
             _ => {}
         }
         self.broadcast(&Outgoing::Event(recorded));
+        self.dismiss_strangers();
+        self.presence_is_stale = true;
     }
 
     /// Repeats an append under its own id after a quick failure, such as a lost answer.

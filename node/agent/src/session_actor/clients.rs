@@ -1,11 +1,13 @@
 //! The clients of a session: who is there, what they are sent, and when they are let go.
 
 use super::{ModelCall, SessionActor};
-use crate::client_frames::{AttachmentId, DeltaKind, ExecutorInfo, Outgoing};
+use crate::client_frames::{
+    AttachmentId, DeltaKind, ExecutorInfo, Outgoing, Presence, PresentClient,
+};
 use crate::error::Error;
 use crate::frame_queue::{FrameSender, NotTaken};
 use crate::metrics::{self, Counted};
-use aiex_session::{ErrorCode, Seq};
+use aiex_session::{ErrorCode, Participant, Seq, SessionRole};
 use tokio::sync::oneshot;
 
 /// Most clients of one session at a time.
@@ -13,6 +15,10 @@ pub const ATTACHMENTS_PER_SESSION_MAX: usize = 64;
 
 /// One attached client.
 pub(super) struct Client {
+    pub(super) person: Participant,
+    follows_presence: bool,
+    /// What it was told last.
+    presence: Option<Presence>,
     pub(super) executor: Option<ExecutorInfo>,
     frames: FrameSender,
     _counted: Counted,
@@ -22,10 +28,15 @@ impl SessionActor {
     pub(super) fn attach(
         &mut self,
         attachment: AttachmentId,
+        person: Participant,
         executor: Option<ExecutorInfo>,
         frames: FrameSender,
         reply: oneshot::Sender<Result<Seq, Error>>,
     ) {
+        if let Err(refusal) = self.need_role(&person, SessionRole::Watch) {
+            let _ = reply.send(Err(refusal));
+            return;
+        }
         if self.clients.len() >= ATTACHMENTS_PER_SESSION_MAX {
             self.forget_gone();
         }
@@ -41,11 +52,15 @@ impl SessionActor {
             return;
         }
         let client = Client {
+            person,
+            follows_presence: false,
+            presence: None,
             executor,
             frames,
             _counted: Counted::one(metrics::ATTACHMENTS),
         };
         self.clients.insert(attachment, client);
+        self.presence_is_stale = true;
         self.repeat_answer_so_far(attachment);
     }
 
@@ -59,6 +74,65 @@ impl SessionActor {
         self.send(attachment, Outgoing::AnswerRestarted { turn });
         let kind = DeltaKind::Text;
         self.send(attachment, Outgoing::Delta { turn, kind, text });
+    }
+
+    pub(super) fn follow_presence(&mut self, attachment: AttachmentId) {
+        if let Some(client) = self.clients.get_mut(&attachment) {
+            client.follows_presence = true;
+            self.presence_is_stale = true;
+        }
+    }
+
+    /// Tells those who follow it what changed of who is here.
+    pub(super) fn tell_presence(&mut self) {
+        if !std::mem::take(&mut self.presence_is_stale) {
+            return;
+        }
+        let state = &self.state;
+        let present = |client: &Client| {
+            Some(PresentClient {
+                user: client.person.user.clone(),
+                role: state.access.role_of(&state.owner, &client.person)?,
+                has_tools: client.executor.is_some(),
+            })
+        };
+        let clients: Vec<_> = self.clients.values().filter_map(present).collect();
+        let mut news = Vec::new();
+        for (attachment, client) in self
+            .clients
+            .iter_mut()
+            .filter(|(_, client)| client.follows_presence)
+        {
+            let presence = Presence {
+                title: state.title.clone(),
+                project: state.project.clone(),
+                driver: state.access.driver(&state.owner).to_owned(),
+                running_turn: state.turn.as_ref().map_or(0, |turn| turn.number),
+                you: client.person.user.clone(),
+                clients: clients.clone(),
+            };
+            if client.presence.replace(presence.clone()).as_ref() != Some(&presence) {
+                news.push((*attachment, presence));
+            }
+        }
+        for (attachment, presence) in news {
+            self.send(attachment, Outgoing::Presence(presence));
+        }
+    }
+
+    /// Lets go of those who have lost their role; they see nothing of what follows.
+    pub(super) fn dismiss_strangers(&mut self) {
+        let refusal = |(attachment, client): (&AttachmentId, &Client)| {
+            Some((
+                *attachment,
+                self.need_role(&client.person, SessionRole::Watch).err()?,
+            ))
+        };
+        let strangers: Vec<_> = self.clients.iter().filter_map(refusal).collect();
+        for (attachment, refusal) in strangers {
+            let _only_told = self.refuse_or_fail(attachment, Err(refusal));
+            self.forget_client(attachment);
+        }
     }
 
     pub(super) fn broadcast(&mut self, frame: &Outgoing) {
@@ -89,6 +163,7 @@ impl SessionActor {
     /// Drops a client. Its calls are handed to another executor at the next step.
     pub(super) fn forget_client(&mut self, attachment: AttachmentId) {
         self.clients.remove(&attachment);
+        self.presence_is_stale = true;
         self.dispatched
             .retain(|_, dispatched| dispatched.holder != attachment);
         self.asked.retain(|(_, asked)| *asked != attachment);

@@ -27,6 +27,8 @@ pub(super) struct ModelCall {
     token: CancellationToken,
     _ends_with_this: DropGuard,
     begun: Moment,
+    /// How long the conversation was that its prompt is made of.
+    messages: usize,
     said: String,
     /// True when more was said than is kept.
     said_more: bool,
@@ -70,6 +72,7 @@ impl SessionActor {
             _ends_with_this: token.clone().drop_guard(),
             token,
             begun: now(),
+            messages: self.state.messages.len(),
             said: String::new(),
             said_more: false,
         });
@@ -89,6 +92,15 @@ impl SessionActor {
             Err(failure) => return self.model_failed(call_id, failure).await,
         };
         if !self.is_intended(call_id) {
+            if self
+                .model_call
+                .as_ref()
+                .is_some_and(|call| call.messages != self.state.messages.len())
+            {
+                // it was steered meanwhile
+                self.ask_again(call_id);
+                return Ok(());
+            }
             let command = Command::IntendModelCall {
                 call_id: call_id.to_owned(),
                 model: prepared.request.model.clone(),

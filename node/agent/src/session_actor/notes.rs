@@ -5,9 +5,9 @@
 
 use super::{ActorMessage, SessionActor};
 use crate::error::Error;
-use crate::session_operations::denied;
+use crate::session_operations::participant;
 use aiex_security::{Permit, SessionWrite};
-use aiex_session::{Actor, Command, ErrorCode, Event, Seq, decide};
+use aiex_session::{Actor, Command, ErrorCode, Event, Seq, SessionRole, decide};
 use std::collections::BTreeSet;
 use tokio::sync::oneshot;
 
@@ -120,7 +120,9 @@ impl SessionActor {
     }
 
     async fn judge(&self, new: &NewNote, author: &Actor) -> Result<Judged, Error> {
-        new.permit.covers(&self.state.owner).map_err(denied)?;
+        if new.permit.covers(&self.state.owner).is_err() {
+            self.need_role(&participant(&new.permit), SessionRole::Approve)?;
+        }
         let (request_id, text) = (new.note.request_id.clone(), new.note.text.clone());
         let known = self.state.notes.of_request(&request_id);
         let command = Command::AddNote { request_id, text };

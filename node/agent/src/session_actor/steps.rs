@@ -96,6 +96,9 @@ impl SessionActor {
                 Ok(true)
             }
             Step::AwaitTools { dispatch, ask } => {
+                if self.apply_approval_policy().await? {
+                    return Ok(true);
+                }
                 self.ask_for_approval(&ask);
                 self.dispatch(&dispatch);
                 Ok(false)

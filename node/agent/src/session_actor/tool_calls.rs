@@ -61,12 +61,17 @@ impl SessionActor {
         }
     }
 
-    /// Puts the question to every client that was not asked yet; the first answer counts.
+    /// Puts the question to every client whose word counts and that was not asked yet.
     pub(super) fn ask_for_approval(&mut self, call_ids: &[String]) {
         let attachments: Vec<AttachmentId> = self.clients.keys().copied().collect();
         for call in self.open_calls(call_ids) {
             for attachment in &attachments {
-                if !self.asked.insert((call.call_id.clone(), *attachment)) {
+                let is_wanted = self.clients.get(attachment).is_some_and(|client| {
+                    self.state
+                        .access
+                        .waits_for(&self.state.owner, &call.call_id, &client.person)
+                });
+                if !is_wanted || !self.asked.insert((call.call_id.clone(), *attachment)) {
                     continue;
                 }
                 let frame = Outgoing::ApprovalRequest {
@@ -118,13 +123,15 @@ impl SessionActor {
             .collect()
     }
 
-    /// The newest executor that offers the tool; for a tool nobody offers the newest, which will refuse it.
+    /// The driver's newest executor that offers the tool; for a tool nobody offers the newest, which will refuse it.
     fn executor_for(&self, tool: &str) -> Option<AttachmentId> {
+        let driver = self.state.access.driver(&self.state.owner);
         let newest = |offers: &dyn Fn(&[String]) -> bool| {
             let mut executors = self
                 .clients
                 .iter()
                 .rev()
+                .filter(|(_, client)| client.person.user == driver)
                 .filter_map(|(attachment, client)| {
                     let executor = client.executor.as_ref()?;
                     Some((*attachment, executor.tools.as_slice()))

@@ -32,6 +32,7 @@ pub(super) struct World {
     pub(super) model: Arc<ScriptedModel>,
     pub(super) clock: Arc<TestClock>,
     pub(super) config: Config,
+    pub(super) feature_level: u32,
     pub(super) session: SessionId,
     workspaces: Arc<WorkspaceStore>,
     _dir: tempfile::TempDir,
@@ -61,6 +62,7 @@ impl World {
             model: Arc::new(model),
             clock: Arc::new(TestClock(AtomicI64::new(1_700_000_000_000))),
             config: Config::default(),
+            feature_level: u32::MAX,
             session: SessionId::from_bytes([7; 16]),
             workspaces: Arc::new(workspaces),
             _dir: dir,
@@ -120,7 +122,11 @@ impl World {
             Arc::clone(&self.clock) as _,
         )
         .unwrap();
-        (Agent::new(dependencies), store)
+        let level = self.feature_level;
+        (
+            Agent::new(dependencies.at_feature_level(move || level)),
+            store,
+        )
     }
 
     /// A node with the world's session open on it.
@@ -165,11 +171,15 @@ impl World {
     }
 }
 
-/// A permit of a developer.
+/// A permit of a developer; `lea` is a lead.
 pub(super) fn permit<A: Marker>(user: &str, action: A) -> Permit<A> {
     let principal = Principal {
         user: user.to_owned(),
-        roles: vec![AccessRole::Developer],
+        roles: vec![if user == "lea" {
+            AccessRole::Lead
+        } else {
+            AccessRole::Developer
+        }],
         scopes: Vec::new(),
         token_id: "t".to_owned(),
     };

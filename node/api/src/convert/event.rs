@@ -1,7 +1,7 @@
 //! Events and frames, to and from the wire.
 
 use crate::convert::error::Refusal;
-use aiex_agent::{DeltaKind, ExecutorInfo, Incoming, Outgoing, Prompt};
+use aiex_agent::{DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, Prompt};
 use aiex_proto::v1;
 use aiex_session::{Recorded, Task};
 
@@ -59,6 +59,7 @@ pub(crate) fn outgoing_to_wire(outgoing: Outgoing) -> Result<v1::ServerFrame, Re
             arguments_json: arguments,
             reason,
         }),
+        Outgoing::Presence(presence) => Frame::Presence(presence_to_wire(presence)),
         Outgoing::CaughtUp { seq } => Frame::CaughtUp(v1::CaughtUp { seq }),
         Outgoing::AnswerRestarted { turn } => Frame::AnswerRestarted(v1::AnswerRestarted { turn }),
         Outgoing::Refused {
@@ -74,6 +75,25 @@ pub(crate) fn outgoing_to_wire(outgoing: Outgoing) -> Result<v1::ServerFrame, Re
         }),
     };
     Ok(v1::ServerFrame { frame: Some(frame) })
+}
+
+fn presence_to_wire(presence: Presence) -> v1::Presence {
+    let clients = presence
+        .clients
+        .into_iter()
+        .map(|client| v1::PresentClient {
+            user: client.user,
+            role: client.role.as_str().to_owned(),
+            has_tools: client.has_tools,
+        });
+    v1::Presence {
+        title: presence.title,
+        project: presence.project,
+        driver: presence.driver,
+        running_turn: presence.running_turn,
+        you: presence.you,
+        clients: clients.collect(),
+    }
 }
 
 const fn delta_kind(kind: DeltaKind) -> v1::delta::Kind {

@@ -7,13 +7,13 @@ use crate::grpc::session_stream;
 use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::services::Services;
-use aiex_agent::{ContextQuestion, Note, NoteAdded, SessionView};
+use aiex_agent::{ContextQuestion, Note, NoteAdded, SessionView, participant};
 use aiex_proto::v1::{self, sessions_server::Sessions};
 use aiex_security::{
     Marker, Permit, SessionArchive, SessionCreate, SessionExport, SessionFork, SessionImport,
     SessionList, SessionRead, SessionWrite,
 };
-use aiex_session::{At, SessionId, SessionSummary};
+use aiex_session::{At, SessionChange, SessionId, SessionSummary};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
@@ -69,6 +69,7 @@ impl Sessions for SessionService {
         &self,
         request: Request<v1::ListSessionsRequest>,
     ) -> Result<Response<v1::ListSessionsReply>, Status> {
+        let reader = permit(&request, SessionRead).ok();
         let permit = permit(&request, SessionList)?;
         let wanted = request.into_inner();
         let limit = match wanted.limit {
@@ -84,7 +85,7 @@ impl Sessions for SessionService {
             .map_err(Refusal::from)?
             .iter()
             .take(limit)
-            .map(|(session, summary)| self.summary_to_wire(*session, summary))
+            .map(|(session, summary)| self.listed(*session, summary, reader.as_ref()))
             .collect();
         Ok(Response::new(v1::ListSessionsReply { sessions }))
     }
@@ -151,6 +152,43 @@ impl Sessions for SessionService {
             };
             if let Some(archived) = search.settled(tried).await {
                 return Ok(Response::new(archived?));
+            }
+        }
+    }
+
+    async fn update(
+        &self,
+        request: Request<v1::UpdateSessionRequest>,
+    ) -> Result<Response<v1::UpdateSessionReply>, Status> {
+        let permit = permit(&request, SessionWrite)?;
+        let caller = Caller::of(&request);
+        let wanted = request.into_inner();
+        let session = session_id(&wanted.session_id)?;
+        let change: SessionChange = serde_json::from_str(&wanted.change_json).map_err(|error| {
+            Refusal::invalid(
+                format!("the change cannot be read: {error}"),
+                "the client may be newer than the node; upgrade the node",
+            )
+        })?;
+        let mut search = self.services.owner_search(session, caller);
+        loop {
+            let tried = match search.way().await? {
+                Way::Here => {
+                    let head = self
+                        .services
+                        .agent
+                        .update(&permit, session, change.clone())
+                        .await;
+                    head.map(|head_seq| v1::UpdateSessionReply { head_seq })
+                        .map_err(Refusal::from)
+                }
+                Way::There(relay) => {
+                    let request = relay.request(wanted.clone());
+                    relay.heard(relay.sessions().update(request).await)
+                }
+            };
+            if let Some(updated) = search.settled(tried).await {
+                return Ok(Response::new(updated?));
             }
         }
     }
@@ -315,7 +353,38 @@ impl SessionService {
                 .map(|parent| parent.session.to_string())
                 .unwrap_or_default(),
             shard: self.services.shard_of(session),
+            members: summary
+                .access
+                .members
+                .iter()
+                .map(|(subject, role)| (subject.clone(), role.as_str().to_owned()))
+                .collect(),
+            preview: String::new(),
+            awaited_calls: Vec::new(),
         }
+    }
+
+    /// A line of a list. Operators and auditors list sessions too, and see nothing of their content.
+    fn listed(
+        &self,
+        session: SessionId,
+        summary: &SessionSummary,
+        reader: Option<&Permit<SessionRead>>,
+    ) -> v1::SessionSummary {
+        let mut listed = self.summary_to_wire(session, summary);
+        let Some(reader) = reader else {
+            return listed;
+        };
+        let (person, access, owner) = (participant(reader), &summary.access, &summary.owner);
+        if reader.covers(owner).is_ok() || access.role_of(owner, &person).is_some() {
+            listed.preview.clone_from(&summary.preview);
+        }
+        let awaited = access
+            .approvals
+            .keys()
+            .filter(|call_id| access.waits_for(owner, call_id, &person));
+        listed.awaited_calls = awaited.cloned().collect();
+        listed
     }
 
     fn detail(

@@ -13,7 +13,7 @@ use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::relayed_stream::RelayedStream;
 use crate::services::Services;
-use aiex_agent::{Attachment, AttachmentSender};
+use aiex_agent::{Attachment, AttachmentSender, Incoming};
 use aiex_proto::v1;
 use aiex_security::{Permit, SessionWrite};
 use aiex_session::SessionId;
@@ -71,6 +71,13 @@ pub(crate) async fn attach(
     };
     Ok(match attached {
         Attached::Here(attachment) => {
+            if open.presence {
+                let sender = attachment.sender();
+                sender
+                    .send(Incoming::FollowPresence)
+                    .await
+                    .map_err(Refusal::from)?;
+            }
             live(services, permit, session, attachment, (frames, relayed))
         }
         Attached::There(stream) => {

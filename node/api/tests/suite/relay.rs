@@ -33,6 +33,7 @@ struct Attached {
 async fn attach(town: &Town, port: Channel, session_id: &str) -> Result<Attached, Status> {
     let (says, frames) = mpsc::channel(8);
     let open = Open {
+        presence: false,
         session_id: session_id.to_owned(),
         ..Open::default()
     };

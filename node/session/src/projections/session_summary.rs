@@ -1,7 +1,7 @@
 //! What a list of sessions shows of one.
 
 use super::Projection;
-use aiex_contract::{Event, ForkPoint, Recorded, Seq, TurnNumber};
+use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionAccess, TurnNumber};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -16,6 +16,11 @@ pub struct SessionSummary {
     pub created_unix_ms: i64,
     pub updated_unix_ms: i64,
     pub forked_from: Option<ForkPoint>,
+    /// The first line of what was asked last.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub preview: String,
+    #[serde(default, skip_serializing_if = "SessionAccess::is_private")]
+    pub access: SessionAccess,
     archived: bool,
     running: bool,
     open_tool_calls: BTreeSet<String>,
@@ -37,6 +42,7 @@ impl Projection for SessionSummary {
     fn apply(&mut self, recorded: &Recorded) {
         self.head_seq = recorded.seq;
         self.updated_unix_ms = recorded.at_unix_ms;
+        self.access.apply(&self.owner, &recorded.event);
         match &recorded.event {
             Event::SessionCreated {
                 title,
@@ -55,6 +61,7 @@ impl Projection for SessionSummary {
             Event::TurnStarted { turn, task, .. } => {
                 self.turns = *turn;
                 self.running = true;
+                self.preview = task.headline();
                 if self.title.is_empty() {
                     self.title = task.headline();
                 }
@@ -69,11 +76,7 @@ impl Projection for SessionSummary {
                 self.running = false;
                 self.open_tool_calls.clear();
             }
-            Event::ModelCallIntended { .. }
-            | Event::ModelReplied { .. }
-            | Event::ModelCallFailed { .. }
-            | Event::ApprovalDecided { .. }
-            | Event::NoteAdded { .. } => {}
+            _ => {}
         }
     }
 }

@@ -18,7 +18,7 @@ pub struct Transcript {
     pub notes: Vec<TranscriptNote>,
 }
 
-/// A remark somebody left.
+/// A remark somebody left, or what they steered a turn with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TranscriptNote {
     pub seq: Seq,
@@ -122,13 +122,15 @@ impl Projection for Transcript {
                     turn.finished_at_unix_ms = Some(recorded.at_unix_ms);
                 }
             }
-            Event::NoteAdded { text, .. } => self.notes.push(TranscriptNote {
-                seq: recorded.seq,
-                at_unix_ms: recorded.at_unix_ms,
-                actor: recorded.actor.clone(),
-                text: text.clone(),
-            }),
-            Event::SessionArchived | Event::ModelCallIntended { .. } => {}
+            Event::NoteAdded { text, .. } | Event::TurnSteered { text, .. } => {
+                self.notes.push(TranscriptNote {
+                    seq: recorded.seq,
+                    at_unix_ms: recorded.at_unix_ms,
+                    actor: recorded.actor.clone(),
+                    text: text.clone(),
+                });
+            }
+            _ => {}
         }
     }
 }

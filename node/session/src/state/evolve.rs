@@ -60,7 +60,36 @@ impl State {
             }
             Event::ToolCallFinished { .. } => self.tool_call_finished(&recorded.event),
             Event::TurnFinished { .. } => self.turn_finished(),
+            Event::ToolsOffered { tools } => self.external_tools.clone_from(tools),
+            Event::TurnSteered {
+                request_id, text, ..
+            } => {
+                self.steered_by.push(request_id.clone());
+                self.unread_steering.push(text.clone());
+            }
+            Event::SessionShared { .. }
+            | Event::ApprovalRequested { .. }
+            | Event::ApprovalGiven { .. } => {}
         }
+        self.access.apply(&self.owner, &recorded.event);
+        self.deliver_steering();
+    }
+
+    /// Providers want results right behind their calls, so steering waits until none is open.
+    fn deliver_steering(&mut self) {
+        let waits =
+            |turn: &Turn| turn.open_model_call.is_some() || !turn.open_tool_calls.is_empty();
+        if self.unread_steering.is_empty()
+            || self.turn.as_ref().is_some_and(waits)
+            || !self.unanswered_tool_uses().is_empty()
+        {
+            return;
+        }
+        let text = std::mem::take(&mut self.unread_steering).join("\n\n");
+        self.messages.push(Message {
+            role: Role::User,
+            content: vec![ContentBlock::Text { text }],
+        });
     }
 
     fn open_call(&mut self, call_id: &str) -> Option<&mut OpenToolCall> {
@@ -81,6 +110,7 @@ impl State {
         };
         self.status = Status::Running;
         self.turns = *turn;
+        self.steered_by.clear();
         let request = TurnRequest {
             turn: *turn,
             task_digest: crate::codec::digest(task),

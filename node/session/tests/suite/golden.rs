@@ -2,10 +2,52 @@
 //!
 //! A file is added when an event gains a form, and never edited: old logs hold those bytes.
 
-use crate::samples::golden;
-use aiex_session::{EVENT_TYPES, decode, encode};
+use crate::samples::{self, text};
+use aiex_session::{ApprovalTerms, EVENT_TYPES, Event, ExternalTool, SessionRole, decode, encode};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+
+fn golden() -> Vec<(&'static str, Event)> {
+    let (turn, call_id) = (1, text("c1"));
+    let terms = ApprovalTerms {
+        reason: text("a migration"),
+        people: 2,
+        from: vec![text("role:lead")],
+        expires_unix_ms: 5,
+    };
+    let tool = ExternalTool {
+        name: text("mcp__app__logs"),
+        description: text("Reads logs."),
+        input_schema: serde_json::json!({"type": "object"}),
+    };
+    let of_teams = [
+        Event::SessionShared {
+            with: text("user:bob"),
+            role: Some(SessionRole::Approve),
+        },
+        Event::ToolsOffered { tools: vec![tool] },
+        Event::TurnSteered {
+            turn,
+            request_id: text("s1"),
+            text: text("in cents"),
+        },
+        Event::ApprovalRequested {
+            turn,
+            call_id: call_id.clone(),
+            terms,
+        },
+        Event::ApprovalGiven {
+            turn,
+            call_id,
+            by: text("user:ana"),
+            was_asked: false,
+            reason: text("needed"),
+        },
+    ];
+    let mut all = samples::golden();
+    all.extend(of_teams.map(|event| (event.event_type(), event)));
+    all
+}
 
 fn folder() -> PathBuf {
     PathBuf::from("tests/golden")

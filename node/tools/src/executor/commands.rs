@@ -20,7 +20,7 @@ use crate::{
     ledger::{CallKey, Intent},
     lock::Lock,
     path::WorkspacePath,
-    sandbox::Finished,
+    sandbox::{Finished, ServerProcess},
 };
 use changed_files::Sources;
 use sandbox_job_builder::Start;
@@ -114,7 +114,29 @@ impl Executor {
         };
         let mut job = self.project_job(&start)?;
         job.env.extend(wanted.env.clone());
-        self.sandbox().run(&job)
+        self.run_job(&wanted.argv.join(" "), &job)
+    }
+
+    /// Starts a program in the project's sandbox that is spoken to over its standard streams.
+    ///
+    /// # Errors
+    /// Without a sandbox, or when it cannot be started.
+    pub fn start_server(
+        &self,
+        program: &Path,
+        words: &[String],
+        env: Vec<(String, String)>,
+    ) -> Result<ServerProcess> {
+        let start = Start {
+            project: &WorkspacePath::root(),
+            program,
+            words,
+            environment: "dev",
+            limit: Duration::MAX,
+        };
+        let mut job = self.project_job(&start)?;
+        job.env.extend(env);
+        self.sandbox().start(&job)
     }
 
     /// Gives the program to start, or says why not.

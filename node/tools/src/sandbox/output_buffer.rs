@@ -33,6 +33,25 @@ impl OutputBuffer {
         self.dropped += over as u64;
     }
 
+    /// The end of the last line that says something.
+    pub(super) fn last_line(&self) -> Option<String> {
+        const BYTES_MAX: usize = 200;
+        let mut end: Vec<u8> = self
+            .head
+            .iter()
+            .chain(&self.tail)
+            .rev()
+            .take(BYTES_MAX)
+            .copied()
+            .collect();
+        end.reverse();
+        String::from_utf8_lossy(&end)
+            .trim_end()
+            .lines()
+            .next_back()
+            .map(str::to_owned)
+    }
+
     /// The bytes as they came, if all of them are here and are UTF-8.
     pub(super) fn exact(&self) -> Option<String> {
         let whole = [

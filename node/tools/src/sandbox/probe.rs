@@ -61,7 +61,9 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
         mounts,
         time_limit: PROBE_LIMIT,
     };
-    let finished = sandbox.run(&job).map_err(|error| error.to_string())?;
+    let finished = sandbox
+        .run(&job, &|_| {})
+        .map_err(|error| error.to_string())?;
     // seen from here, for inside a private file system such writes may succeed and reach nothing
     let touched = place.path().join("canary.new").exists()
         || std::fs::read_to_string(&canary).ok().as_deref() != Some("secret\n");

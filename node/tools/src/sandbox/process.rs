@@ -63,39 +63,59 @@ impl PreparedCommand {
     }
 }
 
+/// A program that goes on running, with pipes for all three streams. It ends with its offspring when this is dropped.
+#[derive(Debug)]
+pub struct ServerProcess(pub Child);
+
+impl Drop for ServerProcess {
+    fn drop(&mut self) {
+        kill_process_group(Pid::from_child(&self.0), Signal::KILL).ok();
+        self.0.wait().ok();
+    }
+}
+
+/// Starts a command in a process group of its own, with pipes for its outputs.
+pub(super) fn start(prepared: PreparedCommand, stdin: Stdio) -> Result<Child> {
+    let PreparedCommand {
+        mut command,
+        inherited,
+    } = prepared;
+    command
+        .stdin(stdin)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .process_group(0);
+    let passed: Vec<RawFd> = inherited.iter().map(AsRawFd::as_raw_fd).collect();
+    // SAFETY: the closure makes system calls only; it allocates nothing and takes no lock.
+    unsafe {
+        command.pre_exec(move || prepare_child(&passed));
+    }
+    let started = command.spawn();
+    started.map_err(|error| {
+        Error::io(
+            format!("starting {}", command.get_program().display()),
+            error,
+        )
+    })
+}
+
 /// Runs to the end, to the limit, or until that is cancelled. Afterwards nothing of the command's process group lives.
 pub(super) fn run(
     prepared: PreparedCommand,
     stdin: Option<&str>,
     limit: Duration,
     cancelled: &Cancellation,
+    progress: &dyn Fn(&str),
 ) -> Result<Finished> {
     cancelled.check()?;
-    let PreparedCommand {
-        mut command,
-        inherited,
-    } = prepared;
-    let program = command.get_program().to_string_lossy().into_owned();
-    let failed = |error: std::io::Error| Error::io(format!("starting {program}"), error);
-    command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .process_group(0);
-    command.stdin(match stdin {
-        Some(text) => Stdio::from(std::fs::File::from(
-            memory_file("stdin", text.as_bytes()).map_err(failed)?,
-        )),
-        None => Stdio::null(),
-    });
-    let passed: Vec<RawFd> = inherited.iter().map(AsRawFd::as_raw_fd).collect();
-    // SAFETY: the closure makes system calls only; it allocates nothing and takes no lock.
-    unsafe {
-        command.pre_exec(move || prepare_child(&passed));
-    }
+    let program = prepared.command.get_program().display().to_string();
+    let stdin = stdin
+        .map(|text| memory_file("stdin", text.as_bytes()))
+        .transpose();
+    let stdin = stdin.map_err(|error| Error::io(format!("starting {program}"), error))?;
     let stopwatch = Stopwatch::start();
-    let mut child = command.spawn().map_err(failed)?;
-    drop(inherited);
-    let collected = collect(&mut child, stopwatch, limit, cancelled);
+    let mut child = start(prepared, stdin.map_or_else(Stdio::null, Stdio::from))?;
+    let collected = collect(&mut child, stopwatch, limit, cancelled, progress);
     let group = Pid::from_child(&child);
     // whatever stayed behind in the group goes too, also after a failure to collect
     kill_process_group(group, Signal::KILL).ok();
@@ -163,6 +183,7 @@ fn collect(
     stopwatch: Stopwatch,
     limit: Duration,
     cancelled: &Cancellation,
+    progress: &dyn Fn(&str),
 ) -> std::io::Result<(OutputBuffer, OutputBuffer, bool)> {
     let group = Pid::from_child(child);
     let ended = pidfd_open(group, PidfdFlags::empty())?;
@@ -201,6 +222,9 @@ fn collect(
         for index in open {
             if ready.streams[index] {
                 streams[index].drain()?;
+                if let Some(line) = streams[index].window.last_line() {
+                    progress(&without_controls(&line));
+                }
             }
         }
         if ready.exited {
@@ -319,7 +343,13 @@ mod tests {
             command,
             inherited: Vec::new(),
         };
-        run(prepared, stdin, Duration::from_millis(limit_ms), cancelled)
+        run(
+            prepared,
+            stdin,
+            Duration::from_millis(limit_ms),
+            cancelled,
+            &|_| {},
+        )
     }
 
     #[test]

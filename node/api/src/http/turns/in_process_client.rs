@@ -72,6 +72,7 @@ impl Contract {
             session_id: session_id.clone(),
             last_seq: 0,
             executor: Some(executor),
+            presence: false,
         };
         let prompt = Prompt {
             request_id: new_id(),

@@ -73,7 +73,9 @@ impl AnswerLines {
                 let refusal = Refusal::new(code, error.message, error.hint);
                 Heard::Line(self.broken(&refusal))
             }
-            Some(Frame::Opened(_) | Frame::CaughtUp(_)) | None => Heard::Nothing,
+            Some(Frame::Opened(_) | Frame::CaughtUp(_) | Frame::Presence(_)) | None => {
+                Heard::Nothing
+            }
         }
     }
 

@@ -103,7 +103,7 @@ impl Executor {
                 let place = exchange.place.path();
                 job.mounts.push(Mount::same(place, Access::Write));
             }
-            self.sandbox().run(&job)
+            self.run_job(&line, &job)
         });
         let finished = run.inspect_err(|error| trail.refused("execute", &line, error))?;
         let bytes = finished.stdout.len() as u64;

@@ -176,7 +176,7 @@ impl Executor {
         let shown = results.display().to_string();
         job.env.push(("AIEX_RESULTS".to_owned(), shown));
         job.env.extend(variables);
-        let finished = self.sandbox().run(&job)?;
+        let finished = self.run_job("mix test", &job)?;
         let mut lines = String::new();
         std::fs::File::open(&results)
             .and_then(|file| file.take(RESULTS_BYTES_MAX).read_to_string(&mut lines))

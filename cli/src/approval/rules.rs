@@ -1,0 +1,147 @@
+//! What a person has allowed once and for all in one project. Kept outside of it, where no tool can add to them.
+
+use crate::error::Error;
+use crate::project_state::ProjectState;
+use aiex_contract::EXTERNAL_TOOL_PREFIX;
+use aiex_proto::code::ErrorCode;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+const FILE: &str = "rules.json";
+const RULES_MAX: usize = 200;
+/// Mix tasks whose arguments only choose files and options.
+const ANY_ARGUMENTS: [&str; 3] = ["test", "compile", "format"];
+
+/// A command, or a tool of an MCP server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct AllowRule {
+    /// Made of what it allows.
+    pub(crate) id: String,
+    pub(crate) allows: String,
+    pub(crate) expires_unix_ms: Option<i64>,
+}
+
+impl AllowRule {
+    pub(crate) fn of_command(mut argv: Vec<String>) -> Self {
+        if matches!(&argv[..], [mix, task, ..] if mix == "mix" && ANY_ARGUMENTS.contains(&task.as_str()))
+        {
+            argv.truncate(2);
+        }
+        Self::new(&Value::from(argv.clone()).to_string(), argv.join(" "))
+    }
+
+    /// The rule that would allow a call. Edits have none, nor has a command with an environment of its own.
+    pub(crate) fn of_call(tool: &str, arguments: &str) -> Option<Self> {
+        if tool.starts_with(EXTERNAL_TOOL_PREFIX) {
+            return Some(Self::new(tool, tool.to_owned()));
+        }
+        let arguments: Value = serde_json::from_str(arguments).ok()?;
+        let is_plain = tool == "run_command"
+            && arguments["env"]
+                .as_object()
+                .is_none_or(serde_json::Map::is_empty);
+        Vec::deserialize(&arguments["argv"])
+            .ok()
+            .filter(|_| is_plain)
+            .map(Self::of_command)
+    }
+
+    pub(crate) fn is_in_force(&self, state: &ProjectState, now_unix_ms: i64) -> bool {
+        list(state, now_unix_ms)
+            .iter()
+            .any(|rule| rule.id == self.id && rule.allows == self.allows)
+    }
+
+    pub(crate) fn store(&self, state: &ProjectState, now_unix_ms: i64) -> Result<(), Error> {
+        state.update(FILE, |rules: &mut Vec<Self>| {
+            rules.retain(|rule| rule.id != self.id && rule.holds_at(now_unix_ms));
+            if rules.len() >= RULES_MAX {
+                let message = format!("the project has {RULES_MAX} rules already");
+                return Err(Error::refused(
+                    ErrorCode::LimitReached,
+                    message,
+                    "revoke one; see: aiex list rules",
+                ));
+            }
+            rules.push(self.clone());
+            Ok(())
+        })
+    }
+
+    fn new(identity: &str, allows: String) -> Self {
+        let id = blake3::hash(identity.as_bytes()).to_hex()[..8].to_owned();
+        Self {
+            id,
+            allows,
+            expires_unix_ms: None,
+        }
+    }
+
+    fn holds_at(&self, unix_ms: i64) -> bool {
+        self.expires_unix_ms.is_none_or(|end| unix_ms < end)
+    }
+}
+
+/// The rules in force.
+pub(crate) fn list(state: &ProjectState, now_unix_ms: i64) -> Vec<AllowRule> {
+    let mut rules: Vec<AllowRule> = state.read(FILE).unwrap_or_default();
+    rules.retain(|rule| rule.holds_at(now_unix_ms));
+    rules
+}
+
+pub(crate) fn revoke(state: &ProjectState, id: &str) -> Result<AllowRule, Error> {
+    state.update(FILE, |rules: &mut Vec<AllowRule>| {
+        let revoked = rules.extract_if(.., |rule| rule.id == id).next();
+        revoked.ok_or_else(|| {
+            Error::refused(
+                ErrorCode::NotFound,
+                format!("there is no rule {id}"),
+                "see: aiex list rules",
+            )
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_rule_allows_its_own_command_until_it_ends() {
+        let dir = tempfile::tempdir().unwrap();
+        let state = ProjectState::open(dir.path()).unwrap();
+        for line in ["mix test a.exs", "mix run a.exs"] {
+            let rule = AllowRule::of_command(line.split(' ').map(str::to_owned).collect());
+            AllowRule {
+                expires_unix_ms: Some(10),
+                ..rule
+            }
+            .store(&state, 0)
+            .unwrap();
+        }
+        for (arguments, now, allowed) in [
+            (json!({"argv": ["mix", "test", "b.exs"]}), 9, true),
+            (json!({"argv": ["mix", "test"]}), 10, false),
+            (
+                json!({"argv": ["mix", "test"], "env": {"MIX_ENV": "prod"}}),
+                0,
+                false,
+            ),
+            (json!({"argv": ["mix", "run", "a.exs"]}), 0, true),
+            (
+                json!({"argv": ["mix", "run", "a.exs", "-e", "1"]}),
+                0,
+                false,
+            ),
+            (json!({"argv": ["mix", "run a.exs"]}), 0, false),
+        ] {
+            let rule = AllowRule::of_call("run_command", &arguments.to_string());
+            assert_eq!(
+                rule.is_some_and(|rule| rule.is_in_force(&state, now)),
+                allowed,
+                "{arguments}"
+            );
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! The verbs about what runs in this project: commands, rules that allow them, MCP servers.
+
+use super::create::lifetime_ms;
+use clap::{Args, Subcommand};
+
+/// Run a program in the sandbox
+#[derive(Debug, Subcommand)]
+pub(crate) enum RunWhat {
+    /// Run a program in the project, without a network, and keep a checkpoint of what it changes
+    ///
+    /// With --session the end of its output is left there as a note, for the next question.
+    Command {
+        /// The program and its arguments
+        #[arg(required = true, trailing_var_arg = true)]
+        argv: Vec<String>,
+    },
+}
+
+/// Allow a command in this project without being asked
+///
+/// 'mix test', 'mix compile' and 'mix format' are allowed with any arguments, other commands only word for word.
+#[derive(Debug, Args)]
+pub(crate) struct CreateRule {
+    /// How long it holds: 90m, 12h, 30d; for ever if absent
+    #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
+    pub(crate) expires_in: Option<u64>,
+    /// The command
+    #[arg(required = true, trailing_var_arg = true)]
+    pub(crate) argv: Vec<String>,
+}
+
+/// Give the agent the tools of an MCP server, in this project
+///
+/// Its tools are pinned as they are now: when their descriptions change, calls are refused until you run this again.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex create server tidewave                       in the Phoenix application on port 4000
+  aiex create server docs -- node tools/docs.mjs    runs in the sandbox")]
+pub(crate) struct CreateServer {
+    /// Letters, digits and '-'
+    pub(crate) name: String,
+    /// Where it listens on this machine
+    #[arg(long, conflicts_with = "argv")]
+    pub(crate) url: Option<String>,
+    /// The program that serves on its standard streams
+    #[arg(last = true)]
+    pub(crate) argv: Vec<String>,
+}

@@ -1,0 +1,93 @@
+//! The pieces of a conversation, and their lines for a width.
+
+use super::styled::{self, faint, strong};
+use super::{diff_view, markdown};
+use crate::hunks::DiffHunk;
+use ratatui::style::Color;
+use ratatui::text::{Line, Span};
+
+/// Lines of one block that are shown while details are hidden.
+const FOLDED_LINES: usize = 20;
+
+/// All that the lines of a block depend on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct LayoutOptions {
+    pub(super) width: usize,
+    pub(super) details: bool,
+    pub(super) side_by_side: bool,
+}
+
+#[derive(Debug)]
+pub(super) enum ChatBlock {
+    /// With its author, unless it was typed here.
+    Asked { text: String, by: String },
+    /// Markdown; a long answer is several blocks.
+    Answer(String),
+    /// Text for people with the colours of a theme.
+    Told(String),
+    /// The same, never folded.
+    Help(String),
+    /// A finished call: its heading with the verdict below, and what is shown between them.
+    Call {
+        summary: String,
+        hunks: Vec<DiffHunk>,
+        output: String,
+    },
+}
+
+impl ChatBlock {
+    pub(super) fn lines(&self, options: LayoutOptions, you: &str) -> Vec<Line<'static>> {
+        let width = options.width;
+        let folded = |mut lines: Vec<Line<'static>>| {
+            if !options.details && lines.len() > FOLDED_LINES {
+                // the end of an output says how it went
+                let hidden = FOLDED_LINES - 5..lines.len() - 4;
+                let more =
+                    Line::styled(format!("  … {} more lines (Ctrl-O)", hidden.len()), faint());
+                lines.splice(hidden, [more]);
+            }
+            lines
+        };
+        let mut lines = match self {
+            Self::Asked { text, by } => folded(asked(text, if by == you { "" } else { by }, width)),
+            Self::Answer(text) => markdown::lines(text, width),
+            Self::Told(text) => folded(styled::themed(text, width)),
+            Self::Help(text) => styled::themed(text, width),
+            Self::Call {
+                summary,
+                hunks,
+                output,
+            } => {
+                let (heading, verdict) = summary.split_once('\n').unwrap_or((summary, ""));
+                let output = if options.details { output.as_str() } else { "" };
+                let [heading, output, verdict] =
+                    [heading, output, verdict].map(|text| styled::themed(text, width));
+                [
+                    heading,
+                    folded(diff_view::lines(hunks, options)),
+                    output,
+                    folded(verdict),
+                ]
+                .concat()
+            }
+        };
+        lines.push(Line::default());
+        lines
+    }
+}
+
+fn asked(text: &str, by: &str, width: usize) -> Vec<Line<'static>> {
+    let first = styled::plain(format!("{by} › ").trim_start());
+    let lines = text.lines().enumerate().flat_map(|(number, line)| {
+        let mark = Span::styled(
+            if number == 0 { first.as_str() } else { "  " },
+            strong().fg(Color::Cyan),
+        );
+        styled::wrapped(
+            &Line::from(vec![mark, Span::styled(styled::plain(line), strong())]),
+            width,
+            2,
+        )
+    });
+    lines.collect()
+}

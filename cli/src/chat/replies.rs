@@ -1,0 +1,182 @@
+//! What the lines of the chat's requests mean.
+
+use super::dialogs::ApprovalDialog;
+use super::status_line::{ClusterFacts, SessionPresence};
+use super::{Chat, ChatAction, Purpose, TAIL_EVENTS};
+use aiex_contract::Event;
+use serde::Deserialize as _;
+use serde_json::Value;
+
+impl Chat {
+    pub(super) fn hear(&mut self, line: &Value) {
+        let id = line["id"].as_u64().unwrap_or_default();
+        match (self.requests.get(&id).cloned(), line.get("event")) {
+            (None, _) => {}
+            (Some(Purpose::Follow), Some(event)) => self.followed(event),
+            (Some(purpose), Some(event)) => self.said(id, &purpose, event),
+            (Some(purpose), None) => {
+                self.requests.remove(&id);
+                self.approvals.retain(|it| it.request != Some(id));
+                self.ended(purpose, line);
+            }
+        }
+        while !self.is_busy()
+            && let Some(next) = self.queue.pop_front()
+        {
+            self.submit(next, false);
+        }
+    }
+
+    fn followed(&mut self, line: &Value) {
+        match text(&line["type"]) {
+            "event" => {
+                let Some(event) = Event::received(&line["event"]) else {
+                    return;
+                };
+                self.approvals
+                    .retain(|it| it.request.is_some() || !it.is_settled_by(&event));
+                let seq = line["seq"].as_u64().unwrap_or_default();
+                self.conversation.event(seq, text(&line["actor"]), event);
+            }
+            "delta" if line["kind"] == "text" => self.conversation.write(text(&line["text"])),
+            "delta" => self.conversation.doing(text(&line["text"])),
+            "answer_restarted" => self.conversation.restart_answer(),
+            "question" => self.approvals.extend(ApprovalDialog::read(line, None)),
+            "presence" => self.present(SessionPresence::deserialize(line).unwrap_or_default()),
+            "caught_up" => self.shown(),
+            "reconnecting" => self.facts.is_connected = false,
+            "attached" => {
+                (self.facts.is_connected, self.facts.node) =
+                    (true, text(&line["node_id"]).to_owned());
+            }
+            _ => {}
+        }
+    }
+
+    fn shown(&mut self) {
+        for told in self.loading.take().unwrap_or_default() {
+            self.conversation.told(&told);
+        }
+    }
+
+    /// Takes the tools of a waiting turn when we come or are handed the session, never later: the machine that has them
+    /// may only be reconnecting.
+    fn present(&mut self, presence: SessionPresence) {
+        let drove = self.facts.presence.is_some() && self.facts.drives();
+        let (project, lacks_tools) = (presence.project.clone(), presence.lacks_tools());
+        self.conversation.knows_of(presence.running_turn);
+        self.conversation.you.clone_from(&presence.you);
+        self.facts.presence = Some(presence);
+        if !drove && self.facts.drives() && self.request(Purpose::is_exclusive).is_none() {
+            self.actions.push(ChatAction::FindProject(project));
+            if lacks_tools {
+                self.run_words(&["resume", "session"], Purpose::Turn);
+            }
+        }
+    }
+
+    fn said(&mut self, id: u64, purpose: &Purpose, line: &Value) {
+        match text(&line["type"]) {
+            "progress" => self.conversation.doing(text(&line["text"])),
+            "note" | "warning" => self.conversation.told(text(&line["text"])),
+            "question" => self.approvals.extend(ApprovalDialog::read(line, Some(id))),
+            "approval" => self.approvals.retain(|it| it.call_id != line["call_id"]),
+            "session" if *purpose == Purpose::Turn => {
+                self.is_unused = self.session.is_none();
+                self.go_on_in(text(&line["session_id"]));
+            }
+            "event" if line["event"]["turn"].is_number() => self.is_unused = false,
+            _ => {}
+        }
+    }
+
+    fn go_on_in(&mut self, session: &str) {
+        if self.session.get_or_insert_with(|| session.to_owned()) == session {
+            self.follow(TAIL_EVENTS);
+        } else {
+            self.switch_to(Some(session.to_owned()), TAIL_EVENTS);
+        }
+    }
+
+    fn ended(&mut self, purpose: Purpose, line: &Value) {
+        let (result, error) = (&line["result"], &line["error"]);
+        let mut is_told = !error.is_object() || !result.is_null();
+        if purpose.is_exclusive() {
+            self.prompt.mentions.expire();
+            self.conversation.activity.clear();
+        }
+        match purpose {
+            Purpose::Follow => {
+                self.shown();
+                self.conversation.lost();
+                self.approvals.retain(|it| it.request.is_some());
+                self.facts.presence = None;
+            }
+            Purpose::Status => is_told |= self.learn(result),
+            Purpose::Turn => self.turn_ended(result),
+            Purpose::Rewind if !result.is_null() => {
+                self.go_on_in(text(&result["session_id"]));
+                if self.prompt.is_empty() {
+                    self.prompt.set(text(&result["asked"]));
+                }
+            }
+            Purpose::Steer(words)
+                if error["code"] == "conflict" || error["code"] == "limit_reached" =>
+            {
+                self.remark = format!("queued: {}", text(&error["message"]));
+                return self.enqueue(words);
+            }
+            _ => {}
+        }
+        match &mut self.loading {
+            Some(later) => later.push(text(&line["text"]).to_owned()),
+            None => self.conversation.told(text(&line["text"])),
+        }
+        if !is_told {
+            self.conversation.failed(
+                text(&error["code"]),
+                text(&error["message"]),
+                text(&error["hint"]),
+            );
+        }
+    }
+
+    fn turn_ended(&mut self, result: &Value) {
+        let following = self.request(|it| *it == Purpose::Follow);
+        let turn = u32::deserialize(&result["turn"])
+            .ok()
+            .filter(|_| following.is_some());
+        self.conversation.request_ended(turn);
+        self.refresh_status();
+        // a session whose first turn was refused is put away
+        if std::mem::take(&mut self.is_unused)
+            && let Some(id) = following
+        {
+            self.requests.remove(&id);
+            self.actions.push(ChatAction::Cancel { id });
+            self.conversation.forget_session();
+            (self.session, self.loading, self.facts.presence) = (None, None, None);
+        }
+    }
+
+    /// Takes in `show status`; true when one came before.
+    fn learn(&mut self, status: &Value) -> bool {
+        let now = ClusterFacts::deserialize(status).unwrap_or_default();
+        let known = self.facts.cluster.iter().flat_map(|it| &it.awaited_calls);
+        let is_new = |call: &String| {
+            !self.conversation.has_call(call) && known.clone().all(|other| other != call)
+        };
+        if self.loading.is_none() && now.awaited_calls.iter().any(is_new) {
+            self.conversation
+                .told("another session asks for your approval: /list approvals");
+        }
+        if !now.user.is_empty() {
+            self.conversation.you.clone_from(&now.user);
+        }
+        self.facts.cluster.replace(now).is_some()
+    }
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

@@ -1,0 +1,226 @@
+//! Starts the chat's requests and brings their lines back to it. Ends with [`Runner::leave`].
+
+use super::{Chat, ChatAction, mentions, raw_terminal};
+use crate::approval::ApprovalChoice;
+use crate::args::Global;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::interrupt::Interrupt;
+use crate::invocation::{Invocation, Workplace, to_end};
+use crate::local_node::LocalNode;
+use crate::output::served_reply::{WriteLine, error_line};
+use crate::project::Project;
+use crate::served_commands::{Manner, Requests};
+use serde_json::{Value, json};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::{Duration, Instant};
+
+/// Lines that may wait for the screen; their requests wait beyond that.
+const LINES_WAITING_MAX: usize = 1_024;
+/// How long lines are taken in before keys have their turn.
+const LISTEN_MAX: Duration = Duration::from_millis(3);
+const STATUS_EVERY: Duration = Duration::from_secs(30);
+/// Longest end of a process that was told to stop.
+const STOP_WITHIN: Duration = Duration::from_secs(15);
+const HISTORY_FILE: &str = "prompts.json";
+const HISTORY_BYTES_EACH_MAX: usize = 8 << 10;
+
+/// What comes from other threads.
+enum Heard {
+    Line(Value),
+    Mentions(Vec<String>),
+}
+
+pub(super) struct Runner<'a> {
+    pub(super) invocation: &'a Invocation,
+    pub(super) workplace: Arc<Workplace>,
+    requests: Requests,
+    says: SyncSender<Heard>,
+    hears: Receiver<Heard>,
+    stop: Arc<AtomicBool>,
+    status_asked: Instant,
+}
+
+impl<'a> Runner<'a> {
+    pub(super) fn new(invocation: &'a Invocation, chat: &mut Chat) -> Result<Self, Error> {
+        let workplace = invocation.workplace()?;
+        chat.prompt.history = workplace.state.read(HISTORY_FILE).unwrap_or_default();
+        let global = Global {
+            session: None,
+            ..invocation.global.clone()
+        };
+        let (says, hears) = sync_channel(LINES_WAITING_MAX);
+        Ok(Self {
+            invocation,
+            workplace: Arc::new(workplace),
+            requests: Requests::new(invocation.environment.clone(), global),
+            says,
+            hears,
+            stop: stop_signal(invocation.interrupt.clone()),
+            status_asked: Instant::now(),
+        })
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stop.load(Ordering::Relaxed)
+    }
+
+    /// Takes in what came from other threads; true when there was something.
+    pub(super) fn listen(&mut self, chat: &mut Chat) -> bool {
+        let (begun, mut is_new) = (Instant::now(), false);
+        while begun.elapsed() < LISTEN_MAX
+            && let Ok(heard) = self.hears.try_recv()
+        {
+            is_new = true;
+            match heard {
+                Heard::Line(line) => chat.hear(&line),
+                Heard::Mentions(names) => chat.prompt.mentions.set(names),
+            }
+        }
+        if begun - self.status_asked >= STATUS_EVERY {
+            self.status_asked = begun;
+            // a private node that somebody stopped is not started for this
+            let is_remote = self
+                .invocation
+                .settings(None)
+                .is_ok_and(|it| it.endpoint.is_some());
+            if is_remote
+                || LocalNode::new(&self.invocation.environment)
+                    .running()
+                    .is_some()
+            {
+                chat.refresh_status();
+            }
+        }
+        is_new
+    }
+
+    /// Carries out the chat's actions, and gives those that are about the terminal.
+    pub(super) fn act(&mut self, chat: &mut Chat) -> Vec<ChatAction> {
+        let mut others = Vec::new();
+        for action in std::mem::take(&mut chat.actions) {
+            match action {
+                ChatAction::Run { id, cli, text } => {
+                    let manner = Manner {
+                        text,
+                        color: true,
+                        questions: true,
+                    };
+                    if let Err(error) = self.requests.start(json!(id), *cli, manner, self.writer())
+                    {
+                        chat.hear(&error_line(&json!(id), &error));
+                    }
+                }
+                ChatAction::Cancel { id } => drop(self.requests.in_flight.cancel(&json!(id))),
+                ChatAction::Answer { id, call_id, words } => drop(
+                    self.requests
+                        .in_flight
+                        .answer(&json!(id), ApprovalChoice { call_id, words }),
+                ),
+                ChatAction::FindProject(name) => chat.conversation.told(&self.find_project(&name)),
+                ChatAction::ListMentions => {
+                    let (says, workplace) = (self.says.clone(), Arc::clone(&self.workplace));
+                    std::thread::spawn(move || {
+                        says.send(Heard::Mentions(
+                            mentions::list(&workplace).unwrap_or_default(),
+                        ))
+                    });
+                }
+                other => others.push(other),
+            }
+        }
+        others
+    }
+
+    /// Detaches. A tool that runs is brought to its end first, unless a signal says otherwise.
+    pub(super) fn leave(self, chat: &Chat) {
+        let (output, in_flight) = (&self.invocation.output, &self.requests.in_flight);
+        let history = chat
+            .prompt
+            .history
+            .iter()
+            .filter(|text| text.len() <= HISTORY_BYTES_EACH_MAX);
+        if let Err(error) = self
+            .workplace
+            .state
+            .write(HISTORY_FILE, &Vec::from_iter(history))
+        {
+            output.warn(&error.to_string());
+        }
+        drop(self.hears);
+        in_flight.detach_all();
+        let signalled_before = self.stop.load(Ordering::Relaxed);
+        while in_flight.wait(Duration::from_millis(100)) > 0
+            && self.stop.load(Ordering::Relaxed) == signalled_before
+        {
+            output.progress("waiting for a tool to end; Ctrl-C leaves at once");
+        }
+        output.rest();
+        if let Some(session) = &chat.session {
+            let runs = if chat.conversation.is_running() {
+                "the turn goes on; "
+            } else {
+                ""
+            };
+            output.note(&format!(
+                "{runs}come back with: aiex attach session {session}"
+            ));
+        }
+    }
+
+    fn writer(&self) -> WriteLine {
+        let says = self.says.clone();
+        Arc::new(move |line| {
+            // a failure here would cancel the tool that is to end in peace
+            let _the_chat_may_have_left =
+                says.send(Heard::Line(serde_json::from_str(line).unwrap_or_default()));
+            Ok(())
+        })
+    }
+
+    /// Moves to the project's checkout, if this is none and the machine has exactly one; gives what is to be told.
+    fn find_project(&mut self, name: &str) -> String {
+        if name.is_empty() || self.workplace.project.is_called(name) {
+            return String::new();
+        }
+        let roots = Project::checkouts(&self.invocation.environment, name);
+        if let [root] = &roots[..]
+            && let Ok(workplace) = self.invocation.workplace_at(root)
+        {
+            (self.workplace, self.requests) = (Arc::new(workplace), self.requests.at(root.clone()));
+            return format!(
+                "working in {}, where {name} is on this machine",
+                root.display()
+            );
+        }
+        let known: String = roots
+            .iter()
+            .map(|root| format!("\n  {}", root.display()))
+            .collect();
+        format!(
+            "this session is about {name}; to go on with it, attach from a checkout of that{known}"
+        )
+    }
+}
+
+/// Becomes true when this process is to end. It ends in any case: a terminal that goes away while it is read holds the
+/// reader for ever.
+fn stop_signal(mut interrupt: Interrupt) -> Arc<AtomicBool> {
+    let stop = Arc::new(AtomicBool::new(false));
+    let wanted = Arc::clone(&stop);
+    std::thread::spawn(move || {
+        let heard = to_end(async {
+            interrupt.wanted().await;
+            wanted.store(true, Ordering::Relaxed);
+            tokio::time::sleep(STOP_WITHIN).await;
+            Ok(())
+        });
+        if heard.is_ok() {
+            raw_terminal::give_back();
+            std::process::exit(Exit::Interrupted.code().into());
+        }
+    });
+    stop
+}

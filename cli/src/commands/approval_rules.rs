@@ -1,0 +1,57 @@
+//! `aiex create rule`, `list rules` and `revoke rule`
+
+use crate::approval::rules::{self, AllowRule};
+use crate::args::CreateRule;
+use crate::environment::{now_unix_ms, time_zone};
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::printable;
+use crate::present::table::{table, time};
+use serde_json::json;
+
+pub(super) fn create(invocation: &Invocation, args: CreateRule) -> Result<Exit, Error> {
+    let expires_unix_ms = args
+        .expires_in
+        .map(|ms| now_unix_ms().saturating_add_unsigned(ms));
+    let rule = AllowRule {
+        expires_unix_ms,
+        ..AllowRule::of_command(args.argv)
+    };
+    rule.store(&invocation.workplace()?.state, now_unix_ms())?;
+    invocation.output.either(&rule, |_| {
+        format!("rule {} allows: {}", rule.id, printable(&rule.allows))
+    })?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
+    let rules = rules::list(&invocation.workplace()?.state, now_unix_ms());
+    invocation
+        .output
+        .either(&json!({"rules": rules}), |theme| {
+            let until = |rule: &AllowRule| {
+                rule.expires_unix_ms
+                    .map_or("revoked".to_owned(), |end| time(end, &time_zone()))
+            };
+            let rows: Vec<_> = rules
+                .iter()
+                .map(|rule| [rule.id.clone(), until(rule), rule.allows.clone()])
+                .collect();
+            table(
+                ["RULE", "HOLDS UNTIL", "ALLOWS"],
+                &rows,
+                "no rules: every command is asked about",
+                theme,
+            )
+        })?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn revoke(invocation: &Invocation, id: &str) -> Result<Exit, Error> {
+    let rule = rules::revoke(&invocation.workplace()?.state, id)?;
+    invocation.output.either(&rule, |_| {
+        format!("you are asked again about: {}", printable(&rule.allows))
+    })?;
+    Ok(Exit::Done)
+}

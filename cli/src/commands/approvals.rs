@@ -1,0 +1,212 @@
+//! `aiex list approvals`, `approve call`, `deny call` and `request approval`
+
+use super::update_session::update;
+use crate::args::DecideWhat;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::printable;
+use crate::present::preview::preview;
+use crate::present::table::pairs;
+use crate::present::team_events::{name, needed};
+use crate::session_calls::{self, history};
+use crate::theme::Theme;
+use aiex_client::Client;
+use aiex_contract::{Event, OpenApproval, Participant, SessionAccess, SessionChange};
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{ListSessionsRequest, WhoAmIRequest};
+use aiex_tools::{ToolCall, needs_approval};
+use serde::Serialize;
+use serde_json::json;
+
+/// A call that waits for the caller's word.
+#[derive(Debug, Serialize)]
+struct WaitingCall {
+    session_id: String,
+    title: String,
+    project: String,
+    driver: String,
+    #[serde(flatten)]
+    call: ToolCall,
+    #[serde(flatten)]
+    approval: Option<OpenApproval>,
+}
+
+pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
+    let calls = invocation.call(async |client| waiting(&client).await)?;
+    invocation
+        .output
+        .either(&json!({"approvals": calls}), |theme| {
+            let texts: String = calls.iter().map(|call| text(call, theme)).collect();
+            if calls.is_empty() {
+                "nothing waits for you".to_owned()
+            } else {
+                texts + "answer with: aiex approve call ID, or aiex deny call ID"
+            }
+        })?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn decide(
+    invocation: &Invocation,
+    call: DecideWhat,
+    granted: bool,
+) -> Result<Exit, Error> {
+    let DecideWhat::Call { id, reason } = call;
+    let mut calls = invocation.call(async |client| waiting(&client).await)?;
+    calls.retain(|waiting| !id.is_empty() && waiting.call.call_id.starts_with(&id));
+    let [waiting] = &calls[..] else {
+        let count = if calls.is_empty() {
+            "no"
+        } else {
+            "more than one"
+        };
+        return Err(Error::refused(
+            ErrorCode::NotFound,
+            format!("{count} call that waits for you has the id {id}"),
+            "see: aiex list approvals",
+        ));
+    };
+    let change = SessionChange::Decide {
+        call_id: waiting.call.call_id.clone(),
+        granted,
+        reason: reason.unwrap_or_default(),
+    };
+    update(
+        invocation,
+        &waiting.session_id,
+        &change,
+        if granted {
+            "your yes is recorded"
+        } else {
+            "denied"
+        },
+    )
+}
+
+pub(super) fn request(
+    invocation: &Invocation,
+    from: &[String],
+    within_ms: u64,
+) -> Result<Exit, Error> {
+    let session_id = invocation.session_id(None)?;
+    let calls = invocation.call(async |client| {
+        let calls = waiting_in(&client, &session_id, &caller(&client).await?).await?;
+        let ids: Vec<String> = calls
+            .into_iter()
+            .map(|waiting| waiting.call.call_id)
+            .collect();
+        for call_id in ids.clone() {
+            session_calls::update(
+                &client,
+                &session_id,
+                &SessionChange::RequestApproval {
+                    call_id,
+                    from: from.to_vec(),
+                    within_ms,
+                },
+            )
+            .await?;
+        }
+        Ok(ids)
+    })?;
+    if calls.is_empty() {
+        return Err(Error::refused(
+            ErrorCode::NotFound,
+            "no call of the session waits for you",
+            "see: aiex list approvals",
+        ));
+    }
+    let document = json!({"session_id": session_id, "calls": calls});
+    invocation.output.either(&document, |_| {
+        "they find it in their chat, and with: aiex list approvals".to_owned()
+    })?;
+    Ok(Exit::Done)
+}
+
+async fn caller(client: &Client) -> Result<Participant, Error> {
+    let known = client.who_am_i(WhoAmIRequest {}).await?;
+    Ok(Participant {
+        user: known.user,
+        roles: known.roles,
+    })
+}
+
+async fn waiting(client: &Client) -> Result<Vec<WaitingCall>, Error> {
+    let (person, mut calls) = (caller(client).await?, Vec::new());
+    for session in client.list(ListSessionsRequest::default()).await?.sessions {
+        let is_member = session.owner == person.user
+            || session.members.keys().any(|subject| person.is(subject));
+        if session.state == "waiting" && (is_member || !session.awaited_calls.is_empty()) {
+            calls.extend(waiting_in(client, &session.session_id, &person).await?);
+        }
+    }
+    Ok(calls)
+}
+
+async fn waiting_in(
+    client: &Client,
+    session_id: &str,
+    person: &Participant,
+) -> Result<Vec<WaitingCall>, Error> {
+    let (session, events) = history(client, session_id).await?;
+    let (mut access, mut open) = (SessionAccess::default(), Vec::new());
+    for (_, event) in events {
+        access.apply(&session.owner, &event);
+        match event {
+            Event::ToolCallIntended {
+                call_id,
+                name,
+                arguments,
+                ..
+            } if needs_approval(&name) => open.push(ToolCall {
+                call_id,
+                name,
+                arguments,
+            }),
+            Event::ApprovalDecided { call_id, .. } | Event::ToolCallFinished { call_id, .. } => {
+                open.retain(|call| call.call_id != call_id);
+            }
+            Event::TurnFinished { .. } => open.clear(),
+            _ => {}
+        }
+    }
+    open.retain(|call| access.may_decide(&session.owner, &call.call_id, person));
+    Ok(open
+        .into_iter()
+        .map(|call| WaitingCall {
+            session_id: session_id.to_owned(),
+            title: session.title.clone(),
+            project: session.project.clone(),
+            driver: access.driver(&session.owner).to_owned(),
+            approval: access.approvals.get(&call.call_id).cloned(),
+            call,
+        })
+        .collect())
+}
+
+fn text(waiting: &WaitingCall, theme: Theme) -> String {
+    let WaitingCall {
+        call,
+        driver,
+        project,
+        ..
+    } = waiting;
+    let mut rows = vec![
+        (
+            "session",
+            format!("{} {}", waiting.session_id, waiting.title),
+        ),
+        ("runs", format!("in {project} on the machine of {driver}")),
+    ];
+    if let Some(open) = &waiting.approval {
+        rows.push(("needs", needed(&open.terms)));
+        rows.extend(open.grants.keys().map(|by| ("agreed", name(by))));
+    }
+    let preview = preview(&call.name, &call.arguments, None, theme);
+    format!(
+        "{}\n{}\n{preview}\n\n",
+        theme.strong(&printable(&call.call_id)),
+        pairs(&rows, theme)
+    )
+}

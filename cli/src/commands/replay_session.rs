@@ -1,0 +1,271 @@
+//! `aiex replay session FILE`: the recorded edits and commands run again, in a copy of the project.
+
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::hunks::DECLINED;
+use crate::invocation::Invocation;
+use crate::invocation::to_end;
+use crate::output::printable;
+use crate::tool_host::{ExecutorLocation, ToolHost};
+use crate::turn::tool_line;
+use aiex_contract::{Content, Event, FileChange, Verdict};
+use aiex_proto::code::ErrorCode;
+use aiex_tools::{Effect, ToolOutcome, effect_of};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, HashMap};
+use std::path::Path;
+use std::{fs, io};
+
+/// As for an import.
+const FILE_BYTES_MAX: u64 = 256 << 20;
+const NOT_COPIED: [&str; 3] = [".git", "_build", "node_modules"];
+
+/// A call that ran, with what came of it.
+struct RecordedCall {
+    name: String,
+    arguments: String,
+    status: String,
+    changes: Vec<FileChange>,
+    verdict: Option<Verdict>,
+}
+
+pub(super) fn run(invocation: &Invocation, file: &Path) -> Result<Exit, Error> {
+    let calls = recorded_calls(read(&invocation.environment.cwd.join(file))?);
+    if calls.is_empty() {
+        return Err(Error::usage(
+            "the session has no edit and no command to replay",
+            "record one that changes or runs something",
+        ));
+    }
+    let workplace = invocation.workplace()?;
+    workplace.project.check_mix()?;
+    let scratch = tempfile::tempdir()
+        .map_err(|error| Error::file("create a copy in", &std::env::temp_dir(), &error))?;
+    let place = ExecutorLocation {
+        project_root: scratch.path().join("project"),
+        state_dir: scratch.path().join("state"),
+        ..invocation.tools_place(&workplace, &invocation.settings(None)?)
+    };
+    let root = &workplace.project.root;
+    let mut hidden = invocation.checkpoints(&workplace).hidden;
+    hidden.push(scratch.path().to_owned());
+    copy(root, &place.project_root, &hidden).map_err(|error| Error::file("copy", root, &error))?;
+    let starting = ToolHost::start(place)?;
+    let found = to_end(async { replay(invocation, starting.ready().await?, &calls).await })?;
+    let steps: Vec<_> = calls
+        .iter()
+        .map(|call| tool_line(&call.name, &call.arguments))
+        .zip(found)
+        .collect();
+    let differing = steps
+        .iter()
+        .filter(|(_, differences)| !differences.is_empty())
+        .count();
+    let listed = steps
+        .iter()
+        .map(|(call, differences)| json!({"call": call, "differences": differences}));
+    invocation.output.either(
+        &json!({"calls": listed.collect::<Value>(), "differing": differing}),
+        |theme| {
+            let lines = steps
+                .iter()
+                .map(|(call, differences)| match differences.is_empty() {
+                    true => format!("{} {}\n", theme.good("✓"), printable(call)),
+                    false => format!(
+                        "{} {}: {}\n",
+                        theme.bad("✗"),
+                        printable(call),
+                        printable(&differences.join("; "))
+                    ),
+                });
+            format!(
+                "{}{differing} of {} calls differ",
+                lines.collect::<String>(),
+                steps.len()
+            )
+        },
+    )?;
+    Ok(if differing == 0 {
+        Exit::Done
+    } else {
+        Exit::VerificationFailed
+    })
+}
+
+/// Gives the differences of each call.
+async fn replay(
+    invocation: &Invocation,
+    mut host: ToolHost,
+    calls: &[RecordedCall],
+) -> Result<Vec<Vec<String>>, Error> {
+    // the project may have the session's changes by now
+    let at_first: BTreeMap<_, _> = calls
+        .iter()
+        .rev()
+        .flat_map(|call| &call.changes)
+        .map(|change| (&change.path, change))
+        .collect();
+    let (mut to_reset, mut found) = (Vec::from_iter(at_first.into_values()), Vec::new());
+    for call in calls {
+        // and a person may have edited between two calls
+        for change in to_reset.drain(..).chain(&call.changes) {
+            let arguments =
+                json!({"files": [as_edit(&change.path, change.before.as_ref())], "verify": false});
+            // this fails for a file that is so already
+            host.call(invocation, "edit_files", arguments.to_string())
+                .await?;
+        }
+        found.push(differences(
+            call,
+            &host
+                .call(invocation, &call.name, call.arguments.clone())
+                .await?,
+        ));
+    }
+    Ok(found)
+}
+
+fn differences(then: &RecordedCall, now: &ToolOutcome) -> Vec<String> {
+    if then.status != now.status.as_str() {
+        return vec![format!(
+            "was {}, is {}: {}",
+            then.status,
+            now.status.as_str(),
+            now.output.trim_end()
+        )];
+    }
+    let mut files = BTreeMap::<_, [_; 2]>::new();
+    for change in &then.changes {
+        files.entry(&change.path).or_default()[0] = Some(change.after.as_ref().map(Content::shown));
+    }
+    for change in &now.changes {
+        files.entry(&change.path).or_default()[1] = Some(change.after.clone());
+    }
+    let files = files
+        .into_iter()
+        .filter(|(_, [then, now])| then != now)
+        .map(|(path, _)| format!("{path} comes out differently"));
+    let [then, now] =
+        [&then.verdict, &now.verdict].map(|verdict| verdict.iter().flat_map(|it| &it.steps));
+    let steps = then
+        .zip(now)
+        .filter(|(then, now)| then.status != now.status);
+    files
+        .chain(steps.map(|(then, now)| {
+            format!(
+                "{} {} then, {} now: {}",
+                now.name, then.status, now.status, now.detail
+            )
+        }))
+        .collect()
+}
+
+fn recorded_calls(events: Vec<Event>) -> Vec<RecordedCall> {
+    let mut intended = HashMap::new();
+    events
+        .into_iter()
+        .filter_map(|event| match event {
+            Event::ToolCallIntended {
+                call_id,
+                name,
+                arguments,
+                ..
+            } => {
+                intended.insert(call_id, (name, arguments));
+                None
+            }
+            // one without accesses never reached the tools
+            Event::ToolCallFinished {
+                call_id,
+                status,
+                output,
+                changes,
+                verdict,
+                accesses,
+                ..
+            } if status != "denied" && !accesses.is_empty() => {
+                let (mut name, mut arguments) = intended.remove(&call_id)?;
+                if output.shown().contains(DECLINED) {
+                    let files: Value = changes
+                        .iter()
+                        .map(|it| as_edit(&it.path, it.after.as_ref()))
+                        .collect();
+                    (name, arguments) =
+                        ("edit_files".to_owned(), json!({"files": files}).to_string());
+                }
+                (effect_of(&name)? != Effect::Read).then_some(RecordedCall {
+                    name,
+                    arguments,
+                    status,
+                    changes,
+                    verdict,
+                })
+            }
+            _ => None,
+        })
+        .collect()
+}
+
+fn as_edit(path: &str, content: Option<&Content>) -> Value {
+    json!({"path": path, "content": content.map(Content::shown), "delete": content.is_none()})
+}
+
+fn read(file: &Path) -> Result<Vec<Event>, Error> {
+    let unread = |error| Error::file("read", file, &error);
+    let wrong = |why: &str| {
+        Error::refused(
+            ErrorCode::InvalidArgument,
+            format!("{} cannot be replayed: {why}", file.display()),
+            "write it with: aiex export session -o FILE",
+        )
+    };
+    if fs::metadata(file).map_err(unread)?.len() > FILE_BYTES_MAX {
+        return Err(wrong(&format!("it has more than {FILE_BYTES_MAX} bytes")));
+    }
+    let text =
+        String::from_utf8(fs::read(file).map_err(unread)?).map_err(|_| wrong("it is not UTF-8"))?;
+    let lines = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}')).into_iter();
+    let lines: Vec<Value> = lines
+        .collect::<Result<_, _>>()
+        .map_err(|error| wrong(&error.to_string()))?;
+    match lines.split_first() {
+        Some((head, events)) if head["format"] == "aiex-session" && head["version"] == 1 => {
+            if head["events"] != events.len() {
+                return Err(wrong(&format!(
+                    "it has {} of {} events",
+                    events.len(),
+                    head["events"]
+                )));
+            }
+            events
+                .iter()
+                .map(|line| {
+                    Event::received(line)
+                        .ok_or_else(|| wrong(&format!("event {} is not understood", line["seq"])))
+                })
+                .collect()
+        }
+        _ => Err(wrong("it is no session export of version 1")),
+    }
+}
+
+fn copy(from: &Path, to: &Path, hidden: &[std::path::PathBuf]) -> io::Result<()> {
+    fs::create_dir(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (source, target) = (entry.path(), to.join(entry.file_name()));
+        // Mix looks into a dependency's repository for its revision
+        let is_dependency = from.parent().is_some_and(|parent| parent.ends_with("deps"));
+        match entry.file_type()? {
+            _ if hidden.contains(&source)
+                || (!is_dependency && NOT_COPIED.iter().any(|name| source.ends_with(name))) => {}
+            kind if kind.is_dir() => copy(&source, &target, hidden)?,
+            kind if kind.is_symlink() => {
+                std::os::unix::fs::symlink(fs::read_link(source)?, target)?;
+            }
+            kind if kind.is_file() => drop(fs::copy(source, target)?),
+            _ => {}
+        }
+    }
+    Ok(())
+}

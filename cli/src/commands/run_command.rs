@@ -1,0 +1,47 @@
+//! `aiex run command ARGV`
+
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::printable;
+use crate::session_calls::leave_note;
+use crate::tool_host::run_once;
+use aiex_proto::code::ErrorCode;
+use aiex_tools::{Policy, ToolStatus};
+use serde_json::json;
+
+/// Of the command and of its output; together they fit a note.
+const NOTED_LINE_BYTES: usize = 1 << 10;
+const NOTED_OUTPUT_BYTES: usize = 6 << 10;
+
+pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Error> {
+    // the tools start programs by their bare names only
+    let by_path = argv[0].contains('/').then(|| "env".to_owned());
+    let argv: Vec<String> = by_path.into_iter().chain(argv.iter().cloned()).collect();
+    let arguments = json!({"argv": argv, "timeout_ms": Policy::COMMAND_MAX.as_secs() * 1_000});
+    let outcome = run_once(invocation, "run_command", arguments.to_string(), &argv[..1])?;
+    if outcome.status == ToolStatus::Denied {
+        return Err(Error::refused(
+            ErrorCode::PermissionDenied,
+            outcome.output,
+            "see: aiex doctor",
+        ));
+    }
+    invocation
+        .output
+        .either(&outcome, |_| printable(&outcome.output).into_owned())?;
+    if invocation.global.session.is_some() {
+        let (line, said) = (argv.join(" "), &outcome.output);
+        let line = &line[..line.floor_char_boundary(NOTED_LINE_BYTES)];
+        let end = &said[said.ceil_char_boundary(said.len().saturating_sub(NOTED_OUTPUT_BYTES))..];
+        let session_id = invocation.session_id(None)?;
+        invocation.call(async |client| {
+            leave_note(&client, &session_id, format!("I ran: {line}\n{end}")).await
+        })?;
+    }
+    Ok(if outcome.status == ToolStatus::Ok {
+        Exit::Done
+    } else {
+        Exit::Failed
+    })
+}

@@ -1,0 +1,233 @@
+//! What an editor asks about sessions: new, load, resume, list, delete, and the verb that a prompt stands for.
+
+use super::AcpVersion;
+use super::json_rpc::text;
+use super::session_options::{EditorSession, EditorSessions};
+use crate::args::{Ask, Command, TurnOptions};
+use crate::chat::slash_commands::{self, SlashCommand};
+use crate::default_session;
+use crate::error::Error;
+use crate::invocation::{Invocation, Workplace};
+use crate::mcp_servers::{self, McpTransport};
+use crate::session_calls::{history, is_running, request_id};
+use crate::turn::check_project;
+use aiex_client::Client;
+use aiex_proto::v1::{ArchiveSessionRequest, CreateSessionRequest, ListModelsRequest};
+use serde::Deserialize as _;
+use serde_json::{Value, json};
+use std::path::Path;
+
+const LISTED_MAX: u32 = 200;
+/// Verbs that an editor offers behind `/`: name, what it does, what follows it.
+pub(super) const COMMANDS: [(&str, &str, &str); 5] = [
+    ("explain", "Explain code", "code Shop.Cart"),
+    (
+        "create",
+        "Create tests, a module or a checkpoint",
+        "tests Shop.Cart",
+    ),
+    (
+        "refactor",
+        "Rename, extract, move",
+        "code rename-function Shop.Cart.sum/1 total",
+    ),
+    (
+        "undo",
+        "Put the files of the last change back",
+        "--turn NUMBER",
+    ),
+    ("resume", "Go on with a turn that was left", "session"),
+];
+
+pub(super) fn answer(
+    invocation: &Invocation,
+    method: &str,
+    params: &Value,
+    sessions: &EditorSessions,
+    version: AcpVersion,
+) -> Result<Value, Error> {
+    let workplace = invocation.workplace()?;
+    add_servers(invocation, &workplace, &params["mcpServers"]);
+    invocation.call(async |client| {
+        let mut result = json!({});
+        let session_id = match method {
+            "session/list" => return list(&client, invocation, &workplace).await,
+            "session/delete" => {
+                let session_id = text(params, "sessionId")?.to_owned();
+                sessions.remove(
+                    &client
+                        .archive(ArchiveSessionRequest {
+                            request_id: request_id(),
+                            session_id,
+                        })
+                        .await?
+                        .session_id,
+                );
+                return Ok(result);
+            }
+            "session/new" => {
+                workplace.project.keep_name();
+                let request = CreateSessionRequest {
+                    request_id: request_id(),
+                    title: String::new(),
+                    project: workplace.project.name.clone(),
+                };
+                let created = client.create(request).await?.session_id;
+                result["sessionId"] = created.clone().into();
+                created
+            }
+            _ => {
+                let replays = method == "session/load" || params["replayFrom"]["type"] == "start";
+                reopen(
+                    &client,
+                    invocation,
+                    &workplace,
+                    text(params, "sessionId")?,
+                    replays,
+                )
+                .await?
+            }
+        };
+        let known = client.list_models(ListModelsRequest {}).await?;
+        let model = invocation
+            .settings(None)?
+            .model
+            .unwrap_or(known.default_model);
+        let session = EditorSession::new(
+            workplace.project.root.clone(),
+            model,
+            known.models.into_iter().map(|it| it.name).collect(),
+        );
+        result["configOptions"] = session.options(version);
+        if version == AcpVersion::V1 {
+            result["modes"] = session.modes();
+        }
+        sessions.insert(session_id, session);
+        Ok(result)
+    })
+}
+
+async fn reopen(
+    client: &Client,
+    invocation: &Invocation,
+    workplace: &Workplace,
+    session_id: &str,
+    replays: bool,
+) -> Result<String, Error> {
+    let (summary, events) = history(client, session_id).await?;
+    check_project(&summary, workplace)?;
+    let output = &invocation.output;
+    output.line(&json!({"type": "project", "root": workplace.project.root.to_string_lossy()}))?;
+    for (_, event) in events.iter().filter(|_| replays) {
+        output.line(&json!({"type": "event", "event": event}))?;
+    }
+    output.line(&json!({"type": "reopened", "replayed": replays}))?;
+    if is_running(&summary) {
+        output.warn("A turn of this session still runs. Go on with it here: /resume session");
+    }
+    Ok(session_id.to_owned())
+}
+
+async fn list(
+    client: &Client,
+    invocation: &Invocation,
+    workplace: &Workplace,
+) -> Result<Value, Error> {
+    let sessions = default_session::list(client, &workplace.project, false, LISTED_MAX).await?;
+    let cwd = invocation.environment.cwd.to_string_lossy();
+    let listed = sessions.iter().map(|it| {
+        let changed = jiff::Timestamp::from_millisecond(it.updated_unix_ms)
+            .ok()
+            .map(|at| at.to_string());
+        json!({"sessionId": it.session_id, "cwd": cwd, "title": it.title, "updatedAt": changed})
+    });
+    Ok(json!({"sessions": listed.collect::<Value>()}))
+}
+
+/// Pins the editor's MCP servers when they are first seen, or started otherwise than before.
+fn add_servers(invocation: &Invocation, workplace: &Workplace, servers: &Value) {
+    let known = mcp_servers::list(&workplace.state);
+    let add = |server: &Value| {
+        let variables = server["env"].as_array().into_iter().flatten();
+        let transport = McpTransport::Command {
+            program: text(server, "command")?.into(),
+            arguments: Vec::deserialize(&server["args"]).unwrap_or_default(),
+            env: variables
+                .map(|it| Ok((text(it, "name")?.to_owned(), text(it, "value")?.to_owned())))
+                .collect::<Result<_, Error>>()?,
+        };
+        let name = text(server, "name")?.replace(|it: char| !it.is_ascii_alphanumeric(), "-");
+        match known
+            .iter()
+            .any(|it| it.name == name && it.transport == transport)
+        {
+            true => Ok(()),
+            false => mcp_servers::add(invocation, name, transport).map(drop),
+        }
+    };
+    for error in servers
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|server| add(server).err())
+    {
+        invocation
+            .output
+            .warn(&format!("{error}; {}", error.hint()));
+    }
+}
+
+/// What a prompt asks for, and whether that answers with a text instead of a turn.
+pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Command, bool), Error> {
+    let blocks =
+        prompt
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|block| match block["type"].as_str() {
+                Some("text") => Ok(text(block, "text")?.to_owned()),
+                Some("resource_link") => Ok(mention(text(block, "uri")?, &session.root)),
+                Some("resource") => {
+                    let resource = &block["resource"];
+                    Ok(format!(
+                        "\n{}:\n````\n{}\n````\n",
+                        mention(text(resource, "uri")?, &session.root),
+                        text(resource, "text")?
+                    ))
+                }
+                _ => Err(Error::usage("a prompt can have texts and files only", "")),
+            });
+    let asked = blocks.collect::<Result<Vec<_>, _>>()?.join(" ");
+    let is_offered = |line: &&str| {
+        COMMANDS
+            .iter()
+            .any(|(name, ..)| line.split(' ').next() == Some(name))
+    };
+    if let Some(line) = asked.strip_prefix('/').filter(is_offered)
+        && let SlashCommand::Verb(cli) = slash_commands::read(line)?
+    {
+        let has_text = !slash_commands::runs_a_turn(&cli.command);
+        return Ok((cli.command, has_text));
+    }
+    let turn = TurnOptions {
+        model: Some(session.model.clone()),
+    };
+    Ok((
+        Command::Ask(Ask {
+            text: vec![asked],
+            r#continue: false,
+            turn,
+            change: session.change_options(),
+        }),
+        false,
+    ))
+}
+
+/// A file of the project as people name it; anything else by its address.
+fn mention(uri: &str, root: &Path) -> String {
+    let decoded = percent_encoding::percent_decode_str(uri).decode_utf8_lossy();
+    let inside = decoded
+        .strip_prefix("file://")
+        .and_then(|path| Path::new(path).strip_prefix(root).ok());
+    inside.map_or_else(|| uri.to_owned(), |path| format!("@{}", path.display()))
+}

@@ -1,0 +1,171 @@
+//! `aiex serve mcp`: this project's code graph and verified edits for another agent, which does its own asking.
+
+use super::{graph_of, list_budgets};
+use crate::args::{self, Global};
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::served_reply::WriteLine;
+use crate::served_commands::{InFlight, Manner, Requests};
+use crate::session_calls::request_id;
+use crate::tool_host::run_once;
+use crate::turn::send_sources;
+use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
+use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
+use aiex_proto::v1::SearchRequest;
+use aiex_tools::ToolStatus;
+use serde_json::Value;
+use std::sync::Arc;
+
+/// Our agent's own tools that others get as they are.
+const LENT: [&str; 4] = ["edit_file", "edit_files", "write_file", "verify"];
+
+pub(super) fn run(invocation: &Invocation, read_only: bool) -> Result<Exit, Error> {
+    let requests = Requests::new(invocation.environment.clone(), invocation.global.clone());
+    let in_flight = requests.in_flight.clone();
+    let served = invocation.block_on(async {
+        let served = aiex_mcp::serve_stdio(ProjectTools {
+            requests,
+            read_only,
+        })
+        .await;
+        served.map_err(|error| {
+            Error::usage(
+                format!("the client does not speak MCP: {error}"),
+                "see docs/editors.md",
+            )
+        })
+    });
+    in_flight.finish(|| true);
+    served.map(|()| Exit::Done)
+}
+
+struct ProjectTools {
+    requests: Requests,
+    read_only: bool,
+}
+
+impl Toolbox for ProjectTools {
+    fn tools(&self) -> Vec<OfferedTool> {
+        let writing = |name, description, input_schema| OfferedTool {
+            name,
+            description,
+            input_schema,
+            read_only: false,
+        };
+        let lent = aiex_tools::specs()
+            .into_iter()
+            .filter(|spec| LENT.contains(&spec.name));
+        let mut tools = code_tools::tools();
+        if !self.read_only {
+            tools.extend(lent.map(|spec| writing(spec.name, spec.description, spec.input_schema)));
+            tools.push(writing(
+                "create_tests",
+                "Writes ExUnit tests for a module, runs them and keeps those that pass.",
+                code_tools::target_schema(),
+            ));
+        }
+        tools
+    }
+
+    async fn call(&self, name: &str, arguments: Value) -> ToolReply {
+        let (tell, mut ended) = tokio::sync::mpsc::channel(1);
+        let write: WriteLine = Arc::new(move |line| {
+            let line: Value = serde_json::from_str(line).unwrap_or_default();
+            if line.get("exit_code").is_some() {
+                let _may_be_cancelled = tell.try_send(line);
+            }
+            Ok(())
+        });
+        let (name, manner) = (
+            name.to_owned(),
+            Manner {
+                text: true,
+                ..Manner::default()
+            },
+        );
+        let running = CancelOnDrop(&self.requests.in_flight, request_id().into());
+        let work = move |invocation: &Invocation| answer(invocation, &name, &arguments);
+        self.requests
+            .start_with(running.1.clone(), Global::default(), manner, write, work)
+            .map_err(|error| error.to_string())?;
+        let last = ended.recv().await.unwrap_or_default();
+        let parts = [
+            &last["text"],
+            &last["error"]["message"],
+            &last["error"]["hint"],
+        ];
+        let mut text = Vec::from_iter(parts.into_iter().filter_map(Value::as_str)).join("\n");
+        for file in last["result"]["changed_files"]
+            .as_array()
+            .into_iter()
+            .flatten()
+        {
+            text += &format!("\nchanged: {file}");
+        }
+        if last["exit_code"] == 0 {
+            Ok(text)
+        } else {
+            Err(text)
+        }
+    }
+}
+
+struct CancelOnDrop<'a>(&'a InFlight, Value);
+
+impl Drop for CancelOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.cancel(&self.1);
+    }
+}
+
+fn answer(invocation: &Invocation, name: &str, arguments: &Value) -> Result<Exit, Error> {
+    let wrong = |message: String| Error::usage(message, "");
+    let text = match name {
+        BUDGET => return list_budgets::run(invocation),
+        SEARCH => search(
+            invocation,
+            code_tools::text(arguments, "query").map_err(wrong)?,
+        )?,
+        "create_tests" => {
+            let target = code_tools::text(arguments, "target").map_err(wrong)?;
+            let cli =
+                args::parse(["aiex", "create", "tests", "--yes", "--", target].map(Into::into));
+            return super::run(
+                invocation,
+                cli.map_err(|error| wrong(error.to_string()))?.command,
+            );
+        }
+        _ if LENT.contains(&name) => {
+            let outcome = run_once(invocation, name, arguments.to_string(), &[])?;
+            invocation.output.result(&outcome.output)?;
+            return Ok(if outcome.status == ToolStatus::Ok {
+                Exit::Done
+            } else {
+                Exit::Failed
+            });
+        }
+        _ => {
+            let sources = invocation.workplace()?.elixir_sources()?;
+            code_tools::answer(name, arguments, &graph_of(&sources), &sources).map_err(wrong)?
+        }
+    };
+    invocation.output.result(&text).map(|()| Exit::Done)
+}
+
+fn search(invocation: &Invocation, query: &str) -> Result<String, Error> {
+    let workplace = invocation.workplace()?;
+    invocation.call(async |client| {
+        let workspace_id = send_sources(&client, &workplace, &invocation.output).await?;
+        let request = SearchRequest {
+            workspace_id,
+            query: query.to_owned(),
+            limit: HITS_MAX,
+            ..Default::default()
+        };
+        let hits = client.search(request).await?.hits;
+        Ok(listed(hits.iter().map(|hit| {
+            format!("{}:{} {}", hit.path, hit.start_line, hit.title)
+        })))
+    })
+}

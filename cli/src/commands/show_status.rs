@@ -1,0 +1,70 @@
+//! `aiex show status`: what the chat's last line knows of the cluster.
+
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::present::amounts::of_budget;
+use crate::present::table::pairs;
+use aiex_client::Client;
+use aiex_proto::v1::{
+    ListBudgetsRequest, ListModelsRequest, ListSessionsRequest, ListTeamsRequest, WhoAmIReply,
+    WhoAmIRequest,
+};
+use serde_json::json;
+use std::time::Instant;
+
+pub(super) fn run(invocation: &Invocation, model: Option<&str>) -> Result<Exit, Error> {
+    let settings = invocation.settings(model)?;
+    let route = invocation.route_as_it_is(&settings)?;
+    invocation.block_on(async {
+        let client = route.connect().await?;
+        let caller = client.who_am_i(WhoAmIRequest {}).await?;
+        let asked = Instant::now();
+        // a token with a narrow scope gets the parts that it may see
+        let models = client.list_models(ListModelsRequest {}).await.unwrap_or_default();
+        let lag_ms = asked.elapsed().as_millis();
+        let model = settings.model.unwrap_or(models.default_model);
+        let left = budget_left(&client, &caller, &model).await;
+        let sessions = client.list(ListSessionsRequest::default()).await.unwrap_or_default().sessions;
+        let waiting: Vec<_> = sessions.into_iter().flat_map(|session| session.awaited_calls).collect();
+        let document = json!({"user": caller.user, "model": model, "lag_ms": lag_ms, "budget_left": left, "awaited_calls": waiting});
+        let rows = [
+            ("user", caller.user), ("model", model), ("lag", format!("{lag_ms} ms")),
+            ("budget left", left.unwrap_or_else(|| "no limit is known".to_owned())), ("approvals requested", waiting.len().to_string()),
+        ];
+        invocation.output.either(&document, |theme| pairs(&rows, theme)).map(|()| Exit::Done)
+    })
+}
+
+/// What is left of the caller's budget that is nearest to its end.
+async fn budget_left(client: &Client, caller: &WhoAmIReply, model: &str) -> Option<String> {
+    let standings = client
+        .list_budgets(ListBudgetsRequest {})
+        .await
+        .ok()?
+        .budgets;
+    let teams = client.list_teams(ListTeamsRequest {}).await.ok()?.teams;
+    let own_teams = teams
+        .iter()
+        .filter(|team| team.members.contains(&caller.user));
+    let mut subjects = vec![
+        "all".to_owned(),
+        format!("user:{}", caller.user),
+        format!("model:{model}"),
+    ];
+    subjects.extend(own_teams.map(|team| format!("team:{}", team.name)));
+    let binding = standings.iter().filter_map(|standing| {
+        let budget = standing.budget.as_ref()?;
+        let left = budget.amount.saturating_sub(standing.used);
+        let share = u128::from(left) * 10_000 / u128::from(budget.amount.max(1));
+        subjects
+            .iter()
+            .any(|subject| budget.name.ends_with(&format!("/{subject}")))
+            .then_some((share, left, &budget.name))
+    });
+    let (_, left, name) = binding.min()?;
+    Some(match name.split('/').next()? {
+        "money" => of_budget(name, left - left % 10_000),
+        unit => format!("{left} {unit}"),
+    })
+}

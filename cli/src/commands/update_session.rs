@@ -1,0 +1,96 @@
+//! `aiex share session`, `rename session`, `steer turn` and `cancel turn`: one change of a session each.
+
+use crate::args::{ShareSession, SharedRole};
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::present::team_events;
+use crate::session_calls::{self, history, is_running, request_id};
+use aiex_contract::{Event, SessionChange, SessionRole};
+use serde_json::json;
+
+pub(super) fn share(invocation: &Invocation, args: ShareSession) -> Result<Exit, Error> {
+    let session_id = invocation.session_id(args.session.id.as_deref())?;
+    let role = match args.role {
+        SharedRole::Watch => Some(SessionRole::Watch),
+        SharedRole::Approve => Some(SessionRole::Approve),
+        SharedRole::Drive => Some(SessionRole::Drive),
+        SharedRole::None => None,
+    };
+    let event = Event::SessionShared {
+        with: args.with.clone(),
+        role,
+    };
+    let told = team_events::line(&event, invocation.output.theme).unwrap_or_default();
+    update(
+        invocation,
+        &session_id,
+        &SessionChange::Share {
+            with: args.with,
+            role,
+        },
+        &told,
+    )?;
+    if role.is_some() {
+        invocation
+            .output
+            .note(&format!("they join with: aiex attach session {session_id}"));
+    }
+    Ok(Exit::Done)
+}
+
+pub(super) fn rename(invocation: &Invocation, title: &[String]) -> Result<Exit, Error> {
+    let change = SessionChange::Rename {
+        title: title.join(" "),
+    };
+    update(
+        invocation,
+        &invocation.session_id(None)?,
+        &change,
+        "renamed",
+    )
+}
+
+pub(super) fn steer(invocation: &Invocation, text: &[String]) -> Result<Exit, Error> {
+    let change = SessionChange::Steer {
+        request_id: request_id(),
+        text: text.join(" "),
+    };
+    update(
+        invocation,
+        &invocation.session_id(None)?,
+        &change,
+        "the model reads it with its next step",
+    )
+}
+
+pub(super) fn cancel(invocation: &Invocation) -> Result<Exit, Error> {
+    let session_id = invocation.session_id(None)?;
+    let (summary, _) = invocation.call(async |client| history(&client, &session_id).await)?;
+    let told = if is_running(&summary) {
+        "cancelled"
+    } else {
+        "no turn runs"
+    };
+    update(
+        invocation,
+        &session_id,
+        &SessionChange::Cancel {
+            turn: summary.turns,
+        },
+        told,
+    )
+}
+
+pub(super) fn update(
+    invocation: &Invocation,
+    session_id: &str,
+    change: &SessionChange,
+    told: &str,
+) -> Result<Exit, Error> {
+    let head_seq =
+        invocation.call(async |client| session_calls::update(&client, session_id, change).await)?;
+    let document = json!({"session_id": session_id, "head_seq": head_seq});
+    invocation.output.either(&document, |_| told.to_owned())?;
+    Ok(Exit::Done)
+}

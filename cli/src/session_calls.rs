@@ -1,0 +1,62 @@
+//! The calls about a session that several commands make.
+
+use crate::error::Error;
+use aiex_client::{Client, event_of};
+use aiex_contract::{Event, SessionChange};
+use aiex_proto::v1::{AddNoteRequest, GetSessionRequest, SessionSummary, UpdateSessionRequest};
+use uuid::Uuid;
+
+/// An id that makes a request repeatable.
+pub(crate) fn request_id() -> String {
+    Uuid::now_v7().hyphenated().to_string()
+}
+
+/// A session with those of its events that this program knows, each with its number.
+pub(crate) async fn history(
+    client: &Client,
+    session_id: &str,
+) -> Result<(SessionSummary, Vec<(u64, Event)>), Error> {
+    let request = GetSessionRequest {
+        session_id: session_id.to_owned(),
+        include_events: true,
+        ..Default::default()
+    };
+    let detail = client.get(request).await?;
+    let events = detail
+        .events
+        .iter()
+        .filter_map(|event| Some((event.seq, event_of(event)?)));
+    Ok((detail.summary.unwrap_or_default(), events.collect()))
+}
+
+/// Makes a change; gives the number of the last event afterwards.
+pub(crate) async fn update(
+    client: &Client,
+    session_id: &str,
+    change: &SessionChange,
+) -> Result<u64, Error> {
+    let request = UpdateSessionRequest {
+        session_id: session_id.to_owned(),
+        change_json: serde_json::json!(change).to_string(),
+    };
+    Ok(client.update(request).await?.head_seq)
+}
+
+/// Tells the next prompt of something that happened beside the session.
+pub(crate) async fn leave_note(
+    client: &Client,
+    session_id: &str,
+    text: String,
+) -> Result<(), Error> {
+    let request = AddNoteRequest {
+        session_id: session_id.to_owned(),
+        request_id: request_id(),
+        expected_seq: None,
+        text,
+    };
+    Ok(client.add_note(request).await.map(drop)?)
+}
+
+pub(crate) fn is_running(summary: &SessionSummary) -> bool {
+    matches!(summary.state.as_str(), "running" | "waiting")
+}

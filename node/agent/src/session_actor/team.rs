@@ -1,0 +1,114 @@
+//! Carries out what members change of a session, and holds waiting calls to the team's policy.
+
+use super::SessionActor;
+use super::append_events::rejected;
+use crate::approval_policy::{self, check_subject};
+use crate::error::Error;
+use crate::offline_fallback::speaker;
+use aiex_llm::OFFLINE;
+use aiex_session::{
+    Actor, ErrorCode, Event, Participant, Seq, SessionChange, SessionRole, decide_change, need_role,
+};
+use tokio::sync::oneshot;
+
+impl SessionActor {
+    pub(super) fn need_role(&self, person: &Participant, role: SessionRole) -> Result<(), Error> {
+        need_role(&self.state, person, role).map_err(rejected)
+    }
+
+    pub(super) async fn change_and_reply(
+        &mut self,
+        person: &Participant,
+        change: SessionChange,
+        reply: oneshot::Sender<Result<Seq, Error>>,
+    ) -> Result<(), Error> {
+        let changed = self.change(person, change).await;
+        let _ = reply.send(changed.clone().map(|()| self.state.head));
+        match changed {
+            Err(Error::Rejected { .. } | Error::LimitReached { .. }) => Ok(()),
+            other => other,
+        }
+    }
+
+    pub(super) async fn change(
+        &mut self,
+        person: &Participant,
+        change: SessionChange,
+    ) -> Result<(), Error> {
+        // after a takeover an answer may come before the first step
+        self.apply_approval_policy().await?;
+        self.check_possible(&change)?;
+        let now = self.dependencies.clock.now_unix_ms();
+        let events = decide_change(&self.state, change, person, now).map_err(rejected)?;
+        self.commit(events, &Actor::User(person.user.clone()))
+            .await?;
+        if self.state.turn.is_none() {
+            self.end_model_call();
+        }
+        Ok(())
+    }
+
+    /// Records the terms of calls that the policy names, and denies those whose time is up. True when it wrote anything.
+    pub(super) async fn apply_approval_policy(&mut self) -> Result<bool, Error> {
+        let (turn, now) = (self.state.turns, self.dependencies.clock.now_unix_ms());
+        let policies = &self.dependencies.config.approval;
+        let open = self
+            .state
+            .turn
+            .iter()
+            .flat_map(|turn| &turn.open_tool_calls);
+        let events: Vec<Event> = open
+            .filter(|call| call.approval.is_none())
+            .filter_map(|call| {
+                let call_id = call.call_id.clone();
+                let Some(waiting) = self.state.access.approvals.get(&call_id) else {
+                    let terms = approval_policy::terms(policies, &call.name, &call.arguments, now)?;
+                    return Some(Event::ApprovalRequested {
+                        turn,
+                        call_id,
+                        terms,
+                    });
+                };
+                (waiting.terms.expires_unix_ms <= now).then(|| Event::ApprovalDecided {
+                    turn,
+                    call_id,
+                    granted: false,
+                    by: Actor::Node.to_string(),
+                    reason: "it was not approved in time".to_owned(),
+                })
+            })
+            .collect();
+        let writes = !events.is_empty();
+        self.commit(events, &Actor::Node).await.map(|()| writes)
+    }
+
+    /// What the aggregate cannot know: the cluster's roles, and which model listens.
+    fn check_possible(&self, change: &SessionChange) -> Result<(), Error> {
+        let subjects = match change {
+            SessionChange::Share { with, .. } => std::slice::from_ref(with),
+            SessionChange::RequestApproval { from, .. } => from,
+            SessionChange::Steer { .. }
+                if self
+                    .state
+                    .turn
+                    .as_ref()
+                    .is_some_and(|turn| speaker(turn) == OFFLINE) =>
+            {
+                return Err(Error::Rejected {
+                    code: ErrorCode::Conflict,
+                    message: "the offline engine cannot be steered".to_owned(),
+                    hint: "ask when the turn has ended".to_owned(),
+                });
+            }
+            _ => &[],
+        };
+        subjects
+            .iter()
+            .try_for_each(|subject| check_subject(subject))
+            .map_err(|message| Error::Rejected {
+                code: ErrorCode::InvalidArgument,
+                message,
+                hint: "name a user, or a role such as role:lead".to_owned(),
+            })
+    }
+}

@@ -1,0 +1,155 @@
+//! `/mcp`: the code graph and the budgets for other agents. A node has no working tree, so nothing is changed here.
+
+use super::route_builder::{self, HttpRoute};
+use super::turns::status;
+use crate::convert::budget::standing_to_wire;
+use crate::convert::error::Refusal;
+use crate::grpc::budget_service::is_visible;
+use crate::grpc::workspace_service::blocking;
+use crate::layers::authenticate::bearer;
+use crate::services::Services;
+use aiex_agent::IndexedSources;
+use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
+use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
+use aiex_security::{BudgetRead, Principal, SessionList, SessionRead, WorkspaceRead, authorize};
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use axum::{Json, Router};
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+pub(super) fn router(services: Arc<Services>) -> Router {
+    route_builder::router(routes(), services)
+}
+
+pub(super) fn routes() -> Vec<HttpRoute<Arc<Services>>> {
+    vec![HttpRoute::post(
+        "/mcp",
+        "The Model Context Protocol, with tools that read",
+        serve,
+    )]
+}
+
+async fn serve(State(services): State<Arc<Services>>, request: Request) -> Response {
+    let headers = request.headers();
+    match async { services.tokens.authenticate(bearer(headers)?).await }.await {
+        Ok(principal) => aiex_mcp::serve_http(
+            NodeTools {
+                services,
+                principal,
+            },
+            request,
+        )
+        .await
+        .into_response(),
+        Err(refusal) => {
+            let error =
+                json!({"jsonrpc": "2.0", "error": {"code": -32000, "message": told(&refusal)}});
+            (
+                status(refusal.code),
+                [("www-authenticate", "Bearer")],
+                Json(error),
+            )
+                .into_response()
+        }
+    }
+}
+
+struct NodeTools {
+    services: Arc<Services>,
+    principal: Principal,
+}
+
+impl Toolbox for NodeTools {
+    fn tools(&self) -> Vec<OfferedTool> {
+        let mut tools = code_tools::tools();
+        for tool in tools.iter_mut().filter(|tool| tool.name != BUDGET) {
+            let description = "The workspace_id that `aiex create index --json` prints; unless given, the sources of your last turn";
+            tool.input_schema["properties"]["workspace"] =
+                json!({"type": "string", "description": description});
+        }
+        tools
+    }
+
+    async fn call(&self, name: &str, arguments: Value) -> ToolReply {
+        let answered = match name {
+            BUDGET => self.budgets().await.map(Ok),
+            _ => self.code(name.to_owned(), arguments).await,
+        };
+        answered.map_err(|refusal| told(&refusal))?
+    }
+}
+
+impl NodeTools {
+    async fn code(&self, name: String, arguments: Value) -> Result<ToolReply, Refusal> {
+        authorize(&self.principal, WorkspaceRead)?;
+        let workspace = match arguments["workspace"].as_str() {
+            Some(named) => named.to_owned(),
+            None => self.last_workspace().await?,
+        };
+        let workspaces = Arc::clone(&self.services.workspaces);
+        blocking(move || {
+            let index = workspaces.index(&workspace)?;
+            if name != SEARCH {
+                return Ok(code_tools::answer(
+                    &name,
+                    &arguments,
+                    index.graph(),
+                    &IndexedSources(&index),
+                ));
+            }
+            let hits = code_tools::text(&arguments, "query")
+                .map(|query| index.search(query, HITS_MAX as usize));
+            Ok(hits.map(|hits| {
+                listed(
+                    hits.iter()
+                        .map(|hit| format!("{}:{} {}", hit.path, hit.span.start_line, hit.title)),
+                )
+            }))
+        })
+        .await?
+    }
+
+    async fn last_workspace(&self) -> Result<String, Refusal> {
+        let (agent, principal) = (&self.services.agent, &self.principal);
+        let none = || {
+            Refusal::invalid(
+                "no project of yours is known",
+                "run `aiex create index --json` in it, and give its workspace_id as `workspace`",
+            )
+        };
+        let sessions = agent
+            .list(&authorize(principal, SessionList)?, |it| {
+                it.owner == principal.user && it.turns > 0
+            })
+            .await?;
+        let (newest, _) = sessions.first().ok_or_else(none)?;
+        let mut view = agent
+            .view(&authorize(principal, SessionRead)?, *newest, None)
+            .await?;
+        Ok(view.transcript.turns.pop().ok_or_else(none)?.workspace_id)
+    }
+
+    async fn budgets(&self) -> Result<String, Refusal> {
+        let permit = authorize(&self.principal, BudgetRead)?;
+        let standings = self.services.budgets.list().await?.into_iter();
+        let visible = standings.filter(|standing| is_visible(&permit, standing.name.subject()));
+        Ok(listed(visible.map(|standing| {
+            let standing = standing_to_wire(standing, Vec::new());
+            let budget = standing.budget.unwrap_or_default();
+            let unit = if budget.name.starts_with("money/") {
+                " millionths of a dollar"
+            } else {
+                ""
+            };
+            format!(
+                "{}: {} of {}{unit} used",
+                budget.name, standing.used, budget.amount
+            )
+        })))
+    }
+}
+
+fn told(refusal: &Refusal) -> String {
+    format!("{}\nhint: {}", refusal.message, refusal.hint)
+}

@@ -1,0 +1,111 @@
+//! Bytes under their BLAKE3 hash, a file each. An object gets its name only when it is whole on the disk.
+
+use crate::error::{AtPath as _, Error};
+use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+
+/// Above this many new objects one sync of the file system is quicker than one for each.
+const SYNCED_SINGLY_MAX: usize = 32;
+
+/// Names a content or a whole directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct ObjectId(blake3::Hash);
+
+impl From<ObjectId> for String {
+    fn from(id: ObjectId) -> Self {
+        id.0.to_hex().as_str().to_owned()
+    }
+}
+
+impl TryFrom<String> for ObjectId {
+    type Error = blake3::HexError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse().map(Self)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Objects {
+    dir: PathBuf,
+    /// Written and not yet committed.
+    staged: HashSet<ObjectId>,
+}
+
+impl Objects {
+    pub(crate) fn new(dir: PathBuf) -> Self {
+        Self {
+            dir,
+            staged: HashSet::new(),
+        }
+    }
+
+    pub(crate) fn path(&self, id: ObjectId) -> PathBuf {
+        self.dir.join(String::from(id))
+    }
+
+    pub(crate) fn put(&mut self, bytes: &[u8]) -> Result<ObjectId, Error> {
+        let id = ObjectId(blake3::hash(bytes));
+        if !self.staged.contains(&id) && !self.path(id).exists() {
+            let path = self.staged_path(id);
+            fs::write(&path, bytes).at(&path)?;
+            self.staged.insert(id);
+        }
+        Ok(id)
+    }
+
+    /// Makes what was put durable and readable.
+    pub(crate) fn commit(&mut self) -> Result<(), Error> {
+        let staged = std::mem::take(&mut self.staged);
+        match staged.len() {
+            0 => return Ok(()),
+            1..=SYNCED_SINGLY_MAX => staged
+                .iter()
+                .try_for_each(|id| sync(&self.staged_path(*id)))?,
+            _ => rustix::fs::syncfs(File::open(&self.dir).at(&self.dir)?).at(&self.dir)?,
+        }
+        for id in staged {
+            fs::rename(self.staged_path(id), self.path(id)).at(&self.dir)?;
+        }
+        sync(&self.dir)
+    }
+
+    pub(crate) fn get(&self, id: ObjectId) -> Result<Vec<u8>, Error> {
+        let path = self.path(id);
+        let bytes = fs::read(&path).at(&path)?;
+        (blake3::hash(&bytes) == id.0)
+            .then_some(bytes)
+            .ok_or(Error::Damaged { path })
+    }
+
+    /// Removes all others, and what crashes left.
+    pub(crate) fn retain(&self, live: &HashSet<ObjectId>) -> Result<(), Error> {
+        for entry in fs::read_dir(&self.dir).at(&self.dir)?.flatten() {
+            let id = ObjectId::try_from(entry.file_name().to_string_lossy().into_owned());
+            if !id.is_ok_and(|id| live.contains(&id)) {
+                fs::remove_file(entry.path()).at(&entry.path())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn staged_path(&self, id: ObjectId) -> PathBuf {
+        self.path(id).with_extension("new")
+    }
+}
+
+/// Replaces a file of the store durably; the caller holds the store's lock.
+pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Error> {
+    let new = path.with_extension("new");
+    fs::write(&new, bytes).at(&new)?;
+    sync(&new)?;
+    fs::rename(&new, path).at(path)?;
+    path.parent().map_or(Ok(()), sync)
+}
+
+fn sync(path: &Path) -> Result<(), Error> {
+    File::open(path).and_then(|file| file.sync_all()).at(path)
+}

@@ -1,0 +1,94 @@
+//! Which checkpoints stay: the newest that fit an age, a count and a size, and all that have a tag.
+
+use crate::error::Error;
+use crate::history::Checkpoint;
+use crate::object_store::{ObjectId, Objects};
+use crate::tree::{self, TreeEntry};
+use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
+
+const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
+
+/// How much is kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Retention {
+    pub days_max: u32,
+    pub count_max: usize,
+    /// Beyond the newest checkpoint, which always stays.
+    pub mib_max: u32,
+}
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self {
+            days_max: 30,
+            count_max: 1_000,
+            mib_max: 512,
+        }
+    }
+}
+
+impl Retention {
+    /// Gives the numbers of the checkpoints that go, and the objects that the others need.
+    pub(crate) fn apply(
+        self,
+        objects: &Objects,
+        oldest_first: &[Checkpoint],
+        now_unix_ms: i64,
+    ) -> Result<(Vec<u64>, HashSet<ObjectId>), Error> {
+        let mut marker = Marker {
+            objects,
+            live: HashSet::new(),
+            entered: HashSet::new(),
+            bytes: 0,
+        };
+        let mut dropped = Vec::new();
+        for (newer, checkpoint) in oldest_first.iter().rev().enumerate() {
+            let fits = newer < self.count_max
+                && marker.bytes < u64::from(self.mib_max) << 20
+                && now_unix_ms - checkpoint.at_unix_ms <= i64::from(self.days_max) * DAY_MS;
+            if newer > 0 && !fits && checkpoint.tags.is_empty() {
+                dropped.push(checkpoint.number);
+                continue;
+            }
+            marker.directory(checkpoint.before)?;
+            marker.directory(checkpoint.tree())?;
+            if newer == 0 {
+                marker.bytes = 0;
+            }
+        }
+        Ok((dropped, marker.live))
+    }
+}
+
+struct Marker<'a> {
+    objects: &'a Objects,
+    live: HashSet<ObjectId>,
+    /// Apart from `live`: a file may have the very bytes of a directory.
+    entered: HashSet<ObjectId>,
+    bytes: u64,
+}
+
+impl Marker<'_> {
+    fn directory(&mut self, id: ObjectId) -> Result<(), Error> {
+        if !self.entered.insert(id) {
+            return Ok(());
+        }
+        self.object(id);
+        for entry in tree::read(self.objects, Some(id))?.into_values() {
+            match entry {
+                TreeEntry::File { content, .. } => self.object(content),
+                TreeEntry::Directory { entries, .. } => self.directory(entries)?,
+                TreeEntry::Symlink { .. } | TreeEntry::LeftOut => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn object(&mut self, id: ObjectId) {
+        if self.live.insert(id) {
+            self.bytes += self.objects.path(id).metadata().map_or(0, |it| it.len());
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! A stored directory, and how two of them differ. Equal parts have equal ids and are never opened.
+
+use crate::error::Error;
+use crate::object_store::{ObjectId, Objects};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+/// The entries of one directory, by name.
+pub(crate) type Entries = BTreeMap<OsString, TreeEntry>;
+
+/// What stands under one name. Stored by the order of the variants: new ones go last.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TreeEntry {
+    File {
+        mode: u32,
+        content: ObjectId,
+    },
+    Symlink {
+        target: OsString,
+    },
+    Directory {
+        mode: u32,
+        entries: ObjectId,
+    },
+    /// It was there and is not kept, so a restore leaves whatever has this name.
+    LeftOut,
+}
+
+impl TreeEntry {
+    pub(crate) const fn entries(&self) -> Option<ObjectId> {
+        match self {
+            Self::Directory { entries, .. } => Some(*entries),
+            _ => None,
+        }
+    }
+}
+
+/// One path in two trees; `None` where it is not.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PathChange {
+    pub path: PathBuf,
+    pub before: Option<TreeEntry>,
+    pub after: Option<TreeEntry>,
+}
+
+/// Reads a directory; none is an empty one.
+pub(crate) fn read(objects: &Objects, id: Option<ObjectId>) -> Result<Entries, Error> {
+    let Some(id) = id else {
+        return Ok(Entries::new());
+    };
+    postcard::from_bytes(&objects.get(id)?).map_err(|_| Error::Damaged {
+        path: objects.path(id),
+    })
+}
+
+/// The entries in which two directories differ, by their names.
+pub(crate) fn differences(
+    objects: &Objects,
+    before: Option<ObjectId>,
+    after: Option<ObjectId>,
+) -> Result<Vec<PathChange>, Error> {
+    if before == after {
+        return Ok(Vec::new());
+    }
+    let (before, after) = (read(objects, before)?, read(objects, after)?);
+    let names: BTreeSet<_> = before.keys().chain(after.keys()).collect();
+    let all = names.into_iter().map(|name| PathChange {
+        path: name.into(),
+        before: before.get(name).cloned(),
+        after: after.get(name).cloned(),
+    });
+    Ok(all.filter(|change| change.before != change.after).collect())
+}
+
+/// Every changed path at any depth, as far as both sides are known.
+pub(crate) fn changes(
+    objects: &Objects,
+    at: &Path,
+    before: Option<ObjectId>,
+    after: Option<ObjectId>,
+) -> Result<Vec<PathChange>, Error> {
+    use TreeEntry::{Directory, LeftOut};
+    let mut all = Vec::new();
+    for change in differences(objects, before, after)? {
+        let path = at.join(&change.path);
+        let [before, after] = [&change.before, &change.after].map(|side| side.as_ref()?.entries());
+        match (&change.before, &change.after) {
+            (Some(LeftOut), _) | (_, Some(LeftOut)) => continue,
+            (Some(Directory { mode: old, .. }), Some(Directory { mode: new, .. }))
+                if old == new => {}
+            _ => all.push(PathChange {
+                path: path.clone(),
+                ..change
+            }),
+        }
+        all.extend(changes(objects, &path, before, after)?);
+    }
+    Ok(all)
+}

@@ -1,0 +1,53 @@
+//! What a person changes of a session without attaching to it. Travels as JSON in `UpdateSessionRequest.change_json`.
+
+use crate::session_access::SessionRole;
+use serde::{Deserialize, Serialize};
+
+/// What the names of other programs' tools begin with, so that none can pass for one of ours.
+pub const EXTERNAL_TOOL_PREFIX: &str = "mcp__";
+
+/// One change; a repeat of it changes nothing more.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "change", rename_all = "snake_case")]
+pub enum SessionChange {
+    Rename {
+        title: String,
+    },
+    /// Gives `user:NAME` or `role:NAME` a role; none takes it away.
+    Share {
+        with: String,
+        role: Option<SessionRole>,
+    },
+    /// Adds to the request of the running turn.
+    Steer {
+        request_id: String,
+        text: String,
+    },
+    /// Ends a turn, if it still runs.
+    Cancel {
+        turn: u32,
+    },
+    /// Has a waiting call approved by one of these subjects.
+    RequestApproval {
+        call_id: String,
+        from: Vec<String>,
+        within_ms: u64,
+    },
+    Decide {
+        call_id: String,
+        granted: bool,
+        reason: String,
+    },
+    /// Says which tools the driver's machine has beside ours.
+    OfferTools {
+        tools: Vec<ExternalTool>,
+    },
+}
+
+/// A tool of an MCP server, as a model is told of it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExternalTool {
+    pub name: String,
+    pub description: String,
+    pub input_schema: serde_json::Value,
+}
