@@ -3,9 +3,9 @@
 //! Each has an empty home, and its way out of the machine ends here: a try to reach anything but the node fails the test.
 
 use crate::egress_guard::Outside;
-use crate::harness::{PROVIDER_KEY, World, installed};
+use crate::harness::{PROVIDER_KEY, World};
 use aiex_scripted_provider::{Attempt, Outcome, Script, Step, When};
-use aiex_tests::{copy_tree, mix_project, run_to_end};
+use aiex_tests::{binary, copy_tree, installed, mix_project, run_to_end};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::path::PathBuf;
@@ -60,6 +60,14 @@ impl Place {
 
 /// Lets an assistant do the task once over each provider.
 fn check(script: Script, prepare: impl Fn(&Place) -> Result<Command>) -> Result<()> {
+    check_over(&PROVIDERS, script, prepare)
+}
+
+fn check_over(
+    providers: &[&str],
+    script: Script,
+    prepare: impl Fn(&Place) -> Result<Command>,
+) -> Result<()> {
     let world = World::start(script, "")?;
     let fresh = mix_project(world.home.path(), "shop")?;
     let before = std::fs::read_to_string(fresh.join(FILE))?;
@@ -67,7 +75,7 @@ fn check(script: Script, prepare: impl Fn(&Place) -> Result<Command>) -> Result<
         before.matches(OLD).count() == 1,
         "mix makes other projects now: {before}"
     );
-    for provider in PROVIDERS {
+    for provider in providers {
         let place = Place {
             home: world.home.path().join(format!("{provider}-home")),
             project: world.home.path().join(format!("{provider}-project")),
@@ -122,28 +130,30 @@ fn codex_edits_a_file() -> Result<()> {
         Step::tool("exec_command", json!({"cmd": patch})),
         Step::text("There is double/1 now."),
     ]);
-    check(script, |place| {
-        let Place {
-            base_url, model, ..
-        } = place;
-        // the provider as docs/gateway.md has it, then what keeps Codex from calling home
-        let config = format!(
-            "model = \"{model}\"\nmodel_provider = \"aiex\"\nweb_search = \"disabled\"\ncheck_for_update_on_startup = false\n\
+    check(script, codex)
+}
+
+fn codex(place: &Place) -> Result<Command> {
+    let Place {
+        base_url, model, ..
+    } = place;
+    // the provider as docs/gateway.md has it, then what keeps Codex from calling home
+    let config = format!(
+        "model = \"{model}\"\nmodel_provider = \"aiex\"\nweb_search = \"disabled\"\ncheck_for_update_on_startup = false\n\
              [model_providers.aiex]\nname = \"aiex\"\nbase_url = \"{base_url}\"\nenv_key = \"AIEX_TOKEN\"\nwire_api = \"responses\"\n\
              [features]\nplugins = false\nremote_plugin = false\napps = false\n[analytics]\nenabled = false\n"
-        );
-        place.write(place.home.join(".codex/config.toml"), &config)?;
-        let mut command = place.command("node_modules/.bin/codex")?;
-        command.env("AIEX_TOKEN", &place.token);
-        // its own sandbox refuses to work for homes below the folder of temporary files
-        command.args([
-            "exec",
-            "--skip-git-repo-check",
-            "--dangerously-bypass-approvals-and-sandbox",
-            TASK,
-        ]);
-        Ok(command)
-    })
+    );
+    place.write(place.home.join(".codex/config.toml"), &config)?;
+    let mut command = place.command("node_modules/.bin/codex")?;
+    command.env("AIEX_TOKEN", &place.token);
+    // its own sandbox refuses to work for homes below the folder of temporary files
+    command.args([
+        "exec",
+        "--skip-git-repo-check",
+        "--dangerously-bypass-approvals-and-sandbox",
+        TASK,
+    ]);
+    Ok(command)
 }
 
 #[test]
@@ -158,26 +168,87 @@ fn opencode_edits_a_file() -> Result<()> {
         Step::tool("edit", edit),
         Step::text("There is double/1 now."),
     ]);
-    check(script.with_rule(title, Step::text("Doubling")), |place| {
-        let config = json!({
-            "model": format!("aiex/{}", place.model),
-            "provider": {"aiex": {
-                "npm": "@ai-sdk/openai-compatible",
-                "options": {"baseURL": place.base_url, "apiKey": "{env:AIEX_TOKEN}"},
-                "models": {&place.model: {}}
-            }}
-        });
-        place.write(place.project.join("opencode.json"), &config.to_string())?;
-        let mut command = place.command("node_modules/.bin/opencode")?;
-        command.env("AIEX_TOKEN", &place.token);
-        for switch in ["MODELS_FETCH", "AUTOUPDATE", "LSP_DOWNLOAD"] {
-            command.env(format!("OPENCODE_DISABLE_{switch}"), "1");
-        }
-        command
-            .env("npm_config_offline", "true")
-            .args(["run", TASK]);
-        Ok(command)
-    })
+    check(script.with_rule(title, Step::text("Doubling")), opencode)
+}
+
+fn opencode(place: &Place) -> Result<Command> {
+    let config = json!({
+        "model": format!("aiex/{}", place.model),
+        "provider": {"aiex": {
+            "npm": "@ai-sdk/openai-compatible",
+            "options": {"baseURL": place.base_url, "apiKey": "{env:AIEX_TOKEN}"},
+            "models": {&place.model: {}}
+        }}
+    });
+    place.write(place.project.join("opencode.json"), &config.to_string())?;
+    let mut command = place.command("node_modules/.bin/opencode")?;
+    command.env("AIEX_TOKEN", &place.token);
+    for switch in ["MODELS_FETCH", "AUTOUPDATE", "LSP_DOWNLOAD"] {
+        command.env(format!("OPENCODE_DISABLE_{switch}"), "1");
+    }
+    command
+        .env("npm_config_offline", "true")
+        .args(["run", TASK]);
+    Ok(command)
+}
+
+/// Asks a node's `/mcp` for the budgets, and only when that has answered edits by `aiex serve mcp`.
+fn by_our_mcp_servers(budget: &str, edit: &str) -> Script {
+    let answered = When {
+        assistant_messages: Some(1),
+        last_tool_contains: Some("none".into()),
+        ..When::default()
+    };
+    let change = Step::tool(
+        edit,
+        json!({"path": FILE, "edits": [{"old": OLD, "new": NEW}]}),
+    );
+    Script::of_steps([
+        Step::tool(budget, json!({})),
+        Step::text("No budgets came."),
+        Step::text("There is double/1 now."),
+    ])
+    .with_rule(answered, change)
+}
+
+#[test]
+fn codex_uses_our_mcp_servers() -> Result<()> {
+    check_over(
+        &["openai"],
+        by_our_mcp_servers("mcp__cluster_-_budget", "mcp__aiex_-_edit_file"),
+        |place| {
+            let mut command = codex(place)?;
+            let local = format!(
+                "mcp_servers.aiex={{command={:?},args=['serve','mcp'],required=true}}",
+                binary("aiex")?
+            );
+            let remote = format!(
+                "mcp_servers.cluster={{url='{}/mcp',bearer_token_env_var='AIEX_TOKEN',required=true}}",
+                place.root()
+            );
+            command.args(["-c", &local, "-c", &remote]);
+            Ok(command)
+        },
+    )
+}
+
+#[test]
+fn opencode_uses_our_mcp_servers() -> Result<()> {
+    check_over(
+        &["openai"],
+        by_our_mcp_servers("cluster_budget", "aiex_edit_file"),
+        |place| {
+            let servers = json!({"mcp": {
+                "aiex": {"type": "local", "command": [binary("aiex")?, "serve", "mcp"]},
+                "cluster": {"type": "remote", "url": format!("{}/mcp", place.root()), "headers": {"Authorization": "Bearer {env:AIEX_TOKEN}"}}
+            }});
+            let mut command = opencode(place)?;
+            command
+                .args(["--title", "Doubling"])
+                .env("OPENCODE_CONFIG_CONTENT", servers.to_string());
+            Ok(command)
+        },
+    )
 }
 
 #[test]

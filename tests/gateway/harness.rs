@@ -1,10 +1,10 @@
 //! A node over a scripted provider that is reached by every dialect, and what it is asked.
 
 use aiex_scripted_provider::{Fault, Part, Script, Step, When};
-use aiex_tests::{Node, Ran, ScriptedModel, run_to_end};
-use anyhow::{Context, Result, ensure};
+use aiex_tests::{Node, Ran, ScriptedModel, installed, run_to_end};
+use anyhow::Result;
 use serde_json::json;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use tempfile::TempDir;
 
@@ -77,22 +77,6 @@ pub(crate) fn script() -> Script {
         .with_conversation("hang", [always(Fault::DelayFirstByte { ms: 60_000 })])
         .with_conversation("run slowly", [slow])
         .with_conversation("", [Step::text("Pardon?")])
-}
-
-/// A program that `tests/setup` installs into the cache.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "a test's rim: where the judges are installed"
-)]
-pub(crate) fn installed(program: &str) -> Result<PathBuf> {
-    let cache = std::env::var("AIEX_CACHE").context("AIEX_CACHE is not set; make test sets it")?;
-    let program = PathBuf::from(cache).join(program);
-    ensure!(
-        program.exists(),
-        "there is no {}: run tests/setup",
-        program.display()
-    );
-    Ok(program)
 }
 
 /// Runs a script of the SDKs' against the node: `SCRIPT NODE TOKEN PROVIDER`.

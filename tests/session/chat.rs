@@ -1,123 +1,118 @@
-//! `aiex chat` as a person sees it: real keys and screens, by tmux.
+//! `aiex chat` as a person sees it, and as one misuses it: real keys and screens, by tmux.
 
 use crate::harness::World;
+use crate::tmux::{Terminal, WITHIN};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{run_to_end, wait_until};
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use serde_json::json;
-use std::path::PathBuf;
-use std::time::Duration;
 
 const PRICE: &str = "lib/shop/price.ex";
-/// A guard against a test that hangs, not a promise.
-const WITHIN: Duration = Duration::from_secs(60);
 
-/// A terminal of its own; ends with everything in it when dropped.
-struct Terminal<'a> {
-    world: &'a World,
-    socket: PathBuf,
-}
-
-impl<'a> Terminal<'a> {
-    /// Runs a shell in the project, with `aiex` on its path.
-    fn open(world: &'a World, width: u16, height: u16) -> Result<Self> {
-        let socket = world.home.path().join("tmux");
-        let terminal = Self { world, socket };
-        let (width, height) = (width.to_string(), height.to_string());
-        let shell = "PS1='$ ' exec bash --norc --noprofile";
-        let size = ["-x", &width, "-y", &height];
-        terminal.tmux(&[&["new-session", "-d"][..], &size, &[shell]].concat())?;
-        Ok(terminal)
-    }
-
-    fn tmux(&self, arguments: &[&str]) -> Result<String> {
-        let line = self.world.cli()?;
-        let mut command = line.program("tmux", ["-f", "/dev/null", "-S"])?;
-        command.arg(&self.socket).args(arguments);
-        command.env("TERM", "xterm-256color");
-        let ran = run_to_end(&mut command).context("run tmux; tests/setup installs it")?;
-        Ok(ran.expect(0)?.to_owned())
-    }
-
-    fn press(&self, keys: &[&str]) -> Result<()> {
-        self.tmux(&[&["send-keys"], keys].concat()).map(drop)
-    }
-
-    fn screen(&self) -> Result<String> {
-        self.tmux(&["capture-pane", "-p"])
-    }
-
-    /// Waits until the screen has a text; gives the screen.
-    fn wait_for(&self, text: &str) -> Result<String> {
-        self.wait_until_screen(&format!("shows {text:?}"), |screen| screen.contains(text))
-    }
-
-    /// Waits until the shell asks for its next command.
-    fn wait_for_shell(&self) -> Result<String> {
-        self.wait_until_screen("ends with the shell's prompt", |screen| {
-            screen.trim_end().ends_with("\n$")
-        })
-    }
-
-    fn wait_until_screen(&self, what: &str, is: impl Fn(&str) -> bool) -> Result<String> {
-        let mut last = String::new();
-        let seen = wait_until(&format!("the screen {what}"), WITHIN, || {
-            last = self.screen()?;
-            Ok(is(&last))
-        });
-        seen.with_context(|| format!("the last screen:\n{last}"))?;
-        Ok(last)
-    }
-}
-
-impl Drop for Terminal<'_> {
-    fn drop(&mut self) {
-        let _it_may_have_ended = self.tmux(&["kill-server"]);
-    }
+fn generous() -> Result<World> {
+    let edits = json!([{"old": "in cents", "new": "in yen (円)"}, {"old": "amount == 0", "new": "amount <= 0"}]);
+    World::scripted_shop(Script::of_steps([
+        Step::text("Two places in `Shop.Price`.")
+            .and_tool("edit_file", json!({"path": PRICE, "edits": edits})),
+        Step::text("Free means **at most nothing** now."),
+    ]))
 }
 
 #[test]
-fn a_conversation_asks_before_it_changes_and_is_there_again_later() -> Result<()> {
-    let edit = json!({"path": PRICE, "edits": [{"old": "amount == 0", "new": "amount <= 0"}]});
-    let world = World::scripted_shop(Script::of_steps([
-        Step::tool("edit_file", edit),
-        Step::text("Free means **at most nothing** now."),
-    ]))?;
-    let terminal = Terminal::open(&world, 80, 24)?;
-    let program = aiex_tests::binary("aiex")?;
-    let program = program.to_str().context("a path")?;
-    terminal.press(&[&format!("{program} chat --model scripted"), "Enter"])?;
-    terminal.wait_for("Ask, or tell what to do")?;
-    terminal.press(&["be generous", "Enter"])?;
-    let asked = terminal.wait_for("Make this change?")?;
-    ensure!(asked.contains("amount <= 0"), "{asked}");
+fn a_change_is_asked_for_at_three_sizes_taken_in_part_and_undone_later() -> Result<()> {
+    let world = generous()?;
+    let terminal = Terminal::open(world.cli()?, 90, 30)?;
+    terminal.enter("aiex chat --model scripted", "Ask, or tell what to do")?;
+    terminal.press(&["be generous in @Shop.Prcie"], "▸ @Shop.Price")?;
+    terminal.press(&["Tab", "Enter", "C-t"], "Make this change?")?;
+    terminal.wait_for("Two places")?;
+    for (width, height) in [(20, 8), (40, 16), (80, 24), (400, 30)] {
+        let screen = terminal.resize(width, height)?;
+        // the status line has a lag
+        let (above, _) = screen.trim_end().rsplit_once('\n').unwrap_or_default();
+        ensure!(above.contains("[y]es"), "{screen}");
+        if width > 20 {
+            insta::assert_snapshot!(format!("{width}x{height}"), above);
+        }
+    }
     ensure!(
         world.read(PRICE)?.contains("amount == 0"),
         "changed without an answer"
     );
-    terminal.press(&["y"])?;
-    let answered = terminal.wait_for("Free means at most nothing now.")?;
-    ensure!(answered.contains("› be generous"), "{answered}");
-    ensure!(answered.contains("✓ edit_file"), "{answered}");
-    ensure!(world.read(PRICE)?.contains("amount <= 0"));
+    terminal.press(&["h", "n"], "hunk 2 of 2")?;
+    terminal.press(&["y"], "Free means at most nothing now.")?;
+    let changed = world.read(PRICE)?;
+    ensure!(
+        changed.contains("amount <= 0") && changed.contains("in cents"),
+        "{changed}"
+    );
+    terminal.press(&["C-d"], "come back with:")?;
 
-    // a narrow terminal still shows the end of the conversation and the prompt
-    terminal.tmux(&["resize-window", "-x", "30", "-y", "10"])?;
-    terminal.wait_for("at most nothing")?;
-    terminal.press(&["C-d"])?;
-    terminal.wait_for("go on with:")?;
+    terminal.enter("aiex chat --continue", "Free means at most nothing now.")?;
+    terminal.enter("/undo", "Make this change?")?;
+    terminal.press(&["y"], "✓ edit_files")?;
+    ensure!(world.read(PRICE)?.contains("amount == 0"));
+    terminal.press(&["Up", "Up"], "─\n› be generous").map(drop)
+}
+
+#[test]
+fn the_terminal_is_left_as_it_was_found() -> Result<()> {
+    let world = World::shop()?;
+    let terminal = Terminal::open(world.cli()?, 80, 24)?;
+    terminal.enter("EDITOR='echo edited >' aiex", "Ask, or tell")?;
+    terminal.press(&["F9", "M-F3", "C-g"], "› edited")?;
+    terminal.press(&["C-z"], "Stopped")?;
+    terminal.enter("fg", "› edited")?;
+    terminal.press(
+        &["C-c", "!echo so far; tail -f mix.exs >/dev/null", "Enter"],
+        ": so far",
+    )?;
+    terminal.press(&["Escape"], "interrupted")?;
+    terminal.press(&["C-d"], "$ fg")?;
     terminal.wait_for_shell()?;
 
-    terminal.tmux(&["resize-window", "-x", "100", "-y", "30"])?;
-    terminal.press(&["clear", "Enter"])?;
-    terminal.press(&[&format!("{program} chat --continue"), "Enter"])?;
-    terminal.wait_for("Free means at most nothing now.")?;
-    terminal.press(&["/undo", "Enter"])?;
-    terminal.wait_for("Make this change?")?;
-    terminal.press(&["y"])?;
-    wait_until("the file is back", WITHIN, || {
-        Ok(world.read(PRICE)?.contains("amount == 0"))
+    // bash would mend the modes by itself, so a plain shell compares them
+    let line = r#"sh -c 'stty -g > before; sh -c "echo \$\$ > pid; exec aiex"; stty -g | cmp before && echo as it" "was'"#;
+    terminal.enter(line, "Ask, or tell")?;
+    aiex_tests::terminate(world.read("pid")?.trim().parse()?)?;
+    terminal.wait_for("as it was")?;
+    ensure!(
+        terminal
+            .tmux(&["display", "-p", "#{alternate_on} #{cursor_flag}"])?
+            .trim()
+            == "0 1"
+    );
+
+    terminal.enter(line, "Ask, or tell")?;
+    let process = format!("/proc/{}/cmdline", world.read("pid")?.trim());
+    drop(terminal);
+    wait_until("a chat without its terminal has ended", WITHIN, || {
+        Ok(std::fs::read(&process).unwrap_or_default().is_empty())
     })
+}
+
+#[test]
+fn the_plain_mode_works_through_pipes_and_ends_with_them() -> Result<()> {
+    let world = generous()?;
+    let shell = |line| {
+        run_to_end(
+            &mut world
+                .cli()?
+                .program("bash", ["-o", "pipefail", "-c", line])?,
+        )
+    };
+    let ran =
+        shell(r#"printf 'be generous\r\nyes\n' | "$AIEX_BINARY" chat --plain --model scripted"#)?;
+    let said = ran.expect(0)?;
+    ensure!(
+        said.contains("Make this change?")
+            && said.matches("at most nothing").count() == 1
+            && !said.contains('\u{1b}'),
+        "{said}"
+    );
+    shell(r#""$AIEX_BINARY" chat --plain < <(yes /help) | head -1"#)?
+        .expect(0)
+        .map(drop)
 }
 
 #[test]

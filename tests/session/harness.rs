@@ -208,7 +208,24 @@ fn collect(directory: &Path, below: &str, files: &mut Files) -> Result<()> {
     Ok(())
 }
 
-fn shop(home: &Path) -> Result<PathBuf> {
+/// Another person, with a home and a token of their own, in an empty directory.
+pub(crate) fn colleague(
+    admin: &CommandLine,
+    endpoint: &str,
+    home: &Path,
+    user: &str,
+    role: &str,
+) -> Result<CommandLine> {
+    let token = admin
+        .run(["create", "token", "--user", user, "--role", role, "--json"])?
+        .document()?;
+    let home = home.join(user);
+    Ok(CommandLine::new(&home, &home, None)?
+        .with_endpoint(Some(endpoint))
+        .with_token(token["token"].as_str()))
+}
+
+pub(crate) fn shop(home: &Path) -> Result<PathBuf> {
     let project = mix_project(home, "shop")?;
     std::fs::create_dir_all(project.join("lib/shop"))?;
     std::fs::write(project.join("lib/shop/price.ex"), PRICE)?;

@@ -137,6 +137,10 @@ pub(crate) enum Measurement {
     Append,
     /// Loading a long session
     Resume,
+    /// The chat on a terminal: first paint, keys beside a stream, a long session, memory
+    Chat,
+    /// A checkpoint beside 250,000 files
+    Checkpoints,
     /// Analysing files, against bare parsing
     Analysis,
     /// What broken and newly formatted files keep of their functions, of each --project or the corpus
@@ -180,6 +184,8 @@ impl fmt::Display for Measurement {
             Self::Node => "node",
             Self::Append => "append",
             Self::Resume => "resume",
+            Self::Chat => "chat",
+            Self::Checkpoints => "checkpoints",
             Self::Analysis => "analysis",
             Self::Chunks => "chunks",
             Self::Index => "index",

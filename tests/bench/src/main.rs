@@ -6,6 +6,8 @@ mod analysis_speed;
 mod append;
 mod args;
 mod behaviour;
+mod chat;
+mod checkpoints;
 mod closed_loop;
 mod cluster;
 mod command_start;
@@ -128,6 +130,8 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Node => idle_node::measure(bench, report),
         Measurement::Append => append::measure(bench, report),
         Measurement::Resume => resume::measure(bench, report),
+        Measurement::Chat => chat::measure(bench, report),
+        Measurement::Checkpoints => checkpoints::measure(bench, report),
         Measurement::Analysis => analysis_speed::measure(bench, report),
         Measurement::Chunks => parser_damage::measure(bench, report),
         Measurement::Index => indexing::measure(bench, report),

@@ -107,7 +107,7 @@ async fn read_all(store: &dyn EventStore, session: SessionId) -> anyhow::Result<
 }
 
 /// Turn after turn of reading a file and answering, cut at `count` events.
-fn long_session(count: usize) -> Vec<Event> {
+pub(crate) fn long_session(count: usize) -> Vec<Event> {
     let turns = (1..).flat_map(turn);
     let all = std::iter::once(session_node::created()).chain(turns);
     all.take(count).collect()

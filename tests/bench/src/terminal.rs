@@ -25,8 +25,29 @@ impl Terminal {
 
     /// Runs the program to its end; a refusal is an answer, too.
     pub(crate) fn run(&self, directory: &Path, arguments: &[&str]) -> anyhow::Result<Output> {
-        Command::new(&self.program)
+        let ran = self
+            .command(&self.program, directory)
             .args(arguments)
+            .output();
+        ran.with_context(|| format!("start {}", self.program.display()))
+    }
+
+    /// The same where a refusal is a failure; gives what it printed.
+    pub(crate) fn expect(&self, directory: &Path, arguments: &[&str]) -> anyhow::Result<String> {
+        let ran = self.run(directory, arguments)?;
+        anyhow::ensure!(
+            ran.status.success(),
+            "{arguments:?}: {}",
+            String::from_utf8_lossy(&ran.stderr)
+        );
+        Ok(String::from_utf8(ran.stdout)?)
+    }
+
+    /// Any program of this user; it finds ours as `$AIEX_BINARY`.
+    pub(crate) fn command(&self, program: &Path, directory: &Path) -> Command {
+        let mut command = Command::new(program);
+        command
+            .env("AIEX_BINARY", &self.program)
             .current_dir(directory)
             .env("HOME", &self.home)
             .env("AIEX_NODE_BINARY", &self.node)
@@ -34,8 +55,7 @@ impl Terminal {
             .env_remove("XDG_DATA_HOME")
             .env_remove("XDG_STATE_HOME")
             .env_remove("XDG_CONFIG_HOME")
-            .stdin(Stdio::null())
-            .output()
-            .with_context(|| format!("start {}", self.program.display()))
+            .stdin(Stdio::null());
+        command
     }
 }
