@@ -20,7 +20,7 @@ const DATABASE_TASKS: [&str; 8] = [
     "ash.reset",
 ];
 
-/// One `[[agent.approval]]`. The first that fits a call counts.
+/// One `[[agent.approval]]`. All that fit a call count.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ApprovalPolicy {
@@ -50,41 +50,71 @@ pub enum Risk {
     Edit,
 }
 
-/// The terms of a call; `None` when the first yes is enough.
+impl Risk {
+    const fn plural(self) -> &'static str {
+        match self {
+            Self::Migration => "migrations",
+            Self::Deletion => "deletions",
+            Self::Network => "tools with a network",
+            Self::Command => "commands",
+            Self::Edit => "edits",
+        }
+    }
+}
+
+/// The terms that satisfy every policy for a call; `None` when the first yes is enough.
+///
+/// # Errors
+/// Why no terms can.
 pub(crate) fn terms(
     policies: &[ApprovalPolicy],
     tool: &str,
     arguments: &str,
     since_unix_ms: i64,
-) -> Option<ApprovalTerms> {
+) -> Result<Option<ApprovalTerms>, String> {
     if policies.is_empty() {
-        return None;
+        return Ok(None);
     }
     let risks = risks(tool, &serde_json::from_str(arguments).unwrap_or_default());
-    policies.iter().find_map(|policy| {
-        let what = match policy.when.iter().find(|risk| risks.contains(risk))? {
-            Risk::Migration => "migrations",
-            Risk::Deletion => "deletions",
-            Risk::Network => "tools with a network",
-            Risk::Command => "commands",
-            Risk::Edit => "edits",
+    let (mut names, mut people, mut from, mut within_ms) = (Vec::new(), 1, Vec::new(), u64::MAX);
+    for policy in policies {
+        let Some(risk) = policy.when.iter().find(|risk| risks.contains(risk)) else {
+            continue;
         };
-        Some(ApprovalTerms {
-            reason: format!("the team's policy for {what}"),
-            people: policy.people.get(),
-            from: policy.from.clone(),
-            expires_unix_ms: since_unix_ms.saturating_add_unsigned(policy.within_ms),
-        })
-    })
+        names.push(risk.plural());
+        (people, within_ms) = (
+            people.max(policy.people.get()),
+            within_ms.min(policy.within_ms),
+        );
+        if from.is_empty() {
+            from.clone_from(&policy.from);
+        } else if !policy.from.is_empty() {
+            from.retain(|subject| policy.from.contains(subject));
+            if from.is_empty() {
+                let names = names.join(" and ");
+                return Err(format!(
+                    "the policies for {names} name no approver in common; do one thing at a time"
+                ));
+            }
+        }
+    }
+    Ok((!names.is_empty()).then(|| ApprovalTerms {
+        reason: format!("the team's policy for {}", names.join(" and ")),
+        people,
+        from,
+        expires_unix_ms: since_unix_ms.saturating_add_unsigned(within_ms),
+    }))
 }
 
-/// Says why a text is neither `user:NAME` nor one of the cluster's roles.
+/// Says why a text is neither `user:NAME` nor a role that works in sessions.
 pub(crate) fn check_subject(subject: &str) -> Result<(), String> {
     match subject.split_once(':') {
-        Some(("role", role)) => role
-            .parse::<AccessRole>()
-            .map(drop)
-            .map_err(|error| error.to_string()),
+        Some(("role", role)) => match role.parse::<AccessRole>() {
+            Ok(AccessRole::Developer | AccessRole::Lead) => Ok(()),
+            _ => Err(format!(
+                "{subject:?} cannot work in sessions; role:developer and role:lead can"
+            )),
+        },
         Some(("user", name)) if !name.is_empty() => Ok(()),
         _ => Err(format!("{subject:?} is neither user:NAME nor role:NAME")),
     }
@@ -92,12 +122,15 @@ pub(crate) fn check_subject(subject: &str) -> Result<(), String> {
 
 fn risks(tool: &str, arguments: &Value) -> Vec<Risk> {
     let items = |key: &str| arguments[key].as_array().into_iter().flatten();
+    // the tools also read arguments by their position
+    let is_opaque = !items("files").chain([arguments]).all(Value::is_object);
     let mut risks = Vec::new();
     if tool.starts_with(EXTERNAL_TOOL_PREFIX) {
         risks.push(Risk::Network);
     } else if tool == "run_command" {
         let migrates = |word: &str| DATABASE_TASKS.iter().any(|task| word.contains(task));
         risks.push(Risk::Command);
+        risks.extend(is_opaque.then_some(Risk::Migration));
         risks.extend(
             items("argv")
                 .filter_map(Value::as_str)
@@ -119,6 +152,9 @@ fn risks(tool: &str, arguments: &Value) -> Vec<Risk> {
             .chain([arguments])
             .filter_map(|file| Some((file["path"].as_str()?, file["delete"] == true)));
         risks.push(Risk::Edit);
+        if is_opaque {
+            risks.extend([Risk::Migration, Risk::Deletion]);
+        }
         for (path, is_deleted) in named.chain(patched) {
             risks.extend(is_migration(path).then_some(Risk::Migration));
             risks.extend(is_deleted.then_some(Risk::Deletion));
@@ -127,11 +163,12 @@ fn risks(tool: &str, arguments: &Value) -> Vec<Risk> {
     risks
 }
 
-/// Also by Ecto's timestamp: the tools find a file by its name alone.
+/// Also by Ecto's timestamp and module: the tools find a file by either name.
 fn is_migration(path: &str) -> bool {
     let is_stamped = |name: &str| name.bytes().take_while(u8::is_ascii_digit).count() == 14;
-    path.split('/')
-        .any(|name| name.ends_with("migrations") || is_stamped(name))
+    path.split('/').any(|name| {
+        name.ends_with("migrations") || name.contains("Migrations.") || is_stamped(name)
+    })
 }
 
 fn subjects<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
@@ -184,6 +221,16 @@ mod tests {
                 &[Command, Migration],
             ),
             ("run_command", json!({"argv": ["mix", "test"]}), &[Command]),
+            (
+                "edit_file",
+                json!({"path": "Shop.Repo.Migrations.Add"}),
+                &[Edit, Migration],
+            ),
+            (
+                "edit_files",
+                json!({"files": [["a", null, null, true]]}),
+                &[Edit, Migration, Deletion],
+            ),
             ("mcp__tidewave__project_eval", json!({}), &[Network]),
         ] {
             assert_eq!(risks(tool, &arguments), expected, "{arguments}");
@@ -191,8 +238,26 @@ mod tests {
     }
 
     #[test]
+    fn a_second_risk_never_weakens_the_terms() {
+        let call = json!({"files": [{"path": "migrations/a.exs", "delete": true}]}).to_string();
+        let with = |from: &[&str]| {
+            let deletion = json!({"when": ["deletion"], "people": 2, "from": from});
+            let migration = json!({"when": ["migration"], "people": 1, "from": ["role:lead"]});
+            terms(
+                &Vec::deserialize(json!([deletion, migration])).unwrap(),
+                "edit_files",
+                &call,
+                0,
+            )
+        };
+        let both = with(&[]).unwrap().unwrap();
+        assert_eq!((both.people, both.from), (2, vec!["role:lead".to_owned()]));
+        assert!(with(&["user:bob"]).is_err());
+    }
+
+    #[test]
     fn a_policy_that_names_nobody_is_refused() {
-        for from in ["lead", "role:boss", "user:"] {
+        for from in ["lead", "role:boss", "role:auditor", "user:"] {
             let policy = json!({"when": ["edit"], "people": 2, "from": [from]});
             assert!(ApprovalPolicy::deserialize(policy).is_err(), "{from}");
         }

@@ -34,8 +34,8 @@ pub(crate) struct PromptInput {
     /// Index in `messages` of the running turn's prompt.
     pub(crate) turn_begins: usize,
     pub(crate) project: String,
-    /// Whose budgets it uses: the session's owner's, whoever started the turn.
-    pub(crate) owner: String,
+    /// Whose budgets it uses: those of who drives.
+    pub(crate) payer: String,
     /// What requests were shown with so far.
     pub(crate) shown: ShownWith,
     /// True until the first call of the turn is recorded: what its request is shown with is looked up then.
@@ -55,7 +55,7 @@ impl PromptInput {
             messages: state.messages.clone(),
             turn_begins: turn.first_message,
             project: state.project.clone(),
-            owner: state.owner.clone(),
+            payer: state.access.driver(&state.owner).to_owned(),
             shown: state.shown.clone(),
             is_first: turn.model_calls == 0,
             external_tools: state.external_tools.clone(),
@@ -106,7 +106,7 @@ pub(crate) fn prepare(
         task: call.task,
         workspace_id: call.workspace_id,
         payer: Payer {
-            user: call.owner,
+            user: call.payer,
             token_id: None,
         },
         prompt_tokens,

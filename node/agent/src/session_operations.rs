@@ -53,7 +53,9 @@ impl Agent {
         let person = participant(permit);
         let is_shared =
             |summary: &SessionSummary| summary.access.role_of(&summary.owner, &person).is_some();
-        sessions.retain(|(_, summary)| {
+        let now = self.dependencies().clock.now_unix_ms();
+        sessions.retain_mut(|(_, summary)| {
+            summary.access.expire(now);
             (permit.covers(&summary.owner).is_ok() || is_shared(summary)) && wanted(summary)
         });
         sessions.sort_by_key(|(session, summary)| {
@@ -161,7 +163,10 @@ impl Agent {
         let Err(mut refusal) = permit.covers(&self.owner(session).await?) else {
             return Ok(());
         };
-        let summary: SessionSummary = project(&read_all(self.dependencies(), session).await?);
+        let mut summary: SessionSummary = project(&read_all(self.dependencies(), session).await?);
+        summary
+            .access
+            .expire(self.dependencies().clock.now_unix_ms());
         let person = participant(permit);
         refusal.hint = format!(
             "its owner lets you in with: aiex share session --with {}",
@@ -351,7 +356,7 @@ fn context_call(state: &State, wanted: ContextQuestion) -> PromptInput {
         messages,
         turn_begins,
         project: state.project.clone(),
-        owner: state.owner.clone(),
+        payer: state.owner.clone(),
         is_first: !state.shown.contains_key(&turn_begins),
         shown: state.shown.clone(),
         external_tools: state.external_tools.clone(),

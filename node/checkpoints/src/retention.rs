@@ -37,7 +37,7 @@ impl Retention {
         oldest_first: &[Checkpoint],
         now_unix_ms: i64,
     ) -> Result<(Vec<u64>, HashSet<ObjectId>), Error> {
-        let mut marker = Marker {
+        let mut reachable = ReachableObjects {
             objects,
             live: HashSet::new(),
             entered: HashSet::new(),
@@ -46,23 +46,23 @@ impl Retention {
         let mut dropped = Vec::new();
         for (newer, checkpoint) in oldest_first.iter().rev().enumerate() {
             let fits = newer < self.count_max
-                && marker.bytes < u64::from(self.mib_max) << 20
+                && reachable.bytes < u64::from(self.mib_max) << 20
                 && now_unix_ms - checkpoint.at_unix_ms <= i64::from(self.days_max) * DAY_MS;
             if newer > 0 && !fits && checkpoint.tags.is_empty() {
                 dropped.push(checkpoint.number);
                 continue;
             }
-            marker.directory(checkpoint.before)?;
-            marker.directory(checkpoint.tree())?;
+            reachable.directory(checkpoint.before)?;
+            reachable.directory(checkpoint.tree())?;
             if newer == 0 {
-                marker.bytes = 0;
+                reachable.bytes = 0;
             }
         }
-        Ok((dropped, marker.live))
+        Ok((dropped, reachable.live))
     }
 }
 
-struct Marker<'a> {
+struct ReachableObjects<'a> {
     objects: &'a Objects,
     live: HashSet<ObjectId>,
     /// Apart from `live`: a file may have the very bytes of a directory.
@@ -70,7 +70,7 @@ struct Marker<'a> {
     bytes: u64,
 }
 
-impl Marker<'_> {
+impl ReachableObjects<'_> {
     fn directory(&mut self, id: ObjectId) -> Result<(), Error> {
         if !self.entered.insert(id) {
             return Ok(());

@@ -162,7 +162,8 @@ impl<'a> History<'a> {
             if cost <= full || at == first {
                 continue;
             }
-            let request = (0..=self.steps[at].start)
+            // what steers the running request does not replace it
+            let request = (0..=self.steps[at].start.min(self.prompt))
                 .rev()
                 .find(|index| is_request(&self.full[*index]));
             let asked = request.map_or(0, |request| self.request(tokenizer, request, room).tokens);

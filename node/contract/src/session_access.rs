@@ -129,6 +129,12 @@ impl SessionAccess {
         !has_agreed && self.may_decide(owner, call_id, person)
     }
 
+    /// Forgets approvals whose time is up: their denial is written only while somebody is attached.
+    pub fn expire(&mut self, now_unix_ms: i64) {
+        self.approvals
+            .retain(|_, open| open.terms.expires_unix_ms > now_unix_ms);
+    }
+
     /// Takes an event of the session into account.
     pub fn apply(&mut self, owner: &str, event: &Event) {
         match event {

@@ -61,20 +61,28 @@ impl SessionActor {
             .filter(|call| call.approval.is_none())
             .filter_map(|call| {
                 let call_id = call.call_id.clone();
-                let Some(waiting) = self.state.access.approvals.get(&call_id) else {
-                    let terms = approval_policy::terms(policies, &call.name, &call.arguments, now)?;
-                    return Some(Event::ApprovalRequested {
-                        turn,
-                        call_id,
-                        terms,
-                    });
+                let reason = match self.state.access.approvals.get(&call_id) {
+                    Some(waiting) if waiting.terms.expires_unix_ms > now => return None,
+                    Some(_) => "it was not approved in time".to_owned(),
+                    None => {
+                        match approval_policy::terms(policies, &call.name, &call.arguments, now) {
+                            Ok(terms) => {
+                                return Some(Event::ApprovalRequested {
+                                    turn,
+                                    call_id,
+                                    terms: terms?,
+                                });
+                            }
+                            Err(reason) => reason,
+                        }
+                    }
                 };
-                (waiting.terms.expires_unix_ms <= now).then(|| Event::ApprovalDecided {
+                Some(Event::ApprovalDecided {
                     turn,
                     call_id,
                     granted: false,
                     by: Actor::Node.to_string(),
-                    reason: "it was not approved in time".to_owned(),
+                    reason,
                 })
             })
             .collect();

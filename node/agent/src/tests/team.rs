@@ -298,3 +298,36 @@ async fn beside_older_nodes_nothing_new_is_written_and_the_policy_still_holds() 
             .all(|it| it.event.feature_level() <= 2)
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn nobody_takes_over_in_the_middle_of_an_approved_call() {
+    let team = Team::of(migrating()).await;
+    let (_ana, call) = team.waiting().await;
+    team.grant("ana", &call).await.unwrap();
+    assert_eq!(
+        team.share("ana", "bob", Some(Drive)).await,
+        Err(ErrorCode::Conflict)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_expires_also_while_nobody_is_attached() {
+    let mut team = Team::of(migrating()).await;
+    let (_ana, call_id) = team.waiting().await;
+    let from = vec!["user:bob".to_owned()];
+    team.change(
+        "ana",
+        SessionChange::RequestApproval {
+            call_id,
+            from,
+            within_ms: 60_000,
+        },
+    )
+    .await
+    .unwrap();
+    team.agent.shutdown().await;
+    team.agent = team.world.node().0;
+    team.reads("bob", team.world.session).await.unwrap();
+    team.world.pass_ms(60_000);
+    assert_eq!(team.reads("bob", team.world.session).await, DENIED);
+}

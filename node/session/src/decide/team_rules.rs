@@ -132,6 +132,16 @@ fn share(
     if !hands_back {
         need_owner(state, person)?;
     }
+    // it would run again on the next driver's machine
+    let mut open = state.turn.iter().flat_map(|turn| &turn.open_tool_calls);
+    if after.driver(&state.owner) != state.access.driver(&state.owner)
+        && open.any(|call| call.approval.is_some())
+    {
+        return Err(Rejection::conflict(
+            "an approved call runs on the driver's machine",
+            "wait for its end, or end it with: aiex cancel turn",
+        ));
+    }
     check_count("members", after.members.len(), MEMBERS_MAX)?;
     Ok(vec![event])
 }

@@ -67,6 +67,11 @@ impl State {
                 self.steered_by.push(request_id.clone());
                 self.unread_steering.push(text.clone());
             }
+            // they were those of the last driver's machine
+            Event::SessionShared {
+                role: Some(aiex_contract::SessionRole::Drive),
+                ..
+            } => self.external_tools.clear(),
             Event::SessionShared { .. }
             | Event::ApprovalRequested { .. }
             | Event::ApprovalGiven { .. } => {}
