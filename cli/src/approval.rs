@@ -15,6 +15,7 @@ use crate::present::preview::preview;
 use crate::project_state::{Decision, ProjectState};
 use aiex_tools::{FileChange, ToolCall};
 use rules::AllowRule;
+use rustix::termios::{QueueSelector, tcflush};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::path::Path;
@@ -26,6 +27,19 @@ use tokio::task::JoinHandle;
 const WAITING_MAX: usize = 256;
 /// Whole files that a question carries.
 const CHANGES_BYTES_MAX: usize = 1 << 20;
+
+/// How the reasons of grants begin that are no person's yes to the whole call. Other terminals read them.
+const BY_FLAG: &str = "approved with --yes";
+const BY_RULE: &str = "approved by the rule";
+const IN_PART: &str = "approved by the person, without";
+pub(crate) const DRY_RUN: &str = "a dry run: the change is shown and refused";
+
+/// True when a grant with this reason means something only where it was given.
+pub(crate) fn is_local_grant(reason: &str) -> bool {
+    [BY_FLAG, BY_RULE, IN_PART, DRY_RUN]
+        .iter()
+        .any(|start| reason.starts_with(start))
+}
 
 /// One thing that needs an answer.
 #[derive(Debug, Clone)]
@@ -184,10 +198,10 @@ impl<'a> Approver<'a> {
         let rule = question
             .rule()
             .filter(|rule| rule.is_in_force(&self.state, now_unix_ms()));
-        let by_rule = rule.map(|rule| format!("approved by the rule {}: {}", rule.id, rule.allows));
+        let by_rule = rule.map(|rule| format!("{BY_RULE} {}: {}", rule.id, rule.allows));
         let at_once = match (self.yes, &self.person) {
             _ if by_rule.is_some() => by_rule.as_deref().map(|reason| (true, reason)),
-            (true, _) => Some((true, "approved with --yes")),
+            (true, _) => Some((true, BY_FLAG)),
             (false, Person::Nobody) => {
                 Some((false, "denied: nobody to ask, and --yes was not given"))
             }
@@ -242,7 +256,12 @@ impl<'a> Approver<'a> {
             |question: &ApprovalPrompt| question.call_id == call_id && question.call.is_none();
         let waiting = self.waiting.len();
         self.waiting.retain(|question| !is_it(question));
-        self.asking.take_if(|question| is_it(question)).is_some() || self.waiting.len() < waiting
+        let was_shown = self.asking.take_if(|question| is_it(question)).is_some();
+        if was_shown && matches!(self.person, Person::Terminal) {
+            // a half-typed yes is not for the next question
+            let _may_be_gone = tcflush(std::io::stdin(), QueueSelector::IFlush);
+        }
+        was_shown || self.waiting.len() < waiting
     }
 
     /// Makes an answer from elsewhere this machine's own.
@@ -290,7 +309,7 @@ impl<'a> Approver<'a> {
         let partial = numbers.and_then(|numbers| PartialEdit::of(&question.changes, &numbers));
         let reason = match (words, question.rule(), &partial) {
             (_, _, Some(partial)) => {
-                format!("approved by the person, without {}", partial.declined())
+                format!("{IN_PART} {}", partial.declined())
             }
             ("y" | "yes", ..) => "approved by the person".to_owned(),
             ("a" | "all", ..) => {
@@ -388,7 +407,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let state = ProjectState::open(dir.path()).expect("a state");
         assert!(!decide(false, &state, "c-1").granted);
-        assert!(decide(true, &state, "c-2").granted);
+        let by_flag = decide(true, &state, "c-2");
+        assert!(by_flag.granted && is_local_grant(&by_flag.reason));
     }
 
     #[test]

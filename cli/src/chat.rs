@@ -38,7 +38,7 @@ use settings::ChatSettings;
 use slash_commands::SlashCommand;
 use status_line::StatusFacts;
 use std::collections::{BTreeMap, VecDeque};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Questions that may wait for the running one.
 const QUEUE_MAX: usize = 20;
@@ -153,6 +153,8 @@ struct Chat {
     queue: VecDeque<String>,
     session: Option<String>,
     model: Option<String>,
+    /// What the session asked last; it goes on with that unless the person chose a model.
+    session_model: Option<String>,
     facts: StatusFacts,
     busy_since: Option<Instant>,
     /// What is told once the session is shown; `None` while it is.
@@ -182,6 +184,10 @@ impl Chat {
             .map(|(id, _)| *id)
     }
 
+    fn model(&self) -> Option<String> {
+        self.model.clone().or_else(|| self.session_model.clone())
+    }
+
     fn is_busy(&self) -> bool {
         self.loading.is_some()
             || self.conversation.is_running()
@@ -193,7 +199,21 @@ impl Chat {
         let has_tools = self.request(|it| *it == Purpose::Turn).is_some();
         self.approvals
             .iter()
-            .position(|it| it.request.is_some() || !has_tools)
+            .position(|it| it.answered_by.is_none() && (it.request.is_some() || !has_tools))
+    }
+
+    /// Lets the approval that is shown take answers once it has stood this long; true when it just began to.
+    fn arm_approval(&mut self, after: Duration) -> bool {
+        self.shown_approval()
+            .is_some_and(|place| self.approvals[place].arm(after))
+    }
+
+    fn has_unsent_text(&self) -> bool {
+        let is_unsent = |it: &Purpose| {
+            matches!(it, Purpose::Steer(_))
+                || (*it == Purpose::Turn && !self.conversation.is_running())
+        };
+        !self.queue.is_empty() || self.request(is_unsent).is_some()
     }
 
     /// Shows another session, or none.
@@ -204,7 +224,7 @@ impl Chat {
         }
         self.approvals.retain(|it| it.request.is_some());
         (self.conversation, self.loading, self.facts.presence) = Default::default();
-        self.session = session;
+        (self.session, self.session_model) = (session, None);
         self.follow(tail);
     }
 
@@ -220,7 +240,7 @@ impl Chat {
 
     fn refresh_status(&mut self) {
         if self.request(|it| *it == Purpose::Status).is_none() {
-            let model = self.model.as_ref().map(|model| format!("--model={model}"));
+            let model = self.model().map(|model| format!("--model={model}"));
             let words = ["show", "status"].into_iter().chain(model.as_deref());
             self.run_words(&Vec::from_iter(words), Purpose::Status);
         }
@@ -241,7 +261,7 @@ impl Chat {
                     Purpose::Steer(text.clone()),
                 );
             }
-            _ => Ok(slash_commands::ask(text.clone(), self.model.clone())),
+            _ => Ok(slash_commands::ask(text.clone(), self.model())),
         };
         match read {
             Ok(SlashCommand::Verb(cli)) => self.verb(cli, text),
@@ -252,7 +272,11 @@ impl Chat {
             }
             Ok(SlashCommand::Quit) => self.actions.push(ChatAction::Leave),
             Ok(SlashCommand::History) => self.switch_to(self.session.clone(), u64::MAX),
-            Ok(SlashCommand::Open(_)) if self.request(Purpose::is_exclusive).is_some() => {
+            // what is queued was meant for this session
+            Ok(SlashCommand::Open(_))
+                if self.request(Purpose::is_exclusive).is_some()
+                    || (self.is_busy() && !self.queue.is_empty()) =>
+            {
                 self.enqueue(text);
             }
             Ok(SlashCommand::Open(session)) => self.switch_to(session, TAIL_EVENTS),

@@ -240,7 +240,7 @@ impl ToolHost {
                     let line = progress.borrow().clone();
                     invocation.output.progress(&line);
                 }
-                () = interrupt.wanted() => {
+                () = interrupt.wanted() => if !interrupt.detaches() {
                     self.cancel();
                     self.idle().await;
                     return Err(Error::Interrupted);

@@ -213,8 +213,9 @@ fn by_our_mcp_servers(budget: &str, edit: &str) -> Script {
 
 #[test]
 fn codex_uses_our_mcp_servers() -> Result<()> {
+    // translated, as the scripted provider knows no namespaces of tools
     check_over(
-        &["openai"],
+        &["anthropic"],
         by_our_mcp_servers("mcp__cluster_-_budget", "mcp__aiex_-_edit_file"),
         |place| {
             let mut command = codex(place)?;

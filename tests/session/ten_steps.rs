@@ -124,7 +124,7 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
     );
     third.press(&["y"], "the sample is gone")?;
     let screen = second.wait_for(IDLE)?;
-    second.keep("7-done")?;
+    ensure!(screen.contains("lea watches · scripted"), "{screen}");
     ensure!(
         screen.matches("approved by lea").count() == 1 && !screen.contains("error["),
         "{screen}"
@@ -141,7 +141,7 @@ fn build_and_repair(terminal: &Terminal) -> Result<()> {
     terminal.enter("Go ahead", "[h]unk by hunk")?;
     terminal.keep("1-plan")?;
     terminal.press(&["y", "C-t"], "not the price")?;
-    let failed = terminal.wait_for("do: cents -")?;
+    let failed = terminal.wait_for("Make this change?")?;
     ensure!(failed.contains("a tenth off"), "{failed}");
     terminal.keep("2-failing-test")?;
     terminal.press(&["y", "C-t"], "its test passes")?;

@@ -11,6 +11,7 @@ use ratatui::style::Color;
 use ratatui::text::Line;
 use serde::Deserialize as _;
 use serde_json::Value;
+use std::time::{Duration, Instant};
 
 const SCROLL_LINES: usize = 3;
 
@@ -27,6 +28,11 @@ pub(super) struct ApprovalDialog {
     pub(super) call_id: String,
     /// The request here that waits for the answer; none when the tools are elsewhere.
     pub(super) request: Option<u64>,
+    /// The request that carries the answer to the cluster. When it fails, the question is back.
+    pub(super) answered_by: Option<u64>,
+    shown_since: Option<Instant>,
+    /// False at first: a key that was on its way is no answer.
+    is_armed: bool,
     name: String,
     preview: String,
     hunks: Vec<DiffHunk>,
@@ -44,6 +50,9 @@ impl ApprovalDialog {
         Some(Self {
             call_id: text("call_id")?,
             request,
+            answered_by: None,
+            shown_since: None,
+            is_armed: false,
             name: text("name")?,
             preview: text("preview").unwrap_or_default(),
             hunks: hunks(&Vec::deserialize(&line["changes"]).unwrap_or_default()),
@@ -52,6 +61,11 @@ impl ApprovalDialog {
             choices: None,
             scrolled: 0,
         })
+    }
+
+    pub(super) fn arm(&mut self, after: Duration) -> bool {
+        let is_due = self.shown_since.get_or_insert_with(Instant::now).elapsed() >= after;
+        is_due && !std::mem::replace(&mut self.is_armed, true)
     }
 
     pub(super) fn is_settled_by(&self, event: &Event) -> bool {
@@ -67,6 +81,7 @@ impl ApprovalDialog {
         let answer = |words: &str| DialogKey::Answer(words.to_owned());
         let offers_all = self.offers_all();
         match (key, &mut self.choices) {
+            _ if !self.is_armed => return DialogKey::Ignored,
             (KeyCode::Up, _) => self.scrolled = self.scrolled.saturating_sub(SCROLL_LINES),
             (KeyCode::Down, _) => self.scrolled += SCROLL_LINES,
             (KeyCode::Esc, Some(_)) => self.choices = None,
@@ -104,11 +119,14 @@ impl ApprovalDialog {
             None if self.hunks.is_empty() => styled::themed(&self.preview, options.width),
             None => diff_view::lines(&self.hunks, options),
         };
-        let question = styled::wrapped(
+        let mut question = styled::wrapped(
             &Line::styled(plain(&self.question()), strong()),
             options.width,
             0,
         );
+        if !self.is_armed {
+            question.fill(Line::default());
+        }
         let (all, room) = (lines.len(), height.saturating_sub(question.len()));
         if all > room {
             let shown = room.saturating_sub(1);

@@ -17,6 +17,8 @@ const BUSY: Duration = Duration::from_millis(4);
 const IDLE: Duration = Duration::from_millis(50);
 /// The clock in the last line shows seconds.
 const TICK: Duration = Duration::from_secs(1);
+/// How long a change is shown before it is asked about.
+const ARM_AFTER: Duration = Duration::from_millis(400);
 const WHEEL_LINES: isize = 3;
 
 pub(super) fn run(chat: &mut Chat, runner: &mut Runner<'_>) -> io::Result<()> {
@@ -38,7 +40,7 @@ pub(super) fn run(chat: &mut Chat, runner: &mut Runner<'_>) -> io::Result<()> {
             is_stale = true;
         }
         let heard = runner.listen(chat);
-        is_stale |= heard;
+        is_stale |= chat.arm_approval(ARM_AFTER) || heard;
         let wait = if is_stale || chat.is_busy() {
             BUSY
         } else {
@@ -99,6 +101,13 @@ fn edit(runner: &Runner<'_>, text: &str) -> io::Result<String> {
         .arg(draft.path())
         .status()?
     {
+        _ if fs::metadata(&draft)?.len() > super::input_box::BYTES_MAX as u64 => {
+            let kept = draft.keep()?.1;
+            Err(io::Error::other(format!(
+                "too long, kept as {}",
+                kept.display()
+            )))
+        }
         status if status.success() => fs::read_to_string(&draft),
         status => Err(io::Error::other(status.to_string())),
     }

@@ -12,7 +12,7 @@ use ratatui_textarea::{TextArea, WrapMode};
 /// Earlier prompts that are kept.
 const HISTORY_MAX: usize = 200;
 /// Longest prompt, as for `aiex ask`.
-const BYTES_MAX: usize = 1 << 20;
+pub(super) const BYTES_MAX: usize = 1 << 20;
 /// A longer text gets a label: nobody edits it in this box.
 const SHOWN_BYTES_MAX: usize = 2 << 10;
 

@@ -58,7 +58,7 @@ impl Chat {
             DialogKey::Taken => return true,
             DialogKey::Answer(words) => words,
         };
-        let dialog = self.approvals.remove(place);
+        let mut dialog = self.approvals.remove(place);
         self.approvals
             .retain(|other| other.call_id != dialog.call_id);
         let verb = if words == "no" { "deny" } else { "approve" };
@@ -68,7 +68,11 @@ impl Chat {
                 call_id: dialog.call_id,
                 words,
             }),
-            None => self.run_words(&[verb, "call", "--", &dialog.call_id], Purpose::Quiet),
+            None => {
+                self.run_words(&[verb, "call", "--", &dialog.call_id], Purpose::Quiet);
+                dialog.answered_by = Some(self.last_id);
+                self.approvals.push(dialog);
+            }
         }
         true
     }
@@ -85,6 +89,7 @@ impl Chat {
         match self.request(|it| it.is_exclusive() || *it == Purpose::Verb) {
             Some(id) => self.actions.push(ChatAction::Cancel { id }),
             None if self.conversation.is_running()
+                && self.facts.presence.is_some()
                 && self.facts.drives()
                 && self.facts.is_connected =>
             {

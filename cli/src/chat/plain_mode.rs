@@ -32,6 +32,7 @@ pub(super) fn run(chat: &mut Chat, runner: &mut Runner<'_>) -> Result<(), Error>
     let mut asked = None;
     while !runner.is_stopped() && runner.act(chat).is_empty() {
         let heard = runner.listen(chat);
+        chat.arm_approval(Duration::ZERO);
         let mut lines = chat.conversation.news(UNBROKEN);
         let dialog = chat
             .shown_approval()

@@ -3,7 +3,7 @@
 use super::dialogs::ApprovalDialog;
 use super::status_line::{ClusterFacts, SessionPresence};
 use super::{Chat, ChatAction, Purpose, TAIL_EVENTS};
-use aiex_contract::Event;
+use aiex_contract::{Event, Task};
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -17,6 +17,11 @@ impl Chat {
             (Some(purpose), None) => {
                 self.requests.remove(&id);
                 self.approvals.retain(|it| it.request != Some(id));
+                for dialog in &mut self.approvals {
+                    dialog
+                        .answered_by
+                        .take_if(|by| *by == id && line["error"].is_object());
+                }
                 self.ended(purpose, line);
             }
         }
@@ -35,6 +40,14 @@ impl Chat {
                 };
                 self.approvals
                     .retain(|it| it.request.is_some() || !it.is_settled_by(&event));
+                if let Event::TurnStarted {
+                    task: Task::Ask { .. },
+                    model,
+                    ..
+                } = &event
+                {
+                    self.session_model = Some(model.clone());
+                }
                 let seq = line["seq"].as_u64().unwrap_or_default();
                 self.conversation.event(seq, text(&line["actor"]), event);
             }
@@ -120,9 +133,7 @@ impl Chat {
                     self.prompt.set(text(&result["asked"]));
                 }
             }
-            Purpose::Steer(words)
-                if error["code"] == "conflict" || error["code"] == "limit_reached" =>
-            {
+            Purpose::Steer(words) if error.is_object() && error["code"] != "permission_denied" => {
                 self.remark = format!("queued: {}", text(&error["message"]));
                 return self.enqueue(words);
             }

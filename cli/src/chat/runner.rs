@@ -158,6 +158,11 @@ impl<'a> Runner<'a> {
             output.progress("waiting for a tool to end; Ctrl-C leaves at once");
         }
         output.rest();
+        if chat.has_unsent_text() {
+            output.warn(
+                "your last words may not have been sent; ↑ in the next chat brings them back",
+            );
+        }
         if let Some(session) = &chat.session {
             let runs = if chat.conversation.is_running() {
                 "the turn goes on; "

@@ -149,7 +149,7 @@ impl Chat {
         Some(match item {
             StatusItem::People => presence?.others(),
             StatusItem::Title => presence?.title.clone(),
-            StatusItem::Model => self.model.clone().or(cluster.map(|it| it.model.clone()))?,
+            StatusItem::Model => self.model().or(cluster.map(|it| it.model.clone()))?,
             StatusItem::Budget => format!("{} left", cluster?.budget_left.as_ref()?),
             StatusItem::Context if self.conversation.prompt_tokens == 0 => return None,
             StatusItem::Context => format!("context {}", short(self.conversation.prompt_tokens)),

@@ -81,6 +81,7 @@ fn ask_about_two_files(chat: &mut Chat) {
     let change = |path| json!({"path": path, "before": "def total do\n  1\nend\n", "after": "def total do\n  # 日本語\n  2\nend\n"});
     let changes = ["lib/cart.ex", "lib/order.ex"].map(change);
     chat.says(TURN, json!({"type": "question", "call_id": "c", "name": "edit_files", "changes": changes, "by_hunk": true}));
+    chat.arm_approval(Duration::ZERO);
 }
 
 #[test]
@@ -209,4 +210,22 @@ fn the_question_can_be_read_at_every_size() {
             width >= 20
         );
     }
+}
+
+#[test]
+fn a_key_on_its_way_is_no_answer_and_an_answer_that_fails_is_asked_for_again() {
+    let mut chat = Chat::default();
+    chat.switch_to(Some("s".into()), TAIL_EVENTS);
+    chat.says(
+        1,
+        json!({"type": "question", "call_id": "c", "name": "run_command"}),
+    );
+    chat.arm_approval(Duration::MAX);
+    chat.type_in("y");
+    assert_eq!(chat.prompt.take(), "y");
+    chat.arm_approval(Duration::ZERO);
+    chat.type_in("y");
+    assert!(chat.wishes().contains("Approve") && chat.shown_approval().is_none());
+    chat.hear(&json!({"id": 2, "error": {"code": "unavailable"}}));
+    assert!(chat.picture(40, 10).contains("Run this command?"));
 }

@@ -157,8 +157,8 @@ fn plan_undo(invocation: &Invocation) -> Result<RewindPlan, Error> {
     let last = last.ok_or_else(|| {
         Error::refused(
             ErrorCode::NotFound,
-            "nothing was rewound in this project",
-            "see: aiex list checkpoints",
+            "no rewind in this project came to its end",
+            "the files from before one that broke off are in: aiex list checkpoints",
         )
     })?;
     let tree = last.checkpoint.map(|number| {
@@ -199,10 +199,12 @@ fn carry_out(invocation: &Invocation, plan: &RewindPlan) -> Result<String, Error
         }
         Ok(session_id)
     })?;
+    let state = invocation.workplace()?.state;
+    // after a restore that breaks off, `--undo` must not mean an older one
+    state.write(LAST_REWIND, &())?;
     let checkpoint = plan.tree.map_or(Ok(None), |tree| {
         restore(invocation, tree, &format!("rewind to {}", plan.moment))
     })?;
-    let state = invocation.workplace()?.state;
     let done = LastRewind {
         from_session: plan.from_session.clone(),
         to_session,

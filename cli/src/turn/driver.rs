@@ -4,7 +4,7 @@
 
 use super::turn_state::Progress;
 use super::view::View;
-use crate::approval::{ApprovalPrompt, Approver};
+use crate::approval::{ApprovalPrompt, Approver, DRY_RUN, is_local_grant};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::hunks::DECLINED;
@@ -140,7 +140,9 @@ impl Driver<'_> {
                     self.view.note_previewed(&question.call_id);
                     self.decided(&question, &decision)?;
                 }
-                DriverEvent::Interrupt if self.interrupt.detaches() => self.is_leaving = true,
+                DriverEvent::Interrupt if self.interrupt.detaches() => {
+                    self.is_leaving = cancelled.is_none();
+                }
                 DriverEvent::Interrupt if cancelled.is_none() => {
                     cancelled = Some(Instant::now());
                     self.view.cancelling();
@@ -239,7 +241,7 @@ impl Driver<'_> {
             self.stream.answer_approval(ApprovalAnswer {
                 call_id: call.call_id,
                 granted: true,
-                reason: "a dry run: the change is shown and refused".to_owned(),
+                reason: DRY_RUN.to_owned(),
             });
             return Ok(());
         }
@@ -314,6 +316,7 @@ impl Driver<'_> {
             call_id,
             granted,
             by,
+            reason: why,
             ..
         } = event
         else {
@@ -329,7 +332,7 @@ impl Driver<'_> {
             reason,
             partial: None,
         };
-        if !self.approve_here {
+        if !self.approve_here && !is_local_grant(&why) {
             self.approver.adopt(&decision)?;
         }
         let tool = self

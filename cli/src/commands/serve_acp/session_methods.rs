@@ -206,6 +206,18 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
     if let Some(line) = asked.strip_prefix('/').filter(is_offered)
         && let SlashCommand::Verb(cli) = slash_commands::read(line)?
     {
+        if cli.global.session.is_some() {
+            return Err(Error::usage(
+                "--session has no place in an editor's prompt",
+                "open that session",
+            ));
+        }
+        if session.change_options().dry_run && !matches!(cli.command, Command::Explain(_)) {
+            return Err(Error::usage(
+                "this command changes something, and the mode says not to",
+                "choose another mode",
+            ));
+        }
         let has_text = !slash_commands::runs_a_turn(&cli.command);
         return Ok((cli.command, has_text));
     }
