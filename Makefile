@@ -19,7 +19,7 @@ DIST := $(CARGO_TARGET_DIR)/dist/$(VERSION)
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
-.PHONY: bench-release kubernetes test-kubernetes image release
+.PHONY: bench-release kubernetes test-kubernetes image release screens
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -46,7 +46,7 @@ test: ## everything CI runs
 	@tests/setup test
 	@$(MAKE) --no-print-directory check
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/*)
-	$(KUBE) mypy --strict --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes packaging/sbom
+	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom
 	mix format --check-formatted packaging/*.exs
 	cargo build --workspace --all-targets --locked
 	@tests/suite
@@ -120,3 +120,9 @@ docs: ## the API reference, as HTML
 	cargo build --locked --workspace --bins --examples
 	$(CARGO_TARGET_DIR)/debug/aiex-node --print-openapi > $(CARGO_TARGET_DIR)/doc/openapi.json
 	cd $(CARGO_TARGET_DIR)/doc && REDOCLY_TELEMETRY=off npx --yes @redocly/cli@1.34.5 build-docs openapi.json --output http.html
+
+screens: ## draw docs/screens anew, from a real chat in tmux
+	@tests/setup test
+	cargo build --workspace --bins --examples --locked
+	export AIEX_SCREENS=$$(mktemp -d); trap 'rm -r "$$AIEX_SCREENS"' EXIT; \
+		cargo test --workspace --locked --test session ten_steps; tests/screens "$$AIEX_SCREENS" docs/screens
