@@ -14,6 +14,7 @@ use crate::Bench;
 use crate::report::Report;
 use provider::Provider;
 use rounds::Rounds;
+use std::path::Path;
 
 const AREA: &str = "gateway";
 
@@ -25,7 +26,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
     let mut gateways = Vec::new();
     for gateway in peers::Gateway::ALL {
         crate::progress(&format!("  starting {gateway} …"));
-        match runtime.block_on(gateway.start(bench, provider.address())) {
+        match runtime.block_on(gateway.start(bench, &bench.binaries, provider.address())) {
             Ok(running) => gateways.push(running),
             Err(error) => report.fail(AREA, &format!("{gateway}: {error:#}")),
         }
@@ -34,4 +35,17 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
     verdict::tell(&rounds, report);
     report.attach(AREA, serde_json::to_value(&rounds)?);
     plot::draw(&rounds, &bench.results.join("gateway.png"))
+}
+
+/// Processor time for one call of a busy node of these binaries, in microseconds.
+pub(crate) fn processor_us(bench: &Bench, binaries: &Path) -> anyhow::Result<f64> {
+    let provider = Provider::start()?;
+    let runtime = tokio::runtime::Runtime::new()?;
+    let _entered = runtime.enter();
+    let gateway = peers::Gateway::Aiex;
+    // another version may have left its data there
+    std::fs::remove_dir_all(bench.folder(&format!("gateway-{gateway}"))?)?;
+    let node = runtime.block_on(gateway.start(bench, binaries, provider.address()))?;
+    let load = rounds::load(Some(&node), node.target(peers::Lane::Same), bench.window)?;
+    Ok(load.processor_us)
 }

@@ -29,6 +29,8 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
         for side in [round % 2, 1 - round % 2] {
             let home = bench.folder(&format!("release-{round}-{side}"))?;
             both[side].1 = runtime.block_on(costs(both[side].0, &home))?;
+            let call = crate::gateway::processor_us(bench, both[side].0)?;
+            both[side].1.insert("a call of the gateway", call);
             std::fs::remove_dir_all(home)?;
         }
         let [(_, then), (_, now)] = both;

@@ -62,13 +62,14 @@ impl Gateway {
     pub(crate) async fn start(
         self,
         bench: &Bench,
+        binaries: &Path,
         provider: SocketAddr,
     ) -> anyhow::Result<Running> {
         let home = bench.folder(&format!("gateway-{self}"))?;
         let [port] = free_ports()?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let launch = match self {
-            Self::Aiex => aiex(bench, &home, address, provider)?,
+            Self::Aiex => aiex(binaries, &home, address, provider)?,
             Self::Portkey => portkey(bench, &home, port)?,
             Self::Litellm => litellm(bench, &home, port, provider)?,
         };
@@ -135,7 +136,7 @@ impl fmt::Display for Gateway {
 }
 
 fn aiex(
-    bench: &Bench,
+    binaries: &Path,
     home: &Path,
     address: SocketAddr,
     provider: SocketAddr,
@@ -167,7 +168,7 @@ fn aiex(
         arguments.extend([name.into(), path.into()]);
     }
     Ok(Launch {
-        program: bench.binaries.join("aiex-node"),
+        program: binaries.join("aiex-node"),
         arguments,
         home: home.to_owned(),
     })

@@ -194,7 +194,11 @@ fn latency(
 }
 
 /// Asks from many threads at once, whole answers in the client's own dialect.
-fn load(running: Option<&Running>, target: &Target, window: Duration) -> anyhow::Result<Load> {
+pub(super) fn load(
+    running: Option<&Running>,
+    target: &Target,
+    window: Duration,
+) -> anyhow::Result<Load> {
     let spent = || running.map_or(Ok(Duration::ZERO), Running::processor_time);
     let mut callers = Vec::with_capacity(CALLERS);
     for _ in 0..CALLERS {
