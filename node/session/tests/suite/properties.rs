@@ -3,9 +3,10 @@
 use crate::given_when_then::{Given, ana};
 use crate::samples::*;
 use aiex_session::{
-    Actor, Command, Content, ContentBlock, EVENT_TYPES, ErrorCode, Recorded, Recorder,
-    SNAPSHOT_SCHEMA, SessionId, State, Status, StopReason, Task, ToolCallOutcome, TurnEnd,
-    appends_of, decode, encode, export, fork, import, restore_snapshot, take_snapshot,
+    Actor, Command, Content, ContentBlock, EVENT_TYPES, ErrorCode, ExternalTool, Participant,
+    Recorded, Recorder, SNAPSHOT_SCHEMA, SessionChange, SessionId, SessionRole, State, Status,
+    StopReason, Task, ToolCallOutcome, TurnEnd, appends_of, decide_change, decode, encode, export,
+    fork, import, restore_snapshot, take_snapshot,
 };
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -109,10 +110,56 @@ fn command() -> impl Strategy<Value = Command> {
     ]
 }
 
+/// What a member might want of the session as it is.
+fn team_change(kind: u8, state: &State) -> SessionChange {
+    let mut open = state.turn.iter().flat_map(|turn| &turn.open_tool_calls);
+    let call_id = open
+        .next()
+        .map(|call| call.call_id.clone())
+        .unwrap_or_default();
+    match kind {
+        0 => SessionChange::Share {
+            with: "user:bo".to_owned(),
+            role: Some(SessionRole::Watch),
+        },
+        1 => SessionChange::Steer {
+            request_id: format!("s{}", state.head),
+            text: "briefly".to_owned(),
+        },
+        2 => SessionChange::RequestApproval {
+            call_id,
+            from: vec!["role:lead".to_owned()],
+            within_ms: 1,
+        },
+        3 => SessionChange::Decide {
+            call_id,
+            granted: true,
+            reason: String::new(),
+        },
+        _ => SessionChange::OfferTools {
+            tools: vec![ExternalTool {
+                name: "mcp__app__logs".to_owned(),
+                description: String::new(),
+                input_schema: serde_json::json!({}),
+            }],
+        },
+    }
+}
+
 /// Runs what is accepted; the author is whoever may.
-fn run(commands: Vec<Command>) -> Given {
+fn run(commands: Vec<(Command, Option<u8>)>) -> Given {
     let mut given = Given::default();
-    for command in std::iter::once(create()).chain(commands) {
+    for (command, change) in std::iter::once((create(), None)).chain(commands) {
+        let owner = Participant {
+            user: given.state.owner.clone(),
+            roles: Vec::new(),
+        };
+        if let Some(kind) = change
+            && let Ok(events) =
+                decide_change(&given.state, team_change(kind, &given.state), &owner, 0)
+        {
+            given.add(events, &ana().to_string());
+        }
         for actor in [ana(), Actor::Node] {
             if let Ok(events) = given.when(&actor, command.clone()).result {
                 given.add(events, &actor.to_string());
@@ -124,7 +171,8 @@ fn run(commands: Vec<Command>) -> Given {
 }
 
 fn runs() -> impl Strategy<Value = Given> {
-    proptest::collection::vec(command(), 0..COMMANDS_MAX).prop_map(run)
+    let step = (command(), proptest::option::weighted(0.3, 0..5u8));
+    proptest::collection::vec(step, 0..COMMANDS_MAX).prop_map(run)
 }
 
 impl std::fmt::Debug for Given {
