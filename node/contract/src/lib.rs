@@ -9,6 +9,7 @@ mod event_type_versions;
 mod ids;
 mod message;
 mod refactoring;
+mod restrictions;
 mod session_access;
 mod session_change;
 mod task;
@@ -24,6 +25,7 @@ pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version}
 pub use ids::{Seq, SessionId, TurnNumber};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
+pub use restrictions::{PathRule, RESTRICTIONS_TERM, Restrictions, path_matches, wildcard_matches};
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};

@@ -1,0 +1,78 @@
+//! What the cluster's policy comes to for one tool call. The executor enforces it: only it knows which files are meant.
+
+use serde::{Deserialize, Serialize};
+
+/// What an executor that enforces [`Restrictions`] lists among its terms.
+pub const RESTRICTIONS_TERM: &str = "restrictions";
+
+/// Travels beside a call, never in its arguments: those are the model's.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Restrictions {
+    /// Files whose content stays hidden; they cannot be changed either.
+    pub unreadable: Vec<PathRule>,
+    /// Files that may not be made, changed or deleted.
+    pub unwritable: Vec<PathRule>,
+    /// What a command may connect to: `HOST` (port 443), `HOST:PORT` or `*.DOMAIN`.
+    pub hosts: Vec<String>,
+}
+
+/// The files that one rule of the policy names.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PathRule {
+    pub paths: Vec<String>,
+    pub except: Vec<String>,
+    /// Told with each denial.
+    pub explanation: String,
+}
+
+impl PathRule {
+    /// Takes a normalised path relative to the project.
+    pub fn covers(&self, path: &str) -> bool {
+        let any = |patterns: &[String]| patterns.iter().any(|pattern| path_matches(pattern, path));
+        any(&self.paths) && !any(&self.except)
+    }
+}
+
+/// True when the pattern fits the path or a directory above it, in any case: some file systems ignore that.
+pub fn path_matches(pattern: &str, path: &str) -> bool {
+    let (pattern, path) = (pattern.to_lowercase(), path.to_lowercase());
+    let mut ends = path
+        .match_indices('/')
+        .map(|(at, _)| at)
+        .chain([path.len()]);
+    ends.any(|end| wildcard_matches(pattern.trim_end_matches('/'), &path[..end]))
+}
+
+/// `*` stands for any text, also for none and for `/`; all else stands for itself.
+pub fn wildcard_matches(pattern: &str, text: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(rest) = parts.next().and_then(|first| text.strip_prefix(first)) else {
+        return false;
+    };
+    let Some(last) = parts.next_back() else {
+        return rest.is_empty();
+    };
+    let rest = parts.try_fold(rest, |rest, part| Some(rest.split_once(part)?.1));
+    rest.is_some_and(|rest| rest.ends_with(last))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::path_matches;
+
+    #[test]
+    fn a_pattern_covers_whole_names_and_what_is_below_them() {
+        for (pattern, path, fits) in [
+            ("config", "config/prod.exs", true),
+            ("config/", "Config/prod.exs", true),
+            ("config", "configuration.md", false),
+            ("*.pem", "priv/cert/a.pem", true),
+            ("lib/**.ex", "lib/a/b.ex", true),
+            ("ab*ba", "aba", false),
+            ("*/migrations", "priv/repo/migrations/1.exs", true),
+        ] {
+            assert_eq!(path_matches(pattern, path), fits, "{pattern} {path}");
+        }
+    }
+}
