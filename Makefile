@@ -13,13 +13,15 @@ export ROCKSDB_STATIC := 1
 export AIEX_CORPUS ?= $(AIEX_CACHE)/corpus/elixir
 # Helm, Kubernetes and the Python of their tests; a prefix for commands.
 KUBE := PATH="$(AIEX_CACHE)/kubernetes/bin:$(AIEX_CACHE)/kubernetes/python/bin:$$PATH"
+# The same for cargo-deny, with the place of its database.
+DENY := PATH="$(AIEX_CACHE)/deny/bin:$$PATH" AIEX_ADVISORIES="$(AIEX_CACHE)/advisories"
 VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
 DIST := $(CARGO_TARGET_DIR)/dist/$(VERSION)
 # How many random ones `make bench-elixir` applies.
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
-.PHONY: bench-release kubernetes test-kubernetes image release screens
+.PHONY: bench-release kubernetes test-kubernetes image release screens advisories
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -45,11 +47,18 @@ fix: ## apply formatting and the lints' own fixes; render k8s/
 test: ## everything CI runs
 	@tests/setup test
 	@$(MAKE) --no-print-directory check
-	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/*)
-	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom
+	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,pinned,peers,go_programs}
+	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
+		tests/supply_chain/advisories
+	$(DENY) cargo deny --locked check licenses bans sources
+	tests/supply_chain/advisories --form-only
 	mix format --check-formatted packaging/*.exs
 	cargo build --workspace --all-targets --locked
 	@tests/suite
+
+advisories: ## known flaws of the crates in use; needs GitHub, or DATABASE=DIR, a clone of RustSec's
+	@tests/setup advisories
+	@$(DENY) tests/supply_chain/advisories $(if $(DATABASE),--database "$(DATABASE)")
 
 demo: ## the main job on a real Elixir project, start to finish
 	@tests/setup demo
