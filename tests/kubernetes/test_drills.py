@@ -6,6 +6,7 @@ import time
 from unittest import TestCase
 from unittest.mock import patch
 
+import earlier
 import prometheus
 import provider
 from prometheus import alert, fires
@@ -175,18 +176,13 @@ class Drills(TestCase):
         upgrade("--set tls.secretName=")
 
     def test_upgrade_from_the_release_before_and_back(self) -> None:
-        # 0.1.0 had no chart: it gets this one without the settings that came later, and a token of its own kind.
-        run(f"cp -r helm {STATE}; sed -Ei '/CLIENT_ADVERTISE|FOUNDER|MASTER_KEY|FIRST_TOKEN/d' {STATE}/helm/templates/statefulset.yaml")
         [today] = versions()
-        with patch.dict(os.environ, AIEX_TOKEN=aiex("create token --user team --role operator --role developer")["token"]):
-            run(f"helm upgrade aiex {STATE}/helm --reuse-values --set image.tag=earlier && kubectl rollout status statefulset/aiex")
-            wait_until_whole()
-            with unnoticed("upgrade and rollback"):
-                manual("runbooks/upgrade", "Upgrade", TAG=today)
-                self.assertEqual(versions(), {today})
-                manual("runbooks/upgrade", "Roll back")
-                self.assertNotIn(today, versions())
-        upgrade("--set image.tag=")
+        with earlier.cluster(), unnoticed("upgrade and rollback"):
+            self.assertNotIn(today, versions())
+            manual("runbooks/upgrade", "Upgrade", TAG=today)
+            self.assertEqual(versions(), {today})
+            manual("runbooks/upgrade", "Roll back")
+            self.assertNotIn(today, versions())
 
     def test_zone_is_cut_off(self) -> None:
         # The last by its name: the machine stays away.
