@@ -31,7 +31,16 @@ impl AccessLog {
         } else {
             "allowed"
         };
+        let path = match error {
+            Error::Restricted { path, .. } => path,
+            _ => path,
+        };
         self.push(operation, path, decision, error.to_string(), 0);
+    }
+
+    /// Takes over what was recorded while a command ran.
+    pub(crate) fn extend(&mut self, records: &[FileAccess]) {
+        self.records.extend_from_slice(records);
     }
 
     pub(crate) fn into_records(self) -> Vec<FileAccess> {

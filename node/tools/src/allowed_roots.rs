@@ -1,16 +1,20 @@
 //! The project root plus the allowed outside directories: turns a path text into a root and a path in it.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use crate::{
     confined_directory::Root,
     error::{Error, Result},
+    file_rules::FileRules,
     path::WorkspacePath,
     policy::OutsideDirectory,
 };
 
 /// All directories the file tools reach.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Workspace {
     project: Root,
     outside: Vec<Root>,
@@ -42,6 +46,14 @@ impl Workspace {
                 .map(|allowed| Root::open(&allowed.path, allowed.writable))
                 .collect::<Result<_>>()?,
         })
+    }
+
+    /// The same directories under other rules. An outside directory may hold the project, so it gets them too.
+    pub(crate) fn under(&self, rules: &Arc<FileRules>) -> Self {
+        Self {
+            project: self.project.under(rules),
+            outside: self.outside.iter().map(|root| root.under(rules)).collect(),
+        }
     }
 
     pub(crate) fn project(&self) -> &Root {

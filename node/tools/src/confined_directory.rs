@@ -7,6 +7,7 @@ use std::{
     io::{Read, Write},
     os::fd::OwnedFd,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use rustix::{
@@ -17,6 +18,7 @@ use rustix::{
 use crate::{
     digest::content_hash,
     error::{Error, Result},
+    file_rules::FileRules,
     path::WorkspacePath,
 };
 
@@ -44,13 +46,15 @@ pub(crate) struct FileOwner {
 }
 
 /// One directory that tools may touch.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Root {
-    directory: OwnedFd,
+    directory: Arc<OwnedFd>,
     location: PathBuf,
     writable: bool,
     /// Directories beneath it that count as not there.
     hidden: Vec<WorkspacePath>,
+    /// What the present call may not read or write.
+    rules: Arc<FileRules>,
 }
 
 impl Root {
@@ -75,7 +79,8 @@ impl Root {
         let directory =
             fs::open(&location, flags, Mode::empty()).map_err(|errno| translate(errno, &shown))?;
         Ok(Self {
-            directory,
+            directory: Arc::new(directory),
+            rules: Arc::default(),
             location,
             writable,
             hidden: Vec::new(),
@@ -91,6 +96,14 @@ impl Root {
         };
         self.hidden = directories.iter().filter_map(beneath).collect();
         self
+    }
+
+    /// The same directory under other rules.
+    pub(crate) fn under(&self, rules: &Arc<FileRules>) -> Self {
+        Self {
+            rules: Arc::clone(rules),
+            ..self.clone()
+        }
     }
 
     /// The directories beneath it that are left out.
@@ -162,6 +175,7 @@ impl Root {
     /// # Errors
     /// [`Error::ReadOnly`], [`Error::Protected`], [`Error::HardLinked`], [`Error::NotRegular`], [`Error::Escape`].
     pub fn check_writable(&self, path: &WorkspacePath) -> Result<()> {
+        self.rules.check_write(&self.location.join(path.as_str()))?;
         if !self.writable {
             return Err(Error::ReadOnly {
                 path: path.to_string(),
@@ -256,6 +270,7 @@ impl Root {
 
     /// Opens a file for reading without following anything; does not block on a FIFO.
     pub(crate) fn open_file(&self, path: &WorkspacePath) -> Result<OwnedFd> {
+        self.rules.check_read(&self.location.join(path.as_str()))?;
         // looked at first, because opening a device or a FIFO has effects of its own
         let handle = self.open_beneath(path, OFlags::PATH, Mode::empty())?;
         let stat = fs::fstat(&handle).map_err(|errno| translate(errno, path.for_kernel()))?;

@@ -19,6 +19,16 @@ pub enum Error {
     /// An outside path that the policy allows for reading only.
     #[error("path `{path}` is outside the project and read-only")]
     ReadOnly { path: String },
+    /// A rule of the cluster's policy names the file; the path is the one really meant.
+    #[error("`{path}` may not be {deed}: {explanation}")]
+    Restricted {
+        path: String,
+        deed: &'static str,
+        explanation: String,
+    },
+    /// A command would not be held to the cluster's policy.
+    #[error("commands cannot be held to the policy here: {reason}")]
+    Unenforceable { reason: String },
     /// A second name of the same file exists somewhere, perhaps outside.
     #[error("file `{path}` has {links} hard links and is not written")]
     HardLinked { path: String, links: u64 },
@@ -120,6 +130,8 @@ impl Error {
             Self::ReadOnly { .. } => {
                 "only the project root is writable; copy the file inside first"
             }
+            Self::Restricted { .. } => "do without this file, or ask who keeps the policy",
+            Self::Unenforceable { .. } => "use bubblewrap, and rules that name whole directories",
             Self::HardLinked { .. } => "replace the hard link by a copy of its own, then try again",
             Self::Missing { .. } | Self::Misnamed { .. } => "list_files shows what exists",
             Self::Exists { .. } => "use edit_file, or write_file with expected_hash",
@@ -167,6 +179,8 @@ impl Error {
             | Self::Escape { .. }
             | Self::Protected { .. }
             | Self::ReadOnly { .. }
+            | Self::Restricted { .. }
+            | Self::Unenforceable { .. }
             | Self::HardLinked { .. }
             | Self::ProgramRefused { .. }
             | Self::EnvironmentRefused { .. }

@@ -13,6 +13,7 @@ mod interrupted_calls;
 mod outcome_builder;
 mod plan_writes;
 mod read_list_search;
+mod restricted;
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -26,6 +27,7 @@ use crate::{
     allowed_roots::Workspace,
     content_store::{Contents, Keep},
     error::{Error, Result},
+    file_rules::FileRules,
     ledger::{CallKey, CallRecord, Intent, Ledger},
     lock::Lock,
     output_sanitizing::bounded,
@@ -70,20 +72,23 @@ pub struct Capabilities {
     pub sandbox_note: String,
 }
 
-/// See the module's description.
+/// See the module's description. A clone is the same executor.
+#[derive(Clone)]
 pub struct Executor {
     config: Config,
     workspace: Workspace,
-    contents: Contents,
-    ledger: Ledger,
-    toolchain: OnceLock<Toolchain>,
-    sandbox: OnceLock<Sandbox>,
+    /// Those of the present call; the workspace is under them.
+    rules: Arc<FileRules>,
+    contents: Arc<Contents>,
+    ledger: Arc<Ledger>,
+    toolchain: Arc<OnceLock<Toolchain>>,
+    sandbox: Arc<OnceLock<Sandbox>>,
     /// Whether a text is formatted, by path and content: the formatter is slow to start.
-    formatted: Mutex<HashMap<String, bool>>,
+    formatted: Arc<Mutex<HashMap<String, bool>>>,
     cancellation: Cancellation,
-    progress: Box<dyn Fn(&str) + Send + Sync>,
+    progress: Arc<dyn Fn(&str) + Send + Sync>,
     /// Warnings for which the last change of a project was refused, while they last.
-    refused: Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>,
+    refused: Arc<Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>>,
 }
 
 impl Executor {
@@ -108,16 +113,17 @@ impl Executor {
         }
         create_private(&config.state_dir.join("calls"))?;
         let executor = Self {
-            contents: Contents::open(&config.state_dir)?,
-            ledger: Ledger::open(&config.state_dir)?,
+            contents: Arc::new(Contents::open(&config.state_dir)?),
+            ledger: Arc::new(Ledger::open(&config.state_dir)?),
+            rules: Arc::default(),
             workspace,
             config,
-            toolchain: OnceLock::new(),
-            sandbox: OnceLock::new(),
-            formatted: Mutex::default(),
+            toolchain: Arc::default(),
+            sandbox: Arc::default(),
+            formatted: Arc::default(),
             cancellation: Cancellation::new()?,
-            progress: Box::new(|_| {}),
-            refused: Mutex::default(),
+            progress: Arc::new(|_| {}),
+            refused: Arc::default(),
         };
         // whoever holds the lock is alive and completes its own write
         if let Some(lock) = Lock::attempt(&executor.tree_lock())? {
@@ -129,7 +135,7 @@ impl Executor {
     /// Has programs say what they are at while they run, a line at a time.
     #[must_use]
     pub fn telling_progress(mut self, tell: impl Fn(&str) + Send + Sync + 'static) -> Self {
-        self.progress = Box::new(tell);
+        self.progress = Arc::new(tell);
         self
     }
 
@@ -251,8 +257,7 @@ impl Executor {
     /// Runs a job, and tells its name with the last line that it wrote.
     fn run_job(&self, name: &str, job: &Job) -> Result<Finished> {
         (self.progress)(name);
-        self.sandbox()
-            .run(job, &|line| (self.progress)(&format!("{name}: {line}")))
+        self.run_masked(job, &|line| (self.progress)(&format!("{name}: {line}")))
     }
 
     fn toolchain(&self) -> &Toolchain {

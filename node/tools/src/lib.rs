@@ -15,6 +15,7 @@ pub mod edit;
 mod error;
 mod executor;
 mod fake_environment;
+mod file_rules;
 mod ledger;
 mod lock;
 mod output_sanitizing;
@@ -30,7 +31,8 @@ mod verification_plan;
 mod walk;
 
 pub use aiex_contract::{
-    FileAccess, PutBack, ToolCall, ToolOutcome, ToolStatus, Verdict, VerdictStep,
+    FileAccess, PathRule, PutBack, Restrictions, ToolCall, ToolOutcome, ToolStatus, Verdict,
+    VerdictStep,
 };
 pub use arguments::{TERMS, understood};
 pub use byte_ranges::ByteRanges;

@@ -7,6 +7,7 @@
 mod bubblewrap;
 mod job;
 mod landlock;
+mod masks;
 mod output_buffer;
 mod probe;
 mod process;
@@ -25,6 +26,7 @@ use crate::{
 };
 pub(crate) use job::{Access, Finished, Job, Mount};
 pub use landlock::reexec_main_if_child;
+pub(crate) use masks::Masks;
 pub use process::ServerProcess;
 
 /// How well commands are fenced in.

@@ -3,6 +3,8 @@
 //! All files of a call change or none: a failure puts the earlier ones back, and a crash is rolled
 //! forward from the texts kept with the intent, by hash, never by guess.
 
+use std::sync::Arc;
+
 use super::{
     Executor,
     outcome_builder::OutcomeBuilder,
@@ -140,7 +142,9 @@ impl Executor {
         from: Option<&str>,
         to: Option<&str>,
     ) -> Result<()> {
-        let place = self.workspace.place(path)?;
+        // judged when it was planned: the rules of a later call must not leave an interrupted write half done
+        let workspace = self.workspace.under(&Arc::default());
+        let place = workspace.place(path)?;
         let present = place.root.read_text_if_any(&place.path)?;
         let hash = present.as_ref().map(|file| file.hash.as_str());
         if hash == to {

@@ -82,11 +82,14 @@ impl Executor {
             Ok(finished) => {
                 let text = finished.combined();
                 trail.allowed_with("execute", &line, self.tier_note(), text.len() as u64);
+                trail.extend(&finished.accesses);
                 let effects = before.compare(self.workspace.project());
                 effects.record(&mut trail);
                 let output = format!("{}\n{}{text}", finished.end(), effects.summary());
                 let status = if finished.succeeded() {
                     ToolStatus::Ok
+                } else if finished.broke_rules {
+                    ToolStatus::Denied
                 } else {
                     ToolStatus::Failed
                 };

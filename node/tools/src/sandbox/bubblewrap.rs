@@ -59,6 +59,10 @@ pub(super) fn command(bubblewrap: &Path, job: &Job, home: &Path) -> Result<Prepa
     for mount in &job.mounts {
         match mount.access {
             Access::Hidden => words.add([OsStr::new("--tmpfs"), mount.to.as_os_str()]),
+            Access::Empty => {
+                words.add([OsStr::new("--tmpfs"), mount.to.as_os_str()]);
+                words.add([OsStr::new("--remount-ro"), mount.to.as_os_str()]);
+            }
             Access::Read => words.bind("--ro-bind", &mount.from, &mount.to),
             Access::Write | Access::WriteUnprotected => {
                 words.bind("--bind", &mount.from, &mount.to);

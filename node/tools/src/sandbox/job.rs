@@ -2,6 +2,8 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use crate::{FileAccess, output_sanitizing::without_controls};
+
 /// What a command may do with what it is lent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
@@ -12,6 +14,8 @@ pub(crate) enum Access {
     WriteUnprotected,
     /// Not even look: takes a part out of what an earlier mount lends.
     Hidden,
+    /// The same, and nothing can be put or mounted there.
+    Empty,
 }
 
 /// A directory or file lent to a command.
@@ -59,11 +63,24 @@ pub(crate) struct Finished {
     /// Standard output byte for byte; `None` when a part was dropped or it is not UTF-8.
     pub(crate) exact_stdout: Option<String>,
     pub(crate) duration_ms: u64,
+    /// What the sandbox saw it try.
+    pub(crate) accesses: Vec<FileAccess>,
+    /// A file that the policy forbids came or went meanwhile.
+    pub(crate) broke_rules: bool,
 }
 
 impl Finished {
     pub(crate) fn succeeded(&self) -> bool {
-        self.exit == Some(0) && !self.timed_out
+        self.exit == Some(0) && !self.timed_out && !self.broke_rules
+    }
+
+    /// Adds a line of the sandbox's own to the output.
+    pub(crate) fn remark(&mut self, text: &str) {
+        if !self.stderr.is_empty() && !self.stderr.ends_with('\n') {
+            self.stderr.push('\n');
+        }
+        self.stderr
+            .push_str(&format!("[{}]\n", without_controls(text)));
     }
 
     /// Both outputs, the errors last.

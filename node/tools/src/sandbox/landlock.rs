@@ -101,7 +101,8 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
         program: job.program.clone(),
         arguments: job.arguments.clone(),
     };
-    let is_hidden = |mount: &&job::Mount| mount.access == job::Access::Hidden;
+    let is_hidden =
+        |mount: &&job::Mount| matches!(mount.access, job::Access::Hidden | job::Access::Empty);
     let hidden: Vec<&Path> = job
         .mounts
         .iter()
@@ -117,7 +118,7 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
         match mount.access {
             job::Access::Read => fence.readable.push(mount.to.clone()),
             job::Access::Write => fence.writable.push(mount.to.clone()),
-            job::Access::Hidden => {}
+            job::Access::Hidden | job::Access::Empty => {}
             job::Access::WriteUnprotected => {
                 fence.lend_beside(&hidden, &mount.to).map_err(failed)?;
             }

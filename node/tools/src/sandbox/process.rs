@@ -132,6 +132,8 @@ pub(super) fn run(
         stdout: without_controls(&stdout.into_text()),
         stderr: without_controls(&stderr.into_text()),
         duration_ms: stopwatch.elapsed_ms(),
+        accesses: Vec::new(),
+        broke_rules: false,
     })
 }
 

@@ -9,8 +9,8 @@ use std::{
 };
 
 use aiex_tools::{
-    Config, Executor, Policy, SyntaxCheck, SyntaxProblem, TestReport, ToolCall, ToolOutcome,
-    ToolStatus, Verdict,
+    Config, Executor, Policy, Restrictions, SyntaxCheck, SyntaxProblem, TestReport, ToolCall,
+    ToolOutcome, ToolStatus, Verdict,
 };
 use serde_json::{Value, json};
 
@@ -74,9 +74,14 @@ impl Project {
     }
 
     pub fn bare() -> Self {
+        Self::bare_with(|_| Policy::default())
+    }
+
+    /// The policy is made from the directory that holds the project and the state.
+    pub fn bare_with(policy: impl FnOnce(&Path) -> Policy) -> Self {
         let place = tempfile::tempdir().unwrap();
         fs::create_dir(place.path().join("demo")).unwrap();
-        let executor = Self::executor(place.path(), "state", Policy::default());
+        let executor = Self::executor(place.path(), "state", policy(place.path()));
         Self {
             place,
             executor,
@@ -115,18 +120,58 @@ impl Project {
     }
 
     pub fn run(&self, name: &str, arguments: Value) -> ToolOutcome {
+        self.executor.run(&self.call(name, &arguments))
+    }
+
+    pub fn run_under(&self, rules: &Restrictions, name: &str, arguments: Value) -> ToolOutcome {
+        self.executor
+            .execute_restricted(&self.call(name, &arguments), rules)
+    }
+
+    /// Needs [`with_shell`].
+    pub fn shell(&self, rules: &Restrictions, script: &str) -> ToolOutcome {
+        self.run_under(rules, "run_command", json!({"argv": ["sh", "-c", script]}))
+    }
+
+    fn call(&self, name: &str, arguments: &Value) -> ToolCall {
         self.next.set(self.next.get() + 1);
-        self.executor.run(&ToolCall {
+        ToolCall {
             call_id: format!("call-{}", self.next.get()),
             name: name.into(),
             arguments: arguments.to_string(),
-        })
+        }
     }
 
     pub fn report(&self, arguments: Value) -> TestReport {
         let outcome = self.run("run_tests", arguments);
         serde_json::from_str(&outcome.output).unwrap_or_else(|error| panic!("{error}: {outcome:?}"))
     }
+}
+
+pub fn with_shell() -> Policy {
+    Policy {
+        programs: vec!["sh".into()],
+        ..Policy::default()
+    }
+}
+
+/// The denied accesses, each as its operation and path.
+pub fn denied(outcome: &ToolOutcome) -> Vec<String> {
+    let denied = outcome
+        .accesses
+        .iter()
+        .filter(|access| access.decision == "denied");
+    denied
+        .map(|access| format!("{} {}", access.operation, access.path))
+        .collect()
+}
+
+#[track_caller]
+pub fn check_outcome(outcome: &ToolOutcome, status: ToolStatus, words: &str) {
+    assert!(
+        outcome.status == status && outcome.output.contains(words),
+        "wanted {status:?} with `{words}`: {outcome:?}"
+    );
 }
 
 /// The four step statuses in one line.

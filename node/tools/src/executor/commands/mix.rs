@@ -108,6 +108,7 @@ impl Executor {
         let finished = run.inspect_err(|error| trail.refused("execute", &line, error))?;
         let bytes = finished.stdout.len() as u64;
         trail.allowed_with("execute", &line, self.tier_note(), bytes);
+        trail.extend(&finished.accesses);
         Ok(finished)
     }
 

@@ -112,13 +112,19 @@ impl Executor {
         let root = self.workspace.project().location();
         let moves = self.sandbox().can_move_mounts() && !copy.is_elsewhere;
         let shown_at = if moves { root.to_owned() } else { copy.tree() };
-        let mut mounts = vec![Mount {
+        let dependencies = self.dependencies(start.project);
+        if let Some(place) = dependencies.as_ref().filter(|_| moves) {
+            // a mount point cannot be made once the copy is read-only
+            fs::create_dir_all(copy.tree().join(place.as_str()))
+                .map_err(|error| Error::io("copying the project", error))?;
+        }
+        let mut mounts = self.masked_copy(Mount {
             from: copy.tree(),
             to: shown_at.clone(),
             access: Access::Write,
-        }];
+        })?;
         let mut extra = Vec::new();
-        if let Some(place) = self.dependencies(start.project) {
+        if let Some(place) = dependencies {
             let from = root.join(place.as_str());
             let to = if moves {
                 shown_at.join(place.as_str())
@@ -201,6 +207,10 @@ impl Executor {
         for path in &found.files {
             let mut source = match root.open_file(path) {
                 Ok(file) => File::from(file),
+                Err(Error::Restricted { .. }) => {
+                    copy.put(path, "")?;
+                    continue;
+                }
                 // closed to us, so also to the project's own commands
                 Err(Error::Unreadable { .. } | Error::Missing { .. } | Error::Escape { .. }) => {
                     continue;

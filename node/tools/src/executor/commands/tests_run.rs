@@ -93,6 +93,8 @@ impl Executor {
             reason: reason.into(),
         };
         let path = WorkspacePath::parse(&wanted.path)?;
+        self.rules
+            .check_read(&self.config.project_root.join(path.as_str()))?;
         if path.is_protected() {
             return Err(Error::Protected {
                 path: path.to_string(),

@@ -1,0 +1,122 @@
+//! Calls under the cluster's restrictions. Each gets a view of the executor of its own, so calls may run side by side.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use aiex_contract::Restrictions;
+
+use super::Executor;
+use crate::{
+    FileChange, ToolCall, ToolOutcome,
+    access_log::AccessLog,
+    error::{Error, Result},
+    file_rules::FileRules,
+    sandbox::{Finished, Job, Masks, Mount, Tier},
+};
+
+/// Forbidden files that one command is told of.
+const BREACHES_MAX: usize = 100;
+
+impl Executor {
+    /// Does what [`Self::run`] does, under restrictions that hold for this call alone.
+    pub fn execute_restricted(&self, call: &ToolCall, restrictions: &Restrictions) -> ToolOutcome {
+        self.under(restrictions).run(call)
+    }
+
+    /// Does what [`Self::preview`] does; `None` also for a write that the restrictions forbid.
+    pub fn preview_restricted(
+        &self,
+        call: &ToolCall,
+        restrictions: &Restrictions,
+    ) -> Option<Vec<FileChange>> {
+        self.under(restrictions).preview(call)
+    }
+
+    /// Runs a job with masks wherever it sees the project, and says what they could not prevent.
+    pub(super) fn run_masked(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
+        if self.rules.is_empty() {
+            return self.sandbox().run(job, progress);
+        }
+        let before = self.masks(&self.rules.project)?;
+        let job = Job {
+            mounts: before.over(&job.mounts, &self.empty_file()?),
+            ..job.clone()
+        };
+        let mut finished = self.sandbox().run(&job, progress)?;
+        let breaches = match self.masks(&self.rules.project) {
+            Ok(after) => {
+                let places = before.differences(&after).into_iter();
+                places
+                    .filter_map(|place| self.breach(place))
+                    .take(BREACHES_MAX)
+                    .collect()
+            }
+            Err(error) => vec![error],
+        };
+        let mut trail = AccessLog::default();
+        for breach in &breaches {
+            trail.refused("write", ".", breach);
+            finished.remark(&format!(
+                "changed while the command ran, and not undone: {breach}"
+            ));
+        }
+        finished.broke_rules = !breaches.is_empty();
+        finished.accesses.extend(trail.into_records());
+        Ok(finished)
+    }
+
+    /// The mount of a copy of the project, followed by its masks.
+    pub(super) fn masked_copy(&self, copy: Mount) -> Result<Vec<Mount>> {
+        if self.rules.is_empty() {
+            return Ok(vec![copy]);
+        }
+        Ok(self.masks(&copy.from)?.over(&[copy], &self.empty_file()?))
+    }
+
+    /// `secrets/*` does not name the directory, but all that is in it.
+    fn breach(&self, place: &Path) -> Option<Error> {
+        let itself = self.rules.check_write(place);
+        itself
+            .and_then(|()| self.rules.check_write(&place.join("*")))
+            .err()
+    }
+
+    fn masks(&self, tree: &Path) -> Result<Masks> {
+        let tier = self.sandbox().tier();
+        if tier != Tier::Bubblewrap {
+            return Err(Error::Unenforceable {
+                reason: format!(
+                    "rules about files need bubblewrap, and the sandbox is `{}`",
+                    tier.name()
+                ),
+            });
+        }
+        let own = self.workspace.project().hidden().collect();
+        Masks::find(tree, own, &self.rules.restrictions)
+    }
+
+    fn empty_file(&self) -> Result<PathBuf> {
+        let file = self.config.state_dir.join("sandbox/empty");
+        // its time stays, or Mix would compile anew for each command
+        let made = std::fs::File::options()
+            .append(true)
+            .create(true)
+            .open(&file);
+        made.map_err(|error| Error::io("preparing the sandbox", error))?;
+        Ok(file)
+    }
+
+    fn under(&self, restrictions: &Restrictions) -> Self {
+        let rules = Arc::new(FileRules {
+            project: self.config.project_root.clone(),
+            restrictions: restrictions.clone(),
+        });
+        Self {
+            workspace: self.workspace.under(&rules),
+            rules,
+            ..self.clone()
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The restrictions of one call, asked about real places: a file has one answer by whichever root it is reached.
+
+use std::path::{Path, PathBuf};
+
+use aiex_contract::{PathRule, Restrictions};
+
+use crate::error::{Error, Result};
+
+/// Restrictions with the project that their paths are relative to.
+#[derive(Debug, Default)]
+pub(crate) struct FileRules {
+    pub(crate) project: PathBuf,
+    pub(crate) restrictions: Restrictions,
+}
+
+impl FileRules {
+    /// True when no rule is about files.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.restrictions.unreadable.is_empty() && self.restrictions.unwritable.is_empty()
+    }
+
+    /// Takes an absolute path without links; whether something is there does not matter.
+    pub(crate) fn check_read(&self, place: &Path) -> Result<()> {
+        self.check(&self.restrictions.unreadable, place, "read")
+    }
+
+    /// The same for making, changing and deleting.
+    pub(crate) fn check_write(&self, place: &Path) -> Result<()> {
+        self.check(&self.restrictions.unwritable, place, "written")?;
+        self.check(&self.restrictions.unreadable, place, "written")
+    }
+
+    fn check(&self, rules: &[PathRule], place: &Path, deed: &'static str) -> Result<()> {
+        let Ok(path) = place.strip_prefix(&self.project) else {
+            return Ok(());
+        };
+        let path = path.to_string_lossy();
+        match rules.iter().find(|rule| rule.covers(&path)) {
+            None => Ok(()),
+            Some(rule) => Err(Error::Restricted {
+                path: path.into_owned(),
+                deed,
+                explanation: rule.explanation.clone(),
+            }),
+        }
+    }
+}
