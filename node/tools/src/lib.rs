@@ -43,6 +43,7 @@ pub use error::{Error, Result};
 pub use executor::{Capabilities, Config, Executor};
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use policy::{OutsideDirectory, Policy};
+pub use sandbox::CommandLimits;
 pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};
 pub use test_report::{RunStatus, TestReport, TestResult, TestRun};
 pub use tool_schemas::{Effect, ToolSpec, effect_of, few_specs, needs_approval, specs};

@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use crate::sandbox::Tier;
+use crate::sandbox::{CommandLimits, Tier};
 
 /// Programs that may run without an entry in the policy.
 const PROGRAMS: [&str; 2] = ["mix", "elixir"];
@@ -37,6 +37,8 @@ pub struct Policy {
     pub sandbox: Option<Tier>,
     /// Longest any one command may run; the built-in limit when absent.
     pub command_ms_max: Option<u64>,
+    /// What one command may use.
+    pub limits: CommandLimits,
 }
 
 /// One allowed place outside the project.

@@ -7,11 +7,13 @@
 mod bubblewrap;
 mod job;
 mod landlock;
+mod limits;
 mod masks;
 mod output_buffer;
 mod probe;
 mod process;
 mod seccomp;
+mod watchdog;
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -26,8 +28,10 @@ use crate::{
 };
 pub(crate) use job::{Access, Finished, Job, Mount};
 pub use landlock::reexec_main_if_child;
+pub use limits::CommandLimits;
 pub(crate) use masks::Masks;
 pub use process::ServerProcess;
+use watchdog::Watchdog;
 
 /// How well commands are fenced in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +67,7 @@ pub(crate) struct Sandbox {
     bubblewrap: Option<PathBuf>,
     home: PathBuf,
     scratch: PathBuf,
+    limits: CommandLimits,
     cancelled: Cancellation,
 }
 
@@ -81,6 +86,7 @@ impl Sandbox {
             bubblewrap: toolchain.bubblewrap().map(Path::to_owned),
             home: place.join("home"),
             scratch: place.join("tmp"),
+            limits: policy.limits,
             cancelled,
         };
         let mut notes = Vec::new();
@@ -143,30 +149,45 @@ impl Sandbox {
         self.tier == Tier::Bubblewrap
     }
 
-    /// Runs a job to its end or its time limit.
+    /// Runs a job to its end or one of its limits.
     ///
     /// # Errors
     /// [`Error::NoSandbox`] below policy; an I/O error when the program cannot be started; [`Error::Cancelled`].
     pub(crate) fn run(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
-        process::run(
+        let is_written =
+            |mount: &&Mount| matches!(mount.access, Access::Write | Access::WriteUnprotected);
+        let written = job
+            .mounts
+            .iter()
+            .filter(is_written)
+            .map(|mount| mount.from.as_path());
+        let watchdog = Watchdog::new(
+            self.limits,
+            written.chain([self.scratch.as_path()]).collect(),
+        );
+        let mut finished = process::run(
             self.command(job)?,
             job.stdin.as_deref(),
             job.time_limit,
+            watchdog,
             &self.cancelled,
             progress,
-        )
+        )?;
+        self.limits
+            .explain(&mut finished, self.tier == Tier::Bubblewrap);
+        Ok(finished)
     }
 
     /// Starts a job and leaves it running.
     pub(crate) fn start(&self, job: &Job) -> Result<ServerProcess> {
-        process::start(self.command(job)?, Stdio::piped()).map(ServerProcess)
+        process::start(self.command(job)?, Stdio::piped(), &self.limits).map(ServerProcess)
     }
 
     fn command(&self, job: &Job) -> Result<process::PreparedCommand> {
         Ok(match self.tier {
             Tier::Bubblewrap => {
                 let program = self.bubblewrap.as_deref().unwrap_or(Path::new("bwrap"));
-                bubblewrap::command(program, job, &self.home)?
+                bubblewrap::command(program, job, &self.home, self.limits.scratch_bytes)?
             }
             Tier::Landlock => landlock::command(job, &self.home, &self.scratch)?,
             Tier::Unsandboxed => process::PreparedCommand::plain(job),

@@ -26,8 +26,8 @@ const ETC: [&str; 9] = [
     "/etc/ld.so.cache",
     "/etc/erlang",
 ];
-/// Size of the private `/tmp`, in bytes.
-const TEMPORARY_BYTES_MAX: u64 = 1 << 30;
+/// Size of what covers a hidden directory; it holds mount points only.
+const COVER_BYTES: u64 = 4096;
 
 /// Everything private that bubblewrap offers, and no way back.
 const FENCE: [&str; 12] = [
@@ -46,7 +46,12 @@ const FENCE: [&str; 12] = [
 ];
 
 /// Builds the command that runs a job.
-pub(super) fn command(bubblewrap: &Path, job: &Job, home: &Path) -> Result<PreparedCommand> {
+pub(super) fn command(
+    bubblewrap: &Path,
+    job: &Job,
+    home: &Path,
+    scratch_bytes: u64,
+) -> Result<PreparedCommand> {
     let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
     let mut words = Words::default();
     words.add(FENCE);
@@ -54,13 +59,13 @@ pub(super) fn command(bubblewrap: &Path, job: &Job, home: &Path) -> Result<Prepa
     for (name, value) in &job.env {
         words.add(["--setenv", name.as_str(), value.as_str()]);
     }
-    system(&mut words);
+    system(&mut words, scratch_bytes);
     words.bind("--bind", home, home);
     for mount in &job.mounts {
         match mount.access {
-            Access::Hidden => words.add([OsStr::new("--tmpfs"), mount.to.as_os_str()]),
+            Access::Hidden => words.tmpfs(&mount.to, COVER_BYTES),
             Access::Empty => {
-                words.add([OsStr::new("--tmpfs"), mount.to.as_os_str()]);
+                words.tmpfs(&mount.to, COVER_BYTES);
                 words.add([OsStr::new("--remount-ro"), mount.to.as_os_str()]);
             }
             Access::Read => words.bind("--ro-bind", &mount.from, &mount.to),
@@ -91,7 +96,7 @@ pub(super) fn command(bubblewrap: &Path, job: &Job, home: &Path) -> Result<Prepa
 }
 
 /// The read-only system and the private directories every command has.
-fn system(words: &mut Words) {
+fn system(words: &mut Words, scratch_bytes: u64) {
     words.add(["--ro-bind", "/usr", "/usr"]);
     for directory in ["/bin", "/sbin", "/lib", "/lib32", "/lib64"] {
         match std::fs::read_link(directory) {
@@ -107,12 +112,10 @@ fn system(words: &mut Words) {
         words.add(["--ro-bind-try", file, file]);
     }
     words.add(["--proc", "/proc", "--dev", "/dev"]);
-    words.add([
-        "--size",
-        &TEMPORARY_BYTES_MAX.to_string(),
-        "--tmpfs",
-        "/tmp",
-    ]);
+    words.tmpfs(Path::new("/tmp"), scratch_bytes);
+    words.tmpfs(Path::new("/dev/shm"), scratch_bytes);
+    // it lies in memory and has no size of its own
+    words.add(["--remount-ro", "/dev"]);
 }
 
 /// The argument list under construction.
@@ -123,6 +126,11 @@ impl Words {
     fn add<const N: usize>(&mut self, words: [impl AsRef<OsStr>; N]) {
         self.0
             .extend(words.iter().map(|word| word.as_ref().to_owned()));
+    }
+
+    fn tmpfs(&mut self, at: &Path, bytes: u64) {
+        self.add(["--size", &bytes.max(1).to_string(), "--tmpfs"]);
+        self.add([at]);
     }
 
     fn bind(&mut self, kind: &str, from: &Path, to: &Path) {

@@ -56,6 +56,7 @@ pub(crate) struct Job {
 pub(crate) struct Finished {
     /// `None` when a signal ended it.
     pub(crate) exit: Option<i32>,
+    pub(crate) signal: Option<i32>,
     pub(crate) timed_out: bool,
     /// Both already without control sequences, and bounded.
     pub(crate) stdout: String,

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     job::{self, Job},
-    process::{PreparedCommand, limit_resources},
+    process::PreparedCommand,
     seccomp::{Sockets, filters},
 };
 use crate::{
@@ -205,7 +205,6 @@ fn become_command(text: &str) -> String {
 }
 
 fn restrict(fence: &Fence) -> std::result::Result<(), String> {
-    limit_resources().map_err(|error| format!("limits: {error}"))?;
     let status = rules(fence).map_err(|error| format!("landlock: {error}"))?;
     if status == RulesetStatus::NotEnforced {
         return Err("landlock: the kernel does not enforce it".into());

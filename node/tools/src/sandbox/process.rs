@@ -7,7 +7,7 @@ use std::{
     io::Read,
     os::{
         fd::{AsFd, AsRawFd, OwnedFd, RawFd},
-        unix::process::CommandExt,
+        unix::process::{CommandExt, ExitStatusExt},
     },
     process::{Child, Command, Stdio},
     time::Duration,
@@ -23,7 +23,9 @@ use rustix::{
 
 use super::{
     job::{Finished, Job},
+    limits::CommandLimits,
     output_buffer::{OutputBuffer, WINDOW_BYTES},
+    watchdog::{Watchdog, threads_of_machine},
 };
 use crate::{
     cancellation::Cancellation,
@@ -34,10 +36,8 @@ use crate::{
 
 /// Open files of one process.
 const OPEN_FILES_MAX: u64 = 4096;
-/// Largest file a command may write, in bytes.
-const FILE_BYTES_MAX: u64 = 2 << 30;
-/// Address space of one process, in bytes. The BEAM reserves gigabytes that it does not use.
-const ADDRESS_BYTES_MAX: u64 = 16 << 30;
+/// Address space of one process beyond the memory limit. The BEAM reserves gigabytes that it does not use.
+const RESERVED_BYTES_MAX: u64 = 12 << 30;
 /// How long outputs may stay open after the command itself has ended.
 const LINGER: Duration = Duration::from_millis(200);
 
@@ -75,7 +75,11 @@ impl Drop for ServerProcess {
 }
 
 /// Starts a command in a process group of its own, with pipes for its outputs.
-pub(super) fn start(prepared: PreparedCommand, stdin: Stdio) -> Result<Child> {
+pub(super) fn start(
+    prepared: PreparedCommand,
+    stdin: Stdio,
+    limits: &CommandLimits,
+) -> Result<Child> {
     let PreparedCommand {
         mut command,
         inherited,
@@ -86,9 +90,10 @@ pub(super) fn start(prepared: PreparedCommand, stdin: Stdio) -> Result<Child> {
         .stderr(Stdio::piped())
         .process_group(0);
     let passed: Vec<RawFd> = inherited.iter().map(AsRawFd::as_raw_fd).collect();
+    let limits = kernel_limits(limits);
     // SAFETY: the closure makes system calls only; it allocates nothing and takes no lock.
     unsafe {
-        command.pre_exec(move || prepare_child(&passed));
+        command.pre_exec(move || prepare_child(&passed, limits));
     }
     let started = command.spawn();
     started.map_err(|error| {
@@ -104,6 +109,7 @@ pub(super) fn run(
     prepared: PreparedCommand,
     stdin: Option<&str>,
     limit: Duration,
+    mut watchdog: Watchdog,
     cancelled: &Cancellation,
     progress: &dyn Fn(&str),
 ) -> Result<Finished> {
@@ -114,8 +120,19 @@ pub(super) fn run(
         .transpose();
     let stdin = stdin.map_err(|error| Error::io(format!("starting {program}"), error))?;
     let stopwatch = Stopwatch::start();
-    let mut child = start(prepared, stdin.map_or_else(Stdio::null, Stdio::from))?;
-    let collected = collect(&mut child, stopwatch, limit, cancelled, progress);
+    let mut child = start(
+        prepared,
+        stdin.map_or_else(Stdio::null, Stdio::from),
+        &watchdog.limits,
+    )?;
+    let collected = collect(
+        &mut child,
+        stopwatch,
+        limit,
+        &mut watchdog,
+        cancelled,
+        progress,
+    );
     let group = Pid::from_child(&child);
     // whatever stayed behind in the group goes too, also after a failure to collect
     kill_process_group(group, Signal::KILL).ok();
@@ -125,7 +142,8 @@ pub(super) fn run(
     cancelled.check()?;
     let (stdout, stderr, timed_out) =
         collected.map_err(|error| Error::io(format!("reading from {program}"), error))?;
-    Ok(Finished {
+    let mut finished = Finished {
+        signal: status.signal(),
         exit: status.code(),
         timed_out,
         exact_stdout: stdout.exact(),
@@ -134,7 +152,12 @@ pub(super) fn run(
         duration_ms: stopwatch.elapsed_ms(),
         accesses: Vec::new(),
         broke_rules: false,
-    })
+    };
+    if let Some(limit) = watchdog.passed {
+        finished.exit = None;
+        finished.remark(&format!("stopped at {limit}"));
+    }
+    Ok(finished)
 }
 
 /// A file in memory, read from its beginning.
@@ -147,14 +170,26 @@ pub(super) fn memory_file(name: &str, bytes: &[u8]) -> std::io::Result<OwnedFd> 
     Ok(file.into())
 }
 
-/// The limits every command gets; also applied by the Landlock launcher to itself.
-pub(super) fn limit_resources() -> std::io::Result<()> {
-    let limits = [
+/// What the kernel keeps by itself, also between two looks of the watchdog.
+fn kernel_limits(limits: &CommandLimits) -> [(Resource, u64); 5] {
+    // it counts all threads of the user, so those that are there already come on top, and room for their like
+    let others = threads_of_machine().unwrap_or(u64::MAX);
+    [
+        (
+            Resource::Nproc,
+            others.saturating_add(limits.threads.saturating_mul(2)),
+        ),
         (Resource::Nofile, OPEN_FILES_MAX),
-        (Resource::Fsize, FILE_BYTES_MAX),
-        (Resource::As, ADDRESS_BYTES_MAX),
+        (Resource::Fsize, limits.file_bytes),
+        (
+            Resource::As,
+            limits.memory_bytes.saturating_add(RESERVED_BYTES_MAX),
+        ),
         (Resource::Core, 0),
-    ];
+    ]
+}
+
+fn limit_resources(limits: [(Resource, u64); 5]) -> std::io::Result<()> {
     for (resource, most) in limits {
         let ceiling = rustix::process::getrlimit(resource)
             .maximum
@@ -170,13 +205,13 @@ pub(super) fn limit_resources() -> std::io::Result<()> {
     Ok(())
 }
 
-fn prepare_child(passed: &[RawFd]) -> std::io::Result<()> {
+fn prepare_child(passed: &[RawFd], limits: [(Resource, u64); 5]) -> std::io::Result<()> {
     for descriptor in passed {
         // SAFETY: the parent keeps these open until after the exec; they are borrowed for one call.
         let borrowed = unsafe { std::os::fd::BorrowedFd::borrow_raw(*descriptor) };
         rustix::io::fcntl_setfd(borrowed, rustix::io::FdFlags::empty())?;
     }
-    limit_resources()
+    limit_resources(limits)
 }
 
 /// Reads both outputs until the command ends, or kills its group at the limit. Returns early when it is cancelled.
@@ -184,6 +219,7 @@ fn collect(
     child: &mut Child,
     stopwatch: Stopwatch,
     limit: Duration,
+    watchdog: &mut Watchdog,
     cancelled: &Cancellation,
     progress: &dyn Fn(&str),
 ) -> std::io::Result<(OutputBuffer, OutputBuffer, bool)> {
@@ -205,6 +241,9 @@ fn collect(
             kill_process_group(group, Signal::KILL).ok();
             continue;
         }
+        if watchdog.objects(child.id()) {
+            kill_process_group(group, Signal::KILL).ok();
+        }
         let open: Vec<usize> = (0..streams.len())
             .filter(|index| streams[*index].open.is_some())
             .collect();
@@ -216,7 +255,7 @@ fn collect(
             &open,
             (!exited).then_some(&ended),
             cancelled,
-            deadline - elapsed,
+            (deadline - elapsed).min(watchdog.patience()),
         )?;
         if ready.cancelled {
             break;
@@ -349,6 +388,7 @@ mod tests {
             prepared,
             stdin,
             Duration::from_millis(limit_ms),
+            Watchdog::new(CommandLimits::default(), Vec::new()),
             cancelled,
             &|_| {},
         )
