@@ -1,6 +1,7 @@
 //! Tools that touch a working tree: files, edits, commands, and the sandbox they run in.
 //!
-//! Linked by the node and by the terminal program. Knows no session, no model and no network.
+//! Linked by the node and by the terminal program. Knows no session and no model, and of the network only what it
+//! relays for commands.
 
 mod access_log;
 mod allowed_roots;
@@ -12,6 +13,7 @@ mod confined_directory;
 mod content_store;
 mod digest;
 pub mod edit;
+mod egress;
 mod error;
 mod executor;
 mod fake_environment;

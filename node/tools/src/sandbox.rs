@@ -5,6 +5,7 @@
 //! The tier is what probes found at first use, not what is installed.
 
 mod bubblewrap;
+mod forwarder;
 mod job;
 mod landlock;
 mod limits;
@@ -26,6 +27,7 @@ use crate::{
     policy::Policy,
     toolchain::Toolchain,
 };
+pub(crate) use forwarder::receive_listener;
 pub(crate) use job::{Access, Finished, Job, Mount};
 pub use landlock::reexec_main_if_child;
 pub use limits::CommandLimits;
@@ -165,9 +167,18 @@ impl Sandbox {
             self.limits,
             written.chain([self.scratch.as_path()]).collect(),
         );
+        let (command, stdin) = match &job.broker {
+            None => (self.command(job)?, Stdio::null()),
+            Some(socket) => {
+                let socket = socket
+                    .try_clone()
+                    .map_err(|error| Error::io("starting the proxy", error))?;
+                (self.command(&forwarder::before(job)?)?, socket.into())
+            }
+        };
         let mut finished = process::run(
-            self.command(job)?,
-            job.stdin.as_deref(),
+            command,
+            stdin,
             job.time_limit,
             watchdog,
             &self.cancelled,

@@ -3,6 +3,7 @@
 mod changed_files;
 mod fake_environment_run;
 mod mix;
+mod online;
 mod project_copy;
 mod sandbox_job_builder;
 mod tests_run;
@@ -77,7 +78,7 @@ impl Executor {
                 .is_some_and(|task| REPEATABLE_TASKS.contains(&task.as_str()));
         self.ledger.intend(key, &Intent::Command { repeatable })?;
         let before = Sources::take(self.workspace.project());
-        let finished = self.run_checked(&wanted, &program);
+        let finished = self.run_checked(&wanted, &program, &mut trail);
         Ok(match finished {
             Ok(finished) => {
                 let text = finished.combined();
@@ -102,7 +103,12 @@ impl Executor {
         })
     }
 
-    fn run_checked(&self, wanted: &RunCommand, program: &Path) -> Result<Finished> {
+    fn run_checked(
+        &self,
+        wanted: &RunCommand,
+        program: &Path,
+        trail: &mut AccessLog,
+    ) -> Result<Finished> {
         let environment = mix_environment(wanted);
         let _build = Lock::wait_unless(&self.build_lock(&environment), &self.cancellation)?;
         let start = Start {
@@ -117,7 +123,10 @@ impl Executor {
         };
         let mut job = self.project_job(&start)?;
         job.env.extend(wanted.env.clone());
-        self.run_job(&wanted.argv.join(" "), &job)
+        match self.rules.restrictions.hosts.is_empty() {
+            true => self.run_job(&wanted.argv.join(" "), &job),
+            false => self.run_online(&wanted.argv, job, trail),
+        }
     }
 
     /// Starts a program in the project's sandbox that is spoken to over its standard streams.

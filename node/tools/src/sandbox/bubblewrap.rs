@@ -15,13 +15,17 @@ use super::{
 use crate::error::{Error, Result};
 
 /// Files of `/etc` that name resolution, users, time zones and certificates need.
-const ETC: [&str; 9] = [
+const ETC: [&str; 13] = [
     "/etc/hosts",
     "/etc/nsswitch.conf",
     "/etc/passwd",
     "/etc/group",
     "/etc/localtime",
     "/etc/ssl/certs",
+    "/etc/ssl/cert.pem",
+    "/etc/pki/tls/certs",
+    "/etc/pki/ca-trust/extracted",
+    "/etc/ca-certificates/extracted",
     "/etc/alternatives",
     "/etc/ld.so.cache",
     "/etc/erlang",

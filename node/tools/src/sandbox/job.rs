@@ -1,6 +1,6 @@
 //! A command to run, and what came of it.
 
-use std::{path::PathBuf, time::Duration};
+use std::{os::fd::OwnedFd, path::PathBuf, sync::Arc, time::Duration};
 
 use crate::{FileAccess, output_sanitizing::without_controls};
 
@@ -45,7 +45,8 @@ pub(crate) struct Job {
     pub(crate) arguments: Vec<String>,
     pub(crate) directory: PathBuf,
     pub(crate) env: Vec<(String, String)>,
-    pub(crate) stdin: Option<String>,
+    /// The unix socket to the egress broker; without it there is no network.
+    pub(crate) broker: Option<Arc<OwnedFd>>,
     /// In order: a later mount covers an earlier one.
     pub(crate) mounts: Vec<Mount>,
     pub(crate) time_limit: Duration,

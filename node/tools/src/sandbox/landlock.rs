@@ -19,6 +19,7 @@ use landlock::{
 use serde::{Deserialize, Serialize};
 
 use super::{
+    forwarder,
     job::{self, Job},
     process::PreparedCommand,
     seccomp::{Sockets, filters},
@@ -72,13 +73,16 @@ struct Fence {
 /// Returns at once otherwise. Does not return in a child: it becomes the command or exits with 125.
 pub fn reexec_main_if_child() {
     let mut arguments = std::env::args_os().skip(1);
-    if arguments.next().is_none_or(|first| first != CHILD_ARGUMENT) {
-        READY.store(true, Ordering::Relaxed);
-        return;
-    }
-    let problem = match arguments.next().and_then(|text| text.into_string().ok()) {
-        Some(text) => become_command(&text),
-        None => "the description of the command is missing".to_owned(),
+    let problem = match arguments.next().unwrap_or_default().to_str() {
+        Some(CHILD_ARGUMENT) => match arguments.next().and_then(|text| text.into_string().ok()) {
+            Some(text) => become_command(&text),
+            None => "the description of the command is missing".to_owned(),
+        },
+        Some(forwarder::ARGUMENT) => {
+            let Err(error) = forwarder::become_command(arguments);
+            error.to_string()
+        }
+        _ => return READY.store(true, Ordering::Relaxed),
     };
     tracing::error!(problem, "sandbox child failed");
     let message = format!("sandbox: {problem}\n");
@@ -86,14 +90,20 @@ pub fn reexec_main_if_child() {
     std::process::exit(FENCE_FAILED);
 }
 
-/// Builds the command that runs a job.
-pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<PreparedCommand> {
-    let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
+/// Fails in a program whose `main` did not call [`reexec_main_if_child`].
+pub(super) fn require_reexec() -> Result<()> {
     if !READY.load(Ordering::Relaxed) {
         return Err(Error::NoSandbox {
             reason: "this program cannot start itself as a sandbox child".into(),
         });
     }
+    Ok(())
+}
+
+/// Builds the command that runs a job.
+pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<PreparedCommand> {
+    let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
+    require_reexec()?;
     let mut fence = Fence {
         readable: READABLE.iter().map(PathBuf::from).collect(),
         listable: Vec::new(),

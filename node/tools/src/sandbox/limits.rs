@@ -19,6 +19,11 @@ pub struct CommandLimits {
     pub file_bytes: u64,
     /// Size of all files that it made or changed.
     pub growth_bytes: u64,
+    /// Attempts to connect through the proxy, allowed or not.
+    pub connections: u64,
+    /// Through the proxy, over all connections; small, since fetching sends little.
+    pub sent_bytes: u64,
+    pub received_bytes: u64,
 }
 
 impl Default for CommandLimits {
@@ -30,6 +35,9 @@ impl Default for CommandLimits {
             scratch_bytes: 1 << 30,
             file_bytes: 2 << 30,
             growth_bytes: 4 << 30,
+            connections: 1024,
+            sent_bytes: 8 << 20,
+            received_bytes: 2 << 30,
         }
     }
 }

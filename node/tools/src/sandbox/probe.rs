@@ -57,7 +57,7 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
             ("CANARY".into(), canary.display().to_string()),
             ("OUTER".into(), std::process::id().to_string()),
         ],
-        stdin: None,
+        broker: None,
         mounts,
         time_limit: PROBE_LIMIT,
     };

@@ -107,7 +107,7 @@ pub(super) fn start(
 /// Runs to the end, to the limit, or until that is cancelled. Afterwards nothing of the command's process group lives.
 pub(super) fn run(
     prepared: PreparedCommand,
-    stdin: Option<&str>,
+    stdin: Stdio,
     limit: Duration,
     mut watchdog: Watchdog,
     cancelled: &Cancellation,
@@ -115,16 +115,8 @@ pub(super) fn run(
 ) -> Result<Finished> {
     cancelled.check()?;
     let program = prepared.command.get_program().display().to_string();
-    let stdin = stdin
-        .map(|text| memory_file("stdin", text.as_bytes()))
-        .transpose();
-    let stdin = stdin.map_err(|error| Error::io(format!("starting {program}"), error))?;
     let stopwatch = Stopwatch::start();
-    let mut child = start(
-        prepared,
-        stdin.map_or_else(Stdio::null, Stdio::from),
-        &watchdog.limits,
-    )?;
+    let mut child = start(prepared, stdin, &watchdog.limits)?;
     let collected = collect(
         &mut child,
         stopwatch,
@@ -386,7 +378,9 @@ mod tests {
         };
         run(
             prepared,
-            stdin,
+            memory_file("stdin", stdin.unwrap_or_default().as_bytes())
+                .unwrap()
+                .into(),
             Duration::from_millis(limit_ms),
             Watchdog::new(CommandLimits::default(), Vec::new()),
             cancelled,

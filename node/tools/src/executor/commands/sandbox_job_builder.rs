@@ -108,7 +108,7 @@ impl Executor {
                 .into_iter()
                 .map(|(name, value)| (name.to_owned(), value))
                 .collect(),
-            stdin: None,
+            broker: None,
             mounts,
             time_limit: start.limit,
         })
