@@ -9,6 +9,7 @@ use crate::{ToolStatus, content_hash, policy::OutsideDirectory};
 
 mod guess_path;
 mod once_only;
+mod traversal;
 
 struct Kit {
     project: tempfile::TempDir,
