@@ -43,7 +43,7 @@ impl Workspace {
             project: Root::open(project, true)?.without(hidden),
             outside: outside
                 .iter()
-                .map(|allowed| Root::open(&allowed.path, allowed.writable))
+                .map(|allowed| Ok(Root::open(&allowed.path, allowed.writable)?.without(hidden)))
                 .collect::<Result<_>>()?,
         })
     }
@@ -63,6 +63,25 @@ impl Workspace {
     /// Where the allowed outside directories really are.
     pub(crate) fn outside(&self) -> impl Iterator<Item = &Path> {
         self.outside.iter().map(Root::location)
+    }
+
+    /// The hidden directories that lie in outside ones.
+    pub(crate) fn hidden_outside(&self) -> impl Iterator<Item = PathBuf> {
+        self.outside
+            .iter()
+            .flat_map(Root::hidden)
+            .filter(|directory| directory.is_dir())
+    }
+
+    /// Says whether a path leads, through any links, to a directory that commands may see whole.
+    pub(crate) fn may_lend(&self, path: &Path) -> bool {
+        let roots = || self.outside.iter().chain([&self.project]);
+        path.canonicalize().is_ok_and(|real| {
+            let overlaps = |hidden: PathBuf| hidden.starts_with(&real) || real.starts_with(&hidden);
+            real.is_dir()
+                && roots().any(|root| real.starts_with(root.location()))
+                && !roots().flat_map(Root::hidden).any(overlaps)
+        })
     }
 
     /// Resolves a path text: relative to the project, or absolute beneath an allowed directory.

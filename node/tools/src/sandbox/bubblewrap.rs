@@ -116,6 +116,8 @@ fn system(words: &mut Words, scratch_bytes: u64) {
         words.add(["--ro-bind-try", file, file]);
     }
     words.add(["--proc", "/proc", "--dev", "/dev"]);
+    // root needs no capability to change the kernel's settings in /proc/sys
+    words.add(["--remount-ro", "/proc"]);
     words.tmpfs(Path::new("/tmp"), scratch_bytes);
     words.tmpfs(Path::new("/dev/shm"), scratch_bytes);
     // it lies in memory and has no size of its own

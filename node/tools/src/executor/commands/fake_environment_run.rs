@@ -51,7 +51,11 @@ impl Executor {
         for entry in fs::read_dir(&compiled).into_iter().flatten() {
             let name = entry.map_err(preparing)?.file_name();
             let taken = build.join("lib").join(&name);
-            if fetched.join(&name).is_dir() && !taken.exists() {
+            // commands write in both builds, and a link of theirs could lead anywhere
+            let is_linked = [&compiled, &compiled.join(&name), &build.join("lib"), &taken]
+                .iter()
+                .any(|path| path.is_symlink());
+            if !is_linked && fetched.join(&name).is_dir() && !taken.exists() {
                 copy_directory(&compiled.join(&name), &taken, &mut 0).map_err(preparing)?;
             }
         }

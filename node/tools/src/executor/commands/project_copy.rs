@@ -141,12 +141,11 @@ impl Executor {
         mounts.push(Mount::same(copy.side(), Access::Write));
         if copy.is_elsewhere && self.sandbox().can_move_mounts() {
             // what the project names by `path: "../…"` lies beside the copy, too
-            let outside = self.workspace.outside();
-            mounts.extend(outside.filter_map(|from| {
+            let outside = self.outside_mounts().into_iter();
+            mounts.extend(outside.filter_map(|mount| {
                 Some(Mount {
-                    from: from.to_owned(),
-                    to: as_seen_from(&shown_at, root, from)?,
-                    access: Access::Read,
+                    to: as_seen_from(&shown_at, root, &mount.from)?,
+                    ..mount
                 })
             }));
         }
@@ -162,7 +161,7 @@ impl Executor {
         [project, &owner, &WorkspacePath::root()]
             .map(|place| place.child("deps"))
             .into_iter()
-            .find(|place| root.join(place.as_str()).is_dir())
+            .find(|place| self.workspace.may_lend(&root.join(place.as_str())))
     }
 
     /// Copies the project, keeping times so that Mix need not compile it again.

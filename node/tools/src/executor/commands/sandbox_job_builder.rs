@@ -38,8 +38,6 @@ impl Executor {
     pub(super) fn project_job(&self, start: &Start<'_>) -> Result<Job> {
         let root = self.workspace.project();
         let mut mounts = vec![Mount::same(root.location(), Access::WriteUnprotected)];
-        let hidden = root.hidden().filter(|directory| directory.is_dir());
-        mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         if self.sandbox().can_move_mounts() {
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
@@ -49,6 +47,9 @@ impl Executor {
                     .map(|path| Mount::same(root.location().join(path.as_str()), Access::Read)),
             );
         }
+        // last, since a protected entry may be or hold one of them
+        let hidden = root.hidden().filter(|directory| directory.is_dir());
+        mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         let directory = root.location().join(start.project.as_str());
         self.job(directory, start, mounts)
     }
@@ -72,9 +73,7 @@ impl Executor {
             .directories_apart_from(&kept)
             .map(|directory| Mount::same(directory, Access::Read))
             .collect();
-        // For dependencies by `path:`; commands write there no more than in the toolchain.
-        let outside = self.workspace.outside();
-        mounts.extend(outside.map(|directory| Mount::same(directory, Access::Read)));
+        mounts.extend(self.outside_mounts());
         mounts.extend(project);
         mounts.push(Mount::same(&build, Access::Write));
         let home = self.sandbox().home();
@@ -112,6 +111,19 @@ impl Executor {
             mounts,
             time_limit: start.limit,
         })
+    }
+
+    /// For dependencies by `path:`; commands write there no more than in the toolchain.
+    pub(super) fn outside_mounts(&self) -> Vec<Mount> {
+        let outside = self.workspace.outside();
+        let mut mounts: Vec<Mount> = outside
+            .map(|directory| Mount::same(directory, Access::Read))
+            .collect();
+        if self.sandbox().can_move_mounts() {
+            let hidden = self.workspace.hidden_outside();
+            mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
+        }
+        mounts
     }
 
     /// Build output of our own, so that a developer's `_build` is neither locked nor spoilt. Projects that stand

@@ -7,6 +7,7 @@ use crate::{
     ToolCall, ToolStatus, Verdict,
     access_log::AccessLog,
     arguments::{self, RunTests},
+    confined_directory::Root,
     error::{Error, Result},
     fake_environment::{self, FakeMachine, Variables},
     lock::Lock,
@@ -19,6 +20,8 @@ use crate::{
 const RUN_DEFAULT: Duration = Duration::from_secs(180);
 /// Runs in one call.
 const SEEDS_MAX: usize = 10;
+/// Where a run leaves its results, beside the copy.
+const RESULTS_FILE: &str = "results.ndjson";
 /// Bytes of results read from one run.
 const RESULTS_BYTES_MAX: u64 = 8 << 20;
 /// Bytes of the reason why no run was made elsewhere.
@@ -148,7 +151,7 @@ impl Executor {
         words: &[String],
         variables: Variables,
     ) -> Result<RawRun> {
-        let results = copy.side().join("results.ndjson");
+        let results = copy.side().join(RESULTS_FILE);
         let formatter = copy.side().join("result_lines.exs");
         std::fs::write(&formatter, FORMATTER)
             .and_then(|()| std::fs::write(&results, ""))
@@ -180,8 +183,12 @@ impl Executor {
         job.env.extend(variables);
         let finished = self.run_job("mix test", &job)?;
         let mut lines = String::new();
-        std::fs::File::open(&results)
-            .and_then(|file| file.take(RESULTS_BYTES_MAX).read_to_string(&mut lines))
+        // the tests could put a link or a FIFO there
+        let file =
+            Root::open(&copy.side(), false)?.open_file(&WorkspacePath::parse(RESULTS_FILE)?)?;
+        std::fs::File::from(file)
+            .take(RESULTS_BYTES_MAX)
+            .read_to_string(&mut lines)
             .map_err(|error| Error::io("reading the test results", error))?;
         Ok(RawRun {
             seed: trial.seed,
