@@ -1,0 +1,187 @@
+//! An audit record, and the leaf that stands for it in the tree.
+//!
+//! The leaf holds a digest of the salted record, so the record can be destroyed and the tree stays whole. It also holds
+//! just enough to tell whether a missing record was destroyed by right.
+
+use crate::Error;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use sha2::{Digest as _, Sha256};
+use std::fmt;
+use std::str::FromStr;
+
+/// The outcome of what was done as asked.
+pub const OK: &str = "ok";
+/// The action that destroyed a session's key; its leaf names the session.
+pub const ERASED: &str = "session.erased";
+/// The action that dropped old records; its leaf names the time before which they were made.
+pub const EXPIRED: &str = "audit.expired";
+
+const DETAIL_BYTES_MAX: usize = 128 << 10;
+
+/// Who did what. Empty fields are left out.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditRecord {
+    pub at_unix_ms: i64,
+    pub action: String,
+    /// [`OK`], `intended`, `denied` or the code of an error.
+    pub outcome: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub user: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub token_id: String,
+    /// Where the connection came from.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub address: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub node: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub session: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub resource: String,
+    #[serde(skip_serializing_if = "Map::is_empty")]
+    pub details: Map<String, Value>,
+}
+
+impl AuditRecord {
+    /// A record of something that succeeded.
+    pub fn new(action: &str, at_unix_ms: i64) -> Self {
+        Self {
+            at_unix_ms,
+            action: action.to_owned(),
+            outcome: OK.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    /// Adds the fields of a JSON object to the details.
+    pub fn add(&mut self, details: Value) {
+        if let Value::Object(details) = details {
+            for (name, value) in details {
+                // callers put in what they were sent, and a record must fit into a Raft entry
+                let fits = weight(&value) <= DETAIL_BYTES_MAX;
+                self.details
+                    .insert(name, if fits { value } else { "(too large)".into() });
+            }
+        }
+    }
+
+    /// Gives the leaf and the body, one line of JSON. The salt keeps a destroyed body from being guessed.
+    pub fn encode(&self, subject: &str, salt: [u8; 16]) -> (String, Vec<u8>) {
+        #[derive(Serialize)]
+        struct Salted<'a> {
+            #[serde(flatten)]
+            record: &'a AuditRecord,
+            salt: String,
+        }
+        let salted = Salted {
+            record: self,
+            salt: BASE64_STANDARD.encode(salt),
+        };
+        // texts and numbers always encode
+        let body = serde_json::to_vec(&salted).unwrap_or_default();
+        (
+            format!(
+                "{} {} {subject} {}",
+                self.at_unix_ms,
+                self.action,
+                digest(&body)
+            ),
+            body,
+        )
+    }
+
+    /// Reads a body.
+    pub fn decode(body: &[u8]) -> Result<Self, Error> {
+        serde_json::from_slice(body)
+            .map_err(|error| Error(format!("a record cannot be read: {error}")))
+    }
+}
+
+/// `TIME ACTION SUBJECT DIGEST`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Leaf<'a> {
+    pub at_unix_ms: i64,
+    pub action: &'a str,
+    /// The session with which the body is erased, or `-`; see also [`ERASED`] and [`EXPIRED`].
+    pub subject: &'a str,
+    pub digest: &'a str,
+}
+
+impl<'a> Leaf<'a> {
+    /// Reads what [`AuditRecord::encode`] wrote.
+    pub fn parse(text: &'a str) -> Option<Self> {
+        let mut words = text.splitn(4, ' ');
+        Some(Self {
+            at_unix_ms: words.next()?.parse().ok()?,
+            action: words.next()?,
+            subject: words.next()?,
+            digest: words.next()?,
+        })
+    }
+
+    /// True for the records that account for missing ones; they are never destroyed.
+    pub fn is_tombstone(&self) -> bool {
+        [ERASED, EXPIRED].contains(&self.action)
+    }
+}
+
+/// At least the length of its JSON.
+fn weight(value: &Value) -> usize {
+    match value {
+        Value::String(text) => {
+            3 + text
+                .bytes()
+                .map(|byte| match byte {
+                    b'"' | b'\\' | b'\n' => 2,
+                    ..0x20 => 6,
+                    _ => 1,
+                })
+                .sum::<usize>()
+        }
+        Value::Array(items) => 3 + items.iter().map(weight).sum::<usize>(),
+        Value::Object(fields) => {
+            3 + fields
+                .iter()
+                .map(|(name, value)| name.len() + 3 + weight(value))
+                .sum::<usize>()
+        }
+        _ => 25,
+    }
+}
+
+/// SHA-256 in base64.
+pub fn digest(bytes: &[u8]) -> String {
+    BASE64_STANDARD.encode(Sha256::digest(bytes))
+}
+
+/// `LOG/INDEX`. Log 0 is that of the metadata group, log N + 1 that of shard N.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RecordId {
+    pub log: u32,
+    pub index: u64,
+}
+
+impl fmt::Display for RecordId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.log, self.index)
+    }
+}
+
+impl FromStr for RecordId {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let read = |(log, index): (&str, &str)| {
+            Some(Self {
+                log: log.parse().ok()?,
+                index: index.parse().ok()?,
+            })
+        };
+        text.split_once('/')
+            .and_then(read)
+            .ok_or_else(|| Error::new("a record is named LOG/INDEX, such as 3/120"))
+    }
+}

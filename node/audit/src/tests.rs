@@ -1,0 +1,226 @@
+//! Sound logs verify, and no tampering does. `AIEX_TAMPERINGS` and `AIEX_SEED` say how many are tried, and which.
+
+use crate::*;
+use rand::rngs::StdRng;
+use rand::seq::IteratorRandom as _;
+use rand::{Rng as _, SeedableRng as _};
+use std::collections::BTreeMap;
+
+type Records = Vec<(String, Option<Vec<u8>>)>;
+type Files = BTreeMap<String, Vec<u8>>;
+
+struct Keeper([Signer; 2], TrustedKeys);
+
+impl Keeper {
+    fn new() -> Self {
+        let signers = [
+            Signer::of_log(&[1; 32]).unwrap(),
+            Signer::of_node("n1", &[2; 32]).unwrap(),
+        ];
+        let keys = TrustedKeys::parse(&signers.each_ref().map(Signer::verifier_key).join("\n"));
+        Self(signers, keys.unwrap())
+    }
+
+    fn export(&self, log: u32, logs: u32, records: &Records) -> (TreeHead, Files) {
+        let (mut tree, mut writer, mut files) =
+            (Frontier::default(), TileWriter::default(), Vec::new());
+        records
+            .iter()
+            .for_each(|(leaf, _)| tree.push(leaf_hash(leaf)));
+        for tile in records.chunks(TILE_WIDTH as usize) {
+            files.extend(writer.tile(tile.iter().map(|(leaf, body)| (&**leaf, body.as_deref()))));
+        }
+        files.extend(writer.finish());
+        let head = TreeHead {
+            name: self.0[0].name().to_owned(),
+            log,
+            logs,
+            size: tree.size(),
+            root: tree.root(),
+        };
+        let signatures = self
+            .0
+            .each_ref()
+            .map(|signer| signer.sign(&head.to_string(), 7))
+            .concat();
+        files.push((
+            "checkpoint".to_owned(),
+            format!("{head}\n{signatures}").into_bytes(),
+        ));
+        (
+            head,
+            files
+                .into_iter()
+                .map(|(path, bytes)| (format!("{log}/{path}"), bytes))
+                .collect(),
+        )
+    }
+
+    fn with<T>(
+        &self,
+        files: &Files,
+        earlier: &[TreeHead],
+        work: impl FnOnce(&Verifier<'_>) -> T,
+    ) -> T {
+        let read = |path: &str| files.get(path).cloned().ok_or_else(|| "missing".to_owned());
+        work(&Verifier {
+            keys: &self.1,
+            cosigners: 1,
+            earlier,
+            read: &read,
+        })
+    }
+
+    fn verify(&self, files: &Files, earlier: &[TreeHead]) -> Result<Verified, Error> {
+        self.with(files, earlier, |verifier| verifier.verify(|_| {}))
+    }
+}
+
+fn record(action: &str, at: i64, subject: &str) -> (String, Option<Vec<u8>>) {
+    let (leaf, body) = AuditRecord::new(action, at).encode(subject, [0; 16]);
+    (leaf, Some(body))
+}
+
+fn records(count: i64) -> Records {
+    (0..count)
+        .map(|at| record("session.read", at, "-"))
+        .collect()
+}
+
+fn setting(name: &str) -> Option<u64> {
+    std::env::var_os(name)?.to_str()?.parse().ok()
+}
+
+fn damage_a_file(files: &mut Files, random: &mut StdRng) {
+    let bytes = files.values_mut().choose(random).unwrap();
+    let at = random.random_range(0..bytes.len());
+    match random.random_range(0..4) {
+        0 => bytes[at] ^= 1 << random.random_range(0..8),
+        1 => bytes.truncate(at),
+        2 => bytes.insert(at, random.random()),
+        _ => _ = bytes.remove(at),
+    }
+}
+
+fn rewritten(mut records: Records, random: &mut StdRng) -> Records {
+    let (count, at) = (records.len(), random.random_range(0..records.len()));
+    match random.random_range(0..6) {
+        0 => records.truncate(at),
+        1 => _ = records.remove(at),
+        2 => records.swap(at, (at + random.random_range(1..count)) % count),
+        3 => records.insert(at, record("token.create", 1, "-")),
+        4 => records[at] = record("token.create", 1, "-"),
+        _ => records[at].1 = None,
+    }
+    records
+}
+
+#[test]
+fn every_tampering_is_found() {
+    let (seed, count) = (
+        setting("AIEX_SEED").unwrap_or_else(rand::random),
+        setting("AIEX_TAMPERINGS").unwrap_or(2_000),
+    );
+    println!("seed {seed}, {count} tamperings");
+    let (mut random, keeper) = (StdRng::seed_from_u64(seed), Keeper::new());
+    let logs: Vec<_> = (2..40)
+        .chain([256, 300])
+        .map(records)
+        .map(|records| (keeper.export(0, 1, &records), records))
+        .collect();
+    for ((head, files), _) in &logs {
+        assert_eq!(
+            keeper
+                .verify(files, std::slice::from_ref(head))
+                .unwrap()
+                .records,
+            head.size
+        );
+    }
+    for round in 0..count {
+        let ((head, sound), records) = logs.iter().choose(&mut random).unwrap();
+        let (mut files, mut kept) = (sound.clone(), Vec::new());
+        if round % 2 == 0 {
+            damage_a_file(&mut files, &mut random);
+        } else {
+            files = keeper
+                .export(0, 1, &rewritten(records.clone(), &mut random))
+                .1;
+            if round % 4 == 1 {
+                // who has all keys signs a second history
+                kept.push(head.clone());
+            } else {
+                // who has none makes every tile fit
+                files.insert("0/checkpoint".to_owned(), sound["0/checkpoint"].clone());
+            }
+        }
+        assert!(
+            keeper.verify(&files, &kept).is_err(),
+            "round {round} of seed {seed}"
+        );
+    }
+}
+
+#[test]
+fn only_a_later_tombstone_accounts_for_a_missing_record() {
+    let keeper = Keeper::new();
+    let whole = vec![
+        record("a", 1, "-"),
+        record("b", 5, "s1"),
+        record("c", 5, "s2"),
+        record("d", 5, "-"),
+        record(ERASED, 2, "s1"),
+        record(EXPIRED, 7, "5"),
+        record("e", 1, "s1"),
+    ];
+    let may_miss = |at: usize| {
+        let mut records = whole.clone();
+        records[at].1 = None;
+        keeper.verify(&keeper.export(0, 1, &records).1, &[]).is_ok()
+    };
+    assert_eq!(
+        (0..7).filter(|at| may_miss(*at)).collect::<Vec<_>>(),
+        [0, 1]
+    );
+}
+
+#[test]
+fn no_log_can_be_left_out_or_stand_for_another() {
+    let keeper = Keeper::new();
+    let mut files = keeper.export(0, 2, &records(0)).1;
+    assert_eq!(
+        keeper.verify(&files, &[]).unwrap_err().0,
+        "1/checkpoint: missing"
+    );
+    files.insert("1/checkpoint".to_owned(), files["0/checkpoint"].clone());
+    assert_eq!(
+        keeper.verify(&files, &[]).unwrap_err().0,
+        "1/checkpoint: it belongs to another log"
+    );
+}
+
+#[test]
+fn a_proof_holds_for_its_own_place_only() {
+    let keeper = Keeper::new();
+    for size in 1..=9 {
+        let files = keeper.export(0, 1, &records(size)).1;
+        for index in 0..size as u64 {
+            let id = RecordId { log: 0, index };
+            let proof = keeper
+                .with(&files, &[], |export| prove(export, id))
+                .unwrap()
+                .unwrap();
+            assert_eq!(
+                verify_proof(&proof, &keeper.1, 1),
+                Ok((id, AuditRecord::new("session.read", index as i64)))
+            );
+            let moved = proof.replace(&format!("index {index}"), &format!("index {}", index + 1));
+            assert!(verify_proof(&moved, &keeper.1, 1).is_err());
+        }
+    }
+}
+
+#[test]
+fn tiles_are_named_as_the_specification_says() {
+    assert_eq!(tiles::tile_name(1_234_067, 8), "x001/x234/067.p/8");
+}

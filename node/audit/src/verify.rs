@@ -1,0 +1,186 @@
+//! Verifies an export: every signature, hash and record, and that each missing record was destroyed by right.
+
+use crate::error::{Error, require};
+use crate::tiles::{DESTROYED, read_leaves, tile_name};
+use crate::{
+    ERASED, EXPIRED, Frontier, Leaf, RecordId, SignedHead, TILE_WIDTH, TileWriter, TreeHead,
+    TrustedKeys, digest, leaf_hash,
+};
+use std::collections::BTreeMap;
+
+/// What an export is held against.
+pub struct Verifier<'a> {
+    pub keys: &'a TrustedKeys,
+    /// Nodes that must have cosigned each checkpoint.
+    pub cosigners: usize,
+    /// Checkpoints that were kept elsewhere; the export must continue each. Only they show a second history.
+    pub earlier: &'a [TreeHead],
+    /// Reads a file by its path within the export.
+    pub read: &'a dyn Fn(&str) -> Result<Vec<u8>, String>,
+}
+
+/// A record as it is met. It counts only when the verification has ended well.
+#[derive(Debug, Clone, Copy)]
+pub struct VerifiedRecord<'a> {
+    pub id: RecordId,
+    pub leaf: &'a str,
+    pub body: Option<&'a [u8]>,
+}
+
+/// A sound export.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Verified {
+    pub checkpoints: Vec<SignedHead>,
+    pub records: u64,
+    /// Of those, erased with their session or expired.
+    pub destroyed: u64,
+}
+
+impl Verifier<'_> {
+    /// Walks every log, with one tile in memory.
+    pub fn verify(&self, mut visit: impl FnMut(VerifiedRecord<'_>)) -> Result<Verified, Error> {
+        let (mut verified, mut log, mut logs) = (Verified::default(), 0, 1);
+        while log < logs {
+            let signed = self.checkpoint(log)?;
+            self.walk(&signed.head, &mut |record| {
+                verified.records += 1;
+                verified.destroyed += u64::from(record.body.is_none());
+                visit(record);
+            })?;
+            (log, logs) = (log + 1, signed.head.logs);
+            verified.checkpoints.push(signed);
+        }
+        Ok(verified)
+    }
+
+    /// Checks the signatures of one log.
+    pub fn checkpoint(&self, log: u32) -> Result<SignedHead, Error> {
+        let note = self.file(log, "checkpoint")?;
+        let opened = || {
+            let signed =
+                SignedHead::open(&String::from_utf8_lossy(&note), self.keys, self.cosigners)?;
+            require(signed.head.log == log, "it belongs to another log").map(|()| signed)
+        };
+        opened().map_err(|error| error.at(&format!("{log}/checkpoint")))
+    }
+
+    fn walk(
+        &self,
+        head: &TreeHead,
+        visit: &mut dyn FnMut(VerifiedRecord<'_>),
+    ) -> Result<(), Error> {
+        let log = head.log;
+        let mut earlier: Vec<_> = self
+            .earlier
+            .iter()
+            .filter(|it| it.log == log && it.size > 0)
+            .collect();
+        earlier.sort_by_key(|it| std::cmp::Reverse(it.size));
+        let (mut tree, mut hashes, mut missing) = (
+            Frontier::default(),
+            TileWriter::default(),
+            MissingBodies::default(),
+        );
+        while tree.size() < head.size {
+            let width = TILE_WIDTH.min(head.size - tree.size());
+            let name = tile_name(tree.size() / TILE_WIDTH, width);
+            let (leaves, bodies) = (
+                self.file(log, &format!("tile/entries/{name}"))?,
+                self.file(log, &format!("records/{name}"))?,
+            );
+            let leaves = read_leaves(&leaves).unwrap_or_default();
+            let mut bodies: Vec<_> = bodies.split(|byte| *byte == b'\n').collect();
+            if bodies.pop() != Some(b"") || [leaves.len(), bodies.len()] != [width as usize; 2] {
+                return Err(Error(format!(
+                    "log {log}: tile {name} does not hold {width} leaves and records"
+                )));
+            }
+            for (leaf, body) in leaves.into_iter().zip(bodies) {
+                let id = RecordId {
+                    log,
+                    index: tree.size(),
+                };
+                let record = VerifiedRecord {
+                    id,
+                    leaf,
+                    body: (body != DESTROYED).then_some(body),
+                };
+                missing
+                    .check(record)
+                    .map_err(|error| error.at(&format!("record {id}")))?;
+                let hash = leaf_hash(leaf);
+                tree.push(hash);
+                self.compare(log, hashes.push(hash))?;
+                while let Some(kept) = earlier.pop_if(|kept| kept.size == tree.size()) {
+                    if kept.root != tree.root() {
+                        return Err(Error(format!(
+                            "log {log} has two histories: its first {} records are not those of a kept checkpoint",
+                            kept.size
+                        )));
+                    }
+                }
+                visit(record);
+            }
+        }
+        if tree.root() != head.root {
+            return Err(Error(format!(
+                "log {log}: its records are not those that were signed"
+            )));
+        }
+        if let Some(longer) = earlier.first() {
+            return Err(Error(format!(
+                "log {log} has {} records, a kept checkpoint {}: it was cut, or the export is the older one",
+                head.size, longer.size
+            )));
+        }
+        self.compare(log, hashes.finish())?;
+        missing.finish()
+    }
+
+    fn compare(&self, log: u32, tiles: Vec<(String, Vec<u8>)>) -> Result<(), Error> {
+        for (path, expected) in tiles {
+            if self.file(log, &path)? != expected {
+                return Err(Error(format!(
+                    "{log}/{path}: its hashes are not those of the records"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn file(&self, log: u32, path: &str) -> Result<Vec<u8>, Error> {
+        let path = format!("{log}/{path}");
+        (self.read)(&path).map_err(|reason| Error(reason).at(&path))
+    }
+}
+
+/// By subject, the newest record whose body is missing and that no tombstone has accounted for yet.
+#[derive(Default)]
+struct MissingBodies(BTreeMap<String, (i64, RecordId)>);
+
+impl MissingBodies {
+    fn check(&mut self, record: VerifiedRecord<'_>) -> Result<(), Error> {
+        let leaf = Leaf::parse(record.leaf).ok_or_else(|| Error::new("its leaf was changed"))?;
+        let Some(body) = record.body else {
+            let this = (leaf.at_unix_ms, record.id);
+            let newest = self.0.entry(leaf.subject.to_owned()).or_insert(this);
+            *newest = this.max(*newest);
+            return require(!leaf.is_tombstone(), "it was removed");
+        };
+        match (leaf.action, leaf.subject.parse::<i64>()) {
+            (ERASED, _) => self.0.retain(|subject, _| subject != leaf.subject),
+            (EXPIRED, Ok(before)) => self.0.retain(|_, (at, _)| *at >= before),
+            _ => {}
+        }
+        require(digest(body) == leaf.digest, "it was changed")
+    }
+
+    fn finish(self) -> Result<(), Error> {
+        match self.0.values().next() {
+            Some((_, id)) => Err(Error(format!(
+                "record {id}: it was removed, and no erasure or expiry accounts for that"
+            ))),
+            None => Ok(()),
+        }
+    }
+}
