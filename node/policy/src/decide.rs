@@ -1,0 +1,195 @@
+//! What a policy says to one request.
+
+use crate::rules::{AccessKind, PolicyRule, RuleEffect, TeamPolicy};
+use crate::schedule::is_within;
+use aiex_contract::{PathRule, Restrictions, path_matches, wildcard_matches};
+use serde::{Deserialize, Serialize};
+
+/// People who must agree unless a rule names their number.
+const PEOPLE: u32 = 2;
+/// Characters of a path or command that a denial repeats.
+const SHOWN_CHARS_MAX: usize = 200;
+
+/// Who wants to do what, where and when.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccessRequest {
+    /// `user:NAME`, and the person's `role:NAME` and `team:NAME`.
+    pub who: Vec<String>,
+    /// Empty for calls through the gateway.
+    pub project: String,
+    pub at_unix_ms: i64,
+    pub accesses: Vec<(AccessKind, String)>,
+}
+
+/// Whether it may be done.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PolicyDecision {
+    Allow,
+    Approve { people: u32, explanation: String },
+    Deny { explanation: String },
+}
+
+/// A decision, with the request and with what the executor has to see to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ruling {
+    pub request: AccessRequest,
+    pub decision: PolicyDecision,
+    pub restrictions: Restrictions,
+}
+
+impl Ruling {
+    /// The decision in a few words; equal for two policies that come to the same.
+    pub fn summary(&self) -> String {
+        let decision = match &self.decision {
+            PolicyDecision::Deny { .. } => return "denied".to_owned(),
+            PolicyDecision::Allow => "allowed".to_owned(),
+            PolicyDecision::Approve { people, .. } => format!("needs approval by {people}"),
+        };
+        match &self.restrictions.hosts[..] {
+            [] => decision,
+            hosts => format!("{decision}, may reach {}", hosts.join(" ")),
+        }
+    }
+
+    /// Why it is not simply allowed.
+    pub fn explanation(&self) -> &str {
+        match &self.decision {
+            PolicyDecision::Allow => "",
+            PolicyDecision::Approve { explanation, .. } | PolicyDecision::Deny { explanation } => {
+                explanation
+            }
+        }
+    }
+}
+
+impl TeamPolicy {
+    /// Decides; the order of the rules chooses only which of several explains a denial.
+    pub fn decide(&self, request: AccessRequest) -> Ruling {
+        let (mut denial, mut approval, mut restrictions) = (None, None, Restrictions::default());
+        for rule in self.rules.iter().filter(|rule| self.binds(rule, &request)) {
+            let hit = rule.first_hit(&request);
+            match (rule.effect, &hit) {
+                (RuleEffect::Deny, Some(what)) => {
+                    _ = denial.get_or_insert(format!("{what} is denied by {}", rule.explanation()));
+                }
+                (RuleEffect::Approve, Some(_)) => {
+                    approval =
+                        approval.max(Some((rule.people.unwrap_or(PEOPLE), rule.explanation())));
+                }
+                (RuleEffect::Allow, _) if rule.opens_for(&request) => {
+                    restrictions.hosts.extend(rule.on.iter().cloned());
+                }
+                _ => {}
+            }
+            // a call may reach a file that its arguments do not name
+            match (rule.action, hit) {
+                (AccessKind::Read, None) => restrictions.unreadable.push(rule.for_executor()),
+                (AccessKind::Write, None) => restrictions.unwritable.push(rule.for_executor()),
+                _ => {}
+            }
+        }
+        restrictions.hosts.sort();
+        restrictions.hosts.dedup();
+        let decision = match (denial, approval) {
+            (Some(explanation), _) => PolicyDecision::Deny { explanation },
+            (None, Some((people, explanation))) => PolicyDecision::Approve {
+                people,
+                explanation,
+            },
+            (None, None) => PolicyDecision::Allow,
+        };
+        Ruling {
+            request,
+            decision,
+            restrictions,
+        }
+    }
+
+    fn binds(&self, rule: &PolicyRule, request: &AccessRequest) -> bool {
+        let is_among = |subjects: &[String]| {
+            request
+                .who
+                .iter()
+                .any(|subject| any_matches(subjects, subject))
+        };
+        (rule.who.is_empty() || is_among(&rule.who))
+            && !is_among(&rule.except_who)
+            && (rule.projects.is_empty()
+                || rule
+                    .projects
+                    .iter()
+                    .any(|pattern| project_matches(pattern, &request.project)))
+            && is_within(&rule.days, rule.hours, self.utc_offset, request.at_unix_ms)
+    }
+}
+
+impl PolicyRule {
+    /// The first access of the request that the rule names, in words.
+    fn first_hit(&self, request: &AccessRequest) -> Option<String> {
+        use AccessKind::{Command, Connect, Model, Project, Read, Tool, Write};
+        let fits = match self.action {
+            Read | Write => path_matches,
+            Project => project_matches,
+            _ => wildcard_matches,
+        };
+        let any = |patterns: &[String], name| patterns.iter().any(|pattern| fits(pattern, name));
+        let project = (!request.project.is_empty()).then_some((Project, &*request.project));
+        let mut accesses = request
+            .accesses
+            .iter()
+            .map(|(kind, name)| (*kind, &**name))
+            .chain(project);
+        let (kind, name) = accesses.find(|(kind, name)| {
+            // a change shows the file
+            let is_meant = *kind == self.action || (*kind, self.action) == (Write, Read);
+            is_meant && any(&self.on, name) && !any(&self.except, name)
+        })?;
+        let verb = match kind {
+            Read => "reading",
+            Write => "changing",
+            Tool => "the tool",
+            Command => "running",
+            Model => "the model",
+            Connect => "connecting to",
+            Project => "the project",
+        };
+        Some(format!("{verb} `{name:.SHOWN_CHARS_MAX$}`"))
+    }
+
+    fn opens_for(&self, request: &AccessRequest) -> bool {
+        let mut commands = request
+            .accesses
+            .iter()
+            .filter(|(kind, _)| *kind == AccessKind::Command);
+        commands.any(|(_, line)| self.commands.is_empty() || any_matches(&self.commands, line))
+    }
+
+    fn for_executor(&self) -> PathRule {
+        let explanation = match self.effect {
+            RuleEffect::Approve => format!(
+                "{} wants approvals; edit the file under its full path",
+                self.explanation()
+            ),
+            _ => format!("denied by {}", self.explanation()),
+        };
+        PathRule {
+            paths: self.on.clone(),
+            except: self.except.clone(),
+            explanation,
+        }
+    }
+}
+
+fn any_matches(patterns: &[String], text: &str) -> bool {
+    patterns
+        .iter()
+        .any(|pattern| wildcard_matches(pattern, text))
+}
+
+/// A repository's name also stands for the projects in its folders (`#`), and for its checkouts without an origin (`@`).
+fn project_matches(pattern: &str, name: &str) -> bool {
+    name.match_indices(['#', '@'])
+        .map(|(at, _)| &name[..at])
+        .chain([name])
+        .any(|name| wildcard_matches(pattern, name))
+}

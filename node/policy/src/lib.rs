@@ -1,0 +1,14 @@
+//! The team's policy: rules beneath the ceiling of the roles, and what they decide. Pure.
+//!
+//! Whatever a role allows is allowed until a rule denies it or wants approvals; a denial wins. Only the network of
+//! commands is closed until a rule opens it. A decision depends on its [`AccessRequest`] alone, which the audit log
+//! keeps, so a new policy can be tried on what happened.
+
+mod decide;
+mod rules;
+mod schedule;
+#[cfg(test)]
+mod tests;
+
+pub use decide::{AccessRequest, PolicyDecision, Ruling};
+pub use rules::{AccessKind, Error, POLICY_BYTES_MAX, TeamPolicy};

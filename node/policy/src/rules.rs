@@ -1,0 +1,218 @@
+//! A policy as people write it, and what is refused in it: a rule that cannot work must not look as if it did.
+
+use crate::schedule::{Hours, UtcOffset, Weekday};
+use serde::{Deserialize, Serialize};
+
+/// The largest policy.
+pub const POLICY_BYTES_MAX: usize = 32 << 10;
+
+/// Why a text is no policy.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Error(String);
+
+/// What a rule is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AccessKind {
+    Read,
+    /// Makes, changes or deletes a file.
+    Write,
+    Tool,
+    /// The words of a command, joined by spaces.
+    Command,
+    /// `provider/model`.
+    Model,
+    Connect,
+    Project,
+}
+
+/// A checked policy; the default has no rules.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct TeamPolicy {
+    pub(crate) utc_offset: UtcOffset,
+    #[serde(rename = "rule")]
+    pub(crate) rules: Vec<PolicyRule>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum RuleEffect {
+    Deny,
+    Approve,
+    Allow,
+}
+
+/// An empty list of conditions holds always.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PolicyRule {
+    pub(crate) name: String,
+    pub(crate) reason: Option<String>,
+    pub(crate) effect: RuleEffect,
+    pub(crate) action: AccessKind,
+    pub(crate) on: Vec<String>,
+    #[serde(default)]
+    pub(crate) except: Vec<String>,
+    #[serde(default)]
+    pub(crate) who: Vec<String>,
+    #[serde(default)]
+    pub(crate) except_who: Vec<String>,
+    #[serde(default)]
+    pub(crate) projects: Vec<String>,
+    #[serde(default)]
+    pub(crate) days: Vec<Weekday>,
+    pub(crate) hours: Option<Hours>,
+    #[serde(default)]
+    pub(crate) commands: Vec<String>,
+    pub(crate) people: Option<u32>,
+}
+
+impl TeamPolicy {
+    /// Reads TOML. `roles` are those that exist.
+    pub fn parse(source: &str, roles: &[&str]) -> Result<Self, Error> {
+        if source.len() > POLICY_BYTES_MAX {
+            return Err(Error(format!("it is larger than {POLICY_BYTES_MAX} bytes")));
+        }
+        let policy: Self = toml::from_str(source).map_err(|error| {
+            let before = error
+                .span()
+                .and_then(|span| source.get(..span.start))
+                .unwrap_or_default();
+            Error(format!(
+                "line {}: {}",
+                before.split('\n').count(),
+                error.message()
+            ))
+        })?;
+        for (at, rule) in policy.rules.iter().enumerate() {
+            let is_repeated = policy.rules[..at]
+                .iter()
+                .any(|other| other.name == rule.name);
+            if let Some(flaw) = rule
+                .flaw(roles)
+                .or_else(|| is_repeated.then(|| "two rules have this name".to_owned()))
+            {
+                return Err(Error(format!("rule {:?}: {flaw}", rule.name)));
+            }
+        }
+        Ok(policy)
+    }
+
+    /// Names of tools in its rules that fit none of `known`. Patterns are not judged.
+    pub fn unknown_tools(&self, is_known: impl Fn(&str) -> bool) -> Vec<&str> {
+        let rules = self
+            .rules
+            .iter()
+            .filter(|rule| rule.action == AccessKind::Tool);
+        let names = rules
+            .flat_map(|rule| rule.on.iter().chain(&rule.except))
+            .map(String::as_str);
+        names
+            .filter(|name| !name.contains('*') && !is_known(name))
+            .collect()
+    }
+
+    /// True when not everybody may see every project whole.
+    pub fn guards_projects(&self) -> bool {
+        self.rules
+            .iter()
+            .any(|rule| matches!(rule.action, AccessKind::Read | AccessKind::Project))
+    }
+}
+
+impl PolicyRule {
+    fn flaw(&self, roles: &[&str]) -> Option<String> {
+        use AccessKind::{Command, Connect, Read, Write};
+        let is_subject = |subject: &&String| match subject.split_once(':') {
+            Some(("role", role)) => roles.contains(&role),
+            Some(("user" | "team", name)) => !name.is_empty(),
+            _ => false,
+        };
+        if let Some(wrong) = self
+            .who
+            .iter()
+            .chain(&self.except_who)
+            .find(|it| !is_subject(it))
+        {
+            return Some(format!(
+                "{wrong:?} is not user:NAME, team:NAME or role:{}",
+                roles.join("|")
+            ));
+        }
+        let (connects, approves) = (self.action == Connect, self.effect == RuleEffect::Approve);
+        let all =
+            |is_sound: fn(&str) -> bool| self.on.iter().chain(&self.except).all(|it| is_sound(it));
+        let flaws = [
+            (
+                self.on.is_empty(),
+                "`on` names nothing; [\"*\"] names everything",
+            ),
+            (
+                connects != (self.effect == RuleEffect::Allow),
+                "`allow` and `connect` go together: commands have no network, and all else is allowed already",
+            ),
+            (
+                approves && !matches!(self.action, Write | Command),
+                "only `write` and `command` can wait for approvals",
+            ),
+            (
+                self.people.is_some_and(|people| !approves || people == 0),
+                "`people` goes with `approve` and is at least 1",
+            ),
+            (
+                !connects && !self.commands.is_empty(),
+                "`commands` goes with `connect`",
+            ),
+            (
+                connects && !(self.except.is_empty() && all(is_host)),
+                "`connect` takes HOST, HOST:PORT or *.DOMAIN, and no `except`",
+            ),
+            (
+                matches!(self.action, Read | Write) && !all(is_path),
+                "a path is relative to the project, without `.` and `..`; its only wildcard is a single `*`, which also crosses `/`",
+            ),
+            (
+                self.action == AccessKind::Model && !all(|it| it.contains(['/', '*'])),
+                "a model is named PROVIDER/MODEL, as the targets of `aiex list models`",
+            ),
+        ];
+        flaws
+            .into_iter()
+            .find(|(applies, _)| *applies)
+            .map(|(_, flaw)| flaw.to_owned())
+    }
+
+    pub(crate) fn explanation(&self) -> String {
+        let reason = self
+            .reason
+            .as_ref()
+            .map(|reason| format!(" ({reason})"))
+            .unwrap_or_default();
+        format!("the policy's rule {:?}{reason}", self.name)
+    }
+}
+
+fn is_path(pattern: &str) -> bool {
+    let mut names = pattern.strip_suffix('/').unwrap_or(pattern).split('/');
+    !pattern.contains(['\\', '?', '{', '['])
+        && !pattern.contains("**")
+        && names.all(|name| !matches!(name, "" | "." | ".."))
+}
+
+fn is_host(pattern: &str) -> bool {
+    let (host, port) = pattern.rsplit_once(':').unwrap_or((pattern, "443"));
+    let is_label = |label: &str| {
+        !label.is_empty()
+            && label
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+    };
+    port.parse::<u16>().is_ok()
+        && host
+            .strip_prefix("*.")
+            .unwrap_or(host)
+            .split('.')
+            .all(is_label)
+}

@@ -1,0 +1,73 @@
+//! The example of the manual decides as the manual says.
+
+use crate::AccessKind::{Command, Model, Read, Tool, Write};
+use crate::{AccessRequest, TeamPolicy};
+
+const EXAMPLE: &str = include_str!("../../../docs/policy.example.toml");
+const ROLES: [&str; 2] = ["developer", "lead"];
+const HOUR_MS: i64 = 3_600_000;
+
+/// Hours count from a Thursday's midnight in UTC.
+#[rustfmt::skip]
+const CASES: &[(&str, &str, i64, crate::AccessKind, &str, &str)] = &[
+    ("role:developer", "shop", 12, Read, "lib/a.ex", "allowed"),
+    ("role:developer", "shop", 12, Read, "config/prod.exs", "denied"),
+    ("role:developer", "shop", 12, Write, "priv/a.PEM", "denied"),
+    ("role:lead", "shop", 12, Read, "config/prod.exs", "allowed"),
+    ("role:lead", "shop", 12, Write, "priv/repo/migrations/1.exs", "needs approval by 2"),
+    ("role:lead", "shop", 12, Command, "mix test", "allowed"),
+    ("role:lead", "shop", 12, Command, "curl x", "denied"),
+    ("role:lead", "shop", 12, Command, "mix deps.get", "allowed, may reach repo.hex.pm"),
+    ("team:payments", "billing", 12, Model, "local/qwen", "allowed"),
+    ("team:payments", "billing", 12, Model, "openai/gpt", "denied"),
+    ("role:lead", "billing", 12, Model, "local/qwen", "denied"),
+    ("role:lead", "acme/billing#api", 12, Tool, "verify", "denied"),
+    ("role:lead", "shop", 12, Read, "deps/castore/a.pem", "allowed"),
+    ("user:ci", "shop", 12, Tool, "run_command", "allowed"),
+    ("user:ci", "shop", 17, Tool, "run_command", "denied"),
+    ("user:ci", "shop", 30, Tool, "run_command", "denied"),
+    ("user:ci", "shop", 31, Tool, "run_command", "allowed"),
+    ("user:ci", "shop", 48, Tool, "run_command", "allowed"),
+];
+
+#[test]
+fn the_example_decides_by_path_person_project_and_time() {
+    let policy = TeamPolicy::parse(EXAMPLE, &ROLES).unwrap();
+    for (who, project, hour, kind, name, expected) in CASES.iter().copied() {
+        let request = AccessRequest {
+            who: vec![who.into()],
+            project: project.into(),
+            at_unix_ms: hour * HOUR_MS,
+            accesses: vec![(kind, name.into())],
+        };
+        let ruling = policy.decide(request);
+        assert_eq!(ruling.summary(), expected, "{ruling:?}");
+    }
+}
+
+#[test]
+fn what_arguments_do_not_name_is_left_to_the_executor() {
+    let restrictions = TeamPolicy::parse(EXAMPLE, &ROLES)
+        .unwrap()
+        .decide(AccessRequest::default())
+        .restrictions;
+    assert!(restrictions.unreadable[0].covers("config/prod.exs"));
+    assert!(restrictions.unwritable[0].covers("priv/repo/migrations/1.exs"));
+}
+
+#[test]
+fn a_rule_that_cannot_work_is_refused() {
+    for (sound, wrong, told) in [
+        ("role:lead", "role:led", "is not user:NAME"),
+        ("*.pem", "**/*.pem", "its only wildcard"),
+        ("config/prod.exs", "./config", "relative to the project"),
+        ("\"allow\"", "\"deny\"", "go together"),
+        ("repo.hex.pm", "https://repo.hex.pm", "takes HOST"),
+        ("local/*", "large", "PROVIDER/MODEL"),
+        ("18:00", "6pm", "hours look like"),
+        ("except_who", "unless", "unknown field `unless`"),
+    ] {
+        let error = TeamPolicy::parse(&EXAMPLE.replace(sound, wrong), &ROLES).unwrap_err();
+        assert!(error.to_string().contains(told), "{error}");
+    }
+}
