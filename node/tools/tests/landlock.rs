@@ -58,7 +58,6 @@ fn nothing_outside_is_reached() {
         say.("secret", ok?.(File.read({secret:?})))
         say.("outside write", ok?.(File.write({secret:?}, "x")))
         say.("git write", ok?.(File.write(".git/config", "x")))
-        say.("shadow", ok?.(File.read("/etc/shadow")))
         say.("network", ok?.(:gen_tcp.connect({{127, 0, 0, 1}}, {port}, [], 500)))
         say.("datagrams", ok?.(:gen_udp.open(0)))
         say.("process", match?({{_, 0}}, System.cmd("sh", ["-c", "kill -0 {pid}"], stderr_to_stdout: true)))

@@ -9,7 +9,7 @@ use aiex_contract::Restrictions;
 
 use super::Executor;
 use crate::{
-    FileChange, ToolCall, ToolOutcome,
+    ToolCall, ToolOutcome,
     access_log::AccessLog,
     error::{Error, Result},
     file_rules::FileRules,
@@ -23,15 +23,6 @@ impl Executor {
     /// Does what [`Self::run`] does, under restrictions that hold for this call alone.
     pub fn execute_restricted(&self, call: &ToolCall, restrictions: &Restrictions) -> ToolOutcome {
         self.under(restrictions).run(call)
-    }
-
-    /// Does what [`Self::preview`] does; `None` also for a write that the restrictions forbid.
-    pub fn preview_restricted(
-        &self,
-        call: &ToolCall,
-        restrictions: &Restrictions,
-    ) -> Option<Vec<FileChange>> {
-        self.under(restrictions).preview(call)
     }
 
     /// Runs a job with masks wherever it sees the project, and says what they could not prevent.
