@@ -131,6 +131,10 @@ fn a_limit_that_was_reached_elsewhere_is_kept_here() -> Result<()> {
         })?;
     }
     for node in [0, 1, 2] {
+        // "Try again" is right until the ledger has answered.
+        wait_until("the node knows", HEARD_WITHIN, || {
+            Ok(team.ask(node, "/v1/chat/completions", WHOLE)?.status < 500)
+        })?;
         let refused = team.ask(node, "/v1/chat/completions", WHOLE)?;
         ensure!(refused.status == 429, "node {node}: {refused:?}");
         for header in [
