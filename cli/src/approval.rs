@@ -109,6 +109,7 @@ pub(crate) fn wording(tool: &str) -> String {
     match tool {
         "run_command" => "Run this command".to_owned(),
         "write_file" | "edit_file" | "edit_files" => "Make this change".to_owned(),
+        "erase" => "Erase it".to_owned(),
         "restore" => "Put these files back".to_owned(),
         tool => format!("Allow {}", printable(tool)),
     }

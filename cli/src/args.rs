@@ -7,6 +7,7 @@ mod ignored_options;
 mod inspection;
 mod keys_and_templates;
 mod refactor;
+mod security;
 mod session;
 mod team;
 mod time_travel;
@@ -33,6 +34,7 @@ pub(crate) use keys_and_templates::{
     CreateKey, Rotate, RotateKeys, RotateWhat, SetTemplate, ShowTemplate,
 };
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
+pub(crate) use security::{EraseWhat, ListAudit, ProveWhat, SetPolicy, VerifyAudit, VerifyWhat};
 pub(crate) use session::{
     Archive, ArchiveWhat, Export, ExportSession, ExportWhat, Fork, ForkSession, ForkWhat, Import,
     ImportSession, ImportWhat, ListSessions, Resume, ResumeSession, ResumeWhat, SessionId,
@@ -174,13 +176,15 @@ pub(crate) enum Command {
     Replay(ReplayWhat),
     /// Make a new session from a point of another
     Fork(Fork),
-    /// Write a session or a checkpoint out
+    /// Write a session, a checkpoint or the audit log out
     Export(Export),
     /// Read a session from a file
     Import(Import),
     /// Put something away
     Archive(Archive),
-    /// Remove a budget, or a person from their team
+    #[command(subcommand)]
+    Erase(EraseWhat),
+    /// Remove a budget, a hold, or a person from their team
     Remove(Remove),
     /// Take a right away
     Revoke(Revoke),
@@ -194,7 +198,21 @@ pub(crate) enum Command {
     Set(Set),
     /// Free what a dead node holds
     Release(Release),
-    /// Collect what a bug report needs
+    /// Sign on to the cluster with your company's account
+    ///
+    /// The login is kept on this machine and renewed silently.
+    Login {
+        /// Show a code for a browser on another machine
+        #[arg(long)]
+        device: bool,
+    },
+    /// End the login of this machine
+    Logout,
+    #[command(subcommand)]
+    Verify(VerifyWhat),
+    #[command(subcommand)]
+    Prove(ProveWhat),
+    /// Collect what a bug report or an auditor needs
     Report(BugReport),
     /// Serve another program
     Serve(Serve),

@@ -24,11 +24,14 @@ mod create_token;
 mod decommission_node;
 mod doctor;
 mod drain_node;
+mod erasure;
 mod explain_code;
+mod export_audit;
 mod export_session;
 mod fork_session;
 mod import_session;
 mod json_replies;
+mod list_audit;
 mod list_budgets;
 mod list_keys;
 mod list_models;
@@ -39,14 +42,17 @@ mod list_shards;
 mod list_teams;
 mod list_templates;
 mod list_tokens;
+mod login;
 mod man;
 mod mcp_servers;
 mod new_file;
+mod policy;
 mod refactor_code;
 mod release_budgets;
 mod remove_budget;
 mod remove_member;
 mod replay_session;
+mod report_compliance;
 mod report_diagnostics;
 mod restore_checkpoint;
 mod resume_session;
@@ -56,11 +62,13 @@ mod revoke_token;
 mod rewind_session;
 mod rotate_keys;
 mod run_command;
+mod saved_file;
 mod serve_acp;
 mod serve_mcp;
 mod serve_stdio;
 mod set_cluster;
 mod set_template;
+mod show_audit;
 mod show_budget;
 mod show_cluster;
 mod show_context;
@@ -78,14 +86,15 @@ mod test_measurement;
 mod undo;
 mod update_session;
 mod update_tests;
+mod verify_audit;
 mod version;
 
 use crate::args::{
     AnalyzeWhat, ArchiveWhat, AttachWhat, CancelWhat, Command, CompareWhat, CreateWhat,
-    DecommissionWhat, DrainWhat, ExplainWhat, ExportWhat, ForkWhat, ImportWhat, ListWhat,
-    RefactorWhat, ReleaseWhat, RemoveWhat, RenameWhat, ReplayWhat, RequestWhat, RestoreWhat,
-    ResumeWhat, ReviewWhat, RevokeWhat, RewindWhat, RotateWhat, RunWhat, ServeWhat, SetWhat,
-    ShareWhat, ShowWhat, SteerWhat, TagWhat, UpdateWhat,
+    DecommissionWhat, DrainWhat, EraseWhat, ExplainWhat, ExportWhat, ForkWhat, ImportWhat,
+    ListWhat, ProveWhat, RefactorWhat, ReleaseWhat, RemoveWhat, RenameWhat, ReplayWhat, ReportWhat,
+    RequestWhat, RestoreWhat, ResumeWhat, ReviewWhat, RevokeWhat, RewindWhat, RotateWhat, RunWhat,
+    ServeWhat, SetWhat, ShareWhat, ShowWhat, SteerWhat, TagWhat, UpdateWhat, VerifyWhat,
 };
 use crate::chat;
 use crate::error::Error;
@@ -160,6 +169,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             ExportWhat::Checkpoint { checkpoint, output } => {
                 checkpoints::export(invocation, &checkpoint, &output)
             }
+            ExportWhat::Audit { directory } => export_audit::run(invocation, &directory),
             ExportWhat::Session(args) => export_session::run(invocation, &args),
         },
         Command::Import(args) => match args.what {
@@ -170,6 +180,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         },
         Command::Remove(args) => match args.what {
             RemoveWhat::Server { name } => mcp_servers::remove(invocation, &name),
+            RemoveWhat::Hold { name } => erasure::set_hold(invocation, &name, true),
             RemoveWhat::Tag { name } => checkpoints::untag(invocation, &name),
             RemoveWhat::Budget { name } => remove_budget::run(invocation, name),
             RemoveWhat::Member { user } => remove_member::run(invocation, user),
@@ -192,7 +203,21 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Release(args) => match args.what {
             ReleaseWhat::Budgets { node } => release_budgets::run(invocation, node),
         },
-        Command::Report(args) => report_diagnostics::run(invocation, args.what),
+        Command::Report(args) => match args.what {
+            ReportWhat::Diagnostics { file } => report_diagnostics::run(invocation, file),
+            ReportWhat::Compliance { directory, since } => {
+                report_compliance::run(invocation, &directory, since)
+            }
+        },
+        Command::Login { device } => login::login(invocation, device),
+        Command::Logout => login::logout(invocation),
+        Command::Verify(VerifyWhat::Audit(args)) => verify_audit::run(invocation, &args),
+        Command::Prove(ProveWhat::Audit { directory, record }) => {
+            verify_audit::prove(invocation, &directory, record)
+        }
+        Command::Erase(EraseWhat::Session { id, reason, yes }) => {
+            erasure::erase(invocation, &id, reason, yes)
+        }
         Command::Serve(args) => match args.what {
             ServeWhat::Stdio => serve_stdio::run(invocation),
             ServeWhat::Acp => serve_acp::run(invocation),
@@ -222,6 +247,7 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
         CreateWhat::Budget(args) => create_budget::run(invocation, &args),
         CreateWhat::Price(args) => create_price::run(invocation, args),
         CreateWhat::Team(args) => create_team::run(invocation, &args),
+        CreateWhat::Hold { name } => erasure::set_hold(invocation, &name, false),
         CreateWhat::Key(args) => create_key::run(invocation, args),
     }
 }
@@ -240,6 +266,7 @@ fn list(invocation: &Invocation, what: ListWhat) -> Result<Exit, Error> {
         ListWhat::Budgets => list_budgets::run(invocation),
         ListWhat::Prices { history } => list_prices::run(invocation, history),
         ListWhat::Teams => list_teams::run(invocation),
+        ListWhat::Audit(args) => list_audit::run(invocation, args),
         ListWhat::Keys => list_keys::run(invocation),
         ListWhat::Templates => list_templates::run(invocation),
     }
@@ -248,6 +275,7 @@ fn list(invocation: &Invocation, what: ListWhat) -> Result<Exit, Error> {
 fn set(invocation: &Invocation, what: SetWhat) -> Result<Exit, Error> {
     match what {
         SetWhat::Cluster(args) => set_cluster::run(invocation, args),
+        SetWhat::Policy(args) => policy::set(invocation, &args),
         SetWhat::Template(args) => set_template::run(invocation, args),
     }
 }
@@ -264,6 +292,9 @@ fn show(invocation: &Invocation, what: ShowWhat) -> Result<Exit, Error> {
         ShowWhat::Local => show_local::run(invocation),
         ShowWhat::Budget { name } => show_budget::run(invocation, &name),
         ShowWhat::Usage(args) => show_usage::run(invocation, &args),
+        ShowWhat::Audit { keys } => show_audit::run(invocation, keys),
+        ShowWhat::Policy { at } => policy::show(invocation, at),
+        ShowWhat::Token => login::show_token(invocation),
         ShowWhat::Keys => show_keys::run(invocation),
         ShowWhat::Template(args) => show_template::run(invocation, args),
     }

@@ -50,6 +50,8 @@ pub(crate) struct Settings {
     #[serde(skip_serializing)]
     pub(crate) checkpoints: Retention,
     #[serde(skip_serializing)]
+    pub(crate) limits: aiex_tools::CommandLimits,
+    #[serde(skip_serializing)]
     pub(crate) chat: ChatSettings,
 }
 

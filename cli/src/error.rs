@@ -139,3 +139,13 @@ impl From<aiex_checkpoints::Error> for Error {
         Self::refused(code, error.to_string(), error.hint())
     }
 }
+
+impl From<aiex_audit::Error> for Error {
+    fn from(error: aiex_audit::Error) -> Self {
+        Self::refused(
+            ErrorCode::VerificationFailed,
+            error.to_string(),
+            "this is not what the cluster of these keys signed; keep it as it is, and compare with a new export",
+        )
+    }
+}

@@ -11,6 +11,7 @@ use crate::output::{Output, printable};
 use crate::project::Project;
 use crate::project::source_hashes::{self, Tree};
 use crate::project_state::ProjectState;
+use crate::stored_login::LoginFile;
 use crate::tool_host::{ExecutorLocation, Limits};
 use crate::turn::Where;
 use crate::{default_session, mcp_servers};
@@ -83,6 +84,7 @@ impl Invocation {
             state_dir: workplace.state.tools_dir(),
             own_directories: self.environment.own_directories(),
             read_outside: settings.read_outside.clone(),
+            limits: settings.limits,
             allow_unsandboxed: settings.allow_unsandboxed,
             search_path: self.environment.search_path.clone(),
             mix_home: self.environment.mix_home.clone(),
@@ -160,10 +162,16 @@ impl Invocation {
 
     /// Where a turn runs when nothing else is said: in the session of `--session`, else in a new one.
     pub(crate) fn place(&self) -> Result<Where, Error> {
-        match &self.global.session {
-            Some(id) => Ok(Where::Session(check_session_id(id)?)),
-            None => Ok(Where::New),
-        }
+        Ok(self.named_session()?.map_or(Where::New, Where::Session))
+    }
+
+    /// The session of `--session`.
+    pub(crate) fn named_session(&self) -> Result<Option<String>, Error> {
+        self.global
+            .session
+            .as_deref()
+            .map(check_session_id)
+            .transpose()
     }
 
     /// Decides where the cluster is; starts the private node when nothing is configured, and again when its settings changed.
@@ -184,7 +192,12 @@ impl Invocation {
                     "ca_file has no effect: {endpoints} is not https, so nothing is encrypted"
                 )));
             }
-            let token = settings.token()?.ok_or_else(no_token)?;
+            let token = match settings.token()? {
+                Some(token) => token,
+                None => LoginFile::new(&self.environment, endpoints.clone(), config.clone())
+                    .token()?
+                    .ok_or_else(no_token)?,
+            };
             return Ok(Route {
                 endpoints,
                 token,
@@ -351,7 +364,7 @@ fn check_session_id(id: &str) -> Result<String, Error> {
 /// The first line of a certificate in PEM.
 const PEM_CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----";
 
-fn client_config(settings: &Settings) -> Result<Config, Error> {
+pub(crate) fn client_config(settings: &Settings) -> Result<Config, Error> {
     let mut config = Config::default();
     if let Some(path) = &settings.ca_file {
         let pem = fs::read(path).map_err(|error| Error::file("read", path, &error))?;
@@ -370,7 +383,7 @@ fn no_token() -> Error {
     Error::refused(
         ErrorCode::Unauthenticated,
         "no token for the cluster",
-        "set AIEX_TOKEN, or token = \"file:PATH\" in config.toml; a colleague makes one with: aiex create token",
+        "sign on with aiex login, or set AIEX_TOKEN, or token = \"file:PATH\" in config.toml; a colleague makes one with: aiex create token",
     )
 }
 

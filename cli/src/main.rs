@@ -24,6 +24,7 @@ mod project_state;
 mod served_commands;
 mod session_calls;
 mod standard_input;
+mod stored_login;
 mod theme;
 mod tool_host;
 mod turn;

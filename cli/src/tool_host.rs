@@ -12,9 +12,10 @@ use crate::session_calls::request_id;
 use aiex_checkpoints::Retention;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::{
-    Config, Effect, Executor, FileChange, OutsideDirectory, Policy, SyntaxCheck, SyntaxProblem,
-    ToolCall, ToolOutcome, ToolStatus, effect_of, needs_approval,
+    Config, Effect, Executor, FileChange, OutsideDirectory, Policy, Restrictions, SyntaxCheck,
+    SyntaxProblem, ToolCall, ToolOutcome, ToolStatus, effect_of, needs_approval,
 };
+use std::collections::HashMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -66,7 +67,7 @@ pub(crate) struct Capabilities {
 /// What the thread is asked for.
 #[derive(Debug)]
 enum HostRequest {
-    Run(ToolCall),
+    Run(ToolCall, Restrictions),
     /// What became of a call of an earlier run.
     Recall(ToolCall, oneshot::Sender<Option<ToolOutcome>>),
     /// Files that an earlier run changed and did not come to verify.
@@ -88,6 +89,8 @@ pub(crate) struct ToolHost {
     finished: mpsc::Receiver<Finished>,
     /// Calls that were handed over and did not come back.
     running: usize,
+    /// What the policy says of the calls that have not run yet.
+    restrictions: HashMap<String, Restrictions>,
     executor: Arc<Executor>,
     /// What the running program said last.
     pub(crate) progress: watch::Receiver<String>,
@@ -103,6 +106,7 @@ pub(crate) struct ExecutorLocation {
     pub(crate) own_directories: Vec<PathBuf>,
     pub(crate) read_outside: Vec<PathBuf>,
     pub(crate) allow_unsandboxed: bool,
+    pub(crate) limits: aiex_tools::CommandLimits,
     pub(crate) search_path: Option<OsString>,
     pub(crate) mix_home: Option<PathBuf>,
     /// What may run beside Mix and Elixir.
@@ -148,8 +152,8 @@ impl ToolHost {
                 return;
             }
             while let Ok(wanted) = queue.recv() {
-                let call = match wanted {
-                    HostRequest::Run(call) => call,
+                let (call, restrictions) = match wanted {
+                    HostRequest::Run(call, restrictions) => (call, restrictions),
                     HostRequest::Recall(call, answer) => {
                         let _nobody_waits = answer.send(executor.recall(&call));
                         continue;
@@ -162,7 +166,7 @@ impl ToolHost {
                 let run = || {
                     servers
                         .run(&executor, &call)
-                        .unwrap_or_else(|| executor.run(&call))
+                        .unwrap_or_else(|| executor.execute_restricted(&call, &restrictions))
                 };
                 let (outcome, warning) = checkpointing::around(checkpoints.as_ref(), &call, run);
                 if answers
@@ -196,7 +200,8 @@ impl ToolHost {
     /// # Errors
     /// When more calls wait than a node may send, or the thread is gone.
     pub(crate) fn run(&mut self, call: ToolCall) -> Result<(), Error> {
-        self.ask(HostRequest::Run(call))?;
+        let restrictions = self.restrictions.remove(&call.call_id).unwrap_or_default();
+        self.ask(HostRequest::Run(call, restrictions))?;
         self.running += 1;
         Ok(())
     }
@@ -213,6 +218,24 @@ impl ToolHost {
         let (answer, answered) = oneshot::channel();
         self.ask(HostRequest::LeftUnverified(answer))?;
         answered.await.map_err(|_| thread_ended())
+    }
+
+    /// Keeps what came with a call. Rules that cannot be read are not ignored.
+    pub(crate) fn restrict(&mut self, call_id: &str, json: &str) -> Result<(), Error> {
+        if !json.is_empty() {
+            let unknown = |_| {
+                Error::refused(
+                    ErrorCode::PermissionDenied,
+                    "the policy has rules that this version cannot enforce",
+                    "upgrade aiex",
+                )
+            };
+            self.restrictions.insert(
+                call_id.to_owned(),
+                serde_json::from_str(json).map_err(unknown)?,
+            );
+        }
+        Ok(())
     }
 
     /// What an edit would make of its files; nothing for other calls.
@@ -297,6 +320,7 @@ impl Starting {
             calls: self.calls,
             finished: self.finished,
             running: 0,
+            restrictions: HashMap::new(),
             executor,
             progress: self.progress,
             capabilities,
@@ -369,6 +393,7 @@ pub(crate) fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             outside,
             hidden: place.own_directories,
             programs: place.programs,
+            limits: place.limits,
             allow_unsandboxed: place.allow_unsandboxed,
             ..Policy::default()
         },

@@ -311,7 +311,11 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             workspace_id,
             elixir_available: host.capabilities.elixir_available,
             sandbox_tier: host.capabilities.sandbox_tier.clone(),
-            terms: aiex_tools::TERMS.map(str::to_owned).to_vec(),
+            terms: aiex_tools::TERMS
+                .into_iter()
+                .chain([aiex_contract::RESTRICTIONS_TERM])
+                .map(str::to_owned)
+                .collect(),
         });
         output.progress("attaching");
         let stream = SessionStream::open(&client, open).await?;

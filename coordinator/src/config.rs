@@ -84,6 +84,8 @@ pub struct PeerSettings {
     pub gossip_listen: SocketAddr,
     /// Where peers reach it; `None`: as it listens.
     pub gossip_advertise: Option<SocketAddr>,
+    /// Authenticates gossip; `None` for tests on a loopback only.
+    pub gossip_key: Option<GossipKey>,
     /// How connections between nodes are protected.
     pub security: PeerSecurity,
     /// Peer addresses of members, `host:port`. An empty data directory joins their cluster; without any it founds one.
@@ -93,6 +95,16 @@ pub struct PeerSettings {
     pub founder: Option<String>,
     /// What every node of the cluster must have beside the table.
     pub keys: Arc<dyn ClusterKeys>,
+}
+
+/// What all nodes derive from the cluster's secret.
+#[derive(Clone)]
+pub struct GossipKey(pub [u8; 32]);
+
+impl Debug for GossipKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("GossipKey")
+    }
 }
 
 /// The keys that every node of a cluster must have. What they open is not known here.

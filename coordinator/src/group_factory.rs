@@ -7,7 +7,7 @@ use aiex_placement::NodeId;
 use aiex_storage::{BlobStore, GroupId, LogStore, StateStore};
 use tokio::sync::watch;
 
-use crate::{Error, metadata::MetadataStateMachine, tasks};
+use crate::{Error, change_records::RecordingMachine, tasks};
 
 /// The metadata group's id in the node's log; shards count up from 0 and never reach it.
 pub(crate) const METADATA: GroupId = GroupId(0xf000);
@@ -56,7 +56,10 @@ impl GroupFactory {
         bootstrap: Option<Bootstrap>,
     ) -> Result<Arc<Group>, Error> {
         let (settings, machine): (_, Arc<dyn StateMachine>) = match group {
-            METADATA => (self.metadata_settings, Arc::new(MetadataStateMachine)),
+            METADATA => (
+                self.metadata_settings,
+                Arc::new(RecordingMachine(Arc::clone(&self.machine))),
+            ),
             _ => (self.shard_settings, Arc::clone(&self.machine)),
         };
         let parts = GroupParts {

@@ -8,6 +8,7 @@ mod background;
 mod backup;
 mod blob_repair;
 mod blobs;
+mod change_records;
 mod config;
 mod coordinator;
 mod disk_maintenance;
@@ -36,8 +37,8 @@ mod table_change;
 mod tasks;
 
 pub use aiex_consensus::{
-    ClientChannel, ClientRoutes, IN_FLIGHT_BYTES, MAX_ENTRY_BYTES, PeerSecurity, PeerTls,
-    RaftTiming, StateMachine, StateReader, StateTx,
+    ClientChannel, ClientRoutes, IN_FLIGHT_BYTES, MAX_ENTRY_BYTES, NodeCertificates, PeerSecurity,
+    PeerTls, RaftTiming, StateMachine, StateReader, StateTx,
 };
 pub use aiex_placement::{
     Liveness, NodeEntry, NodeFacts, NodeId, NodeState, PlacementTable, ShardEntry, ShardId,
@@ -47,7 +48,8 @@ pub use aiex_quota::{IsolationPolicy, Limit, LimitKind, LimitUsage, Rate};
 pub use aiex_storage::{BlobHash, MAX_BLOB_BYTES, RocksDbLimits};
 
 pub use blobs::{Blobs, ScrubReport};
-pub use config::{ClusterKeys, Config, PeerSettings, Simulated};
+pub use change_records::recording_changes;
+pub use config::{ClusterKeys, Config, GossipKey, PeerSettings, Simulated};
 pub use coordinator::Coordinator;
 pub use disk_maintenance::turn_of_week;
 pub use error::Error;
@@ -60,7 +62,7 @@ pub use owner_epoch::term_of_epoch;
 pub use quota::{Addition, Amounts, Quota, Reserved, SUMS_PER_ADDITION, SUMS_READ_MAX, Sum};
 pub use report::{GroupReport, NodeReport};
 pub use restore::{Restore, holds_cluster};
-pub use startup::FEATURE_LEVEL;
+pub use startup::{FEATURE_LEVEL, FOUNDER, SECURITY_LEVEL};
 
 /// Names of the metrics of the cluster side.
 pub mod metrics {

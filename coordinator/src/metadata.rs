@@ -3,7 +3,7 @@
 //! Keys: `t` the table; `v` the revision, which counts changes and is never reused; `n‖namespace` how many entries a
 //! namespace has; `r‖len‖namespace‖key` an entry; `d‖request id` the answer to a request; `o‖revision` the request ids in
 //! order, so that the oldest answers are forgotten first, by the order of the log and by no clock; `q` what
-//! [`crate::quota`] keeps.
+//! [`crate::quota`] keeps. Capital letters belong to [`crate::change_records`].
 
 use aiex_consensus::{StateMachine, StateReader, StateTx};
 use aiex_placement::PlacementTable;
@@ -49,6 +49,8 @@ pub(crate) enum MetadataCommand {
     Register(Registration),
     /// Changes the quota ledger, which gives answers of its own.
     Quota(quota::QuotaEntry),
+    /// An encoded command with its record; see [`crate::change_records`].
+    Recorded { command: Vec<u8>, record: Vec<u8> },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -86,7 +88,7 @@ impl StateMachine for MetadataStateMachine {
                 register_once(tx, &registration, xxh3_64(entry))
             }
             Ok(MetadataCommand::Quota(change)) => return quota::apply(tx, &change),
-            Err(_) => MetadataReply::Unknown,
+            Ok(MetadataCommand::Recorded { .. }) | Err(_) => MetadataReply::Unknown,
         };
         // Encoding a plain enum into memory cannot fail; an empty answer reads as unknown.
         postcard::to_stdvec(&answer).unwrap_or_default()

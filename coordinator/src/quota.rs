@@ -22,7 +22,10 @@ pub(crate) use ledger_clock::run_ledger_clock;
 pub(crate) use ledger_state::{QuotaEntry, apply, read_usage};
 pub use running_sums::{Addition, SUMS_PER_ADDITION, SUMS_READ_MAX, Sum};
 
-use crate::{Error, Handle, group_factory::METADATA, local_node::LocalNode, metadata};
+use crate::{
+    Error, Handle, change_records::with_record, group_factory::METADATA, local_node::LocalNode,
+    metadata,
+};
 use ledger_state::read_limits;
 
 /// The level of the cluster at which every node can read the ledger.
@@ -256,7 +259,9 @@ fn done(answer: LedgerReply) -> Result<(), Error> {
 
 /// Proposes a command that may be repeated, as all of them may.
 async fn propose(local: &Arc<LocalNode>, command: &LedgerCommand) -> Result<LedgerReply, Error> {
-    let answer = local.propose_once(METADATA, encode(command)?).await?;
+    let answer = local
+        .propose_once(METADATA, with_record(encode(command)?))
+        .await?;
     Ok(LedgerReply::decode(&answer)?)
 }
 

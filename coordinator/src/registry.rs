@@ -5,6 +5,7 @@ use bytes::Bytes;
 
 use crate::{
     Error, Handle,
+    change_records::with_record,
     group_factory::METADATA,
     metadata::{
         MAX_NAMESPACE_BYTES, MAX_REGISTRY_KEY_BYTES, MAX_REGISTRY_VALUE_BYTES,
@@ -71,6 +72,21 @@ impl Handle {
                 reason: "the node is stopping".to_owned(),
             })?;
         }
+    }
+
+    /// Returns the number of the newest change, once a quorum has confirmed that this node's copy has it.
+    ///
+    /// # Errors
+    /// As [`Handle::read`].
+    pub async fn registry_confirmed(&self) -> Result<u64, Error> {
+        let local = self.local()?;
+        let committed = local.read(METADATA, read_revision).await?;
+        let is_here = local.metadata.read_local(read_revision).await? >= committed;
+        is_here
+            .then_some(committed)
+            .ok_or_else(|| Error::Unavailable {
+                reason: "this node's copy of the registry is behind".to_owned(),
+            })
     }
 
     /// Returns all entries of `namespace` in key order.
@@ -145,7 +161,7 @@ impl Handle {
         })?;
         let answer = self
             .local()?
-            .propose_once(METADATA, Bytes::from(bytes))
+            .propose_once(METADATA, with_record(Bytes::from(bytes)))
             .await?;
         match postcard::from_bytes(&answer) {
             Ok(MetadataReply::Version(version)) => Ok(version),

@@ -3,10 +3,17 @@
 //! An empty directory is filled by joining a cluster, when members are named, or by founding one. A crash on the way is
 //! harmless: the next start finds what is there and goes on.
 
-use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    path::Path,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
-use aiex_consensus::{PeerConfig, PeerLink, PeerListener, StateMachine};
-use aiex_membership::{Environment, Readiness, Service, SystemClock, Timing, UdpTransport};
+use aiex_consensus::{PeerConfig, PeerLink, PeerListener, PeerSecurity, StateMachine};
+use aiex_membership::{
+    AuthenticatedUdp, Environment, Readiness, Service, SystemClock, Timing, UdpTransport,
+};
 use aiex_placement::{
     NodeEntry, NodeFacts, NodeId, NodeState, NodeView, PlacementTable, ShardId, assign_shards_v1,
     shard_count,
@@ -29,14 +36,18 @@ use crate::{
 };
 
 /// The id of the node that founds a cluster.
-const FOUNDER: NodeId = NodeId(1);
+pub const FOUNDER: NodeId = NodeId(1);
 /// The newest kind of entry and request that this program knows. Raised by the first change of a release
 /// that older ones cannot read, and never by two: the next release must get into a cluster of this one.
 pub const FEATURE_LEVEL: u32 = 3;
+/// From this feature level on, every node authenticates its gossip, is named by its certificate and applies records of changes.
+pub const SECURITY_LEVEL: u32 = 3;
 /// Longest that a founder waits for the groups that it has just made.
 const FOUND_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest wait for the connections of a node that had no cluster.
 const LINGER: Duration = Duration::from_secs(1);
+
+type Tables = watch::Receiver<Arc<PlacementTable>>;
 
 /// The peer port, bound before anything else: a taken port fails at once, and a new node must know its own address.
 pub(crate) struct PeerPort {
@@ -92,7 +103,16 @@ impl PeerPort {
     }
 
     /// Lets the groups of this node and those of others reach each other.
-    fn link(self, data: &DataDir) -> Result<(PeerLink, PeerSettings), Error> {
+    fn link(
+        mut self,
+        data: &DataDir,
+        tables: Arc<OnceLock<Tables>>,
+    ) -> Result<(PeerLink, PeerSettings), Error> {
+        if let PeerSecurity::Minted(minted) = &mut self.settings.security {
+            *minted = minted.of_node(NodeId(data.marker.node_id), move || {
+                tables.get().is_some_and(is_secured)
+            });
+        }
         let config = PeerConfig {
             cluster: data.marker.cluster_uuid,
             node: NodeId(data.marker.node_id),
@@ -202,9 +222,11 @@ impl<'a> Startup<'a> {
         if let Some((restore, _)) = self.restored.clone() {
             self.restore(restore, data).await?;
         }
+        // the table is in a group that needs the link
+        let later_tables = Arc::new(OnceLock::new());
         let link = match self.peer_port.take() {
             None => None,
-            Some(peer_port) => Some(peer_port.link(data)?),
+            Some(peer_port) => Some(peer_port.link(data, Arc::clone(&later_tables))?),
         };
         let first_voter: Bootstrap = BTreeMap::from([(node, self.facts.peer_address.clone())]);
         let founds = (node == FOUNDER).then(|| first_voter.clone());
@@ -224,6 +246,7 @@ impl<'a> Startup<'a> {
             tracing::warn!("{trouble}");
         }
         let (table, tables) = watch::channel(Arc::new(table));
+        later_tables.get_or_init(|| tables.clone());
         let (peers, service) = match link {
             None => (None, None),
             Some((link, settings)) => {
@@ -323,7 +346,7 @@ impl<'a> Startup<'a> {
         &self,
         data: &DataDir,
         settings: &PeerSettings,
-        tables: watch::Receiver<Arc<PlacementTable>>,
+        tables: Tables,
     ) -> Result<Service, Error> {
         let config = aiex_membership::Config {
             listen: settings.gossip_listen,
@@ -343,12 +366,17 @@ impl<'a> Startup<'a> {
             storage_epoch: data.marker.storage_epoch,
             timing: Timing::default(),
         };
-        let resolver = Arc::new(Members(tables));
+        let resolver = Arc::new(Members(tables.clone()));
         let rim = match self.config.simulated.clone() {
             None => Environment {
                 clock: Arc::new(SystemClock),
                 resolver,
-                transport: Arc::new(UdpTransport),
+                transport: match &settings.gossip_key {
+                    Some(key) => {
+                        Arc::new(AuthenticatedUdp::new(key.0, move || is_secured(&tables)))
+                    }
+                    None => Arc::new(UdpTransport),
+                },
             },
             Some(simulated) => Environment {
                 clock: simulated.clock,
@@ -412,4 +440,8 @@ async fn found_cluster(local: &LocalNode) -> Result<(), Error> {
             reason: "the first placement table was refused".to_owned(),
         }),
     }
+}
+
+fn is_secured(tables: &Tables) -> bool {
+    tables.borrow().feature_level >= SECURITY_LEVEL
 }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use crate::{
     Error,
+    change_records::with_record,
     group_factory::METADATA,
     local_node::LocalNode,
     metadata::{MetadataCommand, MetadataReply, read_table},
@@ -64,7 +65,9 @@ impl LocalNode {
         let command = command.map_err(|e| Error::Storage {
             reason: format!("the table cannot be written: {e}"),
         })?;
-        let answer = self.propose(METADATA, Bytes::from(command)).await?;
+        let answer = self
+            .propose(METADATA, with_record(Bytes::from(command)))
+            .await?;
         match postcard::from_bytes(&answer) {
             Ok(MetadataReply::Version(_)) => {
                 self.learn_table(table);

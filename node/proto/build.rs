@@ -2,7 +2,10 @@
 use prost::Message as _;
 
 /// What clients see.
-const CLIENT_FILES: [&str; 6] = [
+const CLIENT_FILES: [&str; 9] = [
+    "aiex/v1/audit.proto",
+    "aiex/v1/policy.proto",
+    "aiex/v1/sign_on.proto",
     "aiex/v1/session.proto",
     "aiex/v1/workspace.proto",
     "aiex/v1/cluster.proto",
@@ -10,8 +13,12 @@ const CLIENT_FILES: [&str; 6] = [
     "aiex/v1/budget.proto",
     "aiex/v1/settings.proto",
 ];
-/// What only nodes say to each other.
-const PEER_FILES: [&str; 1] = ["aiex/peer/v1/workspace.proto"];
+/// What only nodes say, to each other and to a key service.
+const PEER_FILES: [&str; 3] = [
+    "kms/v2/service.proto",
+    "aiex/peer/v1/keys.proto",
+    "aiex/peer/v1/workspace.proto",
+];
 
 #[allow(
     clippy::disallowed_methods,

@@ -3,18 +3,19 @@
 use crate::args::Args;
 use crate::config::{Config, NodeConfig, is_everywhere};
 use crate::data_dir::DataDir;
+use crate::security::{self, Secured};
 use crate::shutdown::{self, StopSignals};
 use crate::{first_token, llm_gateway, peer_settings, restore, secrets, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
-use aiex_api::{ClientTls, Life, Operations, Readiness, Services, TokenDirectory};
+use aiex_api::{ClientTls, Life, Operations, Readiness, Services};
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
-use aiex_coordinator::{Coordinator, Handle, Restore, shard_count};
-use aiex_journal::{SessionMachine, SessionStore};
-use aiex_security::MasterKey;
+use aiex_coordinator::{Coordinator, FOUNDER, Handle, Restore, shard_count};
+use aiex_journal::SessionMachine;
+use aiex_security::MasterKeyStore;
 use anyhow::Context as _;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
@@ -59,30 +60,31 @@ impl App {
     /// Builds all parts in floor order and serves.
     pub(crate) async fn build(config: Config, args: &Args) -> anyhow::Result<Self> {
         let started = Instant::now();
-        let telemetry = install_telemetry(&config)?;
-        config
-            .left_out(args)
-            .iter()
-            .for_each(|it| tracing::warn!("{it}"));
+        let telemetry = install_telemetry(&config, args)?;
+
         let ports = Ports::bind(&config.node, &telemetry).await?;
         let client_tls = client_tls(&config.node)?;
         let given = secrets::optional(config.cluster.first_token.as_deref(), secrets::first_token)?;
         let client_address = ports.clients_find(&config.node)?;
         let layout = DataDir::at(&config.node.data_dir);
-        let restore = restore::prepare(args, &config.cluster, &layout).await?;
-        let (handle, coordinator) = start_coordinator(&config, &layout, &ports, restore).await?;
-        let master_key = load_security(&layout.master_key).await?;
+        let master_keys = security::master_keys(&config, &layout);
+        let restore = restore::prepare(args, &config.cluster, &layout, &master_keys).await?;
+        let (handle, coordinator) =
+            start_coordinator(&config, &layout, &ports, restore.clone(), &master_keys).await?;
         let workspaces = open_context(&layout).await?;
+        let Secured {
+            journal,
+            tokens,
+            security,
+        } = security::open(&config, &handle, master_keys, &workspaces).await?;
+        let restored = restore.filter(|_| handle.node_id() == FOUNDER);
+        security::record_start(&security, &config, restored.as_ref());
         let budgets = open_budgets(&handle, layout.model_calls).await?;
-        let gateway = llm_gateway::gateway(config.llm, &workspaces, &budgets)?;
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock);
-        let master_key_name = master_key.id();
-        let store = Arc::new(SessionStore::new(handle.clone(), Arc::new(master_key)));
-        let (ours, known, now) = (gateway.clone(), workspaces.clone(), clock.clone());
-        let kept = Arc::clone(&store);
-        let dependencies = Dependencies::new(config.agent, kept, ours, known, now)?;
-        let agent = Agent::new(in_cluster(dependencies, &handle));
-        let tokens = Arc::new(TokenDirectory::new(handle.clone(), clock));
+        let gateway = llm_gateway::gateway(config.llm, &workspaces, &budgets, &security)?;
+        let (kept, ours, known) = (journal.clone(), gateway.clone(), workspaces.clone());
+        let mut parts = Dependencies::new(config.agent, kept, ours, known, Arc::new(SystemClock))?;
+        parts.enforcer = Some(security.policy.clone());
+        let agent = Agent::new(in_cluster(parts, &handle));
         let awaits_copies =
             config.cluster.founder.is_some() && handle.table().awaits_copies(handle.node_id());
         // One that waits for the others, or for a slow disk, looks for the first token when it has them.
@@ -97,7 +99,7 @@ impl App {
             workspaces,
             peers: Arc::new(handle.clone()),
             coordinator: handle,
-            journal: store,
+            journal,
             tokens,
             metrics: telemetry.metrics(),
             readiness: Readiness::default(),
@@ -105,7 +107,7 @@ impl App {
             last_call: CancellationToken::new(),
             tracker: TaskTracker::new(),
             started,
-            master_key: master_key_name,
+            security,
             client_address,
             client_tls,
         });
@@ -218,7 +220,7 @@ impl Ports {
     }
 }
 
-fn install_telemetry(config: &Config) -> anyhow::Result<aiex_telemetry::Guard> {
+fn install_telemetry(config: &Config, args: &Args) -> anyhow::Result<aiex_telemetry::Guard> {
     let process = aiex_telemetry::Process {
         node: String::new(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -226,6 +228,10 @@ fn install_telemetry(config: &Config) -> anyhow::Result<aiex_telemetry::Guard> {
     };
     let guard =
         aiex_telemetry::install(&config.telemetry, &process).context("install telemetry")?;
+    config
+        .left_out(args)
+        .iter()
+        .for_each(|it| tracing::warn!("{it}"));
     aiex_agent::describe_metrics();
     aiex_api::describe_metrics();
     Ok(guard)
@@ -253,6 +259,7 @@ async fn start_coordinator(
     layout: &DataDir,
     ports: &Ports,
     restore: Option<Restore>,
+    master_keys: &Arc<MasterKeyStore>,
 ) -> anyhow::Result<(Handle, Coordinator)> {
     let mut settings = aiex_coordinator::Config::new(&layout.cluster);
     settings.planned_nodes = u32::from(config.node.planned_nodes);
@@ -260,7 +267,7 @@ async fn start_coordinator(
     env!("CARGO_PKG_VERSION").clone_into(&mut settings.version);
     settings.zone.clone_from(&config.cluster.zone);
     settings.restore = restore;
-    settings.peers = peer_settings::peer_settings(&config.cluster, layout)?;
+    settings.peers = peer_settings::peer_settings(&config.cluster, master_keys)?;
     let planned = settings.planned_nodes;
     let (handle, coordinator) = Coordinator::start(settings, Arc::new(SessionMachine)).await?;
     let is_chosen = config.node.planned_nodes != NodeConfig::default().planned_nodes;
@@ -272,13 +279,6 @@ async fn start_coordinator(
         );
     }
     Ok((handle, coordinator))
-}
-
-async fn load_security(file: &Path) -> anyhow::Result<MasterKey> {
-    let file = file.to_owned();
-    let loaded =
-        tokio::task::spawn_blocking(move || aiex_security::load_or_create_key_file(&file)).await?;
-    loaded.context("load the master key")
 }
 
 async fn open_context(layout: &DataDir) -> anyhow::Result<Arc<WorkspaceStore>> {

@@ -25,6 +25,8 @@ pub(crate) struct Config {
     pub(crate) telemetry: aiex_telemetry::Config,
     pub(crate) llm: aiex_llm::Config,
     pub(crate) agent: aiex_agent::Config,
+    pub(crate) audit: aiex_audit_trail::Config,
+    pub(crate) sign_on: Option<aiex_identity::Config>,
 }
 
 /// The process itself.
@@ -87,6 +89,10 @@ pub(crate) struct ClusterConfig {
     pub(crate) gossip_advertise: Option<String>,
     /// Failure domain: replicas are kept in different ones.
     pub(crate) zone: String,
+    /// Unix socket of a KMS v2 plugin that wraps the master key on this node's disk.
+    pub(crate) kms_socket: Option<PathBuf>,
+    /// How long a node without a quorum believes its own copy of tokens and policy.
+    pub(crate) isolation_ms_max: u64,
 }
 
 impl Default for ClusterConfig {
@@ -102,6 +108,8 @@ impl Default for ClusterConfig {
             gossip_address: "127.0.0.1:7402".to_owned(),
             gossip_advertise: None,
             zone: String::new(),
+            kms_socket: None,
+            isolation_ms_max: 600_000,
         }
     }
 }
@@ -144,6 +152,10 @@ impl Config {
 
     fn check(&self) -> Result<(), ConfigError> {
         addresses::check(self)?;
+        self.check_security().map_err(|message| ConfigError {
+            message,
+            hint: "see docs/configuration.md".to_owned(),
+        })?;
         if !(1..=50).contains(&self.node.planned_nodes) {
             return Err(ConfigError {
                 message: format!(
@@ -181,22 +193,71 @@ impl Config {
             .map_err(|error| ConfigError::of_models(&error))
     }
 
+    fn check_security(&self) -> Result<(), String> {
+        let flaws = [
+            (
+                !(0.0..=36_600.0).contains(&self.audit.retain_days),
+                "audit.retain_days is not 0 to 36600",
+            ),
+            (
+                self.audit.checkpoint_ms < 100,
+                "audit.checkpoint_ms is below 100",
+            ),
+            (
+                self.audit.spool_bytes_max < 1 << 20,
+                "audit.spool_bytes_max is below 1048576",
+            ),
+            (
+                self.cluster.isolation_ms_max < 1_000,
+                "cluster.isolation_ms_max is below 1000",
+            ),
+        ];
+        if let Some((_, flaw)) = flaws.iter().find(|(applies, _)| *applies) {
+            return Err((*flaw).to_owned());
+        }
+        self.sign_on
+            .iter()
+            .try_for_each(aiex_identity::Config::check)
+    }
+
+    /// Every setting that refers to a secret, with its name.
+    fn secrets(&mut self) -> Vec<(String, &mut String)> {
+        let providers = self
+            .llm
+            .provider
+            .iter_mut()
+            .enumerate()
+            .map(|(index, it)| (format!("llm.provider[{index}].key"), it.key.as_mut()));
+        let sinks = self
+            .audit
+            .sink
+            .iter_mut()
+            .enumerate()
+            .map(|(index, it)| (format!("audit.sink[{index}].secret"), it.secret()));
+        let own = [
+            (SECRET_KEY, self.cluster.secret.as_mut()),
+            (MASTER_KEY, self.cluster.master_key.as_mut()),
+            (FIRST_TOKEN, self.cluster.first_token.as_mut()),
+            (
+                "sign_on.client_secret",
+                self.sign_on
+                    .as_mut()
+                    .and_then(|it| it.client_secret.as_mut()),
+            ),
+        ];
+        let all = providers
+            .chain(sinks)
+            .chain(own.map(|(name, key)| (name.to_owned(), key)));
+        all.filter_map(|(name, key)| Some((name, key?))).collect()
+    }
+
     /// Checks that every secret is a reference that `resolve` accepts for the setting of that name. Apart from
     /// [`Config::load`], because a configuration can be shown where its secrets are not.
     pub(crate) fn check_keys(
         &self,
         resolve: impl Fn(&str, &SecretRef) -> Result<(), String>,
     ) -> Result<(), ConfigError> {
-        let providers = self.llm.provider.iter().enumerate();
-        let keys = providers
-            .map(|(index, provider)| (format!("llm.provider[{index}].key"), &provider.key));
-        let own = [
-            (SECRET_KEY, &self.cluster.secret),
-            (MASTER_KEY, &self.cluster.master_key),
-            (FIRST_TOKEN, &self.cluster.first_token),
-        ];
-        for (name, key) in keys.chain(own.map(|(name, key)| (name.to_owned(), key))) {
-            let Some(key) = key else { continue };
+        for (name, key) in self.clone().secrets() {
             let checked = key.parse().and_then(|reference| match reference {
                 // known when the node serves, and then told to who calls the provider
                 SecretRef::Cluster(_) if name.starts_with("llm.") => Ok(()),
@@ -214,21 +275,10 @@ impl Config {
     /// a literal in a key's place is hidden.
     pub(crate) fn to_redacted_toml(&self) -> Result<String, toml::ser::Error> {
         let mut shown = self.clone();
-        let keys = shown
-            .llm
-            .provider
-            .iter_mut()
-            .map(|provider| &mut provider.key);
-        let cluster = &mut shown.cluster;
-        for key in keys.chain([
-            &mut cluster.secret,
-            &mut cluster.master_key,
-            &mut cluster.first_token,
-        ]) {
-            if let Some(key) = key
-                && !["env:", "file:", "cluster:"]
-                    .iter()
-                    .any(|kind| key.starts_with(kind))
+        for (_, key) in shown.secrets() {
+            if !["env:", "file:", "cluster:"]
+                .iter()
+                .any(|kind| key.starts_with(kind))
             {
                 "(hidden)".clone_into(key);
             }

@@ -12,6 +12,10 @@ pub(crate) struct DataDir {
     pub(crate) workspaces: PathBuf,
     /// Model calls that the cluster has not heard of yet.
     pub(crate) model_calls: PathBuf,
+    /// The same for audit records.
+    pub(crate) audit_spool: PathBuf,
+    /// This node's own key for audit checkpoints.
+    pub(crate) cosigner_key: PathBuf,
 }
 
 impl DataDir {
@@ -19,6 +23,8 @@ impl DataDir {
         Self {
             cluster: root.join("cluster"),
             master_key: root.join("keys").join("master.key"),
+            audit_spool: root.join("audit-spool"),
+            cosigner_key: root.join("keys").join("cosigner.key"),
             workspaces: root.join("workspaces"),
             model_calls: root.join("model-calls.journal"),
         }

@@ -3,6 +3,7 @@
 use crate::config::ConfigError;
 use crate::secrets;
 use aiex_agent::AnalysisEngine;
+use aiex_api::{AuditedMeter, Security};
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
 use aiex_llm::{Config, Error, ErrorKind, Gateway, ModelRequest, OfflineEngine, Reply};
@@ -22,11 +23,16 @@ pub(crate) fn gateway(
     config: Config,
     workspaces: &Arc<WorkspaceStore>,
     budgets: &Budgets,
+    security: &Security,
 ) -> anyhow::Result<Arc<Gateway>> {
     let engine = Arc::new(AnalysisEngine::new(Arc::clone(workspaces)));
     let gateway = Gateway::new(config, engine, &secrets::provider_key);
     let gateway = gateway.context("configure the models")?;
-    Ok(Arc::new(gateway.metered_by(Arc::new(budgets.clone()))))
+    let meter = AuditedMeter {
+        budgets: budgets.clone(),
+        policy: Arc::clone(&security.policy),
+    };
+    Ok(Arc::new(gateway.metered_by(Arc::new(meter))))
 }
 
 /// Stands in for the offline engine where no question is asked.

@@ -11,6 +11,7 @@ mod peer_settings;
 mod readiness;
 mod restore;
 mod secrets;
+mod security;
 mod shutdown;
 mod startup_hints;
 mod tasks;
@@ -58,7 +59,8 @@ fn main() -> ExitCode {
                 config::FIRST_TOKEN => secrets::first_token(key).map(|_| ()),
                 _ => secrets::provider_key(key).map(|_| ()),
             })
-            .and_then(|()| llm_gateway::check(&config.llm)),
+            .and_then(|()| llm_gateway::check(&config.llm))
+            .and_then(|()| security::check(&config)),
     };
     if let Err(error) = checked {
         return refuse(&error);

@@ -3,14 +3,13 @@
 use crate::args::Args;
 use crate::config::ClusterConfig;
 use crate::data_dir::DataDir;
-use crate::secrets;
+use crate::{secrets, security};
 use aiex_coordinator::{Restore, holds_cluster};
-use aiex_security::{KEY_FILE_BYTES, MasterKey, read_secret_file, write_secret_file};
+use aiex_security::{KEY_FILE_BYTES, MasterKey, MasterKeyStore};
 use anyhow::Context as _;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::sync::Arc;
 
 /// The key that came with a backup cannot be used here.
 #[derive(Debug, thiserror::Error)]
@@ -25,20 +24,19 @@ pub(crate) async fn prepare(
     args: &Args,
     config: &ClusterConfig,
     layout: &DataDir,
+    master_keys: &Arc<MasterKeyStore>,
 ) -> anyhow::Result<Option<Restore>> {
     let (args, setting) = (args.clone(), config.master_key.clone());
-    let (place, cluster) = (layout.master_key.clone(), layout.cluster.clone());
+    let (place, cluster) = (Arc::clone(master_keys), layout.cluster.clone());
     let prepare = move || {
         let is_taken = holds_cluster(&cluster);
         let given = secrets::optional(setting.as_deref(), secrets::master_key)?;
         let key = match (&args.restore_key, given) {
-            (Some(file), _) => secrets::master_key_copy(file)
+            (Some(file), _) => secrets::master_key_copy(file, &place)
                 .and_then(|key| keep_key(&key, &place, is_taken))
                 .context(KeyNotTaken)?,
             (None, Some(key)) => {
-                // Kubernetes may open every file of a volume to the pod's group when it mounts it.
-                let _may_be_absent =
-                    std::fs::set_permissions(&place, Permissions::from_mode(0o600));
+                security::make_keys_private(&place);
                 keep_key(&key, &place, is_taken).context("cluster.master_key is not taken")?
             }
             (None, None) => return Ok(None),
@@ -98,20 +96,24 @@ fn newest(path: PathBuf) -> anyhow::Result<PathBuf> {
 }
 
 /// Writes `key` to its `place` and returns its name. One that an earlier try left there belongs to nothing.
-fn keep_key(key: &[u8; KEY_FILE_BYTES], place: &Path, is_taken: bool) -> anyhow::Result<String> {
-    match read_secret_file(place)? {
-        Some(known) if known.as_slice() == key.as_slice() => {}
+fn keep_key(
+    key: &[u8; KEY_FILE_BYTES],
+    place: &MasterKeyStore,
+    is_taken: bool,
+) -> anyhow::Result<String> {
+    let key = MasterKey::from_bytes(key)?;
+    let is_it = |known: &MasterKey| known.id() == key.id();
+    match place.load()? {
+        Some(known) if is_it(&known) || is_taken && place.staged()?.iter().any(is_it) => {}
+        Some(_) if is_taken && place.was_retired(&key) => tracing::warn!(
+            "the master key that this node is given was replaced; give it the new one, which new nodes and backups need"
+        ),
         Some(_) if is_taken => anyhow::bail!(
             "the data directory holds a cluster with another master key; name an empty one with --data-dir"
         ),
-        known => {
-            if known.is_some() {
-                std::fs::remove_file(place)?;
-            }
-            write_secret_file(place, key.as_slice())?;
-        }
+        _ => place.install(&key)?,
     }
-    Ok(MasterKey::from_bytes(key)?.id())
+    Ok(key.id())
 }
 
 #[cfg(test)]
@@ -147,7 +149,11 @@ mod tests {
     #[test]
     fn a_wrong_key_of_an_earlier_try_is_replaced_until_there_is_a_cluster() {
         let home = tempfile::tempdir().unwrap();
-        let (wrong, right, place) = ([1; 32], [2; 32], home.path().join("master.key"));
+        let (wrong, right, place) = (
+            [1; 32],
+            [2; 32],
+            MasterKeyStore::new(home.path().join("master.key"), None),
+        );
         let first = keep_key(&wrong, &place, false).unwrap();
         assert_ne!(keep_key(&right, &place, false).unwrap(), first);
         assert!(keep_key(&right, &place, true).is_ok());

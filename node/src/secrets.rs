@@ -3,11 +3,11 @@
 //! Not at what the cluster keeps: that is known only when the node serves, and changes.
 
 use aiex_llm::{SecretRef, SecretString};
-use aiex_secret::Flaw;
-use aiex_security::{ClusterSecret, KEY_FILE_BYTES, PresentedToken, read_secret_file};
+use aiex_secret::{Flaw, binary_key};
+use aiex_security::{
+    ClusterSecret, KEY_FILE_BYTES, MasterKeyStore, PresentedToken, read_secret_file,
+};
 use anyhow::Context as _;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use secrecy::ExposeSecret as _;
 use std::ffi::OsString;
 use std::fs::File;
@@ -40,7 +40,7 @@ pub(crate) fn first_token(reference: &SecretRef) -> Result<PresentedToken, Strin
 /// The same for the master key, in any form of [`master_key_copy`].
 pub(crate) fn master_key(reference: &SecretRef) -> Result<[u8; KEY_FILE_BYTES], String> {
     let (place, saved) = saved(reference)?;
-    key_in(&saved)
+    binary_key(&saved)
         .ok_or_else(|| format!("{place} holds no master key; this makes one: openssl rand -hex 32"))
 }
 
@@ -55,27 +55,16 @@ pub(crate) fn optional<T>(
 
 /// Reads a copy of a master key file: its bytes as they are, or as people carry them, behind a line end, in hexadecimal or in
 /// base64.
-pub(crate) fn master_key_copy(path: &Path) -> anyhow::Result<[u8; KEY_FILE_BYTES]> {
+pub(crate) fn master_key_copy(
+    path: &Path,
+    store: &MasterKeyStore,
+) -> anyhow::Result<[u8; KEY_FILE_BYTES]> {
     let saved = read_secret_file(path)?;
     let saved = saved.with_context(|| format!("there is no key {}", path.display()))?;
-    key_in(&saved).with_context(|| {
+    binary_key(&store.unwrapped(saved)?).with_context(|| {
         let path = path.display();
         format!("{path} is no master key, which has {KEY_FILE_BYTES} bytes; copy keys/master.key of a node again")
     })
-}
-
-fn key_in(saved: &[u8]) -> Option<[u8; KEY_FILE_BYTES]> {
-    let (bytes, line_end) = saved.split_at_checked(KEY_FILE_BYTES)?;
-    if matches!(line_end, b"" | b"\n" | b"\r\n") {
-        return bytes.try_into().ok();
-    }
-    let text = aiex_secret::key(saved).ok()?;
-    let pair = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
-    let hexadecimal: Option<Vec<u8>> = (0..text.len()).step_by(2).map(pair).collect();
-    let is_whole = |bytes: &Vec<u8>| bytes.len() == KEY_FILE_BYTES;
-    let decoded = hexadecimal.filter(is_whole);
-    let decoded = decoded.or_else(|| STANDARD.decode(text).ok())?;
-    decoded.try_into().ok()
 }
 
 fn read(
@@ -119,6 +108,8 @@ fn read_file(path: &str) -> std::io::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD;
 
     #[test]
     fn a_file_that_holds_no_secret_is_named_and_its_content_is_not() {
@@ -154,7 +145,7 @@ mod tests {
                 format!("MASTER_KEY=\"{}\"\n", STANDARD.encode(key)).into_bytes(),
             ];
             for copy in copies {
-                assert_eq!(key_in(&copy), Some(key), "{copy:?}");
+                assert_eq!(binary_key(&copy), Some(key), "{copy:?}");
             }
         }
         for other in [
@@ -163,7 +154,7 @@ mod tests {
             &[7; 34],
             b"a key of another kind, in words and blanks",
         ] {
-            assert_eq!(key_in(other), None, "{other:?}");
+            assert_eq!(binary_key(other), None, "{other:?}");
         }
     }
 }

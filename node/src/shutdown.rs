@@ -139,7 +139,13 @@ async fn in_order(app: App) -> anyhow::Result<()> {
     let ((), ended) = tokio::join!(sessions, clients);
     ended?;
     let books = app.services.budgets.close_books();
-    if !matches!(timeout(BOOKS_WITHIN, books).await, Ok(Ok(()))) {
+    let records = app.services.security.trail.flush();
+    let (books, records) =
+        tokio::join!(timeout(BOOKS_WITHIN, books), timeout(BOOKS_WITHIN, records));
+    if !matches!(records, Ok(Ok(()))) {
+        tracing::info!("the last audit records wait on this node's disk for its restart");
+    }
+    if !matches!(books, Ok(Ok(()))) {
         tracing::info!("usage of the last model calls not reported; it is sent after the restart");
     }
     app.coordinator.shutdown().await?;

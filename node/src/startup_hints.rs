@@ -9,6 +9,14 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
     if error.chain().any(|cause| cause.is::<Unwritable>()) {
         return "name a file that can be written with --bootstrap-token-file; the next start makes the token";
     }
+    if error.chain().any(|cause| {
+        matches!(
+            cause.downcast_ref(),
+            Some(aiex_security::Error::KeyService(_))
+        )
+    }) {
+        return "check cluster.kms_socket, and the log of the plugin";
+    }
     if error.is::<KeyNotTaken>() {
         return "--restore fills an empty directory, and --restore-key names a copy of keys/master.key of the cluster that was backed up (docs/operations.md)";
     }

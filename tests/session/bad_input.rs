@@ -396,11 +396,6 @@ fn tokens_that_open_nothing() -> Result<()> {
         check(what, &ran, &expected)?;
         let secret = token.is_some_and(|token| ran.stderr.contains(token));
         ensure!(!secret, "{what}: the token is shown: {}", ran.stderr);
-        ensure!(
-            !ran.stderr.contains("aiex login"),
-            "there is no such verb: {}",
-            ran.stderr
-        );
         world.check_whole(&session).context(what)?;
     }
     Ok(())

@@ -76,3 +76,44 @@ fn link_targets_are_found() {
         ["b.md", "d.md#e"]
     );
 }
+
+#[test]
+fn every_asvs_requirement_has_a_test_that_exists_or_a_reason() -> Result<()> {
+    let sources = tracked_files()?
+        .into_iter()
+        .filter(|name| name.ends_with(".rs") || name.ends_with(".py"));
+    let (code, table, mut ids) = (
+        sources
+            .map(|name| read(&name))
+            .collect::<Result<String>>()?,
+        read("docs/asvs.md")?,
+        std::collections::BTreeSet::new(),
+    );
+    for line in table.lines() {
+        if let [
+            _,
+            of_row,
+            _,
+            state @ ("test" | "design" | "open" | "n/a"),
+            evidence,
+            _,
+        ] = line
+            .split('|')
+            .map(|cell| cell.trim_matches([' ', '`']))
+            .collect::<Vec<_>>()[..]
+        {
+            assert!(
+                !evidence.is_empty() && of_row.split(", ").all(|id| ids.insert(id)),
+                "{line}"
+            );
+            for name in evidence.split('`').step_by(2).filter(|_| state == "test") {
+                assert!(
+                    code.contains(&format!(" {name}(")),
+                    "there is no test {name}"
+                );
+            }
+        }
+    }
+    assert_eq!(ids.len(), 253);
+    Ok(())
+}

@@ -32,6 +32,11 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-tools", Side::Node, 1, false),
     ("aiex-checkpoints", Side::Node, 0, false),
     ("aiex-mcp", Side::Node, 6, false),
+    ("aiex-audit", Side::Node, 0, true),
+    ("aiex-redaction", Side::Node, 0, true),
+    ("aiex-policy", Side::Node, 1, true),
+    ("aiex-identity", Side::Node, 1, false),
+    ("aiex-audit-trail", Side::Node, 4, false),
     ("aiex-security", Side::Node, 0, false),
     ("aiex-profile", Side::Node, 0, false),
     ("aiex-telemetry", Side::Node, 0, false),
@@ -69,6 +74,7 @@ const PEOPLE_MAY_SEE: &[&str] = &[
     "aiex-mcp",
     "aiex-analysis",
     "aiex-secret",
+    "aiex-audit",
 ];
 
 /// Outside package and the only crates that may name it.
@@ -103,7 +109,18 @@ const DOORS: &[(&str, &[&str])] = &[
     ("backtrace", &["aiex-profile"]),
     ("tiktoken", &["aiex-context"]),
     ("rmcp", &["aiex-mcp"]),
-    ("reqwest", &["aiex-llm", "aiex-mcp", "aiex-tests"]),
+    ("rusty-s3", &["aiex-audit-trail"]),
+    ("ring", &["aiex-audit", "aiex-identity"]),
+    (
+        "reqwest",
+        &[
+            "aiex-llm",
+            "aiex-identity",
+            "aiex-audit-trail",
+            "aiex-mcp",
+            "aiex-tests",
+        ],
+    ),
     ("minijinja", &["aiex-llm"]),
     ("axum", &["aiex-api", "aiex-scripted-provider"]),
     ("chitchat", &["aiex-membership"]),
@@ -203,7 +220,7 @@ fn forbidden(
         (_, Side::Outside) => Some("the product never stands on a suite"),
         (Side::Cluster, to) if to != Side::Cluster => Some("the cluster knows nothing of the node"),
         (Side::People, _) if !PEOPLE_MAY_SEE.contains(&target) => Some(
-            "the people side sees the contract, the client, the tools, checkpoints, MCP, the analysis and how secrets are saved only",
+            "the people side sees the contract, the client, the tools, checkpoints, MCP, the analysis, the audit formats and how secrets are saved only",
         ),
         _ if to_floor >= floor => Some("not a strictly lower floor"),
         _ => None,

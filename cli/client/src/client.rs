@@ -1,5 +1,7 @@
 //! The client: one connection to some node, and a method for every unary call of the contract.
 
+mod security_calls;
+
 use crate::call::CallIds;
 use crate::endpoints::Endpoints;
 use crate::{Error, Token};
@@ -159,6 +161,7 @@ impl Client {
 
     /// The live channel, or a new one to the first address that answers.
     pub(crate) async fn channel(&self) -> Result<(Channel, u64), Error> {
+        self.inner.token.check_in_time()?;
         let mut link = self.inner.link.lock().await;
         if let Some(channel) = &link.channel {
             return Ok((channel.clone(), link.generation));
@@ -271,6 +274,8 @@ macro_rules! unary {
         }
     };
 }
+
+use unary;
 
 // `request_id` makes the writing calls repeatable; `revoke_token` is repeatable by nature.
 unary! {

@@ -3,6 +3,8 @@
 use crate::Error;
 use aiex_proto::code::ErrorCode;
 use std::fmt;
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::SystemTime;
 use tonic::metadata::{Ascii, MetadataValue};
 
 /// Most bytes of a token.
@@ -11,7 +13,7 @@ const TOKEN_BYTES_MAX: usize = 4096;
 /// A bearer token that is ready to send. Its debug form never shows the secret.
 #[derive(Clone)]
 pub struct Token {
-    header: MetadataValue<Ascii>,
+    current: Arc<RwLock<(MetadataValue<Ascii>, Option<SystemTime>)>>,
 }
 
 impl Token {
@@ -28,11 +30,47 @@ impl Token {
         let mut header: MetadataValue<Ascii> =
             format!("Bearer {text}").parse().map_err(|_| malformed())?;
         header.set_sensitive(true);
-        Ok(Self { header })
+        Ok(Self {
+            current: Arc::new(RwLock::new((header, None))),
+        })
+    }
+
+    /// Changes the token for all its clones. From `next_by` on, calls fail as retryable until it is replaced again.
+    ///
+    /// # Errors
+    /// As [`Token::new`].
+    pub fn replace(&self, text: &str, next_by: Option<SystemTime>) -> Result<(), Error> {
+        *self.current.write().unwrap_or_else(PoisonError::into_inner) =
+            (Self::new(text)?.header(), next_by);
+        Ok(())
+    }
+
+    /// True while a clone of it exists.
+    pub fn is_shared(&self) -> bool {
+        Arc::strong_count(&self.current) > 1
+    }
+
+    /// After a laptop's sleep the renewal comes a moment later than the first call.
+    pub(crate) fn check_in_time(&self) -> Result<(), Error> {
+        match self
+            .current
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .1
+        {
+            Some(end) if end.elapsed().is_ok() => Err(Error::unreachable(
+                "the login has expired and could not be renewed yet",
+            )),
+            _ => Ok(()),
+        }
     }
 
     pub(crate) fn header(&self) -> MetadataValue<Ascii> {
-        self.header.clone()
+        self.current
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .0
+            .clone()
     }
 }
 

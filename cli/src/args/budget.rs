@@ -156,6 +156,12 @@ pub(crate) enum RemoveWhat {
         #[arg(value_name = "USER")]
         user: String,
     },
+    /// Lift a legal hold
+    Hold {
+        /// Name of the hold
+        #[arg(value_name = "NAME")]
+        name: String,
+    },
 }
 
 #[derive(Debug, Args)]

@@ -141,6 +141,7 @@ pub(crate) enum ListWhat {
     Keys,
     /// List the templates of prompts
     Templates,
+    Audit(super::ListAudit),
 }
 
 #[derive(Debug, Args)]
@@ -180,6 +181,20 @@ pub(crate) enum ShowWhat {
     Template(ShowTemplate),
     /// Show the private node of this machine
     Local,
+    /// Show the size of the audit log, its public keys and the legal holds
+    Audit {
+        /// Print only the keys, as 'aiex verify audit' reads them
+        #[arg(long)]
+        keys: bool,
+    },
+    /// Print the team's policy
+    Policy {
+        /// An earlier version
+        #[arg(long, value_name = "VERSION")]
+        at: Option<u32>,
+    },
+    /// Print a fresh token of your login, for other tools
+    Token,
 }
 
 /// Show what the model would be given, item by item
@@ -294,6 +309,7 @@ pub(crate) struct Set {
 pub(crate) enum SetWhat {
     Cluster(SetCluster),
     Template(SetTemplate),
+    Policy(super::SetPolicy),
 }
 
 /// Stop moves between nodes, or finish an upgrade

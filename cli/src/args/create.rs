@@ -31,6 +31,12 @@ pub(crate) enum CreateWhat {
     Team(CreateTeam),
     Key(CreateKey),
     Backup(CreateBackup),
+    /// Place a legal hold on --session, or on all: nothing is erased, and no audit record expires
+    Hold {
+        /// Name of the hold
+        #[arg(value_name = "NAME")]
+        name: String,
+    },
 }
 
 /// Send the project's sources and have them indexed, so that the first question is answered at once

@@ -95,13 +95,17 @@ impl Command {
             | Self::Rename(_)
             | Self::Resume(_)
             | Self::Fork(_)
-            | Self::Export(_)
             | Self::Archive(_)
             | Self::Serve(_) => true,
             Self::Create(args) => matches!(
                 args.what,
-                CreateWhat::Module(_) | CreateWhat::Tests(_) | CreateWhat::Note(_)
+                CreateWhat::Module(_)
+                    | CreateWhat::Tests(_)
+                    | CreateWhat::Note(_)
+                    | CreateWhat::Hold { .. }
             ),
+            Self::Export(args) => !matches!(args.what, ExportWhat::Audit { .. }),
+            Self::List(args) => matches!(args.what, super::ListWhat::Audit(_)),
             Self::Show(args) => matches!(args.what, ShowWhat::Session(_) | ShowWhat::Context(_)),
             _ => false,
         }
@@ -121,7 +125,7 @@ impl Command {
             },
             Self::Export(args) => match &args.what {
                 ExportWhat::Session(args) => &args.session,
-                ExportWhat::Checkpoint { .. } => return None,
+                ExportWhat::Checkpoint { .. } | ExportWhat::Audit { .. } => return None,
             },
             Self::Archive(args) => match &args.what {
                 ArchiveWhat::Session(session) => session,

@@ -41,4 +41,15 @@ pub(crate) enum ReportWhat {
         #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
         file: Option<PathBuf>,
     },
+    /// Write reports for an audit, as CSV and JSON; needs the role auditor
+    ///
+    /// Access and its changes, files, providers, keys, policy, denials, opt-outs, operations and erasures, with the export that proves them.
+    Compliance {
+        /// The directory to make
+        #[arg(value_name = "DIRECTORY", value_hint = ValueHint::DirPath)]
+        directory: PathBuf,
+        /// How far back, such as 365d; by default all
+        #[arg(long, value_name = "TIME", value_parser = super::create::lifetime_ms)]
+        since: Option<u64>,
+    },
 }

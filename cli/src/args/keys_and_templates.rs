@@ -43,6 +43,9 @@ pub(crate) struct RotateKeys {
     /// Wait until nothing is sealed under an old version
     #[arg(long)]
     pub(crate) wait: bool,
+    /// Replace the master key of every node too, by the one in this file; needs the role admin
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) master_key: Option<PathBuf>,
 }
 
 /// Put a prompt's template in the place of the built-in one

@@ -97,6 +97,12 @@ pub(crate) enum ExportWhat {
         #[arg(long, short, value_name = "DIR", value_hint = ValueHint::DirPath)]
         output: PathBuf,
     },
+    /// Write the whole audit log with signed checkpoints; needs the role auditor
+    Audit {
+        /// The directory to make
+        #[arg(value_name = "DIRECTORY", value_hint = ValueHint::DirPath)]
+        directory: PathBuf,
+    },
 }
 
 #[derive(Debug, Args)]

@@ -1,7 +1,6 @@
 //! `aiex report diagnostics [FILE]`
 
 use super::{json_replies, new_file, version};
-use crate::args::ReportWhat;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -9,9 +8,9 @@ use crate::output::{Output, printable};
 use aiex_client::Client;
 use aiex_proto::v1::{InspectNodeRequest, ListShardsRequest, ShowClusterRequest};
 use serde_json::{Value, json};
+use std::path::PathBuf;
 
-pub(super) fn run(invocation: &Invocation, what: ReportWhat) -> Result<Exit, Error> {
-    let ReportWhat::Diagnostics { file } = what;
+pub(super) fn run(invocation: &Invocation, file: Option<PathBuf>) -> Result<Exit, Error> {
     let named = || format!("aiex-diagnostics-{}.json", new_file::timestamp()).into();
     let path = invocation.environment.cwd.join(file.unwrap_or_else(named));
     let size_bytes = new_file::write(&path, |write| {

@@ -6,11 +6,13 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::Output;
 use aiex_client::Client;
-use aiex_proto::v1::{RotateClusterKeyRequest, ShowClusterKeyRequest};
+use aiex_proto::v1::{ReplaceMasterKeyRequest, RotateClusterKeyRequest, ShowClusterKeyRequest};
 use serde_json::json;
+use std::path::Path;
 use std::time::Duration;
 use tokio::time::Instant;
 
+const KEY_FILE_BYTES_MAX: u64 = 4 << 10;
 /// How often the versions are counted during the wait.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// How long the cluster may stay silent before the wait is given up; the rotation goes on.
@@ -18,9 +20,17 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 pub(super) fn run(invocation: &Invocation, args: &RotateKeys) -> Result<Exit, Error> {
     let wait = args.wait;
+    let master_key = args
+        .master_key
+        .as_ref()
+        .map(|file| read_key(&invocation.environment.cwd.join(file)))
+        .transpose()?;
     let version = invocation.call(async |client| {
-        let begun = client.rotate_cluster_key(RotateClusterKeyRequest {});
-        let version = begun.await?.version;
+        let begun = match master_key {
+            Some(key) => client.replace_master_key(key).await,
+            None => client.rotate_cluster_key(RotateClusterKeyRequest {}).await,
+        };
+        let version = begun?.version;
         if wait {
             over(&client, &invocation.output).await?;
         }
@@ -33,7 +43,23 @@ pub(super) fn run(invocation: &Invocation, args: &RotateKeys) -> Result<Exit, Er
             "version {version} of the cluster's key is in use; the rest follows, see: aiex show keys"
         ),
     })?;
+    if args.master_key.is_some() {
+        invocation.output.note("the master key is replaced: new backups need the new one, earlier ones the old; change cluster.master_key where it is set");
+    }
     Ok(Exit::Done)
+}
+
+fn read_key(file: &Path) -> Result<ReplaceMasterKeyRequest, Error> {
+    let key = aiex_secret::binary_key(&super::saved_file::bytes(file, KEY_FILE_BYTES_MAX)?);
+    let key = key.ok_or_else(|| {
+        Error::usage(
+            format!("{} holds no master key", file.display()),
+            "this makes one: openssl rand -hex 32",
+        )
+    })?;
+    Ok(ReplaceMasterKeyRequest {
+        key: key.to_vec().into(),
+    })
 }
 
 /// Waits until there is one version.

@@ -188,11 +188,14 @@ impl Driver<'_> {
             }
             StreamItem::ToolCall(_) | StreamItem::ApprovalRequest(_) if self.is_leaving => {}
             StreamItem::Delta(delta) => self.view.delta(&delta)?,
-            StreamItem::ToolCall(call) => self.tool_called(ToolCall {
-                call_id: call.call_id,
-                name: call.name,
-                arguments: call.arguments_json,
-            })?,
+            StreamItem::ToolCall(call) => {
+                self.host.restrict(&call.call_id, &call.restrictions_json)?;
+                self.tool_called(ToolCall {
+                    call_id: call.call_id,
+                    name: call.name,
+                    arguments: call.arguments_json,
+                })?;
+            }
             StreamItem::ApprovalRequest(request) => self.approval_asked(request)?,
             StreamItem::AnswerRestarted { turn } => self.view.answer_restarted(turn)?,
             StreamItem::Attached { node_id, again, .. } => self.view.attached(&node_id, again)?,

@@ -29,8 +29,9 @@ pub use group::{
     Group, GroupMembership, GroupParts, GroupStatus, Leadership, MembershipVersion, Replication,
 };
 pub use peer::{
-    Connecting, HandlerFuture, MAX_REQUEST_BYTES, PeerConfig, PeerCounts, PeerLink, PeerListener,
-    PeerRequestHandler, PeerSecurity, PeerTls, SimulatedNetwork, ask_member,
+    Connecting, HandlerFuture, MAX_REQUEST_BYTES, NodeCertificates, PeerConfig, PeerCounts,
+    PeerLink, PeerListener, PeerRequestHandler, PeerSecurity, PeerTls, SimulatedNetwork,
+    ask_member,
 };
 pub use replica_import::ReplicaImport;
 pub use settings::{IN_FLIGHT_BYTES, MAX_ENTRY_BYTES, RaftTiming};

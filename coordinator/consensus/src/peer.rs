@@ -10,6 +10,7 @@ mod connect_errors;
 mod connection_handle;
 mod early_election;
 mod local_groups;
+mod node_certificates;
 mod peer_requests;
 mod raft_network;
 mod security;
@@ -41,6 +42,7 @@ pub(crate) use client_connection::ClientConnection;
 use connection_handle::ConnectionHandle;
 pub(crate) use local_groups::LocalGroup;
 use local_groups::LocalGroups;
+pub use node_certificates::NodeCertificates;
 pub use peer_requests::{HandlerFuture, MAX_REQUEST_BYTES, PeerRequestHandler, ask_member};
 use peer_requests::{LateServices, PeerChannels};
 pub(crate) use raft_network::GroupNetwork;
@@ -160,7 +162,7 @@ impl PeerLink {
         };
         let address = listener.local_addr().map_err(|e| failed(&e))?;
         // Found out here, not at the first connection.
-        config.security.endpoint("localhost:1")?;
+        config.security.endpoint("localhost:1", None)?;
         let inner = LinkState {
             address,
             groups: Arc::default(),

@@ -6,6 +6,7 @@
 //!
 //! Absent on purpose: consensus, the table, any decision to move data. The gossip library is seen in this crate only.
 
+mod authenticated_udp;
 mod clock;
 mod config;
 mod duplicate_ids;
@@ -13,6 +14,7 @@ mod error;
 mod generation;
 mod gossip;
 mod handle;
+mod loopback_codec;
 mod member;
 mod member_changes;
 mod member_table;
@@ -26,6 +28,7 @@ mod warning;
 /// How gossip travels; a simulation brings its own.
 pub use chitchat::transport::{Transport, UdpTransport};
 
+pub use authenticated_udp::AuthenticatedUdp;
 pub use clock::{SystemClock, WallClock};
 pub use config::{Config, DEFAULT_GOSSIP_PORT, Timing};
 pub use error::Error;

@@ -14,3 +14,6 @@ pub const BYTES_TOTAL: &str = "aiex_membership_bytes_total";
 pub const WARNINGS_TOTAL: &str = "aiex_membership_warnings_total";
 /// Counter: times the gossip had to be started again, after a fault or under a higher generation.
 pub const RESTARTS_TOTAL: &str = "aiex_membership_restarts_total";
+
+/// Datagrams that were dropped because they lack the cluster's authentication code.
+pub const UNAUTHENTICATED_TOTAL: &str = "aiex_membership_unauthenticated_total";

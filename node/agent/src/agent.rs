@@ -7,6 +7,7 @@ use crate::config::{Config, PromptLimits};
 use crate::error::Error;
 use crate::frame_queue::frame_queue;
 use crate::learned_context_windows::Windows;
+use crate::policy_enforcer::PolicyEnforcer;
 use crate::session_actor::{
     ActorMessage, ActorParts, MAILBOX_MAX, NewNote, Note, NoteAdded, SessionActor,
 };
@@ -36,6 +37,8 @@ pub struct Dependencies {
     pub gateway: Arc<Gateway>,
     pub workspaces: Arc<WorkspaceStore>,
     pub clock: Arc<dyn Clock>,
+    /// `None`: there is no policy.
+    pub enforcer: Option<Arc<dyn PolicyEnforcer>>,
     pub(crate) templates: Templates,
     pub(crate) windows: Windows,
     shard_of: Option<ShardOf>,
@@ -66,6 +69,7 @@ impl Dependencies {
             templates: Templates::built_in()?,
             windows: Windows::default(),
             shard_of: None,
+            enforcer: None,
             feature_level: Box::new(|| u32::MAX),
         })
     }

@@ -1,8 +1,9 @@
 //! Which calls the team holds to be dangerous, and who must agree to them.
 
+use crate::call_accesses::named_files;
+use aiex_policy::{PolicyDecision, Ruling};
 use aiex_security::AccessRole;
 use aiex_session::{ApprovalTerms, EXTERNAL_TOOL_PREFIX};
-use aiex_tools::edit::{FileEditKind, parse_patch};
 use aiex_tools::{Effect, effect_of};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -106,6 +107,34 @@ pub(crate) fn terms(
     }))
 }
 
+/// The same with the approvals that a rule of the cluster's policy wants.
+pub(crate) fn with_ruling(
+    terms: Option<ApprovalTerms>,
+    ruling: Option<&Ruling>,
+    since_unix_ms: i64,
+) -> Option<ApprovalTerms> {
+    let Some(PolicyDecision::Approve {
+        people,
+        explanation,
+    }) = ruling.map(|it| &it.decision)
+    else {
+        return terms;
+    };
+    Some(match terms {
+        Some(terms) => ApprovalTerms {
+            reason: format!("{} and {explanation}", terms.reason),
+            people: terms.people.max(*people),
+            ..terms
+        },
+        None => ApprovalTerms {
+            reason: explanation.clone(),
+            people: *people,
+            from: Vec::new(),
+            expires_unix_ms: since_unix_ms.saturating_add_unsigned(half_an_hour()),
+        },
+    })
+}
+
 /// Says why a text is neither `user:NAME` nor a role that works in sessions.
 pub(crate) fn check_subject(subject: &str) -> Result<(), String> {
     match subject.split_once(':') {
@@ -138,25 +167,12 @@ fn risks(tool: &str, arguments: &Value) -> Vec<Risk> {
                 .then_some(Risk::Migration),
         );
     } else if effect_of(tool) == Some(Effect::Write) {
-        let patch = arguments["patch"]
-            .as_str()
-            .and_then(|patch| parse_patch(patch).ok())
-            .unwrap_or_default();
-        let patched = patch.iter().map(|edit| {
-            (
-                edit.path.as_str(),
-                matches!(edit.kind, FileEditKind::Delete),
-            )
-        });
-        let named = items("files")
-            .chain([arguments])
-            .filter_map(|file| Some((file["path"].as_str()?, file["delete"] == true)));
         risks.push(Risk::Edit);
         if is_opaque {
             risks.extend([Risk::Migration, Risk::Deletion]);
         }
-        for (path, is_deleted) in named.chain(patched) {
-            risks.extend(is_migration(path).then_some(Risk::Migration));
+        for (path, is_deleted) in named_files(arguments) {
+            risks.extend(is_migration(&path).then_some(Risk::Migration));
             risks.extend(is_deleted.then_some(Risk::Deletion));
         }
     }

@@ -1,6 +1,6 @@
 //! What flows between an attached client and its session, in no wire's terms.
 
-use aiex_session::{ErrorCode, Recorded, Seq, SessionRole, Task};
+use aiex_session::{ErrorCode, Recorded, Restrictions, Seq, SessionRole, Task};
 
 /// Names one attachment while it lasts.
 pub type AttachmentId = u64;
@@ -22,6 +22,7 @@ pub enum Outgoing {
         name: String,
         arguments: String,
         deadline_ms: u64,
+        restrictions: Restrictions,
     },
     ApprovalRequest {
         call_id: String,

@@ -107,6 +107,7 @@ pub(crate) fn prepare(
         workspace_id: call.workspace_id,
         payer: Payer {
             user: call.payer,
+            project: call.project,
             token_id: None,
         },
         prompt_tokens,

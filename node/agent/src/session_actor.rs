@@ -9,6 +9,7 @@ mod clients;
 mod model_calls;
 mod model_tasks;
 mod notes;
+mod rulings;
 mod steps;
 mod team;
 mod tool_calls;
@@ -22,6 +23,7 @@ use crate::metrics::{self, Counted};
 use crate::prompt::PreparedCall;
 use crate::session_operations::read_all;
 use aiex_llm::{Reply, StreamEvent};
+use aiex_policy::Ruling;
 use aiex_session::{
     Actor, Command, ErrorCode, OwnerEpoch, Participant, Seq, SessionChange, SessionId, SessionRole,
     State, Status, Task, TurnEnd,
@@ -133,6 +135,8 @@ pub(crate) struct SessionActor {
     model_call: Option<ModelCall>,
     /// Which executor was handed a call of the running turn.
     dispatched: BTreeMap<String, Dispatched>,
+    /// What the policy said last of each open call.
+    rulings: BTreeMap<String, Ruling>,
     /// Which clients were asked about a call of the running turn.
     asked: BTreeSet<(String, AttachmentId)>,
     /// True when clients came or went, or an event was written, since presence was told.
@@ -176,6 +180,7 @@ impl SessionActor {
             model_call: None,
             dispatched: BTreeMap::new(),
             asked: BTreeSet::new(),
+            rulings: BTreeMap::new(),
             presence_is_stale: false,
             turn_span: None,
             stopping,
@@ -368,6 +373,9 @@ impl SessionActor {
             "" => executor_workspace,
             _ => prompt.workspace_id,
         };
+        if let Some(enforcer) = &self.dependencies.enforcer {
+            enforcer.open_workspace(user, &workspace_id).await?;
+        }
         let model = self.dependencies.model_for(&prompt.task, &prompt.model)?;
         let command = Command::StartTurn {
             request_id: prompt.request_id,

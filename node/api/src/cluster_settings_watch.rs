@@ -1,42 +1,108 @@
-//! What the cluster sets for all its nodes: tokens, keys of providers, templates, and the key that everything is sealed with.
+//! What the cluster sets for all its nodes: tokens, policy, keys and templates.
 //!
 //! Each node follows the register and takes a change in as soon as it has heard of it. Nothing is decided here.
 
+use crate::convert::error::Refusal;
+use crate::grpc::workspace_service::blocking;
+use crate::security::master_key;
 use crate::services::Services;
 use crate::templates;
+use aiex_context::{ContentHash, FileSealer};
 use aiex_journal::{Rotation, SessionStore};
+use aiex_security::DataKeys;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 
 /// Pause before a rotation is tried again that waits for other nodes, or could not go on.
 const ROTATION_PAUSE: Duration = Duration::from_secs(1);
 
 /// Takes every change in. Ends with the node.
 pub(crate) async fn follow(services: Arc<Services>) {
-    let mut seen = 0;
-    while let Ok(change) = services.coordinator.registry_changed(seen).await {
-        seen = change;
-        services.tokens.hear(change);
-        if let Err(error) = learn_keys(&services).await {
-            tracing::error!(%error, "the cluster's keys cannot be read");
+    let changed = Notify::new();
+    // apart, so that no revocation waits for a disk or a key service
+    let hearing = async {
+        let mut seen = 0;
+        while let Ok(change) = services.coordinator.registry_changed(seen).await {
+            seen = change;
+            services.tokens.hear(change);
+            changed.notify_one();
         }
-        if let Err(error) = learn_templates(&services).await {
-            tracing::error!(%error, "the cluster's templates cannot be used");
+    };
+    let learning = async {
+        loop {
+            changed.notified().await;
+            learn(&services).await;
         }
+    };
+    tokio::select! {
+        () = hearing => {}
+        _ = learning => {}
     }
 }
 
-async fn learn_keys(services: &Services) -> Result<(), aiex_journal::Error> {
-    let ring = services.journal.cluster_keys().refresh_here().await?;
+/// Reads this node's copy of the register; false when it does not know the policy afterwards.
+pub(crate) async fn learn(services: &Services) -> bool {
+    // an older look must not overwrite a newer one
+    let mut lacks_keys = services.security.freshness.lacks_keys.lock().await;
+    let policy = services
+        .tokens
+        .learn_people()
+        .await
+        .and(services.security.policy.learn().await);
+    if let Err(refusal) = &policy {
+        tracing::error!(
+            error = refusal.message,
+            "the cluster's policy cannot be read"
+        );
+    }
+    *lacks_keys = false;
+    if let Err(refusal) = learn_keys(services).await {
+        *lacks_keys = true;
+        tracing::error!(error = refusal.message, "the cluster's keys cannot be read");
+    }
+    if let Err(error) = learn_templates(services).await {
+        tracing::error!(%error, "the cluster's templates cannot be used");
+    }
+    policy.is_ok()
+}
+
+async fn learn_keys(services: &Services) -> Result<(), Refusal> {
+    let ring = master_key::local_ring(services).await?;
     let mut keys = BTreeMap::new();
     for kept in ring.secrets() {
-        if let Some(secret) = ring.secret(&kept.name)? {
+        if let Some(secret) = ring.secret(&kept.name).map_err(aiex_journal::Error::from)? {
             keys.insert(kept.name, secret);
         }
     }
     services.gateway.learn_keys(keys);
-    Ok(())
+    services
+        .gateway
+        .set_placeholder_key(ring.master().derive("aiex 2026 placeholders v1"));
+    if let Some(keys) = ring.data_keys().map_err(aiex_journal::Error::from)?
+        && services
+            .workspaces
+            .seal_with(&(Arc::new(ProjectFiles(keys)) as _))
+    {
+        let workspaces = Arc::clone(&services.workspaces);
+        services.spawn(blocking(move || workspaces.seal_plain_files()));
+    }
+    master_key::promote(services, &ring).await
+}
+
+struct ProjectFiles(DataKeys);
+
+impl FileSealer for ProjectFiles {
+    fn seal(&self, name: &ContentHash, plain: &[u8]) -> std::io::Result<Vec<u8>> {
+        self.0
+            .seal("workspace", name, plain)
+            .map_err(std::io::Error::other)
+    }
+
+    fn open(&self, name: &ContentHash, sealed: &[u8]) -> Option<Vec<u8>> {
+        self.0.open("workspace", name, sealed).ok()
+    }
 }
 
 async fn learn_templates(services: &Services) -> Result<(), String> {

@@ -12,6 +12,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
 use rustix::net::sockopt;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,9 +47,9 @@ pub(crate) async fn serve(
     loop {
         let accepted = async {
             let place = Arc::clone(&places).acquire_owned().await;
-            (Listener::accept(&mut listener).await.0, place)
+            (Listener::accept(&mut listener).await, place)
         };
-        let (stream, place) = tokio::select! {
+        let ((stream, from), place) = tokio::select! {
             () = stopping.cancelled() => break,
             accepted = accepted => accepted,
         };
@@ -59,10 +60,11 @@ pub(crate) async fn serve(
         tasks::spawn(&connections, async move {
             let _place = place;
             let Some(tls) = tls else {
-                return serve_connection(stream, router, stopping, HEADERS_WITHIN).await;
+                return serve_connection(stream, Some(from), router, stopping, HEADERS_WITHIN)
+                    .await;
             };
             // Boxed, so that a plain connection does not pay for its size.
-            Box::pin(serve_tls(stream, &tls, router, stopping)).await;
+            Box::pin(serve_tls(stream, from, &tls, router, stopping)).await;
         });
     }
     drop(listener);
@@ -86,12 +88,15 @@ fn prepare(stream: &TcpStream) -> std::io::Result<()> {
 
 async fn serve_tls(
     stream: TcpStream,
+    from: SocketAddr,
     tls: &ClientTls,
     router: Router,
     stopping: CancellationToken,
 ) {
     match stopping.run_until_cancelled(tls.accept(stream)).await {
-        Some(Ok(stream)) => serve_connection(stream, router, stopping, HEADERS_WITHIN).await,
+        Some(Ok(stream)) => {
+            serve_connection(stream, Some(from), router, stopping, HEADERS_WITHIN).await;
+        }
         Some(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
         None => {}
     }
@@ -100,14 +105,18 @@ async fn serve_tls(
 /// One connection to its end.
 async fn serve_connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    from: Option<SocketAddr>,
     router: Router,
     stopping: CancellationToken,
     headers_within: Duration,
 ) {
     let asked = CancellationToken::new();
     let first = asked.clone();
-    let service = router.map_request(move |request: http::Request<_>| {
+    let service = router.map_request(move |mut request: http::Request<_>| {
         first.cancel();
+        if let Some(from) = from {
+            request.extensions_mut().insert(from);
+        }
         request.map(Body::new)
     });
     let mut builder = Builder::new(TokioExecutor::new());
@@ -159,7 +168,13 @@ mod tests {
         let (stream, _) = Listener::accept(&mut listener).await;
         let router = Router::new().route("/", get(async || "hello"));
         let stopping = CancellationToken::new();
-        tokio::spawn(serve_connection(stream, router, stopping, headers_within));
+        tokio::spawn(serve_connection(
+            stream,
+            None,
+            router,
+            stopping,
+            headers_within,
+        ));
         client
     }
 

@@ -1,12 +1,16 @@
 //! The gRPC services: each call authorizes, asks the part behind it, converts the answer.
 
 pub(crate) mod admin_service;
+pub(crate) mod audit_service;
 pub(crate) mod budget_service;
 pub(crate) mod caller;
 pub(crate) mod cluster_service;
 pub(crate) mod key_service;
+pub(crate) mod node_keys_service;
+pub(crate) mod policy_service;
 pub(crate) mod session_service;
 pub(crate) mod session_stream;
+pub(crate) mod sign_on_service;
 pub(crate) mod template_service;
 pub(crate) mod workspace_copies_service;
 pub(crate) mod workspace_service;

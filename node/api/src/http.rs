@@ -6,10 +6,11 @@ pub(crate) mod operations;
 mod route_builder;
 pub(crate) mod turns;
 
+use crate::layers::audit::{CallAuditor, audit};
 use crate::services::Services;
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::middleware::{Next, from_fn_with_state};
+use axum::middleware::{Next, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
@@ -19,12 +20,14 @@ use tower::ServiceExt;
 
 /// Everything that the client port answers. `contract` is the router of the client contract, with its layers.
 pub(crate) fn client_port(services: Arc<Services>, contract: Router) -> Router {
+    let auditor = CallAuditor::new(&services);
     let bodies = gateway::room_for_bodies();
     let questions = turns::router(Arc::clone(&services), contract.clone(), Arc::clone(&bodies));
     let plain = questions
         .merge(mcp::router(Arc::clone(&services)))
         .merge(gateway::router(services, bodies));
-    by_protocol(contract, plain)
+    by_protocol(contract, plain.layer(map_response(not_for_browsers)))
+        .layer(from_fn_with_state(auditor, audit))
 }
 
 /// Describes plain HTTP on both ports, as OpenAPI 3.1.
@@ -55,6 +58,27 @@ fn by_protocol(contract: Router, plain: Router) -> Router {
         .layer(from_fn_with_state(contract, choose))
 }
 
+/// An answer holds what a model said: no browser is to run, frame or keep it.
+async fn not_for_browsers(mut response: Response) -> Response {
+    use http::header::{
+        CACHE_CONTROL, CONTENT_SECURITY_POLICY, REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
+    };
+    for (name, value) in [
+        (CACHE_CONTROL, "no-store"),
+        (
+            CONTENT_SECURITY_POLICY,
+            "default-src 'none'; base-uri 'none'; frame-ancestors 'none'",
+        ),
+        (REFERRER_POLICY, "no-referrer"),
+        (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    ] {
+        response
+            .headers_mut()
+            .append(name, http::HeaderValue::from_static(value));
+    }
+    response
+}
+
 async fn choose(State(contract): State<Router>, request: Request, next: Next) -> Response {
     match is_grpc(request.headers()) {
         true => contract.oneshot(request).await.into_response(),
@@ -63,7 +87,7 @@ async fn choose(State(contract): State<Router>, request: Request, next: Next) ->
 }
 
 /// True for `application/grpc`, alone or with the name of an encoding behind it. gRPC-Web is another protocol.
-fn is_grpc(headers: &HeaderMap) -> bool {
+pub(crate) fn is_grpc(headers: &HeaderMap) -> bool {
     let kind = headers.get(CONTENT_TYPE).map(http::HeaderValue::as_bytes);
     let behind = kind.and_then(|kind| kind.strip_prefix(b"application/grpc"));
     behind.is_some_and(|behind| matches!(behind, [] | [b'+' | b';' | b' ', ..]))

@@ -4,10 +4,14 @@
 
 use crate::fetch_peer_workspaces::PeerWorkspaces;
 use crate::grpc::admin_service::AdminService;
+use crate::grpc::audit_service::AuditService;
 use crate::grpc::budget_service::BudgetService;
 use crate::grpc::cluster_service::ClusterService;
 use crate::grpc::key_service::KeyService;
+use crate::grpc::node_keys_service::NodeKeysService;
+use crate::grpc::policy_service::PolicyService;
 use crate::grpc::session_service::SessionService;
+use crate::grpc::sign_on_service::SignOnService;
 use crate::grpc::template_service::TemplateService;
 use crate::grpc::workspace_copies_service::WorkspaceCopiesService;
 use crate::grpc::workspace_service::WorkspaceService;
@@ -17,14 +21,18 @@ use crate::layers::authenticate::authenticate;
 use crate::layers::trace::trace;
 use crate::services::Services;
 use crate::workspace_replication::Copies;
-use crate::{cluster_settings_watch, connections, tasks};
+use crate::{cluster_settings_watch, connections, security, tasks};
 use aiex_proto::FILE_DESCRIPTOR_SET;
+use aiex_proto::peer::v1::node_keys_server::{self, NodeKeysServer};
 use aiex_proto::peer::v1::workspace_copies_server::{SERVICE_NAME, WorkspaceCopiesServer};
 use aiex_proto::v1::admin_server::AdminServer;
+use aiex_proto::v1::audit_server::AuditServer;
 use aiex_proto::v1::budgets_server::BudgetsServer;
 use aiex_proto::v1::cluster_server::ClusterServer;
 use aiex_proto::v1::keys_server::KeysServer;
+use aiex_proto::v1::policies_server::PoliciesServer;
 use aiex_proto::v1::sessions_server::SessionsServer;
+use aiex_proto::v1::sign_on_server::SignOnServer;
 use aiex_proto::v1::templates_server::TemplatesServer;
 use aiex_proto::v1::workspaces_server::WorkspacesServer;
 use axum::Router;
@@ -37,6 +45,9 @@ use tonic_health::server::HealthReporter;
 
 /// Most bytes of one message between clients and nodes: an outcome with two whole files of 4 MiB, escaped.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 32 << 20;
+
+/// The same for callers without a token.
+const SIGN_ON_BYTES_MAX: usize = 32 << 10;
 
 /// Serves clients until `stopping` is cancelled.
 ///
@@ -53,6 +64,7 @@ pub async fn serve_clients(
     services.spawn(cluster_settings_watch::rotate(Arc::clone(
         &services.journal,
     )));
+    security::start(&services);
     let contract = client_router(Arc::clone(&services)).await?;
     let tls = services.client_tls.clone();
     if let Some(tls) = &tls {
@@ -94,6 +106,10 @@ pub async fn peer_routes(services: Arc<Services>) -> Result<Routes, crate::Error
     let path = format!("/{SERVICE_NAME}/{{*call}}");
     let copies = Router::new()
         .route_service(&path, copies)
+        .route_service(
+            &format!("/{}/{{*call}}", node_keys_server::SERVICE_NAME),
+            NodeKeysServer::new(NodeKeysService(Arc::clone(&services))),
+        )
         .layer(axum::middleware::from_fn(trace));
     Ok(client_router(services).await?.merge(copies).into())
 }
@@ -140,11 +156,17 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
         .add_service(budgets)
         .add_service(keys)
         .add_service(templates)
+        .add_service(AuditServer::new(AuditService(Arc::clone(&services))))
+        .add_service(PoliciesServer::new(PolicyService(Arc::clone(&services))))
+        .add_service(
+            SignOnServer::new(SignOnService::new(&services))
+                .max_decoding_message_size(SIGN_ON_BYTES_MAX),
+        )
         .add_service(health_service)
         .add_service(reflection)
         .prepare()
         .into_axum_router();
-    let identity = axum::middleware::from_fn_with_state(Arc::clone(&services.tokens), authenticate);
+    let identity = axum::middleware::from_fn_with_state(Arc::clone(&services), authenticate);
     let trace = axum::middleware::from_fn(trace);
     Ok(router.layer(identity).layer(trace))
 }

@@ -5,6 +5,7 @@ use crate::cluster_view::Vitals;
 use crate::owner_routing::OwnerSearch;
 use crate::peers::Peers;
 use crate::relay::Caller;
+use crate::security::Security;
 use crate::tasks;
 use crate::tokens::TokenDirectory;
 use aiex_agent::Agent;
@@ -40,8 +41,7 @@ pub struct Services {
     pub last_call: CancellationToken,
     pub tracker: TaskTracker,
     pub started: Instant,
-    /// The name of the key that opens what the cluster stores.
-    pub master_key: String,
+    pub security: Security,
     /// Address clients reach this node at; empty when nobody knows.
     pub client_address: String,
     /// `None`: the client port speaks in the clear.
@@ -94,7 +94,7 @@ fn resident_bytes() -> u64 {
 impl Services {
     /// Starts work that ends at the latest when the node stops; [`tasks`] lists it.
     pub(crate) fn spawn(&self, work: impl Future + Send + 'static) -> JoinHandle<()> {
-        tasks::spawn_until(&self.tracker, self.stopping(), work)
+        tasks::spawn_until(&self.tracker, self.stopping(), Box::pin(work))
     }
 
     pub(crate) fn node_id(&self) -> String {

@@ -30,6 +30,11 @@ pub(crate) fn set_backup_taken() {
 /// Brings all other gauges up to date; asks the other nodes, for less than a second.
 pub(crate) async fn refresh(services: &Services) {
     let coordinator = &services.coordinator;
+    set(
+        "aiex_audit_spool_bytes",
+        "Audit records that wait on this node for the cluster",
+        services.security.trail.spool_bytes() as f64,
+    );
     let disk = tokio::time::timeout(DISK_WITHIN, coordinator.disk_space());
     let (status, disk) = tokio::join!(coordinator.cluster_status(), disk);
     if let Ok(status) = status {

@@ -2,11 +2,15 @@
 //!
 //! Memory lasts until this node hears of any change of the register, which takes a connected node milliseconds; then
 //! whatever runs in a token's name is looked at again, too. A node that is cut off hears when it is connected again:
-//! until then nothing is written through it.
+//! until then nothing is written through it, and after `cluster.isolation_ms_max` it believes no token.
+
+mod people;
 
 use crate::convert::error::Refusal;
+use crate::layers::audit;
 use aiex_agent::Clock;
 use aiex_coordinator::Handle;
+use aiex_journal::SessionStore;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{
     AccessRole, MintedToken, NewToken, PresentedToken, Principal, TokenRecord, mint, verify,
@@ -45,16 +49,21 @@ pub struct TokenDirectory {
     believed: Mutex<HashMap<String, (u64, TokenRecord)>>,
     /// The newest change of the register that this node has heard of.
     heard: watch::Sender<u64>,
+    journal: Arc<SessionStore>,
+    /// Every token by its owner.
+    people: watch::Sender<HashMap<String, Vec<TokenRecord>>>,
 }
 
 impl TokenDirectory {
     /// A directory over the cluster's register.
-    pub fn new(coordinator: Handle, clock: Arc<dyn Clock>) -> Self {
+    pub fn new(coordinator: Handle, journal: Arc<SessionStore>, clock: Arc<dyn Clock>) -> Self {
         Self {
             coordinator,
             clock,
             believed: Mutex::new(HashMap::new()),
             heard: watch::Sender::new(0),
+            journal,
+            people: watch::Sender::default(),
         }
     }
 
@@ -67,10 +76,22 @@ impl TokenDirectory {
     pub(crate) async fn authenticate(&self, text: &str) -> Result<Principal, Refusal> {
         let presented = PresentedToken::parse(text).map_err(unbelieved)?;
         let record = self.record(presented.id()).await?;
-        let principal = verify(&record, &presented, self.clock.now_unix_ms());
-        let principal = principal.map_err(unbelieved)?;
+        let mut principal = verify(&record, &presented, self.clock.now_unix_ms());
+        // another node may have renewed it a moment ago
+        if let (Err(aiex_security::Error::TokenUnknown), Some(_)) = (&principal, &record.sign_on)
+            && let Some((newest, _)) = Box::pin(self.find(presented.id())).await?
+        {
+            principal = verify(&newest, &presented, self.clock.now_unix_ms());
+        }
+        let principal = principal.map_err(|error| {
+            audit::about(
+                presented.id(),
+                serde_json::json!({"reason": error.to_string()}),
+            );
+            ended(&record, error)
+        })?;
         if !record.unused_on.is_empty() {
-            self.note_first_use(presented.id()).await;
+            Box::pin(self.note_first_use(presented.id())).await;
         }
         Ok(principal)
     }
@@ -95,16 +116,31 @@ impl TokenDirectory {
 
     /// Resolves when a token that was believed has ended, with what to tell its owner.
     pub(crate) async fn ended(&self, token_id: &str) -> Refusal {
-        let mut heard = self.heard.subscribe();
+        let (mut heard, mut roles) = (self.heard.subscribe(), None);
         loop {
             // Marked as seen before the look: a change during the look wakes us again.
             heard.borrow_and_update();
             let mut wait = LIFE_LOOKED_AT;
             // A register that does not answer says nothing about the token.
-            if let Ok(record) = self.record(token_id).await {
+            let record = match self.record(token_id).await {
+                Err(removed) if removed.code == ErrorCode::Unauthenticated => return removed,
+                record => record,
+            };
+            if let Ok(record) = record {
+                if roles
+                    .get_or_insert_with(|| record.roles.clone())
+                    .iter()
+                    .any(|role| !record.roles.contains(role))
+                {
+                    return Refusal::new(
+                        ErrorCode::Unavailable,
+                        "your roles have changed",
+                        "ask again",
+                    );
+                }
                 let now = self.clock.now_unix_ms();
                 if let Err(error) = record.still_valid(now) {
-                    return unbelieved(error);
+                    return ended(&record, error);
                 }
                 if let Some(left_ms) = record.left_ms(now) {
                     wait = wait.min(Duration::from_millis(left_ms));
@@ -120,7 +156,8 @@ impl TokenDirectory {
         if let Some(record) = self.remembered(token_id, heard) {
             return Ok(record);
         }
-        let record = self.look_up(token_id).await?;
+        let record = Box::pin(self.look_up(token_id)).await?;
+        self.meet(&record);
         self.remember(record.clone(), heard);
         Ok(record)
     }
@@ -158,11 +195,21 @@ impl TokenDirectory {
     pub async fn accept_first(&self, record: &TokenRecord) -> Result<(), crate::Error> {
         let accepted = async {
             let lost = self.list().await?;
-            self.store(record, Some(0)).await?;
+            self.store_recorded("token.first", record, 0).await?;
             let is_lost =
                 |known: &&TokenRecord| known.unused_on == record.unused_on && !known.revoked;
             for lost in lost.iter().filter(is_lost) {
-                self.revoke(&lost.token_id).await?;
+                if let Some((lost, version)) = self.find(&lost.token_id).await? {
+                    self.store_recorded(
+                        "token.withdrawn",
+                        &TokenRecord {
+                            revoked: true,
+                            ..lost
+                        },
+                        version,
+                    )
+                    .await?;
+                }
             }
             Ok::<_, Refusal>(())
         };
@@ -181,7 +228,7 @@ impl TokenDirectory {
     ) -> Result<(), crate::Error> {
         let record = token.record(request, self.clock.now_unix_ms());
         let record = record.map_err(|error| crate::Error::FirstToken(error.to_string()))?;
-        match self.store(&record, Some(0)).await {
+        match self.store_recorded("token.first", &record, 0).await {
             // Every node has it, and one of them is first.
             Err(refusal) if !matches!(self.find(token.id()).await, Ok(Some(_))) => {
                 Err(crate::Error::FirstToken(refusal.message))
@@ -195,6 +242,7 @@ impl TokenDirectory {
         let minted = mint(request, self.clock.now_unix_ms()).map_err(|error| {
             Refusal::invalid(error.to_string(), "see: aiex create token --help")
         })?;
+        audit::about(&minted.record.token_id, people::details(&minted.record));
         self.store(&minted.record, Some(0)).await?;
         Ok((minted.text.expose_secret().to_owned(), minted.record))
     }
@@ -207,8 +255,10 @@ impl TokenDirectory {
         let records = self.list().await;
         let records = records.map_err(|refusal| crate::Error::FirstToken(refusal.message))?;
         let now = self.clock.now_unix_ms();
+        // an administrator whose login has expired signs on again
         let opens = |record: &&TokenRecord| {
-            record.roles.contains(&AccessRole::Admin) && record.still_valid(now).is_ok()
+            record.roles.contains(&AccessRole::Admin)
+                && (record.still_valid(now).is_ok() || record.sign_on.is_some() && !record.revoked)
         };
         let opening: Vec<_> = records.iter().filter(opens).collect();
         let here = self.coordinator.node_id().to_string();
@@ -241,7 +291,7 @@ impl TokenDirectory {
         }
     }
 
-    pub(crate) async fn revoke(&self, token_id: &str) -> Result<(), Refusal> {
+    pub(crate) async fn revoke(&self, token_id: &str, by: &str) -> Result<(), Refusal> {
         let (mut record, version) = self.find(token_id).await?.ok_or_else(|| {
             Refusal::new(
                 ErrorCode::NotFound,
@@ -250,6 +300,10 @@ impl TokenDirectory {
             )
         })?;
         record.revoked = true;
+        if let Some(sign_on) = &mut record.sign_on {
+            sign_on.frees_name |= by != record.user;
+        }
+        audit::about(token_id, people::details(&record));
         self.store(&record, Some(version)).await?;
         self.remember(record, *self.heard.borrow());
         Ok(())
@@ -321,4 +375,15 @@ fn unbelieved(error: aiex_security::Error) -> Refusal {
         error.to_string(),
         "set AIEX_TOKEN to a valid token; an administrator makes one with: aiex create token",
     )
+}
+
+fn ended(token: &TokenRecord, error: aiex_security::Error) -> Refusal {
+    match token.sign_on {
+        Some(_) => Refusal::new(
+            ErrorCode::Unauthenticated,
+            error.to_string(),
+            "sign on again: aiex login",
+        ),
+        None => unbelieved(error),
+    }
 }

@@ -25,6 +25,6 @@ pub use calendar::day_text;
 pub use error::Error;
 pub use name::{Measure, Name, Subject, Window};
 pub use price::Price;
-pub use prices_and_teams::{DatedPrice, Team};
+pub use prices_and_teams::{DatedPrice, TEAMS, Team};
 pub use unpriced::Unpriced;
 pub use usage::{Figures, Row, UsageRow};

@@ -10,8 +10,8 @@ use crate::{Error, Price, Unpriced};
 
 /// Name space of prices in the cluster's register.
 const PRICES: &str = "prices";
-/// Name space of the users' teams.
-const TEAMS: &str = "teams";
+/// Name space of the users' teams: the user is the key, the team the value.
+pub const TEAMS: &str = "teams";
 /// Name space of budgets that refuse models without a price, by the budget's name.
 const PRICED_ONLY: &str = "budgets-priced-only";
 /// Most prices of one model that are remembered.

@@ -3,9 +3,10 @@
 
 use crate::Error;
 use std::fs;
-use std::io::{ErrorKind, Write as _};
+use std::io::{ErrorKind, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 /// A BLAKE3 hash of a file's content.
 pub type ContentHash = [u8; 32];
@@ -31,12 +32,24 @@ pub(crate) fn from_hex(text: &str) -> Option<ContentHash> {
 pub const FILE_BYTES_MAX: u64 = 4 << 20;
 
 const ZSTD_LEVEL: i32 = 3;
+/// How a file begins that is not sealed.
+const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+
+const SEALED_MAGIC: [u8; 4] = *b"aiex";
+
+/// Encrypts files, each bound to its name.
+pub trait FileSealer: Send + Sync {
+    fn seal(&self, name: &ContentHash, plain: &[u8]) -> std::io::Result<Vec<u8>>;
+    /// `None` for a damaged file.
+    fn open(&self, name: &ContentHash, sealed: &[u8]) -> Option<Vec<u8>>;
+}
 
 /// A folder of compressed files named by 64 hexadecimal digits, in 256 subfolders.
 pub(crate) struct HashFolder {
     root: PathBuf,
     used_bytes: AtomicU64,
     temporary: AtomicU64,
+    sealer: OnceLock<Arc<dyn FileSealer>>,
 }
 
 impl HashFolder {
@@ -50,6 +63,7 @@ impl HashFolder {
             root,
             used_bytes: AtomicU64::new(0),
             temporary: AtomicU64::new(0),
+            sealer: OnceLock::new(),
         };
         let mut used = 0;
         opened.for_each_file(|path, size| {
@@ -82,11 +96,48 @@ impl HashFolder {
 
     /// Stores bytes under a name even when it is taken; the file counts as new then.
     pub(crate) fn replace(&self, name: &ContentHash, bytes: &[u8]) -> Result<(), Error> {
+        let packed =
+            zstd::bulk::compress(bytes, ZSTD_LEVEL).map_err(failed("compress", &self.root))?;
+        self.write(name, packed)
+    }
+
+    /// Seals what is written from now on; true the first time.
+    pub(crate) fn seal_with(&self, sealer: &Arc<dyn FileSealer>) -> bool {
+        self.sealer.set(Arc::clone(sealer)).is_ok()
+    }
+
+    /// Seals the files that were written before.
+    pub(crate) fn seal_plain_files(&self) -> Result<(), Error> {
+        let mut sealed = Ok(());
+        self.for_each_file(|path, _| {
+            let mut start = [0; 4];
+            if let Some(name) = path.file_name().and_then(|name| from_hex(name.to_str()?))
+                && fs::File::open(path)
+                    .and_then(|mut file| file.read_exact(&mut start))
+                    .is_ok()
+                && start == ZSTD_MAGIC
+                && let Ok(packed) = fs::read(path)
+                && packed.starts_with(&ZSTD_MAGIC)
+                && let Err(error) = self.write(&name, packed)
+            {
+                sealed = Err(error);
+            }
+        })?;
+        sealed
+    }
+
+    fn write(&self, name: &ContentHash, mut packed: Vec<u8>) -> Result<(), Error> {
         let path = self.path(name);
         let before = fs::metadata(&path)
             .map(|meta| meta.len())
             .unwrap_or_default();
-        let packed = zstd::bulk::compress(bytes, ZSTD_LEVEL).map_err(failed("compress", &path))?;
+        if let Some(sealer) = self.sealer.get() {
+            packed = [
+                &SEALED_MAGIC[..],
+                &sealer.seal(name, &packed).map_err(failed("seal", &path))?,
+            ]
+            .concat();
+        }
         let number = self.temporary.fetch_add(1, Ordering::Relaxed);
         let temporary = path.with_extension(format!("{}-{number}", std::process::id()));
         let written = fs::File::create_new(&temporary).and_then(|mut file| file.write_all(&packed));
@@ -110,8 +161,15 @@ impl HashFolder {
             Err(error) => return Err(failed("read", &path)(error)),
         };
         let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+        let packed = self
+            .sealer
+            .get()
+            .and_then(|sealer| sealer.open(name, packed.strip_prefix(&SEALED_MAGIC)?))
+            .unwrap_or(packed);
         match zstd::bulk::decompress(&packed, limit) {
             Ok(bytes) => Ok(Some(bytes)),
+            // the key may not be known yet
+            Err(_) if self.sealer.get().is_none() && packed.starts_with(&SEALED_MAGIC) => Ok(None),
             Err(_) => {
                 self.remove(name);
                 Ok(None)

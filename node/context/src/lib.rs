@@ -23,7 +23,7 @@ mod worker_threads;
 mod workspace_store;
 
 pub use assemble::{AssembleInput, Assembled, Budget, Item, ItemKind, Rules, assemble, begins};
-pub use content_store::{ContentHash, FILE_BYTES_MAX};
+pub use content_store::{ContentHash, FILE_BYTES_MAX, FileSealer};
 pub use error::Error;
 pub use file_excerpt::FileView;
 pub use manifest::{FILES_MAX, ManifestEntry};

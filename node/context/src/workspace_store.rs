@@ -4,7 +4,7 @@
 //! analyses and texts in memory; analyses on disk; contents compressed on disk.
 
 use crate::analysis_cache::{Analyses, IndexedFile};
-use crate::content_store::{self, ContentHash, Contents, HashFolder};
+use crate::content_store::{self, ContentHash, Contents, FileSealer, HashFolder};
 use crate::manifest::{Manifest, ManifestEntry};
 use crate::metrics::{DISK_BYTES, HOT_BYTES, INDEX_SECONDS};
 use crate::project_index::{ProjectFile, ProjectIndex};
@@ -116,6 +116,28 @@ impl WorkspaceStore {
             bringing: Mutex::new(()),
             config,
         })
+    }
+
+    /// Seals contents, lists and analyses from now on; true the first time. Does not block.
+    pub fn seal_with(&self, sealer: &Arc<dyn FileSealer>) -> bool {
+        self.folders()
+            .map(|folder| folder.seal_with(sealer))
+            .contains(&true)
+    }
+
+    /// Seals what was stored before that.
+    pub fn seal_plain_files(&self) -> Result<(), Error> {
+        self.folders()
+            .into_iter()
+            .try_for_each(HashFolder::seal_plain_files)
+    }
+
+    fn folders(&self) -> [&HashFolder; 3] {
+        [
+            &self.manifests,
+            self.texts.contents().folder(),
+            self.analyses.folder(),
+        ]
     }
 
     /// Remembers a working tree's files and says which contents are not here yet.

@@ -60,7 +60,7 @@ impl Content {
 /// One file operation of a tool, as the executor recorded it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileAccess {
-    /// "read", "list", "search", "write", "create", "delete", "execute".
+    /// "read", "list", "search", "write", "create", "delete", "execute", "connect".
     pub operation: String,
     /// Relative to the project root, or the command line of an execute.
     pub path: String,

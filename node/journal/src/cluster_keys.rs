@@ -5,8 +5,9 @@
 use crate::entry::{from_bytes, to_bytes};
 use crate::error::Error;
 use aiex_coordinator::{Handle, RegistryEntry};
-use aiex_security::{KeyRing, MasterKey, RingRecord};
-use std::sync::Arc;
+use aiex_security::{DataKeys, KeyRing, MasterKey, RingRecord};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 use uuid::Uuid;
 
@@ -24,8 +25,10 @@ pub(crate) struct KnownRing(watch::Sender<(u64, Arc<KeyRing>)>);
 #[derive(Clone)]
 pub struct ClusterKeys {
     handle: Handle,
-    master: Arc<MasterKey>,
+    /// The node's own first, then those that are to replace it.
+    masters: Arc<Mutex<Vec<Arc<MasterKey>>>>,
     known: Arc<KnownRing>,
+    is_confirmed: Arc<AtomicBool>,
 }
 
 impl KnownRing {
@@ -56,8 +59,9 @@ impl ClusterKeys {
         let known = KnownRing::first(Arc::clone(&master));
         Self {
             handle,
-            master,
+            masters: Arc::new(Mutex::new(vec![master])),
             known: Arc::new(known),
+            is_confirmed: Arc::default(),
         }
     }
 
@@ -82,6 +86,37 @@ impl ClusterKeys {
     pub async fn refresh(&self) -> Result<Arc<KeyRing>, Error> {
         let entry = self.handle.registry_get(NAMESPACE, RING).await?;
         self.learn(entry)
+            .inspect(|_| self.is_confirmed.store(true, Ordering::Release))
+    }
+
+    /// Asks the cluster once: until then the master key is taken for the first version, which a replaced one never was.
+    pub(crate) async fn confirm(&self) -> Result<(), Error> {
+        if !self.is_confirmed.load(Ordering::Acquire) {
+            Box::pin(self.refresh()).await?;
+        }
+        Ok(())
+    }
+
+    /// Lets this node open a ring under another master key.
+    pub fn accept_master(&self, master: Arc<MasterKey>) {
+        let mut masters = self.masters.lock().unwrap_or_else(PoisonError::into_inner);
+        if masters.iter().all(|known| known.id() != master.id()) {
+            masters.push(master);
+        }
+    }
+
+    /// The keys for all but sessions; made when the cluster has none yet.
+    ///
+    /// # Errors
+    /// As [`ClusterKeys::change`].
+    pub async fn data_keys(&self) -> Result<DataKeys, Error> {
+        if let Ok(Some(keys)) = self.ring().data_keys() {
+            return Ok(keys);
+        }
+        let made = Box::pin(self.change(KeyRing::with_data_keys))
+            .await?
+            .data_keys()?;
+        made.ok_or(Error::Refused)
     }
 
     /// Learns what this node has heard of, without asking anybody.
@@ -131,7 +166,15 @@ impl ClusterKeys {
         };
         let record: Option<RingRecord> = from_bytes(&entry.value);
         let record = record.ok_or(aiex_security::Error::RecordRefused)?;
-        let ring = KeyRing::open(Arc::clone(&self.master), record)?;
+        let masters = self
+            .masters
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let opened = masters
+            .into_iter()
+            .map(|master| KeyRing::open(master, record.clone()));
+        let ring = opened.reduce(Result::or).ok_or(Error::Refused)??;
         self.known.learn(entry.version, ring);
         Ok(self.ring())
     }

@@ -23,6 +23,33 @@ pub(crate) enum Entry<'a> {
     },
     /// Keys of sessions, the same but wrapped by another key of the cluster.
     WrapAnew(#[serde(borrow)] Vec<Wrapped<'a>>),
+    /// An append whose records enter the audit log if it takes effect.
+    AuditedAppend(
+        #[serde(borrow)] AppendEntry<'a>,
+        #[serde(borrow)] Vec<&'a [u8]>,
+    ),
+    /// Records for the audit log, once for each `batch`.
+    Audit {
+        batch: &'a str,
+        #[serde(borrow)]
+        records: Vec<&'a [u8]>,
+    },
+    /// The same for a record under a session's key, unless that is destroyed: no tombstone would account for it.
+    SessionAudit {
+        session: [u8; 16],
+        batch: &'a str,
+        record: &'a [u8],
+    },
+    /// Destroys a session's key.
+    Erase {
+        session: [u8; 16],
+        tombstone: &'a [u8],
+    },
+    /// Drops the bodies of old audit records.
+    Expire {
+        before_unix_ms: i64,
+        tombstone: &'a [u8],
+    },
 }
 
 /// Takes effect if the session's key record still is as it was: a destroyed key stays destroyed.

@@ -14,6 +14,8 @@ pub enum Error {
         what: String,
         reason: String,
     },
+    #[error("audit log {log} has a damaged record")]
+    AuditDamaged { log: u32 },
     /// Its data is unreadable for ever, on purpose.
     #[error("the key of session {session} was destroyed")]
     KeyDestroyed { session: SessionId },
@@ -53,8 +55,9 @@ impl From<Error> for StoreError {
     fn from(error: Error) -> Self {
         use aiex_coordinator::Error as Shard;
         match &error {
+            Error::KeyDestroyed { .. } => Self::NotFound,
             Error::Damaged { .. }
-            | Error::KeyDestroyed { .. }
+            | Error::AuditDamaged { .. }
             | Error::KeyUnknown { .. }
             | Error::Shard(Shard::Damaged { .. } | Shard::BlobMissing { .. }) => {
                 Self::Damaged(error.to_string())

@@ -4,9 +4,11 @@
 //! large contents to the blob store, and proposes the rest to the session's shard, where
 //! [`SessionMachine`] is the only judge of order and repeats.
 
+mod audit_machine;
 mod cluster_keys;
 mod entry;
 mod error;
+mod event_audit;
 #[cfg(test)]
 mod in_memory_state;
 pub mod metrics;
@@ -19,5 +21,5 @@ mod shard_machine;
 
 pub use cluster_keys::ClusterKeys;
 pub use error::Error;
-pub use session_store::{GARBAGE_AGE, KeyUse, Rotation, SessionStore};
+pub use session_store::{GARBAGE_AGE, KeyUse, LoggedRecord, Rotation, SessionStore, audit_entry};
 pub use shard_machine::SessionMachine;

@@ -3,12 +3,14 @@
 //! Cheap to share behind an `Arc`; it owns no task and ends with its last reference.
 
 mod append;
+mod audit_log;
 mod garbage;
 mod listing;
 mod ownership;
 mod read;
 mod rotation;
 
+pub use audit_log::{LoggedRecord, audit_entry};
 pub use garbage::GARBAGE_AGE;
 pub use rotation::{KeyUse, Rotation};
 
@@ -178,11 +180,12 @@ fn stored_keys(
     ring: &OpenedKeys,
     session: SessionId,
 ) -> Result<Option<Arc<SessionKeys>>, Error> {
-    if let Some(keys) = ring.opened(session) {
-        return Ok(Some(keys));
-    }
+    // the shard first: keys in memory may have been destroyed since
     match state.get(&record_key::wrapped_key(session)) {
-        Some(record) => ring.open(session, &record).map(Some),
+        Some(record) => ring
+            .opened(session)
+            .map_or_else(|| ring.open(session, &record), Ok)
+            .map(Some),
         None if stored_head(state, session)? > 0 => Err(Error::KeyDestroyed { session }),
         None => Ok(None),
     }

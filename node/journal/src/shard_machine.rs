@@ -8,8 +8,8 @@
 use crate::entry::{
     Answered, AppendEntry, ApplyResult, Entry, Head, Wrapped, from_bytes, to_bytes,
 };
-use crate::record_key;
 use crate::session_keys::wrapper_of;
+use crate::{audit_machine, record_key};
 use aiex_coordinator::{StateMachine, StateTx};
 use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId, UNCLAIMED};
 
@@ -27,6 +27,34 @@ impl StateMachine for SessionMachine {
                 ApplyResult::Done
             }
             Some(Entry::WrapAnew(keys)) => wrap_anew(tx, &keys),
+            Some(Entry::AuditedAppend(append, records)) => {
+                let applied = apply_append(tx, &append);
+                if let ApplyResult::Appended {
+                    repeated: false, ..
+                } = applied
+                {
+                    audit_machine::append(tx, &records);
+                }
+                applied
+            }
+            Some(Entry::Audit { batch, records }) => {
+                audit_machine::append_once(tx, batch, &records)
+            }
+            Some(Entry::SessionAudit {
+                session,
+                batch,
+                record,
+            }) => match tx.get(&record_key::wrapped_key(SessionId::from_bytes(session))) {
+                Some(_) => audit_machine::append_once(tx, batch, &[record]),
+                None => ApplyResult::Refused,
+            },
+            Some(Entry::Erase { session, tombstone }) => {
+                erase(tx, SessionId::from_bytes(session), tombstone)
+            }
+            Some(Entry::Expire {
+                before_unix_ms,
+                tombstone,
+            }) => audit_machine::expire(tx, before_unix_ms, tombstone),
             None => ApplyResult::Refused,
         };
         to_bytes(&reply)
@@ -42,6 +70,26 @@ fn apply_claim(tx: &mut dyn StateTx, epoch: u64) -> ApplyResult {
         tx.put(record_key::OWNER, &to_bytes(&epoch));
     }
     ApplyResult::Claimed
+}
+
+/// The head stays, with a claim that no owner can reach: nobody writes under this id again.
+fn erase(tx: &mut dyn StateTx, session: SessionId, tombstone: &[u8]) -> ApplyResult {
+    let Some(head) = stored::<Head>(tx, &record_key::head(session)) else {
+        return ApplyResult::Refused;
+    };
+    if head.owner_epoch != u64::MAX {
+        tx.put(
+            &record_key::head(session),
+            &to_bytes(&Head {
+                owner_epoch: u64::MAX,
+                ..head
+            }),
+        );
+        tx.delete(&record_key::wrapped_key(session));
+        tx.delete(&record_key::summary(session));
+        audit_machine::append(tx, &[tombstone]);
+    }
+    ApplyResult::Done
 }
 
 fn wrap_anew(tx: &mut dyn StateTx, keys: &[Wrapped<'_>]) -> ApplyResult {

@@ -24,14 +24,16 @@ impl From<&Error> for Refusal {
                 RefusalKind::Invalid
             }
             ErrorKind::UnknownModel | ErrorKind::Retired => RefusalKind::NotFound,
+            ErrorKind::Forbidden => RefusalKind::Permission,
             ErrorKind::CallerEnded => RefusalKind::Authentication,
             ErrorKind::Config { .. } | ErrorKind::Template | ErrorKind::Offline => {
                 RefusalKind::Invalid
             }
             ErrorKind::RateLimited { .. } | ErrorKind::Budget { .. } => RefusalKind::RateLimited,
-            ErrorKind::Overloaded { .. } | ErrorKind::Loading | ErrorKind::Unavailable { .. } => {
-                RefusalKind::Overloaded
-            }
+            ErrorKind::Overloaded { .. }
+            | ErrorKind::Loading
+            | ErrorKind::Unrecorded
+            | ErrorKind::Unavailable { .. } => RefusalKind::Overloaded,
             ErrorKind::Timeout { .. } => RefusalKind::Timeout,
             ErrorKind::Auth
             | ErrorKind::Quota
@@ -51,7 +53,7 @@ impl From<&Error> for Refusal {
         );
         Self {
             field: about_model.then(|| "model".to_owned()),
-            retryable: error.retryable(),
+            retryable: error.retryable() || error.kind == ErrorKind::Unrecorded,
             retry_after_ms: error.retry_after_ms(),
             ..Self::new(kind, message)
         }

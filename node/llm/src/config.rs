@@ -40,6 +40,7 @@ pub struct Config {
     pub timeouts: TimeoutConfig,
     pub retry: RetryConfig,
     pub breaker: BreakerConfig,
+    pub redaction: aiex_redaction::Config,
 }
 
 /// A wire protocol.
@@ -99,6 +100,9 @@ pub struct ProviderConfig {
     /// Requests this node sends per minute at most; bursts up to the same number.
     #[serde(default)]
     pub requests_per_minute: Option<u32>,
+    /// Replace secrets by placeholders. Turn off for a server that may see them.
+    #[serde(default = "yes")]
+    pub redact: bool,
     /// Ask for a stream. Turn off for a server that cannot.
     #[serde(default = "yes")]
     pub stream: bool,
@@ -136,6 +140,7 @@ impl ProviderConfig {
             requests_per_minute: None,
             stream: true,
             prompt_cache: true,
+            redact: true,
             thinking_tokens: None,
             reasoning_effort: None,
             echo_reasoning: false,

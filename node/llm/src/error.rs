@@ -44,6 +44,10 @@ pub enum ErrorKind {
     },
     /// No route has the asked name.
     UnknownModel,
+    /// The team's policy keeps the payer from every target of the route.
+    Forbidden,
+    /// The audit record cannot be written, so nothing is sent from this node.
+    Unrecorded,
     /// The provider refused the key (401, 403).
     Auth,
     /// The provider's account is out of money or of a long quota (402, `insufficient_quota`).
@@ -203,6 +207,8 @@ impl Error {
             ErrorKind::Config { .. } => "config",
             ErrorKind::UnknownModel => "unknown_model",
             ErrorKind::Auth => "auth",
+            ErrorKind::Unrecorded => "unrecorded",
+            ErrorKind::Forbidden => "forbidden",
             ErrorKind::Quota => "quota",
             ErrorKind::Budget { .. } => "budget",
             ErrorKind::RateLimited { .. } => "rate_limited",
@@ -231,6 +237,8 @@ impl Error {
 const fn default_hint(kind: &ErrorKind) -> &'static str {
     match kind {
         ErrorKind::UnknownModel => "list the models with: aiex list models",
+        ErrorKind::Forbidden => "see: aiex show policy",
+        ErrorKind::Unrecorded => "use another node, and look at this one's disk and log",
         ErrorKind::Auth => "check the provider's key in the node's configuration",
         ErrorKind::Quota => "the provider's account needs credit, or route to another provider",
         ErrorKind::Budget { .. } => "see: aiex list budgets",

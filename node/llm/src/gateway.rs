@@ -7,6 +7,7 @@ mod affinity;
 mod attempt;
 mod billing;
 mod call_kind;
+mod redaction;
 mod target;
 mod token_calibration;
 
@@ -20,18 +21,21 @@ use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::{Error, ErrorKind};
 use crate::http_provider::{self, HttpProvider};
 use crate::key_reference::{KeySource, ProviderKeys, SecretResolver, SecretString};
-use crate::metering_trait::{Meter, Unlimited};
+use crate::metering_trait::{Meter, Payer, Unlimited};
 use crate::offline::OfflineProvider;
 use crate::provider::{OfflineEngine, Provider};
 use crate::request::ModelRequest;
 use crate::retry::{RetryBudget, RetryDecision, verdict};
 use crate::stream::ReplyStream;
+use aiex_redaction::{SecretScanner, SeenSecrets};
 use futures_util::future::{self, BoxFuture, Either};
 use futures_util::{FutureExt, StreamExt};
+use redaction::Redacted;
+use secrecy::ExposeSecret as _;
 use std::collections::{BTreeMap, HashMap};
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
-use target::{ProviderPace, Target};
+use target::{ProviderPace, Target, lock};
 
 /// A name people can ask for.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -60,6 +64,9 @@ struct GatewayState {
     affinity: Affinity,
     clock: MonotonicClock,
     keys: ProviderKeys,
+    scanner: Mutex<Arc<SecretScanner>>,
+    /// By user.
+    seen_secrets: Mutex<HashMap<String, SeenSecrets>>,
 }
 
 impl std::fmt::Debug for Gateway {
@@ -82,6 +89,7 @@ impl Gateway {
     ) -> Result<Self, Error> {
         config.check()?;
         let keys = ProviderKeys::default();
+        let mut fixed_keys = Vec::new();
         let mut clients: [Option<reqwest::Client>; 2] = [None, None];
         let mut providers: Vec<Arc<dyn Provider>> = Vec::with_capacity(config.provider.len() + 1);
         for (index, options) in config.provider.iter().enumerate() {
@@ -97,6 +105,9 @@ impl Gateway {
             let key = key
                 .map(|key| KeySource::of(key, &key_path, secrets, &keys))
                 .transpose()?;
+            if let Some(KeySource::Fixed(key)) = &key {
+                fixed_keys.push(key.clone());
+            }
             let loopback = http_provider::is_loopback(&options.base_url);
             let client = match &mut clients[usize::from(loopback)] {
                 Some(client) => client.clone(),
@@ -111,7 +122,7 @@ impl Gateway {
         if !providers.iter().any(|provider| provider.name() == OFFLINE) {
             providers.push(Arc::new(OfflineProvider::new(OFFLINE, offline)));
         }
-        Self::assembled(config, providers, keys)
+        Self::assembled(config, providers, keys).inspect(|gateway| gateway.hide(fixed_keys.iter()))
     }
 
     /// Builds a gateway over providers made elsewhere, for tests and embedding. Routes, limits and
@@ -155,7 +166,11 @@ impl Gateway {
         let targets = build_targets(&config, &routes, &providers)?;
         let retries = Mutex::new(RetryBudget::new(&config.retry));
         let clock = MonotonicClock::start();
+        let scanner = SecretScanner::new(&config.redaction)
+            .map_err(|error| Error::config("llm.redaction.patterns", error.to_string()))?;
         let inner = GatewayState {
+            seen_secrets: Mutex::default(),
+            scanner: Mutex::new(Arc::new(scanner)),
             config,
             routes,
             default_model,
@@ -178,6 +193,33 @@ impl Gateway {
         self
     }
 
+    /// Makes the placeholders of secrets with this key, which all nodes share.
+    pub fn set_placeholder_key(&self, key: [u8; 32]) {
+        Arc::make_mut(&mut lock(&self.inner.scanner)).set_key(key);
+    }
+
+    /// Keeps the key of one provider out of every request.
+    fn hide<'a>(&self, keys: impl Iterator<Item = &'a SecretString>) {
+        let mut scanner = lock(&self.inner.scanner);
+        keys.for_each(|key| Arc::make_mut(&mut scanner).know(key.expose_secret()));
+    }
+
+    /// The targets of a route that the payer may ask.
+    fn targets_for(&self, model: &str, payer: &Payer) -> Result<Vec<Arc<Target>>, Error> {
+        let (mut targets, mut refusal) = (self.inner.targets_of(model)?, None);
+        targets.retain(|target| {
+            !target.provider.is_metered()
+                || self
+                    .meter
+                    .permit(payer, &target.name)
+                    .map_err(|error| refusal = Some(error))
+                    .is_ok()
+        });
+        refusal
+            .filter(|_| targets.is_empty())
+            .map_or(Ok(targets), Err)
+    }
+
     /// Every route, in the order of the configuration; `offline` last unless configured.
     pub fn models(&self) -> &[ModelRoute] {
         &self.inner.routes
@@ -191,6 +233,7 @@ impl Gateway {
     /// Takes in the keys that the cluster keeps: the next call of a provider with `key = "cluster:NAME"` uses them. A target
     /// that rests because its key was refused is asked again at once.
     pub fn learn_keys(&self, keys: BTreeMap<String, SecretString>) {
+        self.hide(keys.values());
         for name in self.inner.keys.replace(keys) {
             let targets = self.inner.targets.values();
             targets
@@ -213,7 +256,7 @@ impl Gateway {
         if request.model.is_empty() {
             request.model.clone_from(&self.inner.default_model);
         }
-        let targets = self.inner.targets_of(&request.model)?;
+        let targets = self.targets_for(&request.model, &request.payer)?;
         if targets.len() < 2 {
             let (_, answer) = attempt::run(&self.inner, &*self.meter, targets, &request).await?;
             return Ok(answer);
@@ -249,7 +292,7 @@ impl Gateway {
         call: ClientCall,
         ended: BoxFuture<'static, Error>,
     ) -> Result<ClientAnswer, Error> {
-        let targets = self.inner.targets_of(call.model())?;
+        let targets = self.targets_for(call.model(), &call.payer)?;
         let asked = attempt::run(&self.inner, &*self.meter, targets, &call);
         let ((target, steps), ended) = match future::select(pin!(asked), ended).await {
             Either::Left((answered, ended)) => (answered?, ended),
@@ -264,7 +307,7 @@ impl Gateway {
     /// # Errors
     /// As [`Self::pass`].
     pub async fn embed(&self, call: &EmbeddingCall) -> Result<EmbeddingAnswer, Error> {
-        let targets = self.inner.targets_of(&call.model)?;
+        let targets = self.targets_for(&call.model, &call.payer)?;
         let (_, mut steps) = attempt::run(&self.inner, &*self.meter, targets, call).await?;
         let none = || Error::new(ErrorKind::Cut, "the answer ended before it began");
         steps.next().await.ok_or_else(none)?
@@ -276,7 +319,7 @@ impl Gateway {
     /// # Errors
     /// [`ErrorKind::UnknownModel`], and what the provider finds wrong with the request.
     pub async fn count_input(&self, call: &ClientCall) -> Result<u64, Error> {
-        let targets = self.inner.targets_of(call.model())?;
+        let targets = self.targets_for(call.model(), &call.payer)?;
         let Some(target) = targets.first() else {
             return Ok(call.input_tokens());
         };
@@ -285,7 +328,13 @@ impl Gateway {
         if wait_ms > 0 {
             return Ok(expected);
         }
-        match target.provider.count_input(&target.model, call).await {
+        let redacted = Redacted::new(&self.inner, target, call)?;
+        self.meter.announce(redacted.intent(&target.name)).await?;
+        match target
+            .provider
+            .count_input(&target.model, &redacted.call)
+            .await
+        {
             Ok(counted) => Ok(counted.unwrap_or(expected)),
             Err(error) if verdict(&error) == RetryDecision::GiveUp => Err(error),
             Err(error) => {

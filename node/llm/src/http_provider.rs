@@ -210,6 +210,10 @@ impl Provider for HttpProvider {
         &self.options.name
     }
 
+    fn needs_redaction(&self) -> bool {
+        self.options.redact
+    }
+
     fn uses_key(&self, name: &str) -> bool {
         self.key.as_ref().is_some_and(|key| key.is_kept_as(name))
     }

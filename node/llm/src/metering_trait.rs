@@ -6,6 +6,7 @@ use crate::error::Error;
 use aiex_dialect::Usage;
 use futures_util::FutureExt;
 use futures_util::future::{self, BoxFuture};
+use std::collections::BTreeMap;
 
 /// On whose account a call is made.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -13,6 +14,8 @@ pub struct Payer {
     pub user: String,
     /// None where no single token stands behind it: a session goes on from any token of its owner.
     pub token_id: Option<String>,
+    /// Empty outside of sessions.
+    pub project: String,
 }
 
 /// What is known of an attempt before it is sent.
@@ -27,6 +30,8 @@ pub struct Intent {
     pub input_tokens: u64,
     /// None when the client leaves it to the provider.
     pub output_tokens_max: Option<u64>,
+    /// How many secrets of each kind were taken out.
+    pub redacted: BTreeMap<String, u32>,
 }
 
 /// How an attempt ended.
@@ -81,6 +86,19 @@ pub struct Bill {
 
 /// Admits attempts and learns what became of them.
 pub trait Meter: Send + Sync + 'static {
+    /// Says whether the payer may ask this `provider/model` at all.
+    ///
+    /// # Errors
+    /// [`crate::ErrorKind::Forbidden`].
+    fn permit(&self, _payer: &Payer, _target: &str) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// Learns of a request that is about to leave and costs nothing; an error keeps it here.
+    fn announce(&self, _intent: Intent) -> BoxFuture<'_, Result<(), Error>> {
+        future::ready(Ok(())).boxed()
+    }
+
     /// Sets aside what the attempt may use.
     ///
     /// # Errors

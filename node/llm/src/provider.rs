@@ -18,6 +18,11 @@ pub trait Provider: Send + Sync + 'static {
         true
     }
 
+    /// True when it must not see secrets.
+    fn needs_redaction(&self) -> bool {
+        false
+    }
+
     /// True when the cluster keeps its key, under this name.
     fn uses_key(&self, _name: &str) -> bool {
         false

@@ -20,5 +20,11 @@ pub mod peer {
     }
 }
 
+/// The KMS v2 contract of Kubernetes.
+#[allow(clippy::all, clippy::pedantic, unreachable_pub)]
+pub mod kms {
+    tonic::include_proto!("v2");
+}
+
 /// The encoded file descriptors of the contract, for gRPC reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/aiex.v1.bin"));

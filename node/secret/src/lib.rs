@@ -6,6 +6,8 @@
 mod decoding;
 mod strip_decoration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use thiserror::Error;
 
 /// Why a text holds no secret, in words safe to show.
@@ -92,6 +94,31 @@ fn is_unexpanded(text: &str) -> bool {
         .and_then(|rest| rest.strip_suffix('%'));
     let name = braced.or(shell).or(windows);
     name.is_some_and(|name| name.contains('_') && strip_decoration::is_constant_name(name))
+}
+
+/// Returns the text of a whole file, without a byte order mark and with plain line ends.
+///
+/// # Errors
+/// [`Flaw::NotText`].
+pub fn document(saved: &[u8]) -> Result<String, Flaw> {
+    Ok(decoding::text(saved)?
+        .trim_start_matches('\u{feff}')
+        .replace("\r\n", "\n"))
+}
+
+/// Returns a key of 32 bytes: as they are, behind a line end, in hexadecimal or in base64.
+pub fn binary_key(saved: &[u8]) -> Option<[u8; 32]> {
+    let (bytes, line_end) = saved.split_at_checked(32)?;
+    if matches!(line_end, b"" | b"\n" | b"\r\n") {
+        return bytes.try_into().ok();
+    }
+    let text = key(saved).ok()?;
+    let pair = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
+    let hexadecimal: Option<Vec<u8>> = (0..text.len()).step_by(2).map(pair).collect();
+    let is_whole = |bytes: &Vec<u8>| bytes.len() == 32;
+    let decoded = hexadecimal.filter(is_whole);
+    let decoded = decoded.or_else(|| STANDARD.decode(text).ok())?;
+    decoded.try_into().ok()
 }
 
 #[cfg(test)]

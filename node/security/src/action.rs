@@ -104,6 +104,20 @@ actions! {
     TemplateWrite = "template.write" ["Templates/SetTemplate"];
     /// Sees one's own name and roles.
     ProfileRead = "profile.read" ["Admin/WhoAmI"];
+    /// Replaces the master key by one that the caller knows.
+    MasterKeyReplace = "master_key.write" ["Keys/ReplaceMasterKey"];
+    /// Destroys a session's key.
+    SessionErase = "session.erase" ["Audit/EraseSession"];
+    /// Searches the audit log.
+    AuditRead = "audit.read" ["Audit/ListAudit", "Audit/ShowAudit"];
+    /// Takes the whole audit log out.
+    AuditExport = "audit.export" ["Audit/ReadAudit"];
+    /// Places and lifts legal holds.
+    AuditHold = "audit.hold" ["Audit/SetHold"];
+    /// Reads the team's policy.
+    PolicyRead = "policy.read" ["Policies/GetPolicy"];
+    /// Tries and sets it.
+    PolicyWrite = "policy.write" ["Policies/SetPolicy", "Policies/TryPolicy"];
     /// Reads metrics and diagnostics.
     OperationsRead = "operations.read" [];
 }

@@ -92,7 +92,7 @@ pub fn ceiling(principal: &Principal, action: Action) -> Result<Scope, Denied> {
     let granted = principal
         .roles
         .iter()
-        .filter_map(|role| cell(*role, action))
+        .filter_map(|role| reach_of(*role, action))
         .max();
     granted.ok_or_else(|| Denied {
         action,
@@ -104,11 +104,14 @@ pub fn ceiling(principal: &Principal, action: Action) -> Result<Scope, Denied> {
     })
 }
 
-fn cell(role: AccessRole, action: Action) -> Option<Scope> {
+/// One cell of the table.
+pub fn reach_of(role: AccessRole, action: Action) -> Option<Scope> {
     use Action as A;
     use Scope::{Any, Own};
     match (action, role) {
-        (A::ProfileRead | A::ClusterRead | A::ModelList | A::TemplateRead, _) => Some(Any),
+        (A::ProfileRead | A::ClusterRead | A::ModelList | A::TemplateRead | A::PolicyRead, _) => {
+            Some(Any)
+        }
 
         (A::SessionRead | A::SessionFork | A::SessionExport, AccessRole::Lead) => Some(Any),
         (A::SessionRead | A::SessionExport, AccessRole::Viewer | AccessRole::Developer) => {
@@ -132,10 +135,11 @@ fn cell(role: AccessRole, action: Action) -> Option<Scope> {
 
         (A::TokenCreate | A::TokenList | A::TokenRevoke, AccessRole::Admin) => Some(Any),
         (A::TokenList, AccessRole::Auditor) => Some(Any),
-        (
-            A::TokenList | A::TokenRevoke,
-            AccessRole::Viewer | AccessRole::Developer | AccessRole::Lead,
-        ) => Some(Own),
+        (A::TokenList | A::TokenRevoke, _) => Some(Own),
+        (A::AuditRead | A::AuditHold, AccessRole::Auditor | AccessRole::Admin) => Some(Any),
+        (A::AuditRead, _) => Some(Own),
+        (A::AuditExport, AccessRole::Auditor) | (A::PolicyWrite, AccessRole::Lead) => Some(Any),
+        (A::PolicyWrite | A::SessionErase | A::MasterKeyReplace, AccessRole::Admin) => Some(Any),
 
         (A::BudgetSet, AccessRole::Lead | AccessRole::Admin) => Some(Any),
         (A::BudgetRead, AccessRole::Viewer | AccessRole::Developer) => Some(Own),
@@ -155,7 +159,7 @@ fn cell(role: AccessRole, action: Action) -> Option<Scope> {
 fn roles_allowing(action: Action) -> Vec<AccessRole> {
     AccessRole::ALL
         .into_iter()
-        .filter(|role| cell(*role, action).is_some())
+        .filter(|role| reach_of(*role, action).is_some())
         .collect()
 }
 

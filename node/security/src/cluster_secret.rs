@@ -1,7 +1,7 @@
 //! The one secret that makes nodes a cluster, and the certificates that each node mints from it.
 //!
 //! Every node derives the same authority, signs a certificate of its own and trusts no other
-//! authority. Nothing is stored: a node mints anew at each start. Who changes the secret makes
+//! authority. Nothing is stored: a node mints anew at each start and each day. Who changes the secret makes
 //! another cluster, so it changes on all nodes while they are stopped.
 
 use crate::Error;
@@ -19,7 +19,7 @@ use zeroize::Zeroizing;
 /// The shortest cluster secret: what is shorter can be guessed from one recorded handshake.
 pub const CLUSTER_SECRET_CHARACTERS_MIN: usize = 32;
 
-/// The name in every node's certificate. A node is told apart by its id, not by its certificate.
+/// The name in every node's certificate, beside the same with the node's id before it.
 const SERVER_NAME: &str = "node.aiex.internal";
 const AUTHORITY_INFO: &[u8] = b"aiex 2026 cluster authority ed25519 v1";
 const FINGERPRINT_INFO: &[u8] = b"aiex 2026 cluster fingerprint v1";
@@ -76,11 +76,19 @@ impl ClusterSecret {
         &self.fingerprint
     }
 
-    /// Mints a certificate with a fresh key, signed by the cluster's authority.
-    pub fn peer_certificates(&self) -> Result<PeerCertificates, Error> {
+    /// Gives the key that authenticates gossip.
+    pub fn gossip_key(&self) -> [u8; 32] {
+        blake3::derive_key("aiex 2026 gossip v1", self.authority_seed.as_ref())
+    }
+
+    /// Mints a certificate for `node` with a fresh key, signed by the cluster's authority.
+    pub fn peer_certificates(&self, node: &str) -> Result<PeerCertificates, Error> {
         let authority = self.authority()?;
-        let mut params = CertificateParams::new(vec![SERVER_NAME.to_owned()])?;
-        params.distinguished_name = common_name("aiex node");
+        let mut params = CertificateParams::new(vec![
+            SERVER_NAME.to_owned(),
+            format!("{node}.{SERVER_NAME}"),
+        ])?;
+        params.distinguished_name = common_name(&format!("aiex node {node}"));
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![
             ExtendedKeyUsagePurpose::ServerAuth,

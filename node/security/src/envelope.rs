@@ -37,8 +37,9 @@ const KEY_ID_INFO: &[u8] = b"aiex master key: public id v1";
 const WRAP_DOMAIN: &[u8] = b"aiex wrapped session key";
 const RECORD_DOMAIN: &[u8] = b"aiex sealed record";
 
-/// A key that wraps others. Never leaves memory; only keys derived from it are used.
+/// A key that wraps others. Only keys derived from it are used.
 pub struct MasterKey {
+    bytes: Zeroizing<[u8; KEY_BYTES]>,
     wrap_key: Zeroizing<[u8; KEY_BYTES]>,
     id: KeyId,
 }
@@ -53,7 +54,21 @@ impl MasterKey {
             .map_err(|_| Error::KeyDerivation)?;
         hkdf.expand(KEY_ID_INFO, &mut id)
             .map_err(|_| Error::KeyDerivation)?;
-        Ok(Self { wrap_key, id })
+        Ok(Self {
+            bytes: Zeroizing::new(*bytes),
+            wrap_key,
+            id,
+        })
+    }
+
+    /// Gives the key itself, for a node that is to keep it.
+    pub fn expose(&self) -> &[u8; KEY_BYTES] {
+        &self.bytes
+    }
+
+    /// Gives a key for another purpose.
+    pub fn derive(&self, purpose: &str) -> [u8; KEY_BYTES] {
+        blake3::derive_key(purpose, self.expose())
     }
 
     /// Gives the public name of the key, for logs and error messages.
@@ -131,6 +146,13 @@ pub struct SessionSealer {
 }
 
 impl SessionSealer {
+    pub(crate) fn with_key(session: [u8; 16], key: [u8; KEY_BYTES]) -> Self {
+        Self {
+            session,
+            key: Zeroizing::new(key),
+        }
+    }
+
     /// Opens a session's wrapped key. Fails when it belongs to another session or master key.
     pub fn with_wrapped(
         master: &MasterKey,

@@ -57,6 +57,8 @@ pub enum Error {
         path: PathBuf,
         source: std::io::Error,
     },
+    #[error("the key service: {0}")]
+    KeyService(String),
     #[error("the operating system gave no randomness")]
     Entropy,
     #[error("a key could not be derived")]
@@ -105,6 +107,7 @@ impl Error {
             Self::FileSize { .. } => "restore the file from its backup".into(),
             Self::FileExists { .. } => "remove it first if it is no longer needed".into(),
             Self::File { .. } => "check that the directory exists and is writable".into(),
+            Self::KeyService(_) => "check cluster.kms_socket, and the log of the plugin".into(),
             Self::Entropy => "check that getrandom(2) is allowed for this process".into(),
             Self::KeyDerivation => "report this: it cannot happen with keys of 32 bytes".into(),
             Self::ClusterSecretShort { .. } => {

@@ -84,6 +84,15 @@ pub fn write_secret_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     synced.map_err(failed("sync", folder))
 }
 
+/// As [`write_secret_file`], in the place of the file that may be there.
+pub(crate) fn replace_secret_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
+    let whole = temporary_beside(path)?;
+    write_secret_file(&whole, bytes)?;
+    std::fs::rename(&whole, path).map_err(failed("replace", path))?;
+    let synced = File::open(path.with_file_name(".")).and_then(|folder| folder.sync_all());
+    synced.map_err(failed("sync", path))
+}
+
 fn load_key(path: &Path) -> Result<Option<MasterKey>, Error> {
     let Some(bytes) = read_secret_file(path)? else {
         return Ok(None);
@@ -140,7 +149,7 @@ fn temporary_beside(path: &Path) -> Result<PathBuf, Error> {
     Ok(path.with_file_name(hidden))
 }
 
-fn failed(verb: &'static str, path: &Path) -> impl Fn(std::io::Error) -> Error + use<> {
+pub(crate) fn failed(verb: &'static str, path: &Path) -> impl Fn(std::io::Error) -> Error + use<> {
     let path = path.to_path_buf();
     move |source| Error::File {
         verb,

@@ -7,8 +7,9 @@
 //! master key, unless one was made of the other's backup; so no name of a cluster is needed, and a restored ring opens.
 
 use crate::entropy::random_bytes;
+use crate::token::hex;
 use crate::xaes::KEY_BYTES;
-use crate::{Error, KeyId, MasterKey, SessionSealer, wrapped_by};
+use crate::{DataKeys, Error, KeyId, MasterKey, SessionSealer, wrapped_by};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -23,6 +24,8 @@ const SECRETS_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 64;
 /// Most versions at once; one is the rule, two while a rotation is under way.
 const VERSIONS_MAX: usize = 8;
+/// A name that no secret of a user can have.
+const DATA_KEYS: &str = ".data";
 const SECRET_PLACE: &[u8] = b"secret";
 const VERSION_CONTEXT: &str = "aiex 2026 place of a version in the key ring v1";
 const SECRET_CONTEXT: &str = "aiex 2026 place of a secret in the key ring v1";
@@ -214,6 +217,52 @@ impl KeyRing {
     ) -> Result<Self, Error> {
         let secret = secret.expose_secret().as_bytes();
         self.check_secret(name, secret)?;
+        self.keeping(name, secret, set_by, now_unix_ms)
+    }
+
+    /// Adds the cluster's [`DataKeys`]; `None` when it has them.
+    pub fn with_data_keys(&self) -> Result<Option<Self>, Error> {
+        if self.record.secrets.contains_key(DATA_KEYS) {
+            return Ok(None);
+        }
+        self.keeping(
+            DATA_KEYS,
+            hex(random_bytes::<KEY_BYTES>()?.as_ref()).as_bytes(),
+            "",
+            0,
+        )
+        .map(Some)
+    }
+
+    /// Opens them.
+    pub fn data_keys(&self) -> Result<Option<DataKeys>, Error> {
+        Ok(self
+            .secret(DATA_KEYS)?
+            .map(|seed| DataKeys::from_seed(seed.expose_secret().as_bytes())))
+    }
+
+    /// The master key that opens this ring.
+    pub const fn master(&self) -> &Arc<MasterKey> {
+        &self.root
+    }
+
+    /// Wraps every version by another master key, and begins a rotation: the old one has seen them all.
+    pub fn under_master(&self, master: Arc<MasterKey>, now_unix_ms: i64) -> Result<Self, Error> {
+        let mut next = self.rotated(now_unix_ms)?;
+        for (stored, key) in next.record.versions.iter_mut().zip(&next.keys) {
+            stored.wrapped = master.wrap_key(&version_place(stored.version), key.expose())?;
+        }
+        next.root = master;
+        Ok(next)
+    }
+
+    fn keeping(
+        &self,
+        name: &str,
+        secret: &[u8],
+        set_by: &str,
+        now_unix_ms: i64,
+    ) -> Result<Self, Error> {
         let place = secret_place(name);
         let wrapped = self.new_wrapped_key(&place)?;
         let sealed = self
@@ -234,7 +283,10 @@ impl KeyRing {
     #[must_use]
     pub fn without_secret(&self, name: &str) -> Option<Self> {
         let mut next = self.clone();
-        next.record.secrets.remove(name)?;
+        next.record
+            .secrets
+            .remove(name)
+            .filter(|_| name != DATA_KEYS)?;
         Some(next)
     }
 
@@ -258,12 +310,17 @@ impl KeyRing {
             let found = versions.find(|(_, key)| Some(key.key_id()) == id);
             found.map_or(0, |(stored, _)| stored.version)
         };
-        let kept = self.record.secrets.iter().map(|(name, kept)| KeptSecret {
-            name: name.clone(),
-            set_by: kept.set_by.clone(),
-            set_unix_ms: kept.set_unix_ms,
-            version: version(&kept.wrapped),
-        });
+        let kept = self
+            .record
+            .secrets
+            .iter()
+            .filter(|(name, _)| *name != DATA_KEYS)
+            .map(|(name, kept)| KeptSecret {
+                name: name.clone(),
+                set_by: kept.set_by.clone(),
+                set_unix_ms: kept.set_unix_ms,
+                version: version(&kept.wrapped),
+            });
         kept.collect()
     }
 
@@ -289,9 +346,7 @@ impl KeyRing {
                     reason,
                 });
             }
-            _ if !self.record.secrets.contains_key(name)
-                && self.record.secrets.len() >= SECRETS_MAX =>
-            {
+            _ if !self.record.secrets.contains_key(name) && self.secrets().len() >= SECRETS_MAX => {
                 format!("the cluster keeps {SECRETS_MAX} already")
             }
             [] => "it is empty".to_owned(),

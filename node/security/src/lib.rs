@@ -1,30 +1,34 @@
 //! Who may do what, and how data is sealed: principals, roles, permits, tokens, keys, redaction.
 //!
-//! Decisions are pure. Files are read and written in `key_file.rs` only, randomness comes from
+//! Decisions are pure. Files are read and written in `key_file.rs` and `master_key_store.rs` only, randomness comes from
 //! `entropy.rs` only, and time is always an argument. The only crate that knows `aes-gcm` and `rcgen`.
 
 mod action;
 mod authorize;
 mod cluster_secret;
+mod data_keys;
 mod entropy;
 mod envelope;
 mod error;
 mod key_file;
 mod key_ring;
+mod master_key_store;
 mod principal;
 mod redact;
 mod token;
 mod xaes;
 
 pub use action::{
-    Action, BudgetRead, BudgetSet, ClusterBackup, ClusterOperate, ClusterRead, KeyList, KeyRotate,
-    KeyWrite, Marker, ModelCall, ModelList, OperationsRead, ProfileRead, SessionArchive,
-    SessionCreate, SessionExport, SessionFork, SessionImport, SessionList, SessionRead,
+    Action, AuditExport, AuditHold, AuditRead, BudgetRead, BudgetSet, ClusterBackup,
+    ClusterOperate, ClusterRead, KeyList, KeyRotate, KeyWrite, Marker, MasterKeyReplace, ModelCall,
+    ModelList, OperationsRead, PolicyRead, PolicyWrite, ProfileRead, SessionArchive, SessionCreate,
+    SessionErase, SessionExport, SessionFork, SessionImport, SessionList, SessionRead,
     SessionWrite, TemplateRead, TemplateWrite, TokenCreate, TokenList, TokenRevoke, WorkspaceRead,
     WorkspaceWrite,
 };
-pub use authorize::{Denied, Permit, Scope, authorize, ceiling};
+pub use authorize::{Denied, Permit, Scope, authorize, ceiling, reach_of};
 pub use cluster_secret::{CLUSTER_SECRET_CHARACTERS_MIN, ClusterSecret, PeerCertificates};
+pub use data_keys::DataKeys;
 pub use envelope::{
     KeyId, MasterKey, RECORD_OVERHEAD_BYTES, SessionSealer, WRAPPED_KEY_BYTES, wrapped_by,
 };
@@ -34,8 +38,10 @@ pub use key_file::{
     write_secret_file,
 };
 pub use key_ring::{KeptSecret, KeyRing, KeyVersion, RingRecord, SECRET_BYTES_MAX};
+pub use master_key_store::{KeyWrapper, MasterKeyStore};
 pub use principal::{AccessRole, Principal};
 pub use redact::redact;
 pub use token::{
-    MintedToken, NewToken, PresentedToken, TOKEN_LIFETIME_MS_MAX, TokenRecord, mint, verify,
+    MintedToken, NewToken, PresentedToken, SignOnRecord, TOKEN_LIFETIME_MS_MAX, TokenRecord, mint,
+    verify,
 };

@@ -17,7 +17,7 @@ pub enum AccessRole {
     Lead,
     /// Runs the cluster; sees no session content.
     Operator,
-    /// Reads what happened, changes nothing.
+    /// Reads what happened, and keeps it from being destroyed.
     Auditor,
     /// Manages users and tokens; sees no session content.
     Admin,

@@ -44,9 +44,36 @@ pub struct TokenRecord {
     /// The node that made the first token of a cluster, until somebody presents it: it may have been lost on its way.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unused_on: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sign_on: Option<SignOnRecord>,
+}
+
+/// What a token has that an identity provider vouched for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignOnRecord {
+    /// The provider's name for the account.
+    pub subject: String,
+    /// No renewal reaches beyond this.
+    pub ends_unix_ms: i64,
+    /// Hash and end of the secret before the last renewal, which calls under way still carry.
+    pub previous: Option<(String, i64)>,
+    /// True once an administrator has revoked it: only then may another account have the user's name.
+    pub frees_name: bool,
 }
 
 impl TokenRecord {
+    /// A new secret under the same id, so that what runs in the token's name goes on.
+    pub fn renewed(&self, request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
+        let mut next = mint_as(self.token_id.clone(), request, now_unix_ms)?;
+        next.record.created_unix_ms = self.created_unix_ms;
+        let previous = Some((self.hash.clone(), self.expires_unix_ms));
+        next.record.sign_on = self.sign_on.clone().map(|sign_on| SignOnRecord {
+            previous,
+            ..sign_on
+        });
+        Ok(next)
+    }
+
     /// Says why the token no longer opens anything, if so.
     pub const fn still_valid(&self, now_unix_ms: i64) -> Result<(), Error> {
         match self.left_ms(now_unix_ms) {
@@ -143,6 +170,7 @@ impl PresentedToken {
             },
             revoked: false,
             unused_on: String::new(),
+            sign_on: None,
         })
     }
 
@@ -154,7 +182,14 @@ impl PresentedToken {
 
 /// Makes a token. `now_unix_ms` is the creation time. Fails on unacceptable fields.
 pub fn mint(request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
-    let id = hex(random_bytes::<ID_BYTES>()?.as_ref());
+    mint_as(
+        hex(random_bytes::<ID_BYTES>()?.as_ref()),
+        request,
+        now_unix_ms,
+    )
+}
+
+fn mint_as(id: String, request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
     let secret = random_bytes::<SECRET_BYTES>()?;
     let mut bytes = Zeroizing::new(secret.to_vec());
     bytes.extend_from_slice(&checksum(&id, &secret));
@@ -172,11 +207,23 @@ pub fn verify(
     presented: &PresentedToken,
     now_unix_ms: i64,
 ) -> Result<Principal, Error> {
-    let expected = blake3::Hash::from_hex(&record.hash).map_err(|_| Error::TokenUnknown)?;
-    let same_id = record.token_id == presented.id;
+    let given = hash(&presented.id, &presented.secret);
     // `blake3::Hash` compares in constant time
-    if hash(&presented.id, &presented.secret) != expected || !same_id {
-        return Err(Error::TokenUnknown);
+    let is_given = |kept: &str| {
+        blake3::Hash::from_hex(kept).is_ok_and(|kept| kept == given)
+            && record.token_id == presented.id
+    };
+    if !is_given(&record.hash) {
+        let previous = record
+            .sign_on
+            .as_ref()
+            .and_then(|sign_on| sign_on.previous.as_ref());
+        let (_, end) = previous
+            .filter(|(kept, _)| is_given(kept))
+            .ok_or(Error::TokenUnknown)?;
+        if now_unix_ms >= *end {
+            return Err(Error::TokenExpired);
+        }
     }
     record.still_valid(now_unix_ms)?;
     Ok(Principal {

@@ -24,9 +24,9 @@ mod unified_diff;
 pub use aiex_contract::{
     ApprovalTerms, Content, ContentBlock, EVENT_TYPES, EXTERNAL_TOOL_PREFIX, ErrorCode, Event,
     ExternalTool, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Message, Operation,
-    Participant, Recorded, Refactoring, Role, Seq, SessionAccess, SessionChange, SessionId,
-    SessionRole, Shown, StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict, VerdictStep,
-    schema_version,
+    Participant, RESTRICTIONS_TERM, Recorded, Refactoring, Restrictions, Role, Seq, SessionAccess,
+    SessionChange, SessionId, SessionRole, Shown, StopReason, Task, TurnEnd, TurnNumber, Usage,
+    Verdict, VerdictStep, schema_version,
 };
 pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};

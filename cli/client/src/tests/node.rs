@@ -191,6 +191,7 @@ impl Attached {
         }
         if tool {
             let call = ToolCall {
+                restrictions_json: String::new(),
                 call_id: "call-1".into(),
                 name: "edit_file".into(),
                 ..Default::default()

@@ -154,6 +154,7 @@ impl Node {
             }
             if asks {
                 let call = ToolCall {
+                    restrictions_json: String::new(),
                     call_id: "call-1".into(),
                     name: self.tool.into(),
                     arguments_json: self.arguments.clone(),

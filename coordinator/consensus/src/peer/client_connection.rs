@@ -166,7 +166,7 @@ pub(super) async fn transport(
     let known = lock(addresses).get(&node).cloned();
     let endpoint = config
         .security
-        .endpoint(known.as_deref().unwrap_or(address));
+        .endpoint(known.as_deref().unwrap_or(address), Some(node));
     let endpoint = endpoint.map_err(|e| e.to_string())?;
     let connected = config.security.connect(&endpoint).await;
     connected.map_err(|e| chain(&e))

@@ -2,7 +2,7 @@
 
 use std::{error::Error, io};
 
-use rustls::{AlertDescription as Alert, Error as Tls};
+use rustls::{AlertDescription as Alert, CertificateError, Error as Tls};
 use tonic::{Code, ConnectError, Status};
 
 /// Nodes of one cluster trust the certificates of their common secret only.
@@ -44,6 +44,9 @@ fn of_connection(error: &io::Error) -> String {
     let inner = error.get_ref();
     let tls = inner.and_then(|inner| inner.downcast_ref::<Tls>());
     match (tls, error.kind()) {
+        (Some(Tls::InvalidCertificate(CertificateError::NotValidForNameContext { .. })), _) => {
+            "another node listens there".to_owned()
+        }
         (Some(tls), _) if is_about_trust(tls) => OTHER_SECRET.to_owned(),
         (Some(_), _) | (None, io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset) => {
             NO_PEER_PORT.to_owned()

@@ -139,7 +139,7 @@ impl PeerLink {
             return Ok(pick(known));
         }
         let security = &self.inner.config.security;
-        let endpoint = security.endpoint(&address)?;
+        let endpoint = security.endpoint(&address, Some(node))?;
         let opened = PeerChannels {
             address,
             questions: security.connect_lazy(&endpoint),
@@ -163,7 +163,7 @@ pub async fn ask_member(
     question: Bytes,
     limit: Duration,
 ) -> Result<Bytes, Error> {
-    let channel = security.connect_lazy(&security.endpoint(address)?);
+    let channel = security.connect_lazy(&security.endpoint(address, None)?);
     let reason = match ask(channel, None, question, limit).await {
         Ok(Ok(answer)) => return Ok(answer),
         Ok(Err(status)) => connect_errors::reason(&status),

@@ -2,6 +2,7 @@
 
 use std::{fmt, sync::Arc};
 
+use aiex_placement::NodeId;
 use rustls::{
     RootCertStore, ServerConfig,
     crypto::ring,
@@ -11,7 +12,7 @@ use rustls::{
 use tokio_rustls::TlsAcceptor;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity, Server};
 
-use super::{DIAL, HANDSHAKE, KEEPALIVE, SimulatedNetwork, WINDOWS};
+use super::{DIAL, HANDSHAKE, KEEPALIVE, NodeCertificates, SimulatedNetwork, WINDOWS};
 use crate::Error;
 
 /// The protection of a peer link.
@@ -19,6 +20,8 @@ use crate::Error;
 pub enum PeerSecurity {
     /// Mutual TLS: both sides show a certificate of the cluster's authority.
     Tls(PeerTls),
+    /// The same with certificates that name their node and are renewed while it runs.
+    Minted(NodeCertificates),
     /// Plain text that anybody can read, join and forge. For tests on a loopback only.
     Insecure,
     /// Plain text over connections that a simulation makes.
@@ -55,10 +58,18 @@ fn unusable(error: &tonic::transport::Error) -> Error {
 }
 
 impl PeerSecurity {
-    /// Returns how to connect to `address`, a host and a port.
-    pub(super) fn endpoint(&self, address: &str) -> Result<Endpoint, Error> {
+    fn tls(&self) -> Result<Option<PeerTls>, Error> {
+        match self {
+            Self::Tls(tls) => Ok(Some(tls.clone())),
+            Self::Minted(minted) => minted.current().map(Some),
+            Self::Insecure | Self::Simulated(_) => Ok(None),
+        }
+    }
+
+    /// Returns how to connect to `address`, a host and a port, where `node` is expected.
+    pub(super) fn endpoint(&self, address: &str, node: Option<NodeId>) -> Result<Endpoint, Error> {
         let scheme = match self {
-            Self::Tls(_) => "https",
+            Self::Tls(_) | Self::Minted(_) => "https",
             Self::Insecure | Self::Simulated(_) => "http",
         };
         let endpoint = Endpoint::from_shared(format!("{scheme}://{address}"))
@@ -70,20 +81,26 @@ impl PeerSecurity {
             .http2_keep_alive_interval(KEEPALIVE)
             .keep_alive_timeout(KEEPALIVE)
             .keep_alive_while_idle(true);
-        let Self::Tls(tls) = self else {
+        let Some(tls) = self.tls()? else {
             return Ok(endpoint);
+        };
+        let name = match (self, node) {
+            (Self::Minted(minted), Some(node)) if minted.are_names_required() => {
+                format!("{node}.{}", tls.server_name)
+            }
+            _ => tls.server_name.clone(),
         };
         let config = ClientTlsConfig::new()
             .ca_certificate(Certificate::from_pem(&tls.authority))
             .identity(Identity::from_pem(&tls.certificate, &tls.key))
-            .domain_name(&tls.server_name)
+            .domain_name(name)
             .timeout(HANDSHAKE);
         endpoint.tls_config(config).map_err(|e| unusable(&e))
     }
 
     /// Returns how a server proves itself and whom it lets in; `None` for everybody.
     pub(super) fn acceptor(&self) -> Result<Option<TlsAcceptor>, Error> {
-        let Self::Tls(tls) = self else {
+        let Some(tls) = self.tls()? else {
             return Ok(None);
         };
         let config = tls.server_config().map_err(|reason| Error::PeerLink {

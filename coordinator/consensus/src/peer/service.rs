@@ -128,7 +128,7 @@ pub(super) fn server(
     // Every other request is a client call, relayed by the node that received it.
     let mut peers = tonic::service::Routes::new(service).add_service(snapshots);
     let router = std::mem::take(peers.axum_router_mut()).fallback_service(services);
-    let acceptor = config.security.acceptor()?;
+    let (acceptor, security) = (config.security.acceptor()?, config.security.clone());
     let served = security::server().add_routes(router.into());
     let cancelled = cancel.clone().cancelled_owned();
     Ok(async move {
@@ -139,7 +139,14 @@ pub(super) fn server(
                     .with_keepalive(Some(KEEPALIVE));
                 match acceptor {
                     Some(acceptor) => {
-                        let accept_tls = tls_accept::accept_tls(incoming, acceptor);
+                        let accept_tls = tls_accept::accept_tls(incoming, move || {
+                            // the certificate may have been renewed
+                            security
+                                .acceptor()
+                                .ok()
+                                .flatten()
+                                .unwrap_or_else(|| acceptor.clone())
+                        });
                         served
                             .serve_with_incoming_shutdown(accept_tls, cancelled)
                             .await

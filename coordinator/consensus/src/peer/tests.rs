@@ -34,7 +34,12 @@ impl Authority {
     }
 
     fn tls(&self) -> PeerTls {
-        let mut params = CertificateParams::new(vec![NAME.to_owned()]).unwrap();
+        self.tls_of(NodeId(0))
+    }
+
+    fn tls_of(&self, node: NodeId) -> PeerTls {
+        let mut params =
+            CertificateParams::new(vec![NAME.to_owned(), format!("{node}.{NAME}")]).unwrap();
         params.extended_key_usages = vec![
             ExtendedKeyUsagePurpose::ServerAuth,
             ExtendedKeyUsagePurpose::ClientAuth,
@@ -235,4 +240,25 @@ async fn a_node_that_is_not_taken_in_hears_the_true_reason() {
     assert!(unknown.contains("failed to look up its name"), "{unknown}");
     assert!(!unknown.contains("dns error"), "{unknown}");
     member.shutdown().await;
+}
+
+#[tokio::test]
+async fn a_certificate_names_its_node_and_is_renewed_while_it_runs() {
+    let authority = Authority::new();
+    let minter = NodeCertificates::new(move |node| Ok(authority.tls_of(node)));
+    let [first, second] = [1, 2].map(|node| minter.of_node(NodeId(node), || true));
+    let one = link(7, 1, PeerSecurity::Minted(first)).await;
+    let two = link(7, 2, PeerSecurity::Minted(second.clone())).await;
+    let impostor = link(7, 3, PeerSecurity::Minted(second.clone())).await;
+    let before = second.current().unwrap().key;
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(25 * 3600)).await;
+    tokio::time::resume();
+    assert_eq!(ask(&one, &two, 2).await, REACHED);
+    assert_ne!(second.current().unwrap().key, before);
+    let refused = ask(&one, &impostor, 3).await;
+    assert!(refused.contains("not valid for name"), "{refused}");
+    for link in [one, two, impostor] {
+        link.shutdown().await;
+    }
 }

@@ -29,11 +29,11 @@ const NAMED_MAX: usize = 256;
 /// Returns the connections whose handshake succeeded.
 pub(super) fn accept_tls(
     arrivals: impl Stream<Item = io::Result<TcpStream>> + Send,
-    acceptor: TlsAcceptor,
+    acceptor: impl Fn() -> TlsAcceptor + Send,
 ) -> impl Stream<Item = io::Result<TlsStream<TcpStream>>> + Send {
     let mut log = RejectionLog::default();
     let greet = move |arrival: io::Result<TcpStream>| {
-        let acceptor = acceptor.clone();
+        let acceptor = acceptor();
         async move {
             let stream = arrival.map_err(AcceptError::Arrival)?;
             let from = stream.peer_addr().ok();
@@ -92,6 +92,9 @@ impl RejectionLog {
 fn reason(error: &io::Error) -> Option<&'static str> {
     let tls = error.get_ref()?.downcast_ref::<rustls::Error>()?;
     Some(match is_about_trust(tls) {
+        _ if *tls == rustls::Error::AlertReceived(rustls::AlertDescription::BadCertificate) => {
+            "it expects another node at this address"
+        }
         true => OTHER_SECRET,
         false => "it is no node: it speaks no TLS; clients use node.client_address",
     })

@@ -84,7 +84,9 @@ impl PeerSecurity {
     pub async fn listen(&self, address: SocketAddr) -> io::Result<PeerListener> {
         match self {
             Self::Simulated(network) => network.listen(address),
-            Self::Tls(_) | Self::Insecure => TcpListener::bind(address).await.map(Into::into),
+            Self::Tls(_) | Self::Minted(_) | Self::Insecure => {
+                TcpListener::bind(address).await.map(Into::into)
+            }
         }
     }
 
@@ -96,7 +98,7 @@ impl PeerSecurity {
                     .connect_with_connector(SimulatedConnector::of(network))
                     .await
             }
-            Self::Tls(_) | Self::Insecure => endpoint.connect().await,
+            Self::Tls(_) | Self::Minted(_) | Self::Insecure => endpoint.connect().await,
         }
     }
 
@@ -106,7 +108,7 @@ impl PeerSecurity {
             Self::Simulated(network) => {
                 endpoint.connect_with_connector_lazy(SimulatedConnector::of(network))
             }
-            Self::Tls(_) | Self::Insecure => endpoint.connect_lazy(),
+            Self::Tls(_) | Self::Minted(_) | Self::Insecure => endpoint.connect_lazy(),
         }
     }
 }

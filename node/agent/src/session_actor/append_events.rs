@@ -79,6 +79,7 @@ impl SessionActor {
                 metrics::turn_finished(end);
                 self.dispatched.clear();
                 self.asked.clear();
+                self.rulings.clear();
                 self.turn_span = None;
             }
             _ => {}

@@ -175,6 +175,8 @@ async fn read_through(
 
 fn model_failure(error: aiex_llm::Error) -> ModelFailure {
     let code = match &error.kind {
+        ErrorKind::Unrecorded => ErrorCode::Unavailable,
+        ErrorKind::Forbidden => ErrorCode::PermissionDenied,
         ErrorKind::UnknownModel => ErrorCode::NotFound,
         ErrorKind::Offline | ErrorKind::ContextTooLong { .. } | ErrorKind::Unsupported => {
             ErrorCode::InvalidArgument

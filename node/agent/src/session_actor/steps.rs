@@ -95,10 +95,17 @@ impl SessionActor {
                 self.end_denied(denied).await?;
                 Ok(true)
             }
-            Step::AwaitTools { dispatch, ask } => {
+            Step::AwaitTools {
+                mut dispatch,
+                mut ask,
+            } => {
                 if self.apply_approval_policy().await? {
                     return Ok(true);
                 }
+                // the policy may want approvals for a tool that otherwise needs none
+                ask.extend(dispatch.extract_if(.., |call_id| {
+                    self.state.access.approvals.contains_key(call_id)
+                }));
                 self.ask_for_approval(&ask);
                 self.dispatch(&dispatch);
                 Ok(false)
@@ -116,16 +123,7 @@ impl SessionActor {
     async fn end_denied(&mut self, denied: Vec<String>) -> Result<(), Error> {
         let mut commands: Vec<Command> = denied
             .into_iter()
-            .map(|call_id| Command::FinishToolCall {
-                call_id,
-                outcome: ToolCallOutcome {
-                    status: "denied".to_owned(),
-                    output: Content::Inline("A person denied this call.".to_owned()),
-                    accesses: Vec::new(),
-                    changes: Vec::new(),
-                    verdict: None,
-                },
-            })
+            .map(|call_id| not_run(call_id, "denied", "A person denied this call.".to_owned()))
             .collect();
         commands.push(Command::FinishTurn {
             end: TurnEnd::Failed {
@@ -170,10 +168,14 @@ impl SessionActor {
 
 /// The outcome of a call that the agent answers by itself.
 pub(crate) fn told(call_id: String, text: String) -> Command {
+    not_run(call_id, "failed", text)
+}
+
+pub(super) fn not_run(call_id: String, status: &str, text: String) -> Command {
     Command::FinishToolCall {
         call_id,
         outcome: ToolCallOutcome {
-            status: "failed".to_owned(),
+            status: status.to_owned(),
             output: Content::Inline(text),
             accesses: Vec::new(),
             changes: Vec::new(),

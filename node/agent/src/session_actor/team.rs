@@ -50,6 +50,7 @@ impl SessionActor {
 
     /// Records the terms of calls that the policy names, and denies those whose time is up. True when it wrote anything.
     pub(super) async fn apply_approval_policy(&mut self) -> Result<bool, Error> {
+        let has_denied = self.apply_rulings().await?;
         let (turn, now) = (self.state.turns, self.dependencies.clock.now_unix_ms());
         let policies = &self.dependencies.config.approval;
         let open = self
@@ -67,6 +68,11 @@ impl SessionActor {
                     None => {
                         match approval_policy::terms(policies, &call.name, &call.arguments, now) {
                             Ok(terms) => {
+                                let terms = approval_policy::with_ruling(
+                                    terms,
+                                    self.rulings.get(&call_id),
+                                    now,
+                                );
                                 return Some(Event::ApprovalRequested {
                                     turn,
                                     call_id,
@@ -86,7 +92,7 @@ impl SessionActor {
                 })
             })
             .collect();
-        let writes = !events.is_empty();
+        let writes = has_denied || !events.is_empty();
         self.commit(events, &Actor::Node).await.map(|()| writes)
     }
 

@@ -48,12 +48,20 @@ impl SessionActor {
                 let executor = client.and_then(|client| client.executor.as_ref());
                 let terms = executor.map(|it| it.terms.as_slice()).unwrap_or_default();
                 let arguments = without_unknown_terms(&call.arguments, terms);
+                if self.cannot_enforce(&call) {
+                    break;
+                }
                 let dispatched = Dispatched { holder, at: now() };
                 self.dispatched.insert(call.call_id.clone(), dispatched);
                 let frame = Outgoing::ToolCall {
                     call_id: call.call_id.clone(),
                     name: call.name.clone(),
                     arguments,
+                    restrictions: self
+                        .rulings
+                        .get(&call.call_id)
+                        .map(|ruling| ruling.restrictions.clone())
+                        .unwrap_or_default(),
                     deadline_ms: self.dependencies.config.tool_call_ms_max,
                 };
                 self.send(holder, frame);
@@ -124,7 +132,7 @@ impl SessionActor {
     }
 
     /// The driver's newest executor that offers the tool; for a tool nobody offers the newest, which will refuse it.
-    fn executor_for(&self, tool: &str) -> Option<AttachmentId> {
+    pub(super) fn executor_for(&self, tool: &str) -> Option<AttachmentId> {
         let driver = self.state.access.driver(&self.state.owner);
         let newest = |offers: &dyn Fn(&[String]) -> bool| {
             let mut executors = self

@@ -29,6 +29,16 @@ impl Refusal {
         Self::new(ErrorCode::InvalidArgument, message, hint)
     }
 
+    /// A defect or damage, which is logged and not told.
+    pub(crate) fn internal(error: impl std::fmt::Display) -> Self {
+        tracing::error!(%error, "a call failed");
+        Self::new(
+            ErrorCode::Internal,
+            "the node failed",
+            "see the log of the node",
+        )
+    }
+
     /// Reads what another node refused; `None` when it said nothing in the contract's terms, as when the link broke.
     pub(crate) fn of_status(status: &Status) -> Option<Self> {
         let code = status.metadata().get(CODE_HEADER)?.to_str().ok()?;
@@ -217,6 +227,40 @@ impl From<aiex_context::Error> for Refusal {
             }
         };
         Self::new(code, error.to_string(), error.hint())
+    }
+}
+
+impl From<aiex_audit_trail::Error> for Refusal {
+    fn from(error: aiex_audit_trail::Error) -> Self {
+        match error {
+            aiex_audit_trail::Error::Log(error) => error.into(),
+            error => Self::new(
+                ErrorCode::Unavailable,
+                error.to_string(),
+                "use another node, and look at this one's disk and log",
+            ),
+        }
+    }
+}
+
+impl From<aiex_identity::Error> for Refusal {
+    fn from(error: aiex_identity::Error) -> Self {
+        use aiex_identity::Error as E;
+        let (code, hint) = match error {
+            E::Unreachable(_) => (
+                ErrorCode::Unavailable,
+                "try again; the nodes must reach sign_on.issuer",
+            ),
+            E::Protocol(_) => (
+                ErrorCode::Internal,
+                "compare [sign_on] of the nodes with the client at the identity provider",
+            ),
+            E::Refused(_) => (
+                ErrorCode::Unauthenticated,
+                "sign on again with aiex login, or ask who manages your account",
+            ),
+        };
+        Self::new(code, error.to_string(), hint)
     }
 }
 

@@ -38,11 +38,16 @@ pub(crate) fn outgoing_to_wire(outgoing: Outgoing) -> Result<v1::ServerFrame, Re
             text,
         }),
         Outgoing::ToolCall {
+            restrictions,
             call_id,
             name,
             arguments,
             deadline_ms,
         } => Frame::ToolCall(v1::ToolCall {
+            restrictions_json: match restrictions == Default::default() {
+                true => String::new(),
+                false => serde_json::to_string(&restrictions).map_err(Refusal::internal)?,
+            },
             call_id,
             name,
             arguments_json: arguments,

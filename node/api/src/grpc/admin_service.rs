@@ -2,6 +2,7 @@
 
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
+use crate::layers::audit;
 use crate::services::Services;
 use crate::status_metrics;
 use aiex_proto::code::ErrorCode;
@@ -12,6 +13,7 @@ use aiex_security::{
 };
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt};
+use serde_json::json;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
@@ -96,10 +98,15 @@ impl Admin for AdminService {
     ) -> Result<Response<v1::RevokeTokenReply>, Status> {
         let permit = permit(&request, TokenRevoke)?;
         let token_id = &request.get_ref().token_id;
+        // no more than an id has: people paste whole tokens
+        audit::about(&format!("{token_id:.16}"), json!({}));
         if let Some((record, _)) = self.services.tokens.find(token_id).await? {
             permit.covers(&record.user).map_err(Refusal::from)?;
         }
-        self.services.tokens.revoke(token_id).await?;
+        self.services
+            .tokens
+            .revoke(token_id, &permit.principal().user)
+            .await?;
         Ok(Response::new(v1::RevokeTokenReply {}))
     }
 
@@ -121,17 +128,22 @@ impl Admin for AdminService {
 /// in the copy that no key in it opens.
 async fn back_up(services: &Services, pieces: mpsc::Sender<Bytes>) -> Result<(), Refusal> {
     let keys = services.journal.cluster_keys();
-    let versions = keys.refresh().await?.versions();
-    let copied = services
-        .coordinator
-        .back_up(services.master_key.clone(), pieces);
+    let is_audited = services.journal.is_audited();
+    if is_audited {
+        keys.data_keys().await?;
+    }
+    let ring = keys.refresh().await?;
+    let versions = ring.versions();
+    let copied = services.coordinator.back_up(ring.master().id(), pieces);
     copied.await?;
     let ids = |versions: Vec<KeyVersion>| versions.into_iter().map(|key| key.id);
-    match ids(versions).eq(ids(keys.refresh().await?.versions())) {
+    match ids(versions).eq(ids(keys.refresh().await?.versions()))
+        && is_audited == services.journal.is_audited()
+    {
         true => Ok(()),
         false => Err(Refusal::new(
             ErrorCode::Conflict,
-            "the cluster's key was rotated during the backup",
+            "the cluster's key was rotated, or its feature level raised, during the backup",
             "take it again",
         )),
     }
@@ -154,5 +166,6 @@ fn token_to_wire(record: TokenRecord) -> v1::TokenInfo {
         created_unix_ms: record.created_unix_ms,
         expires_unix_ms: record.expires_unix_ms,
         revoked: record.revoked,
+        renewable_until_unix_ms: record.sign_on.map_or(0, |it| it.ends_unix_ms),
     }
 }

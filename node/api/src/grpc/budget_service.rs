@@ -6,12 +6,14 @@ use crate::convert::budget::{
 };
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
+use crate::layers::audit;
 use crate::services::Services;
 use aiex_budget::{Measure, Name, Subject};
 use aiex_coordinator::NodeId;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, budgets_server::Budgets};
 use aiex_security::{BudgetRead, BudgetSet, ClusterOperate, Permit};
+use serde_json::json;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
@@ -41,6 +43,9 @@ impl Budgets for BudgetService {
         request: Request<v1::SetBudgetRequest>,
     ) -> Result<Response<v1::SetBudgetReply>, Status> {
         let permit = permit(&request, BudgetSet)?;
+        if let Some(it) = &request.get_ref().budget {
+            audit::about(&it.name, json!({"amount": it.amount}));
+        }
         let wanted = request.into_inner().budget.unwrap_or_default();
         let name = named(&wanted.name)?;
         let policy = policy_from_wire(&wanted.policy)?;
@@ -87,6 +92,7 @@ impl Budgets for BudgetService {
         request: Request<v1::RemoveBudgetRequest>,
     ) -> Result<Response<v1::RemoveBudgetReply>, Status> {
         let permit = permit(&request, BudgetSet)?;
+        audit::about(&request.get_ref().name, json!({}));
         let name = named(&request.get_ref().name)?;
         let removed = self.services.budgets.remove(&name).await;
         if !removed.map_err(Refusal::from)? {
@@ -103,6 +109,9 @@ impl Budgets for BudgetService {
         request: Request<v1::SetPriceRequest>,
     ) -> Result<Response<v1::SetPriceReply>, Status> {
         let permit = permit(&request, BudgetSet)?;
+        if let Some(it) = &request.get_ref().price {
+            audit::about(&it.model, json!({"input": it.input, "output": it.output}));
+        }
         let wanted = request.into_inner().price.unwrap_or_default();
         if !wanted.model.contains('/') || wanted.model.len() > NAME_BYTES_MAX {
             return Err(Refusal::invalid(
@@ -160,6 +169,7 @@ impl Budgets for BudgetService {
             let message = format!("names have 1 to {NAME_BYTES_MAX} bytes");
             return Err(Refusal::invalid(message, "see: aiex create team --help").into());
         }
+        audit::about(&user, json!({"team": team}));
         let wanted = Some(&*team).filter(|team| !team.is_empty());
         let set = self.services.budgets.set_team(&user, wanted).await;
         set.map_err(Refusal::from)?;
@@ -207,6 +217,7 @@ impl Budgets for BudgetService {
         request: Request<v1::ReleaseBudgetsRequest>,
     ) -> Result<Response<v1::ReleaseBudgetsReply>, Status> {
         let permit = permit(&request, ClusterOperate)?;
+        audit::about(&request.get_ref().node_id, json!({}));
         let text = &request.get_ref().node_id;
         let number = text.strip_prefix('n').and_then(|id| id.parse().ok());
         let node = number.map(NodeId).ok_or_else(|| {

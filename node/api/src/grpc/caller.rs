@@ -1,6 +1,7 @@
 //! Who makes a call, as the authentication layer left it.
 
 use crate::convert::error::Refusal;
+use crate::layers::audit;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Marker, Permit, Principal, authorize};
 use aiex_session::SessionId;
@@ -18,9 +19,11 @@ pub(crate) fn permit<A: Marker, T>(request: &Request<T>, action: A) -> Result<Pe
     Ok(authorize(principal, action)?)
 }
 
-/// Reads a session id from a request.
+/// Reads a session id from a request, and tells the audit record.
 pub(crate) fn session_id(text: &str) -> Result<SessionId, Refusal> {
-    text.parse().map_err(|_| {
+    let named =
+        |session: &SessionId| audit::describe(|record| record.session = session.to_string());
+    text.parse().inspect(named).map_err(|_| {
         Refusal::invalid(
             format!("{text:?} is not a session id"),
             "list the sessions with: aiex list sessions",

@@ -6,6 +6,7 @@ use crate::cluster_view::{ClusterView, Vitals};
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::inspection::inspect;
+use crate::layers::audit;
 use crate::relay::{Caller, Relay};
 use crate::services::Services;
 use aiex_coordinator::NodeId;
@@ -13,6 +14,7 @@ use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, cluster_server::Cluster};
 use aiex_security::{ClusterOperate, ClusterRead, ModelList};
 use futures_util::future::join_all;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,6 +114,7 @@ impl Cluster for ClusterService {
         let permit = permit(&request, ClusterOperate)?;
         let wanted = request.into_inner();
         let node = self.node(&wanted.node_id)?;
+        audit::about(&node.to_string(), json!({"off": wanted.off}));
         let drained = self.services.coordinator.drain(node, !wanted.off).await;
         drained.map_err(Refusal::from)?;
         let user = &permit.principal().user;
@@ -125,6 +128,7 @@ impl Cluster for ClusterService {
     ) -> Result<Response<v1::DecommissionNodeReply>, Status> {
         let permit = permit(&request, ClusterOperate)?;
         let node = self.node(&request.get_ref().node_id)?;
+        audit::about(&node.to_string(), json!({}));
         let leaving = self.services.coordinator.decommission(node).await;
         leaving.map_err(Refusal::from)?;
         let user = &permit.principal().user;
@@ -139,6 +143,7 @@ impl Cluster for ClusterService {
         let permit = permit(&request, ClusterOperate)?;
         let wanted = request.get_ref();
         let (paused, level) = (wanted.paused, wanted.feature_level);
+        audit::about("", json!({"paused": paused, "feature_level": level}));
         let cluster = &self.services.coordinator;
         if let Some(level) = level {
             let set = cluster.set_feature_level(level).await;

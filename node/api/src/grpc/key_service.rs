@@ -2,13 +2,16 @@
 
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
+use crate::layers::audit;
+use crate::security::master_key;
 use crate::services::Services;
 use aiex_agent::{Clock, SystemClock};
 use aiex_journal::KeyUse;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, keys_server::Keys};
-use aiex_security::{KeptSecret, KeyList, KeyRotate, KeyWrite};
+use aiex_security::{KeptSecret, KeyList, KeyRotate, KeyWrite, MasterKeyReplace};
 use secrecy::SecretString;
+use serde_json::json;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
@@ -25,6 +28,7 @@ impl Keys for KeyService {
     ) -> Result<Response<v1::KeyInfo>, Status> {
         let permit = permit(&request, KeyWrite)?;
         let v1::SetKeyRequest { name, key } = request.into_inner();
+        audit::about(&name, json!({}));
         let (key, now) = (SecretString::from(key), SystemClock.now_unix_ms());
         let user = &permit.principal().user;
         let keys = self.services.journal.cluster_keys();
@@ -53,6 +57,7 @@ impl Keys for KeyService {
     ) -> Result<Response<v1::RemoveKeyReply>, Status> {
         let permit = permit(&request, KeyWrite)?;
         let name = request.into_inner().name;
+        audit::about(&name, json!({}));
         let keys = self.services.journal.cluster_keys();
         let known = keys.refresh().await.map_err(Refusal::from)?;
         if known.without_secret(&name).is_none() {
@@ -83,6 +88,19 @@ impl Keys for KeyService {
             "the cluster's key is rotated"
         );
         Ok(Response::new(v1::RotateClusterKeyReply { version }))
+    }
+
+    async fn replace_master_key(
+        &self,
+        request: Request<v1::ReplaceMasterKeyRequest>,
+    ) -> Result<Response<v1::RotateClusterKeyReply>, Status> {
+        permit(&request, MasterKeyReplace)?;
+        let key = master_key::from_wire(&request.get_ref().key)?;
+        audit::about(&key.id(), json!({}));
+        let versions = master_key::replace(&self.services, key).await?.versions();
+        Ok(Response::new(v1::RotateClusterKeyReply {
+            version: versions.last().map_or(0, |key| key.version),
+        }))
     }
 
     async fn show_cluster_key(

@@ -4,6 +4,7 @@ use crate::convert::error::Refusal;
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::{derived_session_id, permit, session_id};
 use crate::grpc::session_stream;
+use crate::layers::audit;
 use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::services::Services;
@@ -96,7 +97,7 @@ impl Sessions for SessionService {
     ) -> Result<Response<v1::SessionDetail>, Status> {
         let permit = permit(&request, SessionRead)?;
         let wanted = request.into_inner();
-        let session = session_id(&wanted.session_id)?;
+        let session = self.readable(&permit, &wanted.session_id).await?;
         let at = match (wanted.at_seq, wanted.at_unix_ms) {
             (0, 0) => None,
             (0, at) => Some(At::UnixMs(at)),
@@ -121,8 +122,9 @@ impl Sessions for SessionService {
     ) -> Result<Response<v1::SessionSummary>, Status> {
         let permit = permit(&request, SessionFork)?;
         let wanted = request.into_inner();
-        let session = session_id(&wanted.session_id)?;
+        let session = self.readable(&permit, &wanted.session_id).await?;
         let target = derived_session_id(&permit.principal().user, &wanted.request_id)?;
+        audit::about(&target.to_string(), serde_json::Value::Null);
         let title = (!wanted.title.is_empty()).then_some(wanted.title);
         let summary = self
             .services
@@ -211,6 +213,8 @@ impl Sessions for SessionService {
                 }
             };
             if let Some(added) = search.settled(tried).await {
+                // the note's own entry has the record
+                audit::covered();
                 return Ok(Response::new(added?));
             }
         }
@@ -221,7 +225,9 @@ impl Sessions for SessionService {
         request: Request<v1::ExportSessionRequest>,
     ) -> Result<Response<Self::ExportStream>, Status> {
         let permit = permit(&request, SessionExport)?;
-        let session = session_id(&request.get_ref().session_id)?;
+        let session = self
+            .readable(&permit, &request.get_ref().session_id)
+            .await?;
         let document = self
             .services
             .agent
@@ -273,8 +279,17 @@ impl Sessions for SessionService {
         // without a session: what a first turn would contain
         let session = match wanted.session_id.as_str() {
             "" => None,
-            named => Some(session_id(named)?),
+            named => Some(self.readable(&permit, named).await?),
         };
+        audit::about(
+            &audit::workspace_name(&wanted.workspace_id),
+            serde_json::Value::Null,
+        );
+        self.services
+            .security
+            .policy
+            .check_workspace(&permit.principal().user, &wanted.workspace_id)
+            .await?;
         let question = ContextQuestion {
             prompt: wanted.prompt,
             workspace_id: wanted.workspace_id,
@@ -302,6 +317,19 @@ impl Sessions for SessionService {
 }
 
 impl SessionService {
+    /// The session of that id, unless the policy closes its project to the caller.
+    async fn readable<A: Marker>(
+        &self,
+        permit: &Permit<A>,
+        id: &str,
+    ) -> Result<SessionId, Refusal> {
+        let (session, policy) = (session_id(id)?, &self.services.security.policy);
+        policy
+            .check_session(&permit.principal().user, session)
+            .await
+            .map(|()| session)
+    }
+
     async fn archive_here(
         &self,
         permit: &Permit<SessionArchive>,
@@ -372,7 +400,10 @@ impl SessionService {
         reader: Option<&Permit<SessionRead>>,
     ) -> v1::SessionSummary {
         let mut listed = self.summary_to_wire(session, summary);
-        let Some(reader) = reader else {
+        let policy = &self.services.security.policy;
+        let Some(reader) =
+            reader.filter(|it| !policy.is_closed(&it.principal().user, &summary.project))
+        else {
             return listed;
         };
         let (person, access, owner) = (participant(reader), &summary.access, &summary.owner);

@@ -50,6 +50,18 @@ pub(crate) async fn attach(
     let open = read_open(&mut frames).await?;
     let session = session_id(&open.session_id)?;
     layers::trace::name_session(session, services.shard_of(session));
+    services
+        .security
+        .policy
+        .check_session(&permit.principal().user, session)
+        .await?;
+    layers::audit::shows_content();
+    if let Some(executor) = &open.executor {
+        layers::audit::about(
+            "",
+            serde_json::json!({"sandbox": format!("{:.32}", executor.sandbox_tier)}),
+        );
+    }
     let relayed = caller.relayed();
     let mut search = services.owner_search(session, caller);
     let attached = loop {

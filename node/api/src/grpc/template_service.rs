@@ -2,6 +2,7 @@
 
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
+use crate::layers::audit;
 use crate::services::Services;
 use crate::templates::{TemplateShelf, Version, Versions, unknown};
 use aiex_agent::{Clock, SystemClock};
@@ -9,6 +10,7 @@ use aiex_llm::Templates as BuiltIn;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, templates_server::Templates};
 use aiex_security::{TemplateRead, TemplateWrite};
+use serde_json::json;
 use tonic::{Request, Response, Status};
 
 /// Serves `aiex.v1.Templates`.
@@ -32,6 +34,10 @@ impl Templates for TemplateService {
     ) -> Result<Response<v1::TemplateInfo>, Status> {
         let permit = permit(&request, TemplateWrite)?;
         let v1::SetTemplateRequest { name, source } = request.into_inner();
+        audit::about(
+            &name,
+            json!({"sha256": source.as_ref().map(|it| aiex_audit::digest(it.as_bytes()))}),
+        );
         let version = Version {
             source,
             set_by: permit.principal().user.clone(),

@@ -2,14 +2,16 @@
 
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
+use crate::layers::audit;
 use crate::relay::Caller;
 use crate::services::Services;
 use crate::workspace_replication::Copies;
 use aiex_context::{FILES_MAX, ManifestEntry, Question};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, workspaces_server::Workspaces};
-use aiex_security::{WorkspaceRead, WorkspaceWrite};
+use aiex_security::{Permit, WorkspaceRead, WorkspaceWrite};
 use bytes::Bytes;
+use serde_json::json;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
@@ -31,9 +33,9 @@ impl Workspaces for WorkspaceService {
         &self,
         request: Request<v1::SyncRequest>,
     ) -> Result<Response<v1::SyncReply>, Status> {
-        permit(&request, WorkspaceWrite)?;
+        let permit = permit(&request, WorkspaceWrite)?;
         let caller = Caller::of(&request);
-        let wanted = request.into_inner();
+        let mut wanted = request.into_inner();
         if wanted.files.len() > FILES_MAX {
             let message = format!(
                 "the project has {} files, over the limit of {FILES_MAX}",
@@ -46,6 +48,20 @@ impl Workspaces for WorkspaceService {
             )
             .into());
         }
+        let policy = &self.services.security.policy;
+        let ruling = policy.require(&permit.principal().user, &wanted.project, Vec::new())?;
+        audit::about(
+            &wanted.project,
+            policy.record_of("", &ruling).details.into(),
+        );
+        // what may not be read is never sent, indexed or shown to a model
+        wanted.files.retain(|file| {
+            !ruling
+                .restrictions
+                .unreadable
+                .iter()
+                .any(|rule| rule.covers(&file.path))
+        });
         let manifest = wanted
             .files
             .iter()
@@ -56,6 +72,9 @@ impl Workspaces for WorkspaceService {
         let here = blocking(move || workspaces.sync(&project, &manifest));
         let (here, elsewhere) = tokio::join!(here, self.copies.declare(&caller, &wanted));
         let here = here??;
+        audit::describe(|record| {
+            record.add(json!({"workspace": audit::workspace_name(&here.workspace_id)}));
+        });
         let missing_here = here.missing.iter().map(|hash| Bytes::copy_from_slice(hash));
         let mut missing: BTreeSet<Bytes> = missing_here.collect();
         missing.extend(elsewhere);
@@ -98,7 +117,11 @@ impl Workspaces for WorkspaceService {
         &self,
         request: Request<v1::IndexRequest>,
     ) -> Result<Response<v1::IndexReply>, Status> {
-        permit(&request, WorkspaceRead)?;
+        self.open(
+            &permit(&request, WorkspaceRead)?,
+            &request.get_ref().workspace_id,
+        )
+        .await?;
         let workspace_id = request.into_inner().workspace_id;
         let workspaces = Arc::clone(&self.services.workspaces);
         let index = blocking(move || workspaces.index(&workspace_id)).await??;
@@ -117,7 +140,11 @@ impl Workspaces for WorkspaceService {
         &self,
         request: Request<v1::SearchRequest>,
     ) -> Result<Response<v1::SearchReply>, Status> {
-        permit(&request, WorkspaceRead)?;
+        self.open(
+            &permit(&request, WorkspaceRead)?,
+            &request.get_ref().workspace_id,
+        )
+        .await?;
         let wanted = request.into_inner();
         let limit = usize::try_from(wanted.limit.clamp(1, HITS_MAX)).unwrap_or(1);
         let workspaces = Arc::clone(&self.services.workspaces);
@@ -141,6 +168,21 @@ impl Workspaces for WorkspaceService {
         Ok(Response::new(v1::SearchReply {
             hits: hits.collect(),
         }))
+    }
+}
+
+impl WorkspaceService {
+    async fn open(
+        &self,
+        permit: &Permit<WorkspaceRead>,
+        workspace_id: &str,
+    ) -> Result<(), Refusal> {
+        audit::about(&audit::workspace_name(workspace_id), json!({}));
+        self.services
+            .security
+            .policy
+            .check_workspace(&permit.principal().user, workspace_id)
+            .await
     }
 }
 

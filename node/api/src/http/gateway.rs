@@ -121,7 +121,7 @@ async fn admit(endpoint: &GatewayEndpoint, request: Request) -> Result<Admitted,
     let (parts, mut body) = request.into_parts();
     let headers = parts.headers;
     let admitted = async {
-        let permit = admission::permit(&endpoint.services.tokens, &headers, ModelCall).await?;
+        let permit = admission::permit(&endpoint.services, &headers, ModelCall).await?;
         let place = admission::place(&endpoint.calls)?;
         let held = body::read(&headers, &mut body, &endpoint.bodies).await?;
         Ok((permit.principal().clone(), place, held))
@@ -175,6 +175,7 @@ async fn serve(
 fn payer(principal: Principal) -> Payer {
     Payer {
         user: principal.user,
+        project: String::new(),
         token_id: Some(principal.token_id),
     }
 }
@@ -229,6 +230,7 @@ async fn count(
         call = call.addressed(model, false);
     }
     models::find(&endpoint.services.gateway, call.model())?;
+    let call = call.paid_by(payer(asked.principal));
     let counted = endpoint.services.gateway.count_input(&call).await;
     counted.map_err(|error| Refusal::from(&error))
 }
@@ -261,7 +263,7 @@ async fn show(
         unknown_address::guessed_dialect(&request),
     );
     let (parts, _) = request.into_parts();
-    let permit = admission::permit(&endpoint.services.tokens, &parts.headers, ModelList);
+    let permit = admission::permit(&endpoint.services, &parts.headers, ModelList);
     let permit = permit.instrument(visit.span.clone()).await;
     let seen = permit.and_then(|_| look(&endpoint.services.gateway, dialect));
     visit.finish(seen.map(json), dialect)

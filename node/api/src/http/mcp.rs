@@ -6,12 +6,18 @@ use crate::convert::budget::standing_to_wire;
 use crate::convert::error::Refusal;
 use crate::grpc::budget_service::is_visible;
 use crate::grpc::workspace_service::blocking;
+use crate::layers::audit::workspace_name;
 use crate::layers::authenticate::bearer;
+use crate::security::now_unix_ms;
 use crate::services::Services;
 use aiex_agent::IndexedSources;
+use aiex_audit::AuditRecord;
+use aiex_audit_trail::Durability;
 use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
-use aiex_security::{BudgetRead, Principal, SessionList, SessionRead, WorkspaceRead, authorize};
+use aiex_security::{
+    Action, BudgetRead, Principal, SessionList, SessionRead, WorkspaceRead, authorize,
+};
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
@@ -32,7 +38,13 @@ pub(super) fn routes() -> Vec<HttpRoute<Arc<Services>>> {
 
 async fn serve(State(services): State<Arc<Services>>, request: Request) -> Response {
     let headers = request.headers();
-    match async { services.tokens.authenticate(bearer(headers)?).await }.await {
+    match async {
+        services
+            .authenticate(bearer(headers)?, Action::WorkspaceRead)
+            .await
+    }
+    .await
+    {
         Ok(principal) => aiex_mcp::serve_http(
             NodeTools {
                 services,
@@ -87,6 +99,20 @@ impl NodeTools {
             Some(named) => named.to_owned(),
             None => self.last_workspace().await?,
         };
+        let security = &self.services.security;
+        security
+            .policy
+            .check_workspace(&self.principal.user, &workspace)
+            .await?;
+        // tools run in a task of their own, out of the reach of the request's record
+        let mut record = AuditRecord {
+            user: self.principal.user.clone(),
+            token_id: self.principal.token_id.clone(),
+            resource: workspace_name(&workspace),
+            ..AuditRecord::new(Action::WorkspaceRead.name(), now_unix_ms())
+        };
+        record.add(json!({"tool": format!("{name:.64}")}));
+        security.trail.record(record, Durability::Synced).await?;
         let workspaces = Arc::clone(&self.services.workspaces);
         blocking(move || {
             let index = workspaces.index(&workspace)?;

@@ -13,6 +13,7 @@ use crate::layers::authenticate::bearer;
 use crate::services::Services;
 use aiex_dialect::RefusalKind;
 use aiex_proto::code::ErrorCode;
+use aiex_security::Action;
 use aiex_session::Task;
 use axum::Router;
 use axum::body::Body;
@@ -98,8 +99,7 @@ async fn begin(
     let admitted = async {
         endpoint
             .services
-            .tokens
-            .authenticate(bearer(&parts.headers)?)
+            .authenticate(bearer(&parts.headers)?, Action::SessionWrite)
             .await?;
         let held = body::read(&parts.headers, &mut body, &endpoint.bodies).await;
         held.map_err(unread)
@@ -144,7 +144,7 @@ fn unread(refusal: aiex_dialect::Refusal) -> Refusal {
     )
 }
 
-pub(super) fn status(code: ErrorCode) -> StatusCode {
+pub(crate) fn status(code: ErrorCode) -> StatusCode {
     match code {
         ErrorCode::InvalidArgument => StatusCode::BAD_REQUEST,
         ErrorCode::Unauthenticated => StatusCode::UNAUTHORIZED,

@@ -1,9 +1,10 @@
-//! Identity first: no call reaches a service, reflection or health without a believed token.
+//! Identity first: no call but those of a sign-on reaches a service, reflection or health without a believed token.
 //!
 //! Stands before everything but the trace because limits, audit and permission all need to know who calls.
 
+use super::audit;
 use crate::convert::error::Refusal;
-use crate::tokens::TokenDirectory;
+use crate::services::Services;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Action, Principal, ceiling};
 use axum::extract::{Request, State};
@@ -16,36 +17,55 @@ use tonic::Status;
 /// Prefixes of infrastructure calls that any known caller may make.
 const OPEN_TO_ALL_CALLERS: [&str; 2] = ["/grpc.reflection.", "/grpc.health."];
 
+/// The calls by which one gets a token.
+pub(super) const SIGN_ON: &str = "/aiex.v1.SignOn/";
+
 /// Believes the caller or answers in the caller's protocol.
 pub(crate) async fn authenticate(
-    State(tokens): State<Arc<TokenDirectory>>,
+    State(services): State<Arc<Services>>,
     mut request: Request,
     next: Next,
 ) -> Response {
-    match admit(&tokens, request.uri().path(), request.headers()).await {
-        Ok(principal) => {
-            tracing::Span::current().record("user", &principal.user);
-            request.extensions_mut().insert(principal);
-            next.run(request).await
-        }
-        Err(refusal) => Status::from(refusal).into_http(),
+    if request.uri().path().starts_with(SIGN_ON) {
+        return next.run(request).await;
     }
+    let served = async {
+        let (principal, action) = admit(&services, request.uri().path(), request.headers()).await?;
+        tracing::Span::current().record("user", &principal.user);
+        request.extensions_mut().insert(principal);
+        match changes_metadata(action) {
+            // boxed, so that other calls do not pay for its size
+            true => {
+                Box::pin(audit::with_change(
+                    &services.journal,
+                    audit::of_success,
+                    next.run(request),
+                ))
+                .await
+            }
+            false => Ok(next.run(request).await),
+        }
+    };
+    served
+        .await
+        .unwrap_or_else(|refusal| Status::from(refusal).into_http())
 }
 
 async fn admit(
-    tokens: &TokenDirectory,
+    services: &Services,
     path: &str,
     headers: &HeaderMap,
-) -> Result<Principal, Refusal> {
-    let token = bearer(headers)?;
-    let principal = tokens.authenticate(token).await?;
-    if OPEN_TO_ALL_CALLERS
-        .iter()
-        .any(|prefix| path.starts_with(prefix))
-    {
-        return Ok(principal);
-    }
-    let action = Action::of_rpc(path).ok_or_else(|| {
+) -> Result<(Principal, Action), Refusal> {
+    let is_open = || {
+        OPEN_TO_ALL_CALLERS
+            .iter()
+            .any(|prefix| path.starts_with(prefix))
+    };
+    let action = Action::of_rpc(path).or_else(|| is_open().then_some(Action::ProfileRead));
+    let principal = services
+        .authenticate(bearer(headers)?, action.unwrap_or(Action::ProfileRead))
+        .await?;
+    let action = action.ok_or_else(|| {
         Refusal::new(
             ErrorCode::NotFound,
             format!("there is no call {path}"),
@@ -53,7 +73,21 @@ async fn admit(
         )
     })?;
     ceiling(&principal, action)?;
-    Ok(principal)
+    Ok((principal, action))
+}
+
+/// Without a wildcard: whoever adds an action must say.
+const fn changes_metadata(action: Action) -> bool {
+    use Action::*;
+    match action {
+        ClusterOperate | TokenCreate | TokenRevoke | BudgetSet | KeyWrite | KeyRotate
+        | TemplateWrite | MasterKeyReplace | AuditHold | PolicyWrite => true,
+        SessionRead | SessionWrite | SessionCreate | SessionList | SessionFork | SessionArchive
+        | SessionExport | SessionImport | SessionErase | WorkspaceWrite | WorkspaceRead
+        | ClusterRead | ClusterBackup | ModelList | ModelCall | TokenList | BudgetRead
+        | KeyList | TemplateRead | ProfileRead | AuditRead | AuditExport | PolicyRead
+        | OperationsRead => false,
+    }
 }
 
 /// The token in the authorization header.

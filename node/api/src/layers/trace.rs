@@ -52,7 +52,8 @@ pub(crate) fn name_session(session: SessionId, shard: u32) {
 
 /// The call as a label: declared ones only, whatever a client makes up.
 fn method_of(path: &str) -> Cow<'static, str> {
-    const OTHERS: [(&str, &str); 3] = [
+    const OTHERS: [(&str, &str); 4] = [
+        (super::authenticate::SIGN_ON, "SignOn"),
         ("/aiex.peer.", "peer"),
         ("/grpc.health.", "grpc.health"),
         ("/grpc.reflection.", "grpc.reflection"),
@@ -73,7 +74,7 @@ fn request_id(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// The contract's code of a finished call, or the transport's.
-fn code_of(headers: &HeaderMap) -> Option<&'static str> {
+pub(super) fn code_of(headers: &HeaderMap) -> Option<&'static str> {
     let status = headers.get("grpc-status")?;
     let own = headers
         .get(CODE_HEADER)

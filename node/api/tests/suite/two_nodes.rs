@@ -1,13 +1,17 @@
 //! Two nodes in one process: real ports and real services over one log of events. Who owns the sessions is set by hand.
 
 use aiex_agent::{Agent, AnalysisEngine, Dependencies, SystemClock};
-use aiex_api::{Life, Peers, Readiness, Services, TokenDirectory, peer_routes, serve_clients};
+use aiex_api::{
+    Life, Peers, PolicyInForce, Readiness, Security, Services, TokenDirectory, TokenFreshness,
+    peer_routes, serve_clients,
+};
+use aiex_audit_trail::AuditTrail;
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Coordinator, Error, Handle, NodeId, Owner, ShardId};
 use aiex_journal::{SessionMachine, SessionStore};
 use aiex_llm::Gateway;
-use aiex_security::{AccessRole, MasterKey, NewToken};
+use aiex_security::{AccessRole, MasterKey, MasterKeyStore, NewToken};
 use aiex_session::MemoryStore;
 use secrecy::ExposeSecret as _;
 use std::collections::BTreeMap;
@@ -223,14 +227,27 @@ fn services(
     let master = Arc::new(MasterKey::from_bytes(&[1; 32]).unwrap());
     let readiness = Readiness::default();
     readiness.set(Life::Ready);
+    let journal = Arc::new(SessionStore::new(handle.clone(), master));
+    let tokens = Arc::new(TokenDirectory::new(handle.clone(), journal.clone(), clock));
+    let audit = aiex_audit_trail::Config::default();
+    let trail = Arc::new(
+        AuditTrail::open(&audit, dir.join("spool"), journal.clone(), "n1".into()).unwrap(),
+    );
+    let policy = PolicyInForce::new(
+        handle.clone(),
+        journal.clone(),
+        tokens.clone(),
+        workspaces.clone(),
+        trail.clone(),
+    );
     Arc::new(Services {
         client_tls: None,
         agent: Agent::new(dependencies),
         gateway,
         budgets: Budgets::open(handle.clone(), Arc::new(|| 0), &dir.join("calls")).unwrap(),
         workspaces,
-        tokens: Arc::new(TokenDirectory::new(handle.clone(), clock)),
-        journal: Arc::new(SessionStore::new(handle.clone(), master)),
+        tokens,
+        journal,
         coordinator: handle,
         peers,
         metrics: metrics(),
@@ -239,7 +256,16 @@ fn services(
         last_call: CancellationToken::new(),
         tracker: TaskTracker::new(),
         started: Instant::now(),
-        master_key: "a key".to_owned(),
+        security: Security {
+            trail,
+            audit,
+            sinks: Vec::new(),
+            cosigner: aiex_audit::Signer::of_node("n1", &[1; 32]).unwrap(),
+            policy: Arc::new(policy),
+            sign_on: None,
+            master_keys: Arc::new(MasterKeyStore::new(dir.join("master.key"), None)),
+            freshness: TokenFreshness::new(std::time::Duration::MAX),
+        },
         client_address,
     })
 }

@@ -7,7 +7,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 fn intent() -> Intent {
     Intent {
+        redacted: Default::default(),
         payer: Payer {
+            project: String::new(),
             user: "ana".to_owned(),
             token_id: Some("t1".to_owned()),
         },

@@ -40,6 +40,16 @@ impl WorkspaceStore {
         Ok(manifest.map(|Manifest { project, files }| WorkspaceFiles { project, files }))
     }
 
+    /// Gives the file list of a workspace that is here or elsewhere.
+    ///
+    /// # Errors
+    /// The disk's.
+    pub fn files_anywhere(&self, workspace_id: &str) -> Result<Option<WorkspaceFiles>, Error> {
+        Ok(self
+            .files(workspace_id)?
+            .or_else(|| self.elsewhere.get()?.files(workspace_id)))
+    }
+
     /// Gives one content that is here.
     ///
     /// # Errors
@@ -62,8 +72,7 @@ impl WorkspaceStore {
         if let Ok(index) = self.index_here(workspace_id) {
             return Ok(index);
         }
-        let known = self.files(workspace_id)?;
-        let Some(list) = known.or_else(|| elsewhere.files(workspace_id)) else {
+        let Some(list) = self.files_anywhere(workspace_id)? else {
             return Err(lacking);
         };
         let synced = self.sync(&list.project, &list.files)?;

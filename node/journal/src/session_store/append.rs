@@ -104,15 +104,19 @@ impl SessionStore {
         }
         let proposed = async {
             let prepared = self.prepare(append, payloads, keys).await?;
-            let records = self.seal_events(append, keys, expected, &prepared).await?;
             let summary = self.summary_after(append, keys, expected).await;
+            let audit = self.audit_of(append, payloads, expected, summary.as_ref(), keys)?;
+            let room = EVENTS_BYTES_MAX.saturating_sub(audit.iter().map(Vec::len).sum());
+            let records = self
+                .seal_events(append, keys, expected, &prepared, room)
+                .await?;
             let sealed = match &summary {
                 Some(summary) => Some(super::listing::seal_summary(keys, summary)?),
                 None => None,
             };
             // Without one, a list replays from the summary before.
             let sealed = sealed.filter(|sealed| sealed.len() <= SUMMARY_BYTES_MAX);
-            let entry = to_bytes(&Entry::Append(AppendEntry {
+            let entry = AppendEntry {
                 session: *append.session.as_bytes(),
                 expected_seq: expected,
                 owner_epoch: append.owner_epoch,
@@ -121,7 +125,11 @@ impl SessionStore {
                 key: standing.new_key.as_deref(),
                 events: records.iter().map(Vec::as_slice).collect(),
                 summary: sealed.as_deref(),
-            }));
+            };
+            let entry = to_bytes(&match audit.is_empty() {
+                true => Entry::Append(entry),
+                false => Entry::AuditedAppend(entry, audit.iter().map(Vec::as_slice).collect()),
+            });
             let shard = self.shard_of(append.session);
             let reply = self.handle.propose(shard, Bytes::from(entry)).await?;
             let reply: ApplyResult = from_bytes(&reply).ok_or(Error::Refused)?;
@@ -184,6 +192,7 @@ impl SessionStore {
                 head,
             }),
             (None, head) => {
+                self.cluster_keys.confirm().await?;
                 let (record, keys) = self.keys.create(session)?;
                 let (keys, new_key) = (Arc::new(keys), Some(record));
                 Ok(SessionHead {
@@ -253,6 +262,7 @@ impl SessionStore {
         keys: &SessionKeys,
         expected: Seq,
         prepared: &[PlainEvent<'_>],
+        room_bytes: usize,
     ) -> Result<Vec<Vec<u8>>, Error> {
         let mut sealed = Vec::with_capacity(prepared.len());
         for (event, offset) in prepared.iter().zip(1..) {
@@ -264,7 +274,7 @@ impl SessionStore {
         let mut records: Vec<Option<Vec<u8>>> = vec![None; sealed.len()];
         for at in largest_first {
             let event = std::mem::take(&mut sealed[at]);
-            let record = if event.len() > RECORD_BYTES_MAX || bytes > EVENTS_BYTES_MAX {
+            let record = if event.len() > RECORD_BYTES_MAX || bytes > room_bytes {
                 bytes -= event.len();
                 Record::There(put_sealed(&self.handle, append.session, event).await?)
             } else {

@@ -3,6 +3,7 @@
 use super::GatewayState;
 use super::billing::Account;
 use super::call_kind::{CallKind, Steps};
+use super::redaction::{Redactable, Redacted};
 use super::target::{Rest, Target, Ticket, lock};
 use crate::breaker::scatter;
 use crate::config::RetryConfig;
@@ -58,7 +59,7 @@ enum NextAttempt {
 
 /// Runs attempts until one commits, or until no target, no budget or no time is left. Gives the target that
 /// answers, and its answer.
-pub(super) async fn run<Q: CallKind>(
+pub(super) async fn run<Q: Redactable>(
     inner: &Arc<GatewayState>,
     meter: &dyn Meter,
     targets: Vec<Arc<Target>>,
@@ -102,10 +103,7 @@ pub(super) async fn run<Q: CallKind>(
         attempts += 1;
         let candidate = &mut candidates[index];
         let target = &candidate.target;
-        let attempt = async {
-            let account = open_account(meter, target, question).await?;
-            commit(inner, target, (ticket, account), question, deadline_ms).await
-        };
+        let attempt = attempt(inner, meter, (target, ticket), question, deadline_ms);
         let error = match attempt.await {
             Ok(steps) => return Ok((Arc::clone(target), steps)),
             Err(error) => error,
@@ -201,17 +199,30 @@ fn no_target() -> Error {
     )
 }
 
-/// Sets aside what an attempt may use. It has a place of its own in the budget of each target.
-async fn open_account<Q: CallKind>(
+/// Takes the secrets out, sets aside what the attempt may use of each budget, and asks.
+async fn attempt<Q: Redactable>(
+    inner: &Arc<GatewayState>,
     meter: &dyn Meter,
-    target: &Target,
+    (target, ticket): (&Arc<Target>, Ticket),
     question: &Q,
-) -> Result<Account, Error> {
-    let intent = question.intent(&target.name);
-    match target.provider.is_metered() {
-        true => Account::open(meter, intent, &target.token_scale).await,
-        false => Account::open(&Unlimited, intent, &target.token_scale).await,
-    }
+    deadline_ms: u64,
+) -> Result<Steps<Q>, Error> {
+    let redacted = Redacted::new(inner, target, question)?;
+    let meter = if target.provider.is_metered() {
+        meter
+    } else {
+        &Unlimited
+    };
+    let account = Account::open(meter, redacted.intent(&target.name), &target.token_scale).await?;
+    let steps = commit(
+        inner,
+        target,
+        (ticket, account),
+        &*redacted.call,
+        deadline_ms,
+    )
+    .await?;
+    Ok(redacted.restore(steps))
 }
 
 /// One attempt up to its first output.

@@ -13,6 +13,7 @@ use aiex_dialect::Usage;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt};
+use std::collections::BTreeMap;
 
 /// The answer to a question of the kind `Q`.
 pub(super) type Steps<Q> = BoxStream<'static, Result<<Q as CallKind>::Step, Error>>;
@@ -57,6 +58,7 @@ impl CallKind for ModelRequest {
             payer: self.payer.clone(),
             model: self.model.clone(),
             target: target.to_owned(),
+            redacted: BTreeMap::new(),
             input_tokens: self.prompt_tokens,
             output_tokens_max: Some(u64::from(self.output_tokens_max)),
         }
@@ -101,6 +103,7 @@ impl CallKind for ClientCall {
             payer: self.payer.clone(),
             model: self.model.clone(),
             target: target.to_owned(),
+            redacted: BTreeMap::new(),
             input_tokens: self.input_tokens(),
             output_tokens_max: self.output_tokens_max(),
         }
@@ -144,6 +147,7 @@ impl CallKind for EmbeddingCall {
             payer: self.payer.clone(),
             model: self.model.clone(),
             target: target.to_owned(),
+            redacted: BTreeMap::new(),
             input_tokens: self.glance.input.tokens(),
             output_tokens_max: Some(0),
         }

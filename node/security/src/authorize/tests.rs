@@ -21,8 +21,8 @@ cluster.backup    - - - A - -
 model.list        A A A A A A
 model.call        - o o - - -
 token.create      - - - - - A
-token.list        o o o - A A
-token.revoke      o o o - - A
+token.list        o o o o A A
+token.revoke      o o o o o A
 budget.set        - - A - - A
 budget.read       o o A A A A
 key.write         - - - - - A
@@ -31,6 +31,13 @@ key.rotate        - - - A - A
 template.read     A A A A A A
 template.write    - - A - - A
 profile.read      A A A A A A
+master_key.write  - - - - - A
+session.erase     - - - - - A
+audit.read        o o o o A A
+audit.export      - - - - A -
+audit.hold        - - - - A A
+policy.read       A A A A A A
+policy.write      - - A - - A
 operations.read   - - - A A A
 ";
 
@@ -73,7 +80,7 @@ fn roles_add_up_and_none_grants_nothing() {
                 let both = ceiling(&principal(&[a, b]), *action).ok();
                 assert_eq!(
                     both,
-                    cell(a, *action).max(cell(b, *action)),
+                    reach_of(a, *action).max(reach_of(b, *action)),
                     "{a} {b} {action}"
                 );
             }
@@ -155,7 +162,8 @@ fn every_call_of_the_contract_declares_its_action() {
                 .filter(|w| !w.is_empty());
             match words.next() {
                 Some("service") => service = words.next().unwrap(),
-                Some("rpc") => {
+                // those calls come before there is a token
+                Some("rpc") if service != "SignOn" => {
                     let path = format!("/aiex.v1.{service}/{}", words.next().unwrap());
                     assert!(Action::of_rpc(&path).is_some(), "{path} declares no action");
                     calls += 1;

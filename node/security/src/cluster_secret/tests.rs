@@ -72,8 +72,10 @@ fn connect(client: &PeerCertificates, server: &PeerCertificates) -> Result<(), r
 
 #[test]
 fn nodes_with_one_secret_trust_each_other() {
-    let one = secret(OURS).peer_certificates().unwrap();
-    let two = secret(&format!("  {OURS}\n")).peer_certificates().unwrap();
+    let one = secret(OURS).peer_certificates("n1").unwrap();
+    let two = secret(&format!("  {OURS}\n"))
+        .peer_certificates("n1")
+        .unwrap();
     assert_eq!(one.authority_pem, two.authority_pem);
     assert_ne!(one.key_pem, two.key_pem, "each node has its own key");
     connect(&one, &two).unwrap();
@@ -82,8 +84,8 @@ fn nodes_with_one_secret_trust_each_other() {
 
 #[test]
 fn another_secret_is_refused_by_both_sides() {
-    let ours = secret(OURS).peer_certificates().unwrap();
-    let theirs = secret(THEIRS).peer_certificates().unwrap();
+    let ours = secret(OURS).peer_certificates("n1").unwrap();
+    let theirs = secret(THEIRS).peer_certificates("n1").unwrap();
     assert!(connect(&ours, &theirs).is_err());
     assert!(connect(&theirs, &ours).is_err());
 

@@ -61,7 +61,7 @@ func run(arguments []string) error {
 	return nil
 }
 
-// openCheckpoint requires the origin to be the name of the log's key, as witnesses do.
+// openCheckpoint requires the origin to lie below the name of the key, which signs all logs of a cluster.
 func openCheckpoint(folder fs.FS, key string, cosignerKeys []string) (*log.Checkpoint, error) {
 	signed, err := fs.ReadFile(folder, "checkpoint")
 	if err != nil {
@@ -80,7 +80,11 @@ func openCheckpoint(folder fs.FS, key string, cosignerKeys []string) (*log.Check
 	if err != nil {
 		return nil, err
 	}
-	checkpoint, _, _, err := log.ParseCheckpoint(signed, verifier.Name(), verifier)
+	origin, _, _ := strings.Cut(string(signed), "\n")
+	if !strings.HasPrefix(origin, verifier.Name()+"/") {
+		return nil, fmt.Errorf("origin %q is not of this key", origin)
+	}
+	checkpoint, _, _, err := log.ParseCheckpoint(signed, origin, verifier)
 	return checkpoint, err
 }
 

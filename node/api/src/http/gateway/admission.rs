@@ -3,7 +3,6 @@
 use crate::convert::error::Refusal as Declined;
 use crate::layers::authenticate::bearer;
 use crate::services::Services;
-use crate::tokens::TokenDirectory;
 use aiex_dialect::{Refusal, RefusalKind};
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Marker, Permit, authorize};
@@ -18,7 +17,7 @@ const BUSY_FOR_MS: u64 = 1_000;
 
 /// The permit for one action of whoever sent these headers; the token stands in any of the usual places.
 pub(super) async fn permit<A: Marker>(
-    tokens: &TokenDirectory,
+    services: &Services,
     headers: &HeaderMap,
     action: A,
 ) -> Result<Permit<A>, Refusal> {
@@ -28,7 +27,10 @@ pub(super) async fn permit<A: Marker>(
         Some(key) if !headers.contains_key(http::header::AUTHORIZATION) => key,
         _ => bearer(headers).map_err(declined)?,
     };
-    let principal = tokens.authenticate(token).await.map_err(declined)?;
+    let principal = services
+        .authenticate(token, A::ACTION)
+        .await
+        .map_err(declined)?;
     tracing::Span::current().record("user", &principal.user);
     authorize(&principal, action).map_err(|denied| declined(Declined::from(denied)))
 }

@@ -1,0 +1,37 @@
+//! The calls about audit, policy, sign-on and the master key.
+
+use super::{Client, service, unary};
+use crate::Error;
+use aiex_proto::v1::audit_client::AuditClient;
+use aiex_proto::v1::keys_client::KeysClient;
+use aiex_proto::v1::policies_client::PoliciesClient;
+use aiex_proto::v1::sign_on_client::SignOnClient;
+use aiex_proto::v1::*;
+use tonic::transport::Channel;
+
+unary! {
+    /// Searches the audit log.
+    idempotent AuditClient.list_audit(ListAuditRequest) -> ListAuditReply;
+    /// Has checkpoints of all audit logs signed.
+    idempotent AuditClient.show_audit(ShowAuditRequest) -> ShowAuditReply;
+    /// Reads records of one log.
+    idempotent AuditClient.read_audit(ReadAuditRequest) -> ReadAuditReply;
+    /// Places or lifts a legal hold.
+    once AuditClient.set_hold(SetHoldRequest) -> SetHoldReply;
+    /// Destroys a session's key.
+    idempotent AuditClient.erase_session(EraseSessionRequest) -> EraseSessionReply;
+    /// Reads a version of the policy.
+    idempotent PoliciesClient.get_policy(GetPolicyRequest) -> PolicyInfo;
+    /// Adds one.
+    once PoliciesClient.set_policy(SetPolicyRequest) -> PolicyInfo;
+    /// Says which recorded decisions a policy would change.
+    idempotent PoliciesClient.try_policy(TryPolicyRequest) -> TryPolicyReply;
+    /// Begins a sign-on.
+    idempotent SignOnClient.begin_sign_on(BeginSignOnRequest) -> BeginSignOnReply;
+    /// Ends it, or finds that the person has not.
+    once SignOnClient.finish_sign_on(FinishSignOnRequest) -> FinishSignOnReply;
+    /// Gets the next token of a login.
+    once SignOnClient.renew_sign_on(RenewSignOnRequest) -> Login;
+    /// Replaces the master key on every node.
+    idempotent KeysClient.replace_master_key(ReplaceMasterKeyRequest) -> RotateClusterKeyReply;
+}

@@ -1,0 +1,123 @@
+//! The verbs about the audit log and the policy.
+
+use super::create::lifetime_ms;
+use aiex_audit::RecordId;
+use clap::{Args, Subcommand, ValueHint, value_parser};
+use std::path::PathBuf;
+
+/// List the newest records of the audit log
+///
+/// Auditors see all, administrators all but what happens inside sessions, everybody else their own.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex list audit --failed --since 7d
+  aiex list audit --action token
+  aiex list audit --session 0199c1d2-… --json")]
+pub(crate) struct ListAudit {
+    /// Only those of this user
+    #[arg(long, value_name = "NAME")]
+    pub(crate) user: Option<String>,
+    /// Only this action, or those that begin with this word
+    #[arg(long, value_name = "NAME")]
+    pub(crate) action: Option<String>,
+    /// Only what was denied or failed
+    #[arg(long)]
+    pub(crate) failed: bool,
+    /// How far back, such as 12h or 7d
+    #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
+    pub(crate) since: Option<u64>,
+    /// How many at most
+    #[arg(long, value_name = "COUNT", default_value_t = 50, value_parser = value_parser!(u32).range(1..=1000))]
+    pub(crate) limit: u32,
+}
+
+/// Verify an audit log
+#[derive(Debug, Subcommand)]
+pub(crate) enum VerifyWhat {
+    Audit(VerifyAudit),
+}
+
+/// Verify an exported audit log or a proof, without the cluster
+///
+/// Exit 6 when anything was changed, removed, reordered or added. That the cluster itself has not rewritten or cut its
+/// history is shown only by checkpoints that were kept elsewhere: name them with --against.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex show audit --keys > audit.keys     once, when the cluster is set up
+  aiex verify audit export --keys audit.keys --against checkpoints.jsonl --skip-newer")]
+pub(crate) struct VerifyAudit {
+    /// The directory of an export, or the file of a proof
+    #[arg(value_name = "PATH", value_hint = ValueHint::AnyPath)]
+    pub(crate) path: PathBuf,
+    /// The public keys that you trust
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) keys: PathBuf,
+    /// How many of the nodes in that file must have signed too
+    #[arg(long, value_name = "COUNT", default_value_t = 0)]
+    pub(crate) cosigners: usize,
+    /// An earlier export, or a file or directory of what a sink got; may be repeated
+    #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
+    pub(crate) against: Vec<PathBuf>,
+    /// Leave out those of them that were signed after the export, as a sink soon has
+    #[arg(long, requires = "against")]
+    pub(crate) skip_newer: bool,
+}
+
+/// Prove that a record is in the audit log
+#[derive(Debug, Subcommand)]
+pub(crate) enum ProveWhat {
+    /// Print a proof for one record of an export, which shows no other record
+    Audit {
+        /// The directory of the export
+        #[arg(value_name = "DIRECTORY", value_hint = ValueHint::DirPath)]
+        directory: PathBuf,
+        /// The record, as shown by 'aiex list audit'
+        #[arg(value_name = "LOG/INDEX")]
+        record: RecordId,
+    },
+}
+
+/// Make a session unreadable for ever
+#[derive(Debug, Subcommand)]
+pub(crate) enum EraseWhat {
+    /// Destroy the key of a session; needs the role admin
+    ///
+    /// The audit log keeps the proof that its records existed. Forks, exports and earlier backups are copies, and stay.
+    Session {
+        /// The session
+        #[arg(value_name = "ID")]
+        id: String,
+        /// Why; stays in the audit log
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Erase without asking
+        #[arg(long, short)]
+        yes: bool,
+    },
+}
+
+/// Set the rules beneath the roles: files, tools, commands, models, hosts, projects, times
+///
+/// Every node keeps to them from the next call on. Needs the role lead or admin. See docs/policy.md.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex set policy policy.toml --dry-run   which of last week's decisions would change
+  aiex set policy policy.toml
+  aiex set policy --back-to 3")]
+pub(crate) struct SetPolicy {
+    /// File to read
+    #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, required_unless_present = "back_to")]
+    pub(crate) file: Option<PathBuf>,
+    /// Use the rules of an earlier version again; 0 has none
+    #[arg(long, value_name = "VERSION", conflicts_with = "file")]
+    pub(crate) back_to: Option<u32>,
+    /// Show which recorded decisions would change, and change nothing
+    #[arg(long, short = 'n')]
+    pub(crate) dry_run: bool,
+    /// How far back the dry run looks
+    #[arg(long, value_name = "TIME", default_value = "7d", value_parser = lifetime_ms, requires = "dry_run")]
+    pub(crate) since: u64,
+}

@@ -1,0 +1,186 @@
+//! `aiex login`, `aiex logout` and `aiex show token`.
+
+mod browser_callback;
+
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::{Invocation, client_config};
+use crate::output::printable;
+use crate::stored_login::{LoginFile, is_final};
+use aiex_client::Client;
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{
+    BeginSignOnRequest, FinishSignOnRequest, Login, RevokeTokenRequest, WhoAmIRequest,
+};
+use browser_callback::BrowserCallback;
+use serde_json::json;
+use std::process::Stdio;
+use std::time::Duration;
+
+const PATIENCE: Duration = Duration::from_secs(600);
+/// What RFC 8628 adds to the interval when the provider says `slow_down`.
+const SLOW_DOWN_S: u64 = 5;
+
+pub(super) fn login(invocation: &Invocation, device: bool) -> Result<Exit, Error> {
+    let (file, output) = (login_file(invocation)?, &invocation.output);
+    let login = invocation.block_on(async {
+        let client = file.route(None)?.connect().await?;
+        let flow = async {
+            if device {
+                on_device(invocation, &client).await
+            } else {
+                in_browser(invocation, &client).await
+            }
+        };
+        let late = |_| {
+            Error::refused(
+                ErrorCode::Unauthenticated,
+                "nobody signed on within ten minutes",
+                "on a machine without a browser: aiex login --device",
+            )
+        };
+        tokio::time::timeout(PATIENCE, flow).await.map_err(late)?
+    })?;
+    file.save(&login)?;
+    let Login {
+        user, roles, team, ..
+    } = &login;
+    output.either(&json!({"user": user, "roles": roles, "team": team}), |_| {
+        let team = if team.is_empty() {
+            String::new()
+        } else {
+            format!(", team {team}")
+        };
+        printable(&format!("signed on as {user} ({}){team}", roles.join(", "))).into_owned()
+    })?;
+    if login.renewal.is_empty() {
+        output.warn(
+            "this login cannot be renewed: the identity provider has to grant offline_access",
+        );
+    }
+    if invocation.settings(None)?.token.is_some() {
+        output.warn(
+            "AIEX_TOKEN, or token in config.toml, is used instead of this login while it is set",
+        );
+    }
+    Ok(Exit::Done)
+}
+
+pub(super) fn logout(invocation: &Invocation) -> Result<Exit, Error> {
+    let file = login_file(invocation)?;
+    let revoked = file
+        .current()
+        .transpose()
+        .ok_or_else(no_login)?
+        .and_then(|login| {
+            invocation.block_on(async {
+                let client = file.route(Some(&login.token))?.connect().await?;
+                let token_id = client.who_am_i(WhoAmIRequest {}).await?.token_id;
+                client.revoke_token(RevokeTokenRequest { token_id }).await?;
+                Ok(())
+            })
+        });
+    file.remove()?;
+    let failure = revoked.err().filter(|error| !is_final(error));
+    if let Some(error) = &failure {
+        invocation.output.warn(&printable(&format!(
+            "the login is gone from this machine, but was not revoked: {error}"
+        )));
+    }
+    invocation
+        .output
+        .either(&json!({"revoked": failure.is_none()}), |_| {
+            "signed off".to_owned()
+        })?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn show_token(invocation: &Invocation) -> Result<Exit, Error> {
+    let login = login_file(invocation)?.current()?.ok_or_else(no_login)?;
+    invocation.output.either(
+        &json!({"token": login.token, "expires_unix_ms": login.expires_unix_ms}),
+        |_| login.token.clone(),
+    )?;
+    Ok(Exit::Done)
+}
+
+async fn in_browser(invocation: &Invocation, client: &Client) -> Result<Login, Error> {
+    let callback = BrowserCallback::listen().await?;
+    let begun = client
+        .begin_sign_on(BeginSignOnRequest {
+            callback_port: callback.port.into(),
+        })
+        .await?;
+    invocation.output.question(&format!(
+        "sign on in a browser on this machine (elsewhere: --device):\n{}\n",
+        printable(&begun.url)
+    ));
+    if invocation.environment.stdin_is_terminal && begun.url.starts_with("https://") {
+        let mut opener = tokio::process::Command::new("xdg-open");
+        let _the_address_was_shown = opener
+            .arg(&begun.url)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn();
+    }
+    let request = FinishSignOnRequest {
+        code: callback.code(&begun.code).await?,
+        ticket: begun.ticket,
+    };
+    client
+        .finish_sign_on(request)
+        .await?
+        .login
+        .ok_or_else(no_login)
+}
+
+async fn on_device(invocation: &Invocation, client: &Client) -> Result<Login, Error> {
+    let begun = client.begin_sign_on(BeginSignOnRequest::default()).await?;
+    invocation.output.question(&format!(
+        "sign on in any browser, with the code {}:\n{}\n",
+        printable(&begun.code),
+        printable(&begun.url)
+    ));
+    let (request, mut poll_s) = (
+        FinishSignOnRequest {
+            ticket: begun.ticket,
+            code: String::new(),
+        },
+        begun.poll_s.clamp(1, 60),
+    );
+    loop {
+        tokio::time::sleep(Duration::from_secs(poll_s)).await;
+        let reply = match client.finish_sign_on(request.clone()).await {
+            Err(error) if error.retryable => continue,
+            reply => reply?,
+        };
+        if let Some(login) = reply.login {
+            return Ok(login);
+        }
+        poll_s += u64::from(reply.slow_down) * SLOW_DOWN_S;
+    }
+}
+
+fn login_file(invocation: &Invocation) -> Result<LoginFile, Error> {
+    let settings = invocation.settings(None)?;
+    let endpoints = settings.endpoints()?.ok_or_else(|| {
+        Error::usage(
+            "no cluster is named, and the private node needs no login",
+            "set AIEX_ENDPOINT, or endpoint in config.toml",
+        )
+    })?;
+    Ok(LoginFile::new(
+        &invocation.environment,
+        endpoints,
+        client_config(&settings)?,
+    ))
+}
+
+fn no_login() -> Error {
+    Error::refused(
+        ErrorCode::Unauthenticated,
+        "nobody is signed on to this cluster here",
+        "sign on: aiex login",
+    )
+}

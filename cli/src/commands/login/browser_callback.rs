@@ -1,0 +1,103 @@
+//! The port on the loopback to which the browser brings the authorization code (RFC 8252).
+
+use crate::error::Error;
+use aiex_proto::code::ErrorCode;
+use percent_encoding::percent_decode_str;
+use std::time::Duration;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+
+/// Browsers open connections in advance, and say nothing on them.
+const REQUEST_WITHIN: Duration = Duration::from_secs(2);
+const REQUEST_BYTES_MAX: u64 = 64 << 10;
+
+pub(super) struct BrowserCallback {
+    listener: TcpListener,
+    pub(super) port: u16,
+}
+
+impl BrowserCallback {
+    pub(super) async fn listen() -> Result<Self, Error> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.map_err(no_port)?;
+        Ok(Self {
+            port: listener.local_addr().map_err(no_port)?.port(),
+            listener,
+        })
+    }
+
+    /// Waits for the request that carries `state`; any page may send others here.
+    pub(super) async fn code(self, state: &str) -> Result<String, Error> {
+        loop {
+            let (mut stream, _) = self.listener.accept().await.map_err(no_port)?;
+            let query = tokio::time::timeout(REQUEST_WITHIN, query(&mut stream))
+                .await
+                .ok()
+                .flatten()
+                .unwrap_or_default();
+            let field = |name: &str| {
+                let value = query
+                    .split('&')
+                    .find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
+                Some(
+                    percent_decode_str(&value.replace('+', " "))
+                        .decode_utf8_lossy()
+                        .into_owned(),
+                )
+            };
+            if field("state").as_deref() != Some(state) {
+                answer(
+                    &mut stream,
+                    "404 Not Found",
+                    "This is not the sign-on that aiex waits for.",
+                )
+                .await;
+                continue;
+            }
+            answer(
+                &mut stream,
+                "200 OK",
+                "Go back to the terminal; this page can be closed.",
+            )
+            .await;
+            return field("code").ok_or_else(|| {
+                let reason = field("error_description")
+                    .or_else(|| field("error"))
+                    .unwrap_or_default();
+                Error::refused(
+                    ErrorCode::Unauthenticated,
+                    format!("the identity provider refused: {reason:.200}"),
+                    "ask who manages your account",
+                )
+            });
+        }
+    }
+}
+
+async fn query(stream: &mut TcpStream) -> Option<String> {
+    let mut lines = BufReader::new(stream.take(REQUEST_BYTES_MAX)).lines();
+    let first = lines.next_line().await.ok()??;
+    // unread headers would reset the connection
+    while !lines.next_line().await.ok()??.is_empty() {}
+    Some(
+        first
+            .strip_prefix("GET /callback?")?
+            .split(' ')
+            .next()?
+            .to_owned(),
+    )
+}
+
+async fn answer(stream: &mut TcpStream, status: &str, text: &str) {
+    let page = format!(
+        "HTTP/1.1 {status}\r\ncontent-type: text/plain; charset=utf-8\r\ncache-control: no-store\r\nconnection: close\r\n\r\n{text}\n"
+    );
+    let _the_browser_may_be_gone = stream.write_all(page.as_bytes()).await;
+}
+
+fn no_port(error: std::io::Error) -> Error {
+    Error::refused(
+        ErrorCode::Internal,
+        format!("no port for the browser: {error}"),
+        "use: aiex login --device",
+    )
+}

@@ -1,0 +1,112 @@
+//! `aiex set policy` and `aiex show policy`.
+
+use super::saved_file;
+use crate::args::SetPolicy;
+use crate::environment::{now_unix_ms, time_zone};
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::printable;
+use crate::present::table::{table, time};
+use aiex_proto::v1::{GetPolicyRequest, PolicyInfo, SetPolicyRequest, TryPolicyRequest};
+use serde_json::{Value, json};
+
+/// More than the cluster takes; it says how much that is.
+const SOURCE_BYTES_MAX: u64 = 1 << 20;
+
+pub(super) fn set(invocation: &Invocation, args: &SetPolicy) -> Result<Exit, Error> {
+    let source = match &args.file {
+        Some(file) => saved_file::text(&invocation.environment.cwd.join(file), SOURCE_BYTES_MAX)?,
+        None => get(invocation, args.back_to)?.source,
+    };
+    if args.dry_run {
+        return dry_run(
+            invocation,
+            TryPolicyRequest {
+                source,
+                since_unix_ms: now_unix_ms().saturating_sub_unsigned(args.since),
+            },
+        );
+    }
+    let set = invocation
+        .call(async |client| Ok(client.set_policy(SetPolicyRequest { source }).await?))?;
+    invocation.output.either(&document(&set), |_| {
+        format!("version {} of the policy is in force", set.version)
+    })?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn show(invocation: &Invocation, version: Option<u32>) -> Result<Exit, Error> {
+    let policy = get(invocation, version)?;
+    invocation.output.note(&printable(&match policy.version {
+        0 => "no rules: the roles alone decide, and commands have no network".to_owned(),
+        version => format!(
+            "version {version}, set by {} at {}",
+            policy.set_by,
+            time(policy.set_unix_ms, &time_zone())
+        ),
+    }));
+    invocation.output.either(&document(&policy), |_| {
+        printable(policy.source.trim_end()).into_owned()
+    })?;
+    Ok(Exit::Done)
+}
+
+fn dry_run(invocation: &Invocation, request: TryPolicyRequest) -> Result<Exit, Error> {
+    let tried = invocation.call(async |client| Ok(client.try_policy(request).await?))?;
+    let changes = tried.changes.iter().map(|it| {
+        json!({
+            "user": it.user, "request": it.request, "before": it.before, "after": it.after,
+            "explanation": it.explanation, "count": it.count,
+        })
+    });
+    let document = json!({
+        "requests": tried.requests, "changed": tried.changed, "partial": tried.partial,
+        "restricted": tried.restricted, "changes": changes.collect::<Vec<_>>(),
+    });
+    invocation.output.either(&document, |theme| {
+        let rows: Vec<_> = tried
+            .changes
+            .into_iter()
+            .map(|it| {
+                [
+                    it.count.to_string(),
+                    it.user,
+                    it.request,
+                    it.before,
+                    it.after,
+                    it.explanation,
+                ]
+            })
+            .collect();
+        let changes = table(
+            ["TIMES", "USER", "REQUEST", "WAS", "WOULD BE", "WHY"],
+            &rows,
+            "the policy can be used",
+            theme,
+        );
+        format!(
+            "{}\n{} of {} recorded decisions would change; nothing was set",
+            changes.trim_end(),
+            tried.changed,
+            tried.requests
+        )
+    })?;
+    if tried.restricted > 0 {
+        invocation.output.note(&format!("{} other tool calls would run under the rules about files. Those also hold for searches and commands, which is not foreseen here, and need this version of aiex and bubblewrap", tried.restricted));
+    }
+    if tried.partial {
+        invocation.output.warn(
+            "the search ran out of time, so the oldest decisions are missing; shorten --since",
+        );
+    }
+    Ok(Exit::Done)
+}
+
+fn get(invocation: &Invocation, version: Option<u32>) -> Result<PolicyInfo, Error> {
+    invocation.call(async |client| Ok(client.get_policy(GetPolicyRequest { version }).await?))
+}
+
+fn document(policy: &PolicyInfo) -> Value {
+    json!({"version": policy.version, "source": policy.source, "set_by": policy.set_by, "set_unix_ms": policy.set_unix_ms})
+}

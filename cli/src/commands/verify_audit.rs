@@ -1,0 +1,224 @@
+//! `aiex verify audit` and `aiex prove audit`. Neither asks a cluster.
+
+use super::export_audit::OWN_KEYS;
+use super::list_audit::{NumberedRecord, shown};
+use super::saved_file;
+use crate::args::VerifyAudit;
+use crate::environment::time_zone;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::Output;
+use crate::present::table::{pairs, time};
+use aiex_audit::{RecordId, SignedHead, TrustedKeys, Verifier, verify_proof};
+use aiex_proto::code::ErrorCode;
+use serde_json::{Value, json};
+use std::path::Path;
+
+const KEYS_BYTES_MAX: u64 = 1 << 20;
+const FILE_BYTES_MAX: u64 = 1 << 30;
+
+pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, Error> {
+    let (cwd, output) = (&invocation.environment.cwd, &invocation.output);
+    let (path, keys) = (cwd.join(&args.path), cwd.join(&args.keys));
+    if !path.is_dir() {
+        of_proof(output, &path, &keys, args)?;
+        return Ok(Exit::Done);
+    }
+    let mut earlier = Vec::new();
+    let verified = with_export(&path, &keys, |export| {
+        for place in &args.against {
+            let mut kept = kept_checkpoints(&cwd.join(place), export.keys)?;
+            if args.skip_newer {
+                skip_newer(&mut kept, &export, output)?;
+            }
+            earlier.extend(kept.into_iter().map(|signed| signed.head));
+        }
+        Ok(Verifier {
+            cosigners: args.cosigners,
+            earlier: &earlier,
+            ..export
+        }
+        .verify(|_| {})?)
+    })?;
+    let times = verified
+        .checkpoints
+        .iter()
+        .map(|signed| &signed.cosigned_unix_s);
+    let cosigners = times.clone().map(Vec::len).min().unwrap_or(0);
+    let as_of = times
+        .flatten()
+        .min()
+        .filter(|_| cosigners > 0)
+        .map(|s| (*s as i64).saturating_mul(1000));
+    let document = json!({
+        "records": verified.records, "destroyed": verified.destroyed, "logs": verified.checkpoints.len(),
+        "cosigners": cosigners, "as_of_unix_ms": as_of, "earlier_checkpoints": earlier.len(),
+    });
+    output.either(&document, |theme| {
+        let rows = [
+            (
+                "verified",
+                format!(
+                    "{} records in {} logs",
+                    verified.records,
+                    verified.checkpoints.len()
+                ),
+            ),
+            ("erased or expired", verified.destroyed.to_string()),
+            ("cosigning nodes", cosigners.to_string()),
+            (
+                "as of",
+                as_of.map_or_else(|| "unknown".to_owned(), |at| time(at, &time_zone())),
+            ),
+            ("earlier checkpoints", earlier.len().to_string()),
+        ];
+        pairs(&rows, theme)
+    })?;
+    if earlier.is_empty() {
+        output.note(
+            "without --against this does not show that the cluster has kept to its earlier history",
+        );
+    }
+    Ok(Exit::Done)
+}
+
+fn of_proof(output: &Output, path: &Path, keys: &Path, args: &VerifyAudit) -> Result<(), Error> {
+    let proof = saved_file::text(path, FILE_BYTES_MAX)?;
+    if !args.against.is_empty() {
+        return Err(Error::usage(
+            "a proof cannot be held against other checkpoints",
+            "name the directory of an export",
+        ));
+    }
+    let (id, record) = verify_proof(
+        &format!("{}\n", proof.trim_end()),
+        &trusted(keys)?,
+        args.cosigners,
+    )?;
+    let records = [NumberedRecord {
+        id: id.to_string(),
+        record,
+    }];
+    output.either(&json!({"record": records[0]}), |theme| {
+        format!(
+            "this record is in the signed log:\n{}",
+            shown(&records, theme)
+        )
+    })
+}
+
+pub(super) fn prove(
+    invocation: &Invocation,
+    directory: &Path,
+    id: RecordId,
+) -> Result<Exit, Error> {
+    let root = invocation.environment.cwd.join(directory);
+    let proof = with_export(&root, &root.join(OWN_KEYS), |export| {
+        Ok(aiex_audit::prove(&export, id)?)
+    })?;
+    let proof = proof.ok_or_else(|| {
+        Error::refused(
+            ErrorCode::NotFound,
+            format!("the export has no record {id}"),
+            "a newer one may: aiex export audit",
+        )
+    })?;
+    invocation
+        .output
+        .either(&json!({"proof": proof}), |_| proof.trim_end().to_owned())?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn with_export<T>(
+    root: &Path,
+    keys: &Path,
+    work: impl FnOnce(Verifier<'_>) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let read = |path: &str| {
+        saved_file::bytes(&root.join(path), FILE_BYTES_MAX).map_err(|error| error.to_string())
+    };
+    work(Verifier {
+        keys: &trusted(keys)?,
+        cosigners: 0,
+        earlier: &[],
+        read: &read,
+    })
+}
+
+/// By the times of the cosignatures; a checkpoint without one is never left out.
+fn skip_newer(
+    kept: &mut Vec<SignedHead>,
+    export: &Verifier<'_>,
+    output: &Output,
+) -> Result<(), Error> {
+    let all = kept.len();
+    for log in 0..export.checkpoint(0)?.head.logs {
+        let own = export.checkpoint(log)?;
+        let is_later = |it: &SignedHead| {
+            own.cosigned_unix_s
+                .iter()
+                .min()
+                .is_some_and(|at| it.cosigned_unix_s.iter().any(|kept| kept >= at))
+        };
+        kept.retain(|it| !(it.head.log == log && it.head.size > own.head.size && is_later(it)));
+    }
+    if kept.len() < all {
+        output.warn(&format!(
+            "{} checkpoints are newer than the export, which says nothing of the time since",
+            all - kept.len()
+        ));
+    }
+    Ok(())
+}
+
+fn trusted(file: &Path) -> Result<TrustedKeys, Error> {
+    TrustedKeys::parse(&saved_file::text(file, KEYS_BYTES_MAX)?).map_err(|error| {
+        Error::usage(
+            format!("{}: {error}", file.display()),
+            "the file is what this prints: aiex show audit --keys",
+        )
+    })
+}
+
+/// The checkpoints of an export, or in the lines that sinks got, whatever a syslog has put before them.
+fn kept_checkpoints(place: &Path, keys: &TrustedKeys) -> Result<Vec<SignedHead>, Error> {
+    let (is_export, mut notes) = (place.join("0/checkpoint").is_file(), Vec::new());
+    for entry in ignore::WalkBuilder::new(place)
+        .standard_filters(false)
+        .max_depth(is_export.then_some(2))
+        .build()
+    {
+        let file = entry
+            .map_err(|error| Error::usage(error.to_string(), "check the path"))?
+            .into_path();
+        if file.is_dir() {
+            continue;
+        }
+        let text = saved_file::text(&file, FILE_BYTES_MAX)?;
+        let note = |line: &str| {
+            Some(serde_json::from_str::<Value>(&line[line.rfind("{\"checkpoint\"")?..]).ok()?["checkpoint"].as_str()?.to_owned())
+        };
+        match file.ends_with("checkpoint") {
+            true => notes.push(text),
+            false => notes.extend(text.lines().filter_map(note)),
+        }
+    }
+    if notes.is_empty() {
+        return Err(Error::usage(
+            format!("{} holds no checkpoint", place.display()),
+            "name an export, or what an audit sink got",
+        ));
+    }
+    let foreign = |error| {
+        Error::refused(
+            ErrorCode::VerificationFailed,
+            format!("a checkpoint in {}: {error}", place.display()),
+            "it may be of another cluster",
+        )
+    };
+    notes
+        .iter()
+        .map(|note| SignedHead::open(note, keys, 0).map_err(foreign))
+        .collect()
+}

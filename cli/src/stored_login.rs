@@ -1,0 +1,209 @@
+//! The login that `aiex login` leaves on this machine, and its silent renewal.
+//!
+//! It is only shown to the addresses that it came from. Programs take turns to renew it: a provider that sees one
+//! refresh token twice ends the login.
+
+use crate::environment::{Environment, now_unix_ms};
+use crate::error::Error;
+use crate::invocation::{Route, to_end};
+use aiex_client::{Config, Endpoints, Token};
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{Login, RenewSignOnRequest};
+use serde::{Deserialize, Serialize};
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::PathBuf;
+use std::thread;
+use std::time::{Duration, UNIX_EPOCH};
+
+/// By the wall clock, which goes on while a laptop sleeps.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+
+/// Where the login to one cluster is kept.
+#[derive(Clone)]
+pub(crate) struct LoginFile {
+    path: PathBuf,
+    endpoints: Endpoints,
+    config: Config,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct StoredLogin {
+    pub(crate) token: String,
+    pub(crate) expires_unix_ms: i64,
+    renewal: String,
+    renew_unix_ms: i64,
+}
+
+impl LoginFile {
+    pub(crate) fn new(environment: &Environment, endpoints: Endpoints, config: Config) -> Self {
+        let mut addresses = endpoints.addresses().to_vec();
+        addresses.sort();
+        let name = format!(
+            "login-{:.32}.json",
+            blake3::hash(addresses.join(",").as_bytes()).to_hex()
+        );
+        Self {
+            path: environment.state_dir.join(name),
+            endpoints,
+            config,
+        }
+    }
+
+    /// The way to the cluster with this token; the calls of a sign-on look at none.
+    pub(crate) fn route(&self, token: Option<&str>) -> Result<Route, Error> {
+        Ok(Route {
+            endpoints: self.endpoints.clone(),
+            token: Token::new(token.unwrap_or("none"))?,
+            config: self.config.clone(),
+            local: None,
+        })
+    }
+
+    /// A token that a thread renews for as long as anybody holds it.
+    pub(crate) fn token(self) -> Result<Option<Token>, Error> {
+        let Some(login) = self.current()? else {
+            return Ok(None);
+        };
+        let token = Token::new(&login.token)?;
+        let held = token.clone();
+        thread::spawn(move || self.keep_renewing(&held, login));
+        Ok(Some(token))
+    }
+
+    /// The login, renewed if half of its time is over.
+    pub(crate) fn current(&self) -> Result<Option<StoredLogin>, Error> {
+        let known = self.read()?;
+        if !known.as_ref().is_some_and(StoredLogin::is_due) {
+            return Ok(known);
+        }
+        let _turn = self.lock()?;
+        let Some(known) = self.read()? else {
+            return Ok(None);
+        };
+        if !known.is_due() {
+            return Ok(Some(known));
+        }
+        let (route, request) = (
+            self.route(None)?,
+            RenewSignOnRequest {
+                renewal: known.renewal.clone(),
+            },
+        );
+        // on a thread of its own: the caller may be inside a runtime
+        let renewed = thread::spawn(move || to_end(renew(route, request))).join();
+        match renewed.map_err(|_| Error::internal("the renewal of the login ended early"))? {
+            Ok(login) if login.token.is_empty() => self
+                .write(StoredLogin {
+                    renewal: login.renewal,
+                    ..known
+                })
+                .map(Some),
+            Ok(login) => self.write(StoredLogin::of(&login)).map(Some),
+            Err(error) if !is_final(&error) && now_unix_ms() < known.expires_unix_ms => {
+                Ok(Some(known))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(crate) fn save(&self, login: &Login) -> Result<(), Error> {
+        let _turn = self.lock()?;
+        self.write(StoredLogin::of(login)).map(drop)
+    }
+
+    pub(crate) fn remove(&self) -> Result<(), Error> {
+        let _turn = self.lock()?;
+        fs::remove_file(&self.path).map_err(|error| Error::file("remove", &self.path, &error))
+    }
+
+    fn keep_renewing(&self, token: &Token, mut login: StoredLogin) {
+        while token.is_shared() && !login.renewal.is_empty() {
+            let expires = UNIX_EPOCH + Duration::from_millis(login.expires_unix_ms.unsigned_abs());
+            let _was_sound = token.replace(&login.token, Some(expires));
+            thread::sleep(LOOK_EVERY);
+            if !login.is_due() {
+                continue;
+            }
+            match self.current() {
+                Ok(Some(next)) if !next.is_due() => login = next,
+                Ok(None) => break,
+                Err(error) if is_final(&error) => break,
+                _ => thread::sleep(RETRY_AFTER),
+            }
+        }
+        // from now on the cluster says what is wrong with it
+        let _was_sound = token.replace(&login.token, None);
+    }
+
+    /// A damaged file is no login.
+    fn read(&self) -> Result<Option<StoredLogin>, Error> {
+        match fs::read(&self.path) {
+            Ok(saved) => Ok(serde_json::from_slice(&saved).ok()),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(Error::file("read", &self.path, &error)),
+        }
+    }
+
+    /// Whole or not at all, with mode 0600.
+    fn write(&self, stored: StoredLogin) -> Result<StoredLogin, Error> {
+        let write = || -> std::io::Result<File> {
+            let mut file = tempfile::NamedTempFile::new_in(self.path.with_file_name("."))?;
+            file.write_all(&serde_json::to_vec(&stored)?)?;
+            Ok(file.persist(&self.path)?)
+        };
+        write().map_err(|error| Error::file("write", &self.path, &error))?;
+        Ok(stored)
+    }
+
+    fn lock(&self) -> Result<File, Error> {
+        let path = self.path.with_extension("lock");
+        let opened = path
+            .parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| File::create(&path));
+        opened
+            .and_then(|file| file.lock().map(|()| file))
+            .map_err(|error| Error::file("lock", &path, &error))
+    }
+}
+
+impl StoredLogin {
+    fn of(login: &Login) -> Self {
+        let after = |ms| now_unix_ms().saturating_add_unsigned(ms);
+        Self {
+            token: login.token.clone(),
+            expires_unix_ms: after(login.lifetime_ms),
+            renewal: login.renewal.clone(),
+            renew_unix_ms: after(login.lifetime_ms / 2),
+        }
+    }
+
+    fn is_due(&self) -> bool {
+        !self.renewal.is_empty() && now_unix_ms() >= self.renew_unix_ms
+    }
+}
+
+/// True when the login is over, and not just out of reach.
+pub(crate) const fn is_final(error: &Error) -> bool {
+    matches!(
+        error,
+        Error::Refused {
+            code: ErrorCode::Unauthenticated,
+            ..
+        }
+    )
+}
+
+/// Tries each node once: the client turns from one that cannot answer.
+async fn renew(route: Route, request: RenewSignOnRequest) -> Result<Login, Error> {
+    let client = route.connect().await?;
+    for _ in 1..route.endpoints.addresses().len() {
+        match client.renew_sign_on(request.clone()).await {
+            Err(error) if error.retryable => {}
+            answered => return Ok(answered?),
+        }
+    }
+    Ok(client.renew_sign_on(request).await?)
+}

@@ -1,0 +1,91 @@
+//! Holds open tool calls to the cluster's policy, again and again until an executor has them: a call may wait for hours.
+
+use super::SessionActor;
+use super::steps::not_run;
+use crate::call_accesses::accesses;
+use crate::error::Error;
+use crate::session_operations::read_all;
+use aiex_policy::PolicyDecision;
+use aiex_session::{Actor, Event, OpenToolCall, RESTRICTIONS_TERM};
+
+const TOO_OLD: &str =
+    "the policy has rules about files, which this version of aiex cannot enforce; upgrade it";
+
+impl SessionActor {
+    /// Records each new decision, and answers the calls that are denied; true when there were some.
+    pub(super) async fn apply_rulings(&mut self) -> Result<bool, Error> {
+        let (Some(enforcer), Some(turn)) = (&self.dependencies.enforcer, &self.state.turn) else {
+            return Ok(false);
+        };
+        let (driver, mut denials) = (self.state.access.driver(&self.state.owner), Vec::new());
+        for call in turn
+            .open_tool_calls
+            .iter()
+            .filter(|call| !self.dispatched.contains_key(&call.call_id))
+        {
+            let ruling = enforcer.decide(
+                driver,
+                &self.state.project,
+                accesses(&call.name, &call.arguments),
+            );
+            let known = self.rulings.insert(call.call_id.clone(), ruling.clone());
+            let is_new = known.is_none_or(|known| {
+                known.summary() != ruling.summary() || known.request.who != ruling.request.who
+            });
+            if is_new {
+                enforcer
+                    .record(self.session, &call.call_id, &ruling)
+                    .await?;
+            }
+            let reason = match ruling.decision {
+                PolicyDecision::Deny { explanation } => explanation,
+                PolicyDecision::Approve {
+                    people,
+                    explanation,
+                } if is_new && self.was_put_to_fewer(call, people).await? => {
+                    format!("{explanation} wants more approvals by now; ask again")
+                }
+                _ if self.cannot_enforce(call) => TOO_OLD.to_owned(),
+                _ => continue,
+            };
+            denials.push(not_run(call.call_id.clone(), "denied", reason));
+        }
+        if denials.is_empty() {
+            return Ok(false);
+        }
+        self.commands(denials, &Actor::Node).await.map(|()| true)
+    }
+
+    /// True when the call's terms were set, or it was granted, before so many people had to agree.
+    async fn was_put_to_fewer(&self, call: &OpenToolCall, people: u32) -> Result<bool, Error> {
+        if call.approval.is_none() {
+            return Ok(self
+                .state
+                .access
+                .approvals
+                .get(&call.call_id)
+                .is_some_and(|it| it.terms.people < people));
+        }
+        let events = read_all(&self.dependencies, self.session).await?;
+        let asked = events.iter().filter_map(|recorded| match &recorded.event {
+            Event::ApprovalRequested { call_id, terms, .. } if *call_id == call.call_id => {
+                Some(terms.people)
+            }
+            _ => None,
+        });
+        Ok(asked.max().unwrap_or(1) < people)
+    }
+
+    /// True when the executor that would get the call would ignore its restrictions.
+    pub(super) fn cannot_enforce(&self, call: &OpenToolCall) -> bool {
+        let restrictions = self
+            .rulings
+            .get(&call.call_id)
+            .map(|ruling| &ruling.restrictions);
+        let executor = self
+            .executor_for(&call.name)
+            .and_then(|holder| self.clients.get(&holder)?.executor.as_ref());
+        restrictions.is_some_and(|it| !it.unreadable.is_empty() || !it.unwritable.is_empty())
+            && executor.is_some_and(|it| !it.terms.iter().any(|term| term == RESTRICTIONS_TERM))
+    }
+}

@@ -1,0 +1,239 @@
+//! The audit log on the wire, with legal holds and erasure.
+
+use crate::convert::error::Refusal;
+use crate::grpc::caller::{permit, session_id};
+use crate::layers::audit;
+use crate::security::audit_retention::{HOLDS, holds};
+use crate::security::{audit_checkpoints, audit_search, need_level};
+use crate::services::Services;
+use aiex_audit::{AuditRecord, OK, RecordId, TILE_WIDTH};
+use aiex_journal::LoggedRecord;
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{self, audit_server::Audit};
+use aiex_security::{
+    AccessRole, Action, AuditExport, AuditHold, AuditRead, Scope, SessionErase, reach_of,
+};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+const LISTED_MAX: u32 = 1_000;
+const TEXT_BYTES_MAX: usize = 256;
+
+/// Serves `aiex.v1.Audit`.
+pub(crate) struct AuditService(pub(crate) Arc<Services>);
+
+#[tonic::async_trait]
+impl Audit for AuditService {
+    async fn list_audit(
+        &self,
+        request: Request<v1::ListAuditRequest>,
+    ) -> Result<Response<v1::ListAuditReply>, Status> {
+        let sees_sessions = permit(&request, AuditExport).is_ok();
+        let (permit, wanted) = (permit(&request, AuditRead)?, request.get_ref());
+        let (limit, mut newest) = (wanted.limit.clamp(1, LISTED_MAX) as usize, BTreeMap::new());
+        let partial = audit_search::search(&self.0, wanted.since_unix_ms, |logged, record| {
+            // an administrator sees nothing of what happens inside sessions
+            let is_visible = record.user == permit.principal().user
+                || permit.scope() == Scope::Any && (sees_sessions || !logged.is_of_session);
+            if is_visible && fits(wanted, &record) {
+                newest.insert((record.at_unix_ms, logged.id), logged);
+            }
+            let ((dropped_at, _), _) = (newest.len() > limit).then(|| newest.pop_first())??;
+            Some(dropped_at)
+        })
+        .await?;
+        Ok(Response::new(v1::ListAuditReply {
+            entries: newest.into_values().map(entry_to_wire).collect(),
+            partial,
+        }))
+    }
+
+    async fn show_audit(
+        &self,
+        request: Request<v1::ShowAuditRequest>,
+    ) -> Result<Response<v1::ShowAuditReply>, Status> {
+        let (permit, services) = (permit(&request, AuditRead)?, &*self.0);
+        need_level(services)?;
+        services
+            .security
+            .trail
+            .flush()
+            .await
+            .map_err(Refusal::from)?;
+        let heads = audit_checkpoints::heads(services, 0..services.journal.audit_logs()).await?;
+        let signed = audit_checkpoints::sign(services, &heads).await?;
+        let holds = if permit.scope() == Scope::Any {
+            holds(services).await?
+        } else {
+            Vec::new()
+        };
+        Ok(Response::new(v1::ShowAuditReply {
+            checkpoints: signed.notes,
+            verifier_keys: signed.keys,
+            holds,
+            permissions: permissions(),
+        }))
+    }
+
+    async fn read_audit(
+        &self,
+        request: Request<v1::ReadAuditRequest>,
+    ) -> Result<Response<v1::ReadAuditReply>, Status> {
+        permit(&request, AuditExport)?;
+        need_level(&self.0)?;
+        let v1::ReadAuditRequest { log, first, count } = request.into_inner();
+        if log >= self.0.journal.audit_logs() {
+            return Err(Refusal::invalid(
+                format!("there is no audit log {log}"),
+                "see: aiex show audit",
+            )
+            .into());
+        }
+        let first = RecordId { log, index: first };
+        audit::about(&first.to_string(), Value::Null);
+        let records = self
+            .0
+            .journal
+            .read_audit(first, TILE_WIDTH.min(count.into()))
+            .await
+            .map_err(Refusal::from)?;
+        Ok(Response::new(v1::ReadAuditReply {
+            entries: records.into_iter().map(entry_to_wire).collect(),
+        }))
+    }
+
+    async fn set_hold(
+        &self,
+        request: Request<v1::SetHoldRequest>,
+    ) -> Result<Response<v1::SetHoldReply>, Status> {
+        permit(&request, AuditHold)?;
+        need_level(&self.0)?;
+        let v1::SetHoldRequest { hold, lift } = request.into_inner();
+        let v1::Hold {
+            name,
+            session_id: session,
+        } = hold.unwrap_or_default();
+        check_text("the name of a hold", &name)?;
+        let session = if session.is_empty() {
+            session
+        } else {
+            session_id(&session)?.to_string()
+        };
+        audit::about(&name, json!({"lift": lift}));
+        let (cluster, key, id) = (
+            &self.0.coordinator,
+            name.as_bytes(),
+            uuid::Uuid::now_v7().to_string(),
+        );
+        let refused = |code, what| {
+            Err(Refusal::new(
+                code,
+                format!("there is {what} hold named {name:?}"),
+                "see: aiex show audit",
+            )
+            .into())
+        };
+        let changed = match (
+            cluster
+                .registry_get(HOLDS, key)
+                .await
+                .map_err(Refusal::from)?,
+            lift,
+        ) {
+            (None, true) => return refused(ErrorCode::NotFound, "no"),
+            (Some(_), false) => return refused(ErrorCode::Conflict, "already a"),
+            (None, false) => {
+                cluster
+                    .registry_put(HOLDS, key, Some(0), session.as_bytes(), &id)
+                    .await
+            }
+            (Some(held), true) => {
+                cluster
+                    .registry_delete(HOLDS, key, Some(held.version), &id)
+                    .await
+            }
+        };
+        changed.map_err(Refusal::from)?;
+        Ok(Response::new(v1::SetHoldReply {}))
+    }
+
+    async fn erase_session(
+        &self,
+        request: Request<v1::EraseSessionRequest>,
+    ) -> Result<Response<v1::EraseSessionReply>, Status> {
+        permit(&request, SessionErase)?;
+        need_level(&self.0)?;
+        let wanted = request.into_inner();
+        let session = session_id(&wanted.session_id)?;
+        check_text("the reason", &wanted.reason)?;
+        audit::about("", json!({"reason": wanted.reason}));
+        if let Some(hold) = holds(&self.0)
+            .await?
+            .iter()
+            .find(|hold| hold.session_id.is_empty() || hold.session_id == session.to_string())
+        {
+            let message = format!("the legal hold {:?} keeps this session", hold.name);
+            return Err(Refusal::new(ErrorCode::Conflict, message, "see: aiex show audit").into());
+        }
+        let record = audit::of_success()
+            .ok_or_else(|| Refusal::invalid("an erasure is not relayed", "use the client port"))?;
+        match self
+            .0
+            .journal
+            .erase(session, record)
+            .await
+            .map_err(Refusal::from)?
+        {
+            true => Ok(Response::new(v1::EraseSessionReply {})),
+            false => Err(Refusal::from(aiex_session::StoreError::NotFound).into()),
+        }
+    }
+}
+
+fn fits(wanted: &v1::ListAuditRequest, record: &AuditRecord) -> bool {
+    let is = |wanted: &str, found: &str| wanted.is_empty() || wanted == found;
+    is(&wanted.user, &record.user)
+        && is(&wanted.session_id, &record.session)
+        && (is(&wanted.action, &record.action)
+            || record.action.split('.').next() == Some(&wanted.action))
+        && !(wanted.failed && [OK, "intended"].contains(&&*record.outcome))
+}
+
+fn check_text(what: &str, text: &str) -> Result<(), Refusal> {
+    let is_sound = (1..=TEXT_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
+    is_sound.then_some(()).ok_or_else(|| {
+        Refusal::invalid(
+            format!("{what} is not one line of 1 to {TEXT_BYTES_MAX} bytes"),
+            "a ticket's number will do",
+        )
+    })
+}
+
+fn permissions() -> Vec<v1::Permission> {
+    let cells = AccessRole::ALL
+        .into_iter()
+        .flat_map(|role| Action::ALL.iter().map(move |action| (role, *action)));
+    let granted = cells.filter_map(|(role, action)| {
+        let reach = if reach_of(role, action)? == Scope::Any {
+            "any"
+        } else {
+            "own"
+        };
+        Some(v1::Permission {
+            role: role.to_string(),
+            action: action.to_string(),
+            reach: reach.to_owned(),
+        })
+    });
+    granted.collect()
+}
+
+fn entry_to_wire(record: LoggedRecord) -> v1::AuditEntry {
+    v1::AuditEntry {
+        id: record.id.to_string(),
+        leaf: record.leaf,
+        body: record.body.map(Into::into),
+    }
+}

@@ -1,0 +1,306 @@
+//! Sign-on on the wire: the identity provider's word becomes a short-lived token of the cluster.
+//!
+//! The caller carries what lies between two calls, sealed. So the provider's tokens are stored nowhere in the cluster,
+//! and are of no use without it.
+
+use crate::convert::error::Refusal;
+use crate::layers::audit;
+use crate::security::{need_level, now_unix_ms};
+use crate::services::Services;
+use aiex_audit::AuditRecord;
+use aiex_identity::{Identity, PendingSignOn, RelyingParty, SignOnStep};
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{self, sign_on_server::SignOn};
+use aiex_security::{MintedToken, NewToken, SignOnRecord, mint};
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD as BASE64, Engine as _};
+use secrecy::ExposeSecret as _;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tonic::{Request, Response, Status};
+
+const TICKET: &str = "sign-on ticket";
+const RENEWAL: &str = "sign-on renewal";
+const TICKET_MS: i64 = 10 * 60_000;
+/// Calls to the provider at once; strangers can cause those of a sign-on, so renewals have places of their own.
+const CALLS_MAX: usize = 16;
+
+/// Serves `aiex.v1.SignOn`.
+pub(crate) struct SignOnService {
+    services: Arc<Services>,
+    sign_ons: Semaphore,
+    renewals: Semaphore,
+}
+
+#[tonic::async_trait]
+impl SignOn for SignOnService {
+    async fn begin_sign_on(
+        &self,
+        request: Request<v1::BeginSignOnRequest>,
+    ) -> Result<Response<v1::BeginSignOnReply>, Status> {
+        let (provider, _place) = self.provider("sign_on.begin", &self.sign_ons)?;
+        let begun = match u16::try_from(request.get_ref().callback_port) {
+            Ok(0) => provider.begin_on_device().await,
+            Ok(port) => provider.begin_in_browser(port).await,
+            Err(_) => {
+                return Err(Refusal::invalid(
+                    "callback_port is no port",
+                    "0 chooses the device flow",
+                )
+                .into());
+            }
+        };
+        let begun = begun.map_err(refused)?;
+        let ticket = self
+            .seal(TICKET, json!((now_unix_ms() + TICKET_MS, begun.pending)))
+            .await?;
+        Ok(Response::new(v1::BeginSignOnReply {
+            url: begun.url,
+            code: begun.code,
+            poll_s: begun.poll_s,
+            ticket,
+        }))
+    }
+
+    async fn finish_sign_on(
+        &self,
+        request: Request<v1::FinishSignOnRequest>,
+    ) -> Result<Response<v1::FinishSignOnReply>, Status> {
+        let ((provider, _place), now) = (
+            self.provider("sign_on.finish", &self.sign_ons)?,
+            now_unix_ms(),
+        );
+        let (ends, pending): (i64, PendingSignOn) =
+            self.open(TICKET, &request.get_ref().ticket).await?;
+        if now > ends {
+            return Err(sign_on_again("the sign-on took longer than ten minutes").into());
+        }
+        let identity = match provider
+            .finish(&pending, &request.get_ref().code, now)
+            .await
+            .map_err(refused)?
+        {
+            SignOnStep::Done(identity) => identity,
+            SignOnStep::Waiting { slow_down } => {
+                return Ok(Response::new(v1::FinishSignOnReply {
+                    login: None,
+                    slow_down,
+                }));
+            }
+        };
+        audit::describe(|record| record.user.clone_from(&identity.user));
+        self.services
+            .tokens
+            .prepare_sign_on(&identity.user, &identity.subject)
+            .await?;
+        let mut minted =
+            mint(token_for(&identity, provider.config.token_ms), now).map_err(sign_on_again)?;
+        let ends_unix_ms = now.saturating_add_unsigned(provider.config.login_ms);
+        minted.record.sign_on = Some(SignOnRecord {
+            subject: identity.subject.clone(),
+            ends_unix_ms,
+            previous: None,
+            frees_name: false,
+        });
+        let login = Some(self.admit(provider, identity, minted, 0).await?);
+        Ok(Response::new(v1::FinishSignOnReply {
+            login,
+            slow_down: false,
+        }))
+    }
+
+    async fn renew_sign_on(
+        &self,
+        request: Request<v1::RenewSignOnRequest>,
+    ) -> Result<Response<v1::Login>, Status> {
+        let ((provider, _place), tokens) = (
+            self.provider("sign_on.renew", &self.renewals)?,
+            &self.services.tokens,
+        );
+        let (token_id, refresh_token): (String, String) =
+            self.open(RENEWAL, &request.get_ref().renewal).await?;
+        let (now, ended) = (now_unix_ms(), || sign_on_again("the login has ended"));
+        let (mut token, version) = tokens.find(&token_id).await?.ok_or_else(ended)?;
+        audit::describe(|record| (record.user, record.token_id) = (token.user.clone(), token_id));
+        let sign_on = token
+            .sign_on
+            .clone()
+            .filter(|it| now < it.ends_unix_ms && !token.revoked)
+            .ok_or_else(ended)?;
+        let refusal = match provider.renew(&refresh_token, now).await {
+            Ok(identity)
+                if (&identity.subject, &identity.user) == (&sign_on.subject, &token.user) =>
+            {
+                let lifetime_ms = provider
+                    .config
+                    .token_ms
+                    .min(sign_on.ends_unix_ms.abs_diff(now));
+                let minted = token
+                    .renewed(token_for(&identity, lifetime_ms), now)
+                    .map_err(sign_on_again)?;
+                // The provider may have ended the old refresh token: whatever fails here, the caller needs the new one.
+                let renewal = self
+                    .seal(RENEWAL, json!((&token.token_id, &identity.refresh_token)))
+                    .await?;
+                let login = self.admit(provider, identity, minted, version).await;
+                return Ok(Response::new(login.unwrap_or_else(|refusal| {
+                    tracing::warn!(reason = refusal.message, "a renewed token was not stored");
+                    v1::Login {
+                        renewal,
+                        ..v1::Login::default()
+                    }
+                })));
+            }
+            Ok(_) => sign_on_again("the identity provider names another user now"),
+            Err(error @ aiex_identity::Error::Refused(_)) => refused(error),
+            Err(error) => return Err(refused(error).into()),
+        };
+        token.revoked = true;
+        tokens
+            .store_recorded("token.withdrawn", &token, version)
+            .await?;
+        Err(refusal.into())
+    }
+}
+
+impl SignOnService {
+    pub(crate) fn new(services: &Arc<Services>) -> Self {
+        Self {
+            services: Arc::clone(services),
+            sign_ons: Semaphore::new(CALLS_MAX),
+            renewals: Semaphore::new(CALLS_MAX),
+        }
+    }
+
+    fn provider<'a>(
+        &self,
+        action: &str,
+        places: &'a Semaphore,
+    ) -> Result<(&RelyingParty, SemaphorePermit<'a>), Refusal> {
+        audit::describe(|record| record.action = action.to_owned());
+        let provider = self.services.security.sign_on.as_ref().ok_or_else(|| {
+            Refusal::new(
+                ErrorCode::NotFound,
+                "this cluster has no identity provider",
+                "ask an administrator for a token, or for [sign_on] in the nodes' configuration",
+            )
+        })?;
+        need_level(&self.services)?;
+        Ok((
+            provider,
+            places.try_acquire().map_err(|_| {
+                Refusal::new(
+                    ErrorCode::Unavailable,
+                    "too many sign-ons are under way",
+                    "try again",
+                )
+            })?,
+        ))
+    }
+
+    /// Stores the team, then the token in the place of its `version`.
+    async fn admit(
+        &self,
+        provider: &RelyingParty,
+        identity: Identity,
+        minted: MintedToken,
+        version: u64,
+    ) -> Result<v1::Login, Refusal> {
+        let (
+            Identity {
+                user,
+                team,
+                roles,
+                refresh_token,
+                ..
+            },
+            services,
+            token,
+        ) = (identity, &self.services, minted.record);
+        if provider.config.sets_teams() && services.security.policy.team_of(&user) != team {
+            let mut record = AuditRecord {
+                user: user.clone(),
+                resource: user.clone(),
+                ..AuditRecord::new("sign_on.team", now_unix_ms())
+            };
+            record.add(json!({"team": team}));
+            audit::with_change(
+                &services.journal,
+                move || Some(record.clone()),
+                services.budgets.set_team(&user, team.as_deref()),
+            )
+            .await??;
+        }
+        services
+            .tokens
+            .store_recorded(
+                if version == 0 {
+                    "token.issued"
+                } else {
+                    "token.renewed"
+                },
+                &token,
+                version,
+            )
+            .await?;
+        let is_last = token
+            .sign_on
+            .as_ref()
+            .is_some_and(|it| it.ends_unix_ms <= token.expires_unix_ms);
+        let renewal = match refresh_token.filter(|_| !is_last) {
+            Some(refresh_token) => {
+                self.seal(RENEWAL, json!((&token.token_id, refresh_token)))
+                    .await?
+            }
+            None => String::new(),
+        };
+        Ok(v1::Login {
+            token: minted.text.expose_secret().to_owned(),
+            lifetime_ms: token.left_ms(now_unix_ms()).unwrap_or(0),
+            renewal,
+            user,
+            roles: roles.iter().map(ToString::to_string).collect(),
+            team: team.unwrap_or_default(),
+        })
+    }
+
+    async fn seal(&self, purpose: &str, value: Value) -> Result<String, Refusal> {
+        let keys = self.services.journal.cluster_keys().data_keys().await?;
+        Ok(BASE64.encode(
+            keys.seal(purpose, b"", value.to_string().as_bytes())
+                .map_err(Refusal::internal)?,
+        ))
+    }
+
+    async fn open<T: DeserializeOwned>(&self, purpose: &str, text: &str) -> Result<T, Refusal> {
+        let keys = self.services.journal.cluster_keys().data_keys().await?;
+        let opened = || {
+            serde_json::from_slice(&keys.open(purpose, b"", &BASE64.decode(text).ok()?).ok()?).ok()
+        };
+        opened().ok_or_else(|| sign_on_again("this sign-on is not one of this cluster"))
+    }
+}
+
+fn token_for(identity: &Identity, lifetime_ms: u64) -> NewToken {
+    NewToken {
+        user: identity.user.clone(),
+        roles: identity.roles.clone(),
+        scopes: Vec::new(),
+        label: "login".to_owned(),
+        lifetime_ms,
+    }
+}
+
+fn refused(error: aiex_identity::Error) -> Refusal {
+    audit::about("", json!({"reason": error.to_string()}));
+    error.into()
+}
+
+fn sign_on_again(reason: impl ToString) -> Refusal {
+    Refusal::new(
+        ErrorCode::Unauthenticated,
+        reason.to_string(),
+        "sign on again: aiex login",
+    )
+}

@@ -1,0 +1,182 @@
+//! Signs checkpoints, has the other replicas cosign them, and hands them to the sinks.
+
+use super::now_unix_ms;
+use crate::convert::error::Refusal;
+use crate::services::Services;
+use aiex_audit::{Signer, TreeHead};
+use aiex_coordinator::{Owner, ShardId};
+use aiex_proto::peer::v1::node_keys_client::NodeKeysClient;
+use aiex_proto::peer::v1::{CosignReply, CosignRequest};
+use futures_util::future::{join_all, try_join_all};
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+/// A node that takes longer is left out.
+const COSIGNED_WITHIN: Duration = Duration::from_secs(3);
+
+/// Signed notes, and the keys of all who were asked and answered.
+pub(crate) struct SignedNotes {
+    pub(crate) notes: Vec<String>,
+    pub(crate) keys: Vec<String>,
+}
+
+/// The logs that this node looks after: those of its shards, and with shard 0 that of the metadata.
+pub(super) fn own_logs(services: &Services) -> Vec<u32> {
+    let is_ours = |log: &u32| {
+        services
+            .coordinator
+            .owner(ShardId(log.saturating_sub(1) as u16))
+            == Owner::Here
+    };
+    (0..services.journal.audit_logs())
+        .filter(|log| services.journal.is_audited() && is_ours(log))
+        .collect()
+}
+
+pub(crate) async fn heads(
+    services: &Services,
+    wanted: impl IntoIterator<Item = u32>,
+) -> Result<Vec<TreeHead>, Refusal> {
+    let signer = &log_signer(services).await?;
+    let head = |log| async move {
+        let tree = services.journal.audit_tree(log).await?;
+        Ok(TreeHead {
+            name: signer.name().to_owned(),
+            log,
+            logs: services.journal.audit_logs(),
+            size: tree.size(),
+            root: tree.root(),
+        })
+    };
+    try_join_all(wanted.into_iter().map(head)).await
+}
+
+pub(crate) async fn sign(services: &Services, heads: &[TreeHead]) -> Result<SignedNotes, Refusal> {
+    let (signer, request) = (
+        log_signer(services).await?,
+        &CosignRequest {
+            heads: heads.iter().map(ToString::to_string).collect(),
+        },
+    );
+    let ask = |node| async move {
+        let mut client = NodeKeysClient::new(services.peers.client_channel(node).ok()?);
+        Some(
+            timeout(COSIGNED_WITHIN, client.cosign(request.clone()))
+                .await
+                .ok()?
+                .ok()?
+                .into_inner(),
+        )
+    };
+    let (own, others) = tokio::join!(
+        cosign(services, request),
+        join_all(services.peers.others().into_iter().map(ask))
+    );
+    let notes = request
+        .heads
+        .iter()
+        .map(|text| format!("{text}\n{}", signer.sign(text, 0)))
+        .collect();
+    let mut signed = SignedNotes {
+        notes,
+        keys: vec![signer.verifier_key()],
+    };
+    for reply in [own].into_iter().chain(others.into_iter().flatten()) {
+        signed
+            .notes
+            .iter_mut()
+            .zip(&reply.signatures)
+            .for_each(|(note, line)| note.push_str(line));
+        signed.keys.push(reply.verifier_key);
+    }
+    Ok(signed)
+}
+
+/// Signs what this node's own replicas bear out.
+pub(crate) async fn cosign(services: &Services, request: &CosignRequest) -> CosignReply {
+    let (cosigner, logs) = (&services.security.cosigner, services.journal.audit_logs());
+    let vouch = |head: Option<TreeHead>| async move {
+        let head = head.filter(|head| head.logs == logs && head.log < logs)?;
+        if services
+            .journal
+            .own_audit_tree(head.log, head.size)
+            .await
+            .ok()??
+            .root()
+            != head.root
+        {
+            tracing::error!(
+                log = head.log,
+                size = head.size,
+                "another node has a different audit log"
+            );
+            return None;
+        }
+        Some(cosigner.sign(&head.to_string(), now_unix_ms().unsigned_abs() / 1000))
+    };
+    let heads: Vec<_> = request
+        .heads
+        .iter()
+        .take(logs as usize)
+        .map(|text| TreeHead::parse(text))
+        .collect();
+    let signatures = join_all(heads.into_iter().map(vouch)).await;
+    CosignReply {
+        signatures: signatures
+            .into_iter()
+            .map(Option::unwrap_or_default)
+            .collect(),
+        verifier_key: cosigner.verifier_key(),
+    }
+}
+
+/// Each sink has a task, so that none holds up another. Nothing is buffered: a later checkpoint covers the earlier.
+pub(super) async fn feed_sink(services: Arc<Services>, number: usize) {
+    let (mut sent, mut was_failing) = (HashMap::new(), false);
+    loop {
+        sleep(Duration::from_millis(services.security.audit.checkpoint_ms)).await;
+        let fed = send_news(&services, number, &mut sent).await;
+        if let (Err(refusal), false) = (&fed, was_failing) {
+            tracing::warn!(
+                sink = number,
+                reason = refusal.message,
+                "audit checkpoints do not reach a sink"
+            );
+        }
+        was_failing = fed.is_err();
+        metrics::gauge!("aiex_audit_sink_failing", "sink" => number.to_string())
+            .set(f64::from(was_failing));
+    }
+}
+
+async fn send_news(
+    services: &Services,
+    sink: usize,
+    sent: &mut HashMap<u32, u64>,
+) -> Result<(), Refusal> {
+    super::need_level(services)?;
+    let mut heads = heads(services, own_logs(services)).await?;
+    heads.retain(|head| head.size > sent.get(&head.log).copied().unwrap_or(0));
+    if heads.is_empty() {
+        return Ok(());
+    }
+    for (head, note) in heads.iter().zip(sign(services, &heads).await?.notes) {
+        services.security.sinks[sink].send(head, &note).await?;
+        sent.insert(head.log, head.size);
+    }
+    Ok(())
+}
+
+async fn log_signer(services: &Services) -> Result<Signer, Refusal> {
+    Signer::of_log(
+        services
+            .journal
+            .cluster_keys()
+            .data_keys()
+            .await?
+            .signing_seed(),
+    )
+    .map_err(Refusal::internal)
+}

@@ -1,0 +1,63 @@
+//! Lets old audit records expire, unless a legal hold stands.
+
+use super::audit_checkpoints::own_logs;
+use super::now_unix_ms;
+use crate::convert::error::Refusal;
+use crate::services::Services;
+use aiex_proto::v1::Hold;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// In the register: by the name of a hold, its session or nothing.
+pub(crate) const HOLDS: &str = "holds";
+const HOUR_MS: f64 = 3_600_000.0;
+
+pub(crate) async fn holds(services: &Services) -> Result<Vec<Hold>, Refusal> {
+    let text = |bytes| String::from_utf8(bytes).unwrap_or_default();
+    let entries = services.coordinator.registry_list(HOLDS).await?;
+    Ok(entries
+        .into_iter()
+        .map(|entry| Hold {
+            name: text(entry.key),
+            session_id: text(entry.value),
+        })
+        .collect())
+}
+
+/// Looks once an hour, more often for a retention below a day. Ends at once when records are kept for ever.
+pub(super) async fn expire_old_records(services: Arc<Services>) {
+    let days = services.security.audit.retain_days;
+    if days <= 0.0 {
+        return;
+    }
+    loop {
+        tokio::time::sleep(Duration::from_millis(
+            (days * HOUR_MS).clamp(500.0, HOUR_MS) as u64,
+        ))
+        .await;
+        if let Err(refusal) = expire(
+            &services,
+            now_unix_ms().saturating_sub((days * 24.0 * HOUR_MS) as i64),
+        )
+        .await
+        {
+            tracing::warn!(
+                reason = refusal.message,
+                "old audit records stay until the next try"
+            );
+        }
+    }
+}
+
+async fn expire(services: &Services, before_unix_ms: i64) -> Result<(), Refusal> {
+    for log in own_logs(services) {
+        // any hold stops all: who read a session may stand in any log
+        while holds(services).await?.is_empty()
+            && services
+                .journal
+                .expire_audit(log, before_unix_ms, now_unix_ms())
+                .await?
+        {}
+    }
+    Ok(())
+}

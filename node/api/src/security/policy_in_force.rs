@@ -1,0 +1,331 @@
+//! The team's policy and people's teams as this node has heard of them. Every version stays in the register.
+
+use super::now_unix_ms;
+use crate::convert::error::Refusal;
+use crate::grpc::workspace_service::blocking;
+use crate::tokens::TokenDirectory;
+use aiex_agent::PolicyEnforcer;
+use aiex_audit::{AuditRecord, OK};
+use aiex_audit_trail::AuditTrail;
+use aiex_context::WorkspaceStore;
+use aiex_coordinator::Handle;
+use aiex_journal::SessionStore;
+use aiex_policy::{AccessKind, AccessRequest, PolicyDecision, Ruling, TeamPolicy};
+use aiex_proto::code::ErrorCode;
+use aiex_security::AccessRole;
+use aiex_session::{Event, EventStore as _, SessionId, StoreError};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::HashMap;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// Keyed by version, from 1 on without a gap.
+const NAMESPACE: &str = "policy";
+
+/// One version as the register keeps it.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct StoredPolicy {
+    pub(crate) version: u32,
+    pub(crate) source: String,
+    pub(crate) set_by: String,
+    pub(crate) set_unix_ms: i64,
+}
+
+/// Decides, and records what it decided.
+pub struct PolicyInForce {
+    coordinator: Handle,
+    journal: Arc<SessionStore>,
+    tokens: Arc<TokenDirectory>,
+    workspaces: Arc<WorkspaceStore>,
+    pub(super) trail: Arc<AuditTrail>,
+    policy: watch::Sender<(u32, TeamPolicy)>,
+    teams: watch::Sender<HashMap<Vec<u8>, Vec<u8>>>,
+}
+
+impl PolicyInForce {
+    /// Has no rules until it has read the register, which is before any token is believed.
+    pub fn new(
+        coordinator: Handle,
+        journal: Arc<SessionStore>,
+        tokens: Arc<TokenDirectory>,
+        workspaces: Arc<WorkspaceStore>,
+        trail: Arc<AuditTrail>,
+    ) -> Self {
+        Self {
+            coordinator,
+            journal,
+            tokens,
+            workspaces,
+            trail,
+            policy: watch::Sender::default(),
+            teams: watch::Sender::default(),
+        }
+    }
+
+    /// Reads this node's copy of the register.
+    pub(crate) async fn learn(&self) -> Result<(), Refusal> {
+        let teams = self
+            .coordinator
+            .registry_list_local(aiex_budget::TEAMS)
+            .await?;
+        self.teams.send_replace(
+            teams
+                .into_iter()
+                .map(|entry| (entry.key, entry.value))
+                .collect(),
+        );
+        while let Some(entry) = self
+            .coordinator
+            .registry_get_local(NAMESPACE, &(self.version() + 1).to_be_bytes())
+            .await?
+        {
+            self.adopt(&decode(&entry.value)?)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn stored(&self, version: u32) -> Result<Option<StoredPolicy>, Refusal> {
+        if version == 0 {
+            return Ok(Some(StoredPolicy::default()));
+        }
+        let entry = self
+            .coordinator
+            .registry_get(NAMESPACE, &version.to_be_bytes())
+            .await?;
+        entry.map(|entry| decode(&entry.value)).transpose()
+    }
+
+    pub(crate) async fn newest_version(&self) -> Result<u32, Refusal> {
+        while let Some(newer) = self.stored(self.version() + 1).await? {
+            self.adopt(&newer)?;
+        }
+        Ok(self.version())
+    }
+
+    /// Fails when somebody else has taken that version.
+    pub(crate) async fn store(&self, next: &StoredPolicy) -> Result<(), Refusal> {
+        let (value, request) = (json!(next).to_string(), uuid::Uuid::now_v7().to_string());
+        self.coordinator
+            .registry_put(
+                NAMESPACE,
+                &next.version.to_be_bytes(),
+                Some(0),
+                value.as_bytes(),
+                &request,
+            )
+            .await?;
+        self.adopt(next)
+    }
+
+    pub(crate) fn team_of(&self, user: &str) -> Option<String> {
+        String::from_utf8(self.teams.borrow().get(user.as_bytes())?.clone()).ok()
+    }
+
+    /// Decides, and records a denial.
+    pub(crate) fn require(
+        &self,
+        user: &str,
+        project: &str,
+        accesses: Vec<(AccessKind, String)>,
+    ) -> Result<Ruling, Refusal> {
+        let ruling = self.decide(user, project, accesses);
+        let PolicyDecision::Deny { explanation } = &ruling.decision else {
+            return Ok(ruling);
+        };
+        self.trail.note(self.record_of("policy.decision", &ruling));
+        Err(Refusal::new(
+            ErrorCode::PermissionDenied,
+            explanation,
+            "see: aiex show policy",
+        ))
+    }
+
+    /// Refuses a session of a project that is closed to the user.
+    pub(crate) async fn check_session(
+        &self,
+        user: &str,
+        session: SessionId,
+    ) -> Result<(), Refusal> {
+        if !self.policy.borrow().1.guards_projects() {
+            return Ok(());
+        }
+        match self
+            .journal
+            .read(session, 0, 1)
+            .await?
+            .pop()
+            .map(|first| first.event)
+        {
+            Some(Event::SessionCreated { project, .. }) => {
+                self.require(user, &project, Vec::new()).map(drop)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn is_closed(&self, user: &str, project: &str) -> bool {
+        self.decide(user, project, Vec::new()).decision != PolicyDecision::Allow
+    }
+
+    /// Who knows a workspace's id may still not see more of it than of its project.
+    pub(crate) async fn check_workspace(
+        &self,
+        user: &str,
+        workspace_id: &str,
+    ) -> Result<(), Refusal> {
+        if workspace_id.is_empty() || !self.policy.borrow().1.guards_projects() {
+            return Ok(());
+        }
+        let (workspaces, workspace_id) =
+            (Arc::clone(&self.workspaces), format!("{workspace_id:.80}"));
+        let listed = blocking(move || {
+            workspaces
+                .files_anywhere(&workspace_id)?
+                .ok_or(aiex_context::Error::UnknownWorkspace { workspace_id })
+        })
+        .await??;
+        let hidden = self
+            .require(user, &listed.project, Vec::new())?
+            .restrictions
+            .unreadable;
+        match listed
+            .files
+            .into_iter()
+            .find(|file| hidden.iter().any(|rule| rule.covers(&file.path)))
+        {
+            Some(file) => self
+                .require(user, &listed.project, vec![(AccessKind::Read, file.path)])
+                .map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// A record with all that is needed to decide again.
+    pub(crate) fn record_of(&self, action: &str, ruling: &Ruling) -> AuditRecord {
+        let request = &ruling.request;
+        let is_denied = matches!(ruling.decision, PolicyDecision::Deny { .. });
+        let mut record = AuditRecord {
+            outcome: if is_denied { "denied" } else { OK }.to_owned(),
+            user: request
+                .who
+                .iter()
+                .find_map(|it| it.strip_prefix("user:"))
+                .unwrap_or_default()
+                .to_owned(),
+            resource: format!(
+                "{:.256}",
+                request
+                    .accesses
+                    .last()
+                    .map_or(&request.project, |(_, name)| name)
+            ),
+            ..AuditRecord::new(action, request.at_unix_ms)
+        };
+        record.add(
+            json!({"request": request, "decision": ruling.summary(), "policy": self.version()}),
+        );
+        if ruling.decision != PolicyDecision::Allow {
+            record.add(json!({"explanation": ruling.explanation()}));
+        }
+        record
+    }
+
+    fn version(&self) -> u32 {
+        self.policy.borrow().0
+    }
+
+    fn adopt(&self, stored: &StoredPolicy) -> Result<(), Refusal> {
+        let policy = parse(&stored.source)?;
+        self.policy.send_modify(|known| {
+            if known.0 < stored.version {
+                *known = (stored.version, policy);
+            }
+        });
+        Ok(())
+    }
+}
+
+impl PolicyEnforcer for PolicyInForce {
+    fn decide(&self, user: &str, project: &str, accesses: Vec<(AccessKind, String)>) -> Ruling {
+        let roles = self
+            .tokens
+            .roles_of(user)
+            .into_iter()
+            .map(|role| format!("role:{role}"));
+        let who = [format!("user:{user}")]
+            .into_iter()
+            .chain(roles)
+            .chain(self.team_of(user).map(|team| format!("team:{team}")));
+        let request = AccessRequest {
+            who: who.collect(),
+            project: format!("{project:.256}"),
+            at_unix_ms: now_unix_ms(),
+            accesses,
+        };
+        self.policy.borrow().1.decide(request)
+    }
+
+    fn record<'a>(
+        &'a self,
+        session: SessionId,
+        call_id: &'a str,
+        ruling: &'a Ruling,
+    ) -> BoxFuture<'a, Result<(), aiex_agent::Error>> {
+        async move {
+            if !self.journal.is_audited() {
+                return Ok(());
+            }
+            let mut record = AuditRecord {
+                session: session.to_string(),
+                ..self.record_of("policy.decision", ruling)
+            };
+            record.add(json!({"call_id": call_id}));
+            Ok(self
+                .journal
+                .append_session_audit(session, &record)
+                .await
+                .map_err(StoreError::from)?)
+        }
+        .boxed()
+    }
+
+    fn open_workspace<'a>(
+        &'a self,
+        user: &'a str,
+        workspace_id: &'a str,
+    ) -> BoxFuture<'a, Result<(), aiex_agent::Error>> {
+        let rejected = |Refusal {
+                            code,
+                            message,
+                            hint,
+                        }| aiex_agent::Error::Rejected {
+            code,
+            message,
+            hint,
+        };
+        async move {
+            self.check_workspace(user, workspace_id)
+                .await
+                .map_err(rejected)
+        }
+        .boxed()
+    }
+}
+
+pub(crate) fn parse(source: &str) -> Result<TeamPolicy, Refusal> {
+    TeamPolicy::parse(source, &AccessRole::ALL.map(AccessRole::name)).map_err(unusable)
+}
+
+pub(crate) fn unusable(reason: impl std::fmt::Display) -> Refusal {
+    Refusal::invalid(
+        format!("the policy cannot be used: {reason}"),
+        "see docs/policy.md",
+    )
+}
+
+fn decode(value: &[u8]) -> Result<StoredPolicy, Refusal> {
+    serde_json::from_slice(value).map_err(Refusal::internal)
+}

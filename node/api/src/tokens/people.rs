@@ -1,0 +1,122 @@
+//! What the tokens say about their owners: their roles, and which account of the identity provider has a name.
+
+use super::{NAMESPACE, TokenDirectory, decode};
+use crate::convert::error::Refusal;
+use crate::layers::audit;
+use aiex_audit::AuditRecord;
+use aiex_proto::code::ErrorCode;
+use aiex_security::{AccessRole, TokenRecord};
+use serde_json::{Value, json};
+use std::collections::{BTreeSet, HashMap};
+
+/// Logins of one person that are kept; each one more ends the one that was renewed longest ago.
+const LOGINS_MAX: usize = 20;
+
+impl TokenDirectory {
+    /// The roles of a person's valid tokens together; without any, those of the last. A turn outlives its token.
+    pub(crate) fn roles_of(&self, user: &str) -> BTreeSet<AccessRole> {
+        let (people, now) = (self.people.borrow(), self.clock.now_unix_ms());
+        let tokens = people.get(user).into_iter().flatten();
+        let roles: BTreeSet<_> = tokens
+            .clone()
+            .filter(|token| token.still_valid(now).is_ok())
+            .flat_map(|token| token.roles.clone())
+            .collect();
+        match tokens.max_by_key(|token| token.created_unix_ms) {
+            Some(last) if roles.is_empty() => last.roles.iter().copied().collect(),
+            _ => roles,
+        }
+    }
+
+    /// Reads this node's copy of the register.
+    pub(crate) async fn learn_people(&self) -> Result<(), Refusal> {
+        let mut people: HashMap<_, Vec<_>> = HashMap::new();
+        for token in self
+            .coordinator
+            .registry_list_local(NAMESPACE)
+            .await?
+            .iter()
+            .flat_map(|entry| decode(&entry.value))
+        {
+            people.entry(token.user.clone()).or_default().push(token);
+        }
+        self.people.send_replace(people);
+        Ok(())
+    }
+
+    /// A new token may be used before this node has read the register again.
+    pub(super) fn meet(&self, token: &TokenRecord) {
+        self.people.send_modify(|people| {
+            let known = people.entry(token.user.clone()).or_default();
+            if known.iter().all(|known| known.token_id != token.token_id) {
+                known.push(token.clone());
+            }
+        });
+    }
+
+    /// Refuses a name that another account has signed on with, and makes room for one more login.
+    pub(crate) async fn prepare_sign_on(&self, user: &str, subject: &str) -> Result<(), Refusal> {
+        let mut logins = self.list().await?;
+        logins.retain(|token| token.user == user && token.sign_on.is_some());
+        if logins
+            .iter()
+            .flat_map(|token| &token.sign_on)
+            .any(|it| it.subject != subject && !it.frees_name)
+        {
+            let message =
+                format!("another account of the identity provider has signed on as {user}");
+            return Err(Refusal::new(
+                ErrorCode::PermissionDenied,
+                message,
+                "an administrator frees the name by revoking each of its logins, also those that have ended",
+            ));
+        }
+        logins.sort_by_key(|token| (token.revoked, -token.expires_unix_ms));
+        for old in logins.iter().skip(LOGINS_MAX - 1) {
+            let (record, request) = (
+                self.record_of("token.removed", old),
+                uuid::Uuid::now_v7().to_string(),
+            );
+            let removed = self.coordinator.registry_delete(
+                NAMESPACE,
+                old.token_id.as_bytes(),
+                None,
+                &request,
+            );
+            audit::with_change(&self.journal, move || Some(record.clone()), removed).await??;
+        }
+        Ok(())
+    }
+
+    /// Stores a token that no caller with a token asked for, with its own audit record.
+    pub(crate) async fn store_recorded(
+        &self,
+        action: &str,
+        token: &TokenRecord,
+        version: u64,
+    ) -> Result<(), Refusal> {
+        let record = self.record_of(action, token);
+        audit::with_change(
+            &self.journal,
+            move || Some(record.clone()),
+            self.store(token, Some(version)),
+        )
+        .await?
+    }
+
+    fn record_of(&self, action: &str, token: &TokenRecord) -> AuditRecord {
+        let mut record = AuditRecord {
+            user: token.user.clone(),
+            resource: token.token_id.clone(),
+            ..AuditRecord::new(action, self.clock.now_unix_ms())
+        };
+        audit::stand_for_call(&mut record);
+        record.add(details(token));
+        record
+    }
+}
+
+/// What the audit log says of a token.
+pub(super) fn details(token: &TokenRecord) -> Value {
+    json!({"owner": token.user, "roles": token.roles, "scopes": token.scopes, "expires_unix_ms": token.expires_unix_ms})
+}

@@ -1,0 +1,290 @@
+//! Writes and reads the audit logs: number 0 in the metadata group, and one in each shard.
+//!
+//! What tells of a session's content is sealed with that session's key and goes with it; all else with the data key.
+
+use super::{SessionStore, stored_keys};
+use crate::audit_machine::{self, SealedRecord};
+use crate::entry::{ApplyResult, Entry, from_bytes, to_bytes};
+use crate::error::Error;
+use crate::event_audit;
+use crate::session_keys::{OpenedKeys, SessionKeys};
+use aiex_audit::{AuditRecord, ERASED, EXPIRED, Frontier, Leaf, RecordId};
+use aiex_coordinator::{SECURITY_LEVEL, ShardId, StateReader};
+use aiex_security::DataKeys;
+use aiex_session::{Append, Seq, SessionId, SessionSummary};
+use std::collections::HashMap;
+use std::sync::Arc;
+use uuid::Uuid;
+
+const PURPOSE: &str = "audit";
+
+/// A record as it was read.
+#[derive(Debug, Clone)]
+pub struct LoggedRecord {
+    pub id: RecordId,
+    pub leaf: String,
+    /// `None` when it was erased or has expired.
+    pub body: Option<Vec<u8>>,
+    /// True when it tells of a session's content.
+    pub is_of_session: bool,
+}
+
+/// The entry that adds `records` to a log, once for each `batch`.
+///
+/// # Errors
+/// When the system gives no randomness.
+pub fn audit_entry(
+    keys: &DataKeys,
+    batch: &str,
+    records: &[AuditRecord],
+) -> Result<Vec<u8>, Error> {
+    let sealed: Vec<_> = records
+        .iter()
+        .map(|record| seal(keys, record, "-"))
+        .collect::<Result<_, _>>()?;
+    Ok(to_bytes(&Entry::Audit {
+        batch,
+        records: sealed.iter().map(Vec::as_slice).collect(),
+    }))
+}
+
+/// All of these fail as the groups and the keys do.
+impl SessionStore {
+    /// False while the cluster may have nodes that know no audit log.
+    pub fn is_audited(&self) -> bool {
+        self.handle.table().feature_level >= SECURITY_LEVEL
+    }
+
+    /// How many logs there are.
+    pub fn audit_logs(&self) -> u32 {
+        u32::from(self.handle.table().shard_count()) + 1
+    }
+
+    /// Where the records of a spool's file go: always to the same shard, which knows a repeat.
+    pub fn audit_shard(&self, file: &str) -> ShardId {
+        self.handle.shard_of(file.as_bytes())
+    }
+
+    /// Commits records of this node, once for each `batch`.
+    pub async fn append_audit(
+        &self,
+        shard: ShardId,
+        batch: &str,
+        records: &[AuditRecord],
+    ) -> Result<(), Error> {
+        let entry = audit_entry(&self.cluster_keys.data_keys().await?, batch, records)?;
+
+        self.commit_record(Some(shard), entry)
+            .await?
+            .then_some(())
+            .ok_or(Error::Refused)
+    }
+
+    /// Commits a record that is erased with its session.
+    pub async fn append_session_audit(
+        &self,
+        session: SessionId,
+        record: &AuditRecord,
+    ) -> Result<(), Error> {
+        let shard = self.shard_of(session);
+        let keys = self
+            .read_opened(shard, move |state, opened| {
+                stored_keys(state, opened, session)
+            })
+            .await?;
+        let record = seal_with_session(&*keys.ok_or(Error::Refused)?, record)?;
+        let entry = to_bytes(&Entry::SessionAudit {
+            session: *session.as_bytes(),
+            batch: &Uuid::now_v7().to_string(),
+            record: &record,
+        });
+        self.commit_record(Some(shard), entry)
+            .await?
+            .then_some(())
+            .ok_or(Error::KeyDestroyed { session })
+    }
+
+    /// Destroys a session's key; `by` says who and why. False when there never was such a session.
+    pub async fn erase(&self, session: SessionId, by: AuditRecord) -> Result<bool, Error> {
+        let record = AuditRecord {
+            action: ERASED.to_owned(),
+            ..by
+        };
+        let tombstone = &seal(
+            &self.cluster_keys.data_keys().await?,
+            &record,
+            &session.to_string(),
+        )?;
+        self.commit_record(
+            Some(self.shard_of(session)),
+            to_bytes(&Entry::Erase {
+                session: *session.as_bytes(),
+                tombstone,
+            }),
+        )
+        .await
+    }
+
+    /// Drops the bodies of some old records; false when none is left to drop.
+    pub async fn expire_audit(
+        &self,
+        log: u32,
+        before_unix_ms: i64,
+        now_unix_ms: i64,
+    ) -> Result<bool, Error> {
+        let mut record = AuditRecord::new(EXPIRED, now_unix_ms);
+        record.add(serde_json::json!({"before_unix_ms": before_unix_ms}));
+        let tombstone = &seal(
+            &self.cluster_keys.data_keys().await?,
+            &record,
+            &before_unix_ms.to_string(),
+        )?;
+        self.commit_record(
+            group_of(log),
+            to_bytes(&Entry::Expire {
+                before_unix_ms,
+                tombstone,
+            }),
+        )
+        .await
+    }
+
+    /// The tree of a log with everything that was committed by now.
+    pub async fn audit_tree(&self, log: u32) -> Result<Frontier, Error> {
+        let tree = self.handle.read_group(group_of(log), |state| {
+            audit_machine::tree_at(state, audit_machine::size(state))
+        });
+        tree.await?.ok_or(Error::AuditDamaged { log })
+    }
+
+    /// The tree of the first `size` records in this node's own replica; `None` when it does not have them.
+    pub async fn own_audit_tree(&self, log: u32, size: u64) -> Result<Option<Frontier>, Error> {
+        let look = || {
+            self.handle.read_replica(group_of(log), move |state| {
+                audit_machine::tree_at(state, size)
+            })
+        };
+        if let found @ (None | Some(Some(_))) = look().await? {
+            return Ok(found.flatten());
+        }
+        // lets the replica catch up
+        self.handle.read_group(group_of(log), |_| ()).await?;
+        Ok(look().await?.flatten())
+    }
+
+    /// The newest time among the records before this one.
+    pub async fn newest_before(&self, RecordId { log, index }: RecordId) -> Result<i64, Error> {
+        self.handle
+            .read_group(group_of(log), move |state| {
+                audit_machine::newest_at(state, index)
+            })
+            .await?
+            .ok_or(Error::AuditDamaged { log })
+    }
+
+    /// Up to `count` records from `first` on.
+    pub async fn read_audit(
+        &self,
+        first: RecordId,
+        count: u64,
+    ) -> Result<Vec<LoggedRecord>, Error> {
+        let data = Arc::new(self.cluster_keys.data_keys().await?);
+        let read = move |state: &dyn StateReader, opened: &OpenedKeys| {
+            open_records(state, (&data, opened), first, count)
+        };
+        let keys = Arc::clone(&self.keys);
+        match group_of(first.log) {
+            Some(shard) => self.read_opened(shard, read).await,
+            None => {
+                self.handle
+                    .read_group(None, move |state| read(state, &keys))
+                    .await?
+            }
+        }
+    }
+
+    /// The sealed records that go into one entry with an append.
+    pub(super) fn audit_of(
+        &self,
+        append: &Append,
+        payloads: &[Vec<u8>],
+        after: Seq,
+        summary: Option<&SessionSummary>,
+        keys: &SessionKeys,
+    ) -> Result<Vec<Vec<u8>>, Error> {
+        if !self.is_audited() {
+            return Ok(Vec::new());
+        }
+        event_audit::records(append, payloads, after, summary)
+            .iter()
+            .map(|record| seal_with_session(keys, record))
+            .collect()
+    }
+
+    async fn commit_record(&self, shard: Option<ShardId>, entry: Vec<u8>) -> Result<bool, Error> {
+        Ok(from_bytes(&self.handle.propose_record(shard, entry).await?) == Some(ApplyResult::Done))
+    }
+}
+
+fn group_of(log: u32) -> Option<ShardId> {
+    log.checked_sub(1).map(|shard| ShardId(shard as u16))
+}
+
+fn seal(keys: &DataKeys, record: &AuditRecord, subject: &str) -> Result<Vec<u8>, Error> {
+    let (leaf, body) = record.encode(subject, Uuid::new_v4().into_bytes());
+    Ok(to_bytes(&SealedRecord {
+        leaf: &leaf,
+        body: &keys.seal(PURPOSE, leaf.as_bytes(), &body)?,
+    }))
+}
+
+fn seal_with_session(keys: &SessionKeys, record: &AuditRecord) -> Result<Vec<u8>, Error> {
+    let (leaf, body) = record.encode(&keys.session().to_string(), Uuid::new_v4().into_bytes());
+    Ok(to_bytes(&SealedRecord {
+        leaf: &leaf,
+        body: &keys.seal(leaf.as_bytes(), &body)?,
+    }))
+}
+
+fn open_records(
+    state: &dyn StateReader,
+    (data, opened): (&DataKeys, &OpenedKeys),
+    first: RecordId,
+    count: u64,
+) -> Result<Vec<LoggedRecord>, Error> {
+    let (log, mut keys, mut records) = (first.log, HashMap::new(), Vec::new());
+    let damaged = || Error::AuditDamaged { log };
+    for (stored, index) in audit_machine::records(state, first.index, count)
+        .iter()
+        .zip(first.index..)
+    {
+        let SealedRecord { leaf, body } = from_bytes(stored).ok_or_else(damaged)?;
+        let session = Leaf::parse(leaf)
+            .filter(|leaf| !leaf.is_tombstone())
+            .and_then(|leaf| leaf.subject.parse::<SessionId>().ok());
+        if let Some(session) = session.filter(|session| !keys.contains_key(session)) {
+            keys.insert(
+                session,
+                match stored_keys(state, opened, session) {
+                    Err(Error::KeyDestroyed { .. }) => None,
+                    found => found?,
+                },
+            );
+        }
+        let body = match session {
+            _ if body.is_empty() => None,
+            Some(session) => keys[&session]
+                .as_ref()
+                .map(|keys| keys.open(leaf.as_bytes(), body)),
+            None => Some(data.open(PURPOSE, leaf.as_bytes(), body)),
+        };
+        let body = body.transpose().map_err(|_| damaged())?;
+        records.push(LoggedRecord {
+            id: RecordId { log, index },
+            leaf: leaf.to_owned(),
+            body,
+            is_of_session: session.is_some(),
+        });
+    }
+    Ok(records)
+}

@@ -1,0 +1,165 @@
+//! Opens what audits, signs on and keeps keys.
+
+use crate::config::{Config, ConfigError};
+use crate::data_dir::DataDir;
+use crate::secrets;
+use aiex_agent::{Clock, SystemClock};
+use aiex_api::{KmsPlugin, PolicyInForce, Security, TokenDirectory, TokenFreshness};
+use aiex_audit::{AuditRecord, Signer};
+use aiex_audit_trail::{AuditTrail, CheckpointSink};
+use aiex_context::WorkspaceStore;
+use aiex_coordinator::{Handle, Restore};
+use aiex_identity::RelyingParty;
+use aiex_journal::SessionStore;
+use aiex_security::{KeyWrapper, MasterKeyStore, load_or_create_key_file};
+use anyhow::Context as _;
+use serde_json::json;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What the rest of the node is built on.
+pub(crate) struct Secured {
+    pub(crate) journal: Arc<SessionStore>,
+    pub(crate) tokens: Arc<TokenDirectory>,
+    pub(crate) security: Security,
+}
+
+/// Says what is wrong with the sinks and the identity provider, without asking them.
+pub(crate) fn check(config: &Config) -> Result<(), ConfigError> {
+    let checked = sinks(config).and_then(|_| relying_party(config)).map(drop);
+    checked.map_err(|error| ConfigError {
+        message: format!("{error:#}"),
+        hint: "see docs/configuration.md".to_owned(),
+    })
+}
+
+pub(crate) fn master_keys(config: &Config, layout: &DataDir) -> Arc<MasterKeyStore> {
+    let service = config
+        .cluster
+        .kms_socket
+        .clone()
+        .map(|socket| Box::new(KmsPlugin(socket)) as Box<dyn KeyWrapper>);
+    Arc::new(MasterKeyStore::new(layout.master_key.clone(), service))
+}
+
+pub(crate) async fn open(
+    config: &Config,
+    handle: &Handle,
+    master_keys: Arc<MasterKeyStore>,
+    workspaces: &Arc<WorkspaceStore>,
+) -> anyhow::Result<Secured> {
+    let (config, handle, workspaces) = (config.clone(), handle.clone(), Arc::clone(workspaces));
+    let open = move || {
+        let (layout, node) = (DataDir::at(&config.node.data_dir), handle.node_id());
+        let master = master_keys
+            .load_or_create()
+            .context("load the master key")?;
+        let journal = Arc::new(SessionStore::new(handle.clone(), Arc::new(master)));
+        for staged in master_keys.staged().context("load a staged master key")? {
+            journal.cluster_keys().accept_master(Arc::new(staged));
+        }
+        let tokens = Arc::new(TokenDirectory::new(
+            handle.clone(),
+            Arc::clone(&journal),
+            Arc::new(SystemClock),
+        ));
+        let trail = Arc::new(AuditTrail::open(
+            &config.audit,
+            layout.audit_spool,
+            Arc::clone(&journal),
+            node.to_string(),
+        )?);
+        let own_key = load_or_create_key_file(&layout.cosigner_key)
+            .context("load the node's key for audit checkpoints")?;
+        let security = Security {
+            cosigner: Signer::of_node(&format!("aiex-node/{node}"), own_key.expose())?,
+            policy: Arc::new(PolicyInForce::new(
+                handle,
+                Arc::clone(&journal),
+                Arc::clone(&tokens),
+                workspaces,
+                Arc::clone(&trail),
+            )),
+            trail,
+            sinks: sinks(&config)?,
+            sign_on: relying_party(&config)?,
+            master_keys,
+            freshness: TokenFreshness::new(Duration::from_millis(config.cluster.isolation_ms_max)),
+            audit: config.audit,
+        };
+        Ok(Secured {
+            journal,
+            tokens,
+            security,
+        })
+    };
+    tokio::task::spawn_blocking(open).await?
+}
+
+/// Kubernetes may open every file of a volume to the pod's group when it mounts it. Blocks.
+pub(crate) fn make_keys_private(keys: &MasterKeyStore) {
+    for file in std::fs::read_dir(keys.path().with_file_name("."))
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
+        let _told_when_it_is_read =
+            std::fs::set_permissions(file.path(), Permissions::from_mode(0o600));
+    }
+}
+
+/// Records the start with the settings that weaken a protection, and a restore.
+pub(crate) fn record_start(security: &Security, config: &Config, restored: Option<&Restore>) {
+    let record = |action| AuditRecord::new(action, SystemClock.now_unix_ms());
+    if let Some(restore) = restored {
+        security.trail.note(AuditRecord {
+            resource: restore.file.display().to_string(),
+            ..record("cluster.restored")
+        });
+    }
+    let unredacted: Vec<_> = config
+        .llm
+        .provider
+        .iter()
+        .filter(|provider| !provider.redact)
+        .map(|provider| &provider.name)
+        .collect();
+    let mut started = record("node.started");
+    started.add(json!({
+        "version": env!("CARGO_PKG_VERSION"),
+        "cosigner": security.cosigner.verifier_key(),
+        "unredacted_providers": unredacted,
+        "retain_days": config.audit.retain_days,
+        "sinks": security.sinks.len(),
+    }));
+    security.trail.note(started);
+}
+
+fn sinks(config: &Config) -> anyhow::Result<Vec<CheckpointSink>> {
+    let sinks = config
+        .audit
+        .sink
+        .iter()
+        .cloned()
+        .enumerate()
+        .map(|(index, mut sink)| {
+            let secret = secrets::optional(
+                sink.secret().map(|reference| reference.as_str()),
+                secrets::provider_key,
+            )?;
+            CheckpointSink::new(sink, secret).with_context(|| format!("audit.sink[{index}]"))
+        });
+    sinks.collect()
+}
+
+fn relying_party(config: &Config) -> anyhow::Result<Option<RelyingParty>> {
+    let Some(sign_on) = &config.sign_on else {
+        return Ok(None);
+    };
+    let secret = secrets::optional(sign_on.client_secret.as_deref(), secrets::provider_key)?;
+    Ok(Some(
+        RelyingParty::new(sign_on.clone(), secret).context("sign_on")?,
+    ))
+}

@@ -1,0 +1,9 @@
+//! Audit, sign-on, policy, redaction and keys, with real programs and with judges that we did not write.
+
+mod audit_log;
+mod every_route;
+mod harness;
+mod key_rotation;
+mod policy;
+mod redaction;
+mod sign_on;
