@@ -58,6 +58,7 @@ impl Error {
                 ErrorCode::PermissionDenied,
                 "check who owns it and its mode",
             ),
+            io::ErrorKind::IsADirectory => (ErrorCode::Internal, "name a file"),
             io::ErrorKind::AlreadyExists => (
                 ErrorCode::Conflict,
                 "choose another name, or remove it first",

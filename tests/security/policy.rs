@@ -162,3 +162,38 @@ fn a_two_person_rule_is_not_met_by_one_yes() -> Result<()> {
     assert_eq!(company.read("priv/repo/migrations/1.sql")?.trim(), "drop");
     Ok(())
 }
+
+#[test]
+fn a_denied_refactoring_says_so_and_a_command_reaches_only_its_host() -> Result<()> {
+    let server = ScriptedModel::start(Script::of_steps([Step::text("unused")]))?;
+    let host = server.root().replace("http://", "");
+    let fetch = |flag: &str| json!({"argv": ["elixir", "-e", format!("System.cmd(\"curl\", [\"{flag}\", \"--noproxy\", \"\", \"{host}\"])")]});
+    let steps = [
+        Step::tool("run_command", fetch("-sS")),
+        Step::tool("run_command", fetch("-si")),
+        Step::text("Done."),
+    ];
+    let model = ScriptedModel::start(Script::of_steps(steps))?;
+    let company = Company::start(1, &model.node_config())?;
+    company.write("../policy.toml", format!(r#"rule = [
+              {{ name = "frozen", effect = "deny", action = "write", on = ["test"] }},
+              {{ name = "fetch", effect = "allow", action = "connect", on = ["{host}"], commands = ["*-sS*"] }},
+            ]"#))?;
+    let admin = &company.admin;
+    admin.ends(0, "set policy ../policy.toml")?;
+    assert_has(
+        &admin.ends(3, "refactor code rename-function Shop.hello/0 hi --yes")?,
+        "aiex show policy",
+    );
+    let told = admin.ends(0, "ask --yes --model scripted fetch")?;
+    admin.ends(0, "report compliance ../reports")?;
+    assert_eq!(
+        company
+            .read("../reports/files.csv")?
+            .matches(&format!(r#""connect","{host}","allowed""#))
+            .count(),
+        1,
+        "{told}"
+    );
+    Ok(())
+}

@@ -58,7 +58,9 @@ const POPULATIONS: [(&str, Belongs); 9] = [
             || files(it).any(|file| file["decision"] == "denied")
     }),
     ("opt-outs", |it| {
-        it.details.get("sandbox").is_some_and(|tier| tier == "none")
+        it.details
+            .get("sandbox")
+            .is_some_and(|tier| tier == aiex_tools::sandbox::Tier::Unsandboxed.name())
             || it
                 .details
                 .get("unredacted_providers")

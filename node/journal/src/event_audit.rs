@@ -2,7 +2,7 @@
 
 use aiex_audit::{AuditRecord, digest};
 use aiex_session::{
-    Append, Content, Event, FileAccess, FileChange, Seq, SessionSummary, UNCLAIMED,
+    Append, Content, Event, FileAccess, FileChange, Seq, SessionSummary, TurnEnd, UNCLAIMED,
 };
 use serde_json::{Value, json};
 use std::time::UNIX_EPOCH;
@@ -142,8 +142,17 @@ fn describe(event: &Event) -> (&str, &str, Value) {
         | Event::SessionArchived
         | Event::ToolsOffered { .. }
         | Event::NoteAdded { .. }
-        | Event::TurnSteered { .. }
-        | Event::TurnFinished { .. } => ("ok", "", Value::Null),
+        | Event::TurnSteered { .. } => ("ok", "", Value::Null),
+        Event::TurnFinished { end, .. } => (outcome_of(end), "", Value::Null),
+    }
+}
+
+const fn outcome_of(end: &TurnEnd) -> &'static str {
+    match end {
+        TurnEnd::Completed => "ok",
+        TurnEnd::Failed { code, .. } => code.as_str(),
+        TurnEnd::Cancelled { .. } => "cancelled",
+        TurnEnd::LimitReached { .. } => "limit_reached",
     }
 }
 

@@ -4,9 +4,11 @@ use super::SessionActor;
 use super::steps::not_run;
 use crate::call_accesses::accesses;
 use crate::error::Error;
+use crate::offline_fallback::speaker;
 use crate::session_operations::read_all;
+use aiex_llm::OFFLINE;
 use aiex_policy::PolicyDecision;
-use aiex_session::{Actor, Event, OpenToolCall, RESTRICTIONS_TERM};
+use aiex_session::{Actor, Command, ErrorCode, Event, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
 
 const TOO_OLD: &str =
     "the policy has rules about files, which this version of aiex cannot enforce; upgrade it";
@@ -48,7 +50,17 @@ impl SessionActor {
                 _ if self.cannot_enforce(call) => TOO_OLD.to_owned(),
                 _ => continue,
             };
-            denials.push(not_run(call.call_id.clone(), "denied", reason));
+            denials.push(not_run(call.call_id.clone(), "denied", reason.clone()));
+            // a model may find another way; the offline engine has none
+            if speaker(turn) == OFFLINE {
+                let end = TurnEnd::Failed {
+                    code: ErrorCode::PermissionDenied,
+                    message: reason,
+                    hint: "see: aiex show policy".to_owned(),
+                };
+                denials.push(Command::FinishTurn { end });
+                break;
+            }
         }
         if denials.is_empty() {
             return Ok(false);
