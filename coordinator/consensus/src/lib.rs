@@ -10,6 +10,7 @@ mod current_replica;
 mod error;
 mod group;
 mod log_adapter;
+mod log_compaction;
 pub mod metrics;
 mod peer;
 mod proposer;

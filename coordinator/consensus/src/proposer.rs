@@ -16,9 +16,11 @@ use aiex_placement::NodeId;
 use aiex_storage::GroupId;
 
 use crate::{
-    Error, metrics as names,
-    settings::{BATCH_BYTES, BATCH_PROPOSALS, SNAPSHOT_BYTES},
-    state_machine_adapter::{GroupStateMachine, UnflushedBytes},
+    Error,
+    log_compaction::{self, UnflushedBytes},
+    metrics as names,
+    settings::{BATCH_BYTES, BATCH_PROPOSALS},
+    state_machine_adapter::GroupStateMachine,
     types::{Proposals, TypeConfig},
 };
 
@@ -39,7 +41,23 @@ pub(crate) struct Proposer {
 }
 
 impl Proposer {
+    /// The log's compaction shares this task, and so its end.
     pub(crate) async fn run(mut self) {
+        let (group, raft, unflushed) = (self.group, self.raft.clone(), self.unflushed.clone());
+        let compacting = async {
+            if let Err(error) = log_compaction::run(&raft, &unflushed).await {
+                tracing::warn!(%group, %error, "could not trigger a snapshot");
+            }
+            std::future::pending::<()>().await;
+        };
+        tokio::select! {
+            biased;
+            () = compacting => {}
+            () = self.propose() => {}
+        }
+    }
+
+    async fn propose(&mut self) {
         let mut held = None;
         loop {
             let first = match held.take() {
@@ -51,11 +69,6 @@ impl Proposer {
             };
             let batch = self.gather(first, &mut held);
             self.write(batch).await;
-            if self.unflushed.bytes() >= SNAPSHOT_BYTES
-                && let Err(error) = self.raft.trigger().snapshot().await
-            {
-                tracing::warn!(group = %self.group, %error, "could not trigger a snapshot");
-            }
         }
     }
 

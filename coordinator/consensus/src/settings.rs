@@ -18,8 +18,8 @@ pub(crate) const REPLICATE_BYTES: usize = 1 << 20;
 pub(crate) const APPLY_BYTES: usize = 4 << 20;
 /// Entries applied in one batch of the state.
 pub(crate) const APPLY_ENTRIES: usize = 1024;
-/// Applied bytes after which the state is flushed, so that a restart never replays more.
-pub(crate) const SNAPSHOT_BYTES: u64 = 64 << 20;
+/// Applied bytes after which the state is flushed, so that a restart never replays more; the log holds twice as many.
+pub(crate) const SNAPSHOT_BYTES: u64 = if cfg!(test) { 2 << 20 } else { 32 << 20 };
 /// Applied entries after which the state is flushed.
 const SNAPSHOT_ENTRIES: u64 = 20_000;
 /// Entries kept behind a flush for followers that lag.

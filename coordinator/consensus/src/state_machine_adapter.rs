@@ -4,7 +4,7 @@ use std::{
     io,
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
 };
 
@@ -22,6 +22,7 @@ use crate::{
     codec::AppliedState,
     current_replica::CurrentReplica,
     log_adapter::io_error,
+    log_compaction::UnflushedBytes,
     metrics as names,
     settings::{APPLY_BYTES, APPLY_ENTRIES},
     snapshot_receiver::{ReceivedSnapshot, SnapshotReceiver},
@@ -33,16 +34,6 @@ use crate::{
         TypeConfig,
     },
 };
-
-/// Bytes applied since the last flush; shared with the proposer, which asks for the next one.
-#[derive(Clone, Default)]
-pub(crate) struct UnflushedBytes(Arc<AtomicU64>);
-
-impl UnflushedBytes {
-    pub(crate) fn bytes(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
-    }
-}
 
 /// Whether openraft has finished to initialize the group. Until then it assumes that a snapshot is on disk, and may purge the
 /// log up to it; afterwards it asks for one only to send it.
@@ -164,7 +155,7 @@ impl GroupStateMachine {
         .map_err(|e| io::Error::other(format!("the state machine of group {group} failed: {e}")))?
         .map_err(io_error)?;
         self.applied_state = applied.applied_state;
-        self.unflushed.0.fetch_add(applied.bytes, Ordering::Relaxed);
+        self.unflushed.add(applied.bytes);
         let index = index_of(self.applied_state.applied.as_ref());
         metrics::gauge!(names::APPLIED_INDEX, "group" => group.to_string()).set(index as f64);
         self.applied.send_replace(index);
@@ -379,7 +370,7 @@ impl RaftSnapshotBuilder<TypeConfig> for FlushBuilder {
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         // Before the flush, which may cover more: two flushes at once must not count the same bytes.
-        self.unflushed.0.store(0, Ordering::Relaxed);
+        self.unflushed.reset();
         let replica = self.replica.clone();
         on_disk(self.never_blocks, move || {
             replica.with(|replica| replica.flush())

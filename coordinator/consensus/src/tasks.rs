@@ -2,7 +2,7 @@
 //!
 //! | task | owner | ends |
 //! |---|---|---|
-//! | proposer | [`crate::Group`] | when the group is shut down and its queue is empty |
+//! | proposer with the compaction of the log | [`crate::Group`] | when the group is shut down and its queue is empty |
 //! | leadership watcher | [`crate::Group`] | when the group has stopped |
 //! | snapshot view, a thread | who took the view | when its handle is dropped |
 //! | peer server | [`crate::PeerLink`] | when the link is shut down and every connection is closed |

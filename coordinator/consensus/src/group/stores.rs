@@ -9,8 +9,9 @@ use tokio::task::JoinError;
 use crate::{
     Error, StateMachine,
     codec::{AppliedState, LEFT_GROUP, stored_id},
+    log_compaction::UnflushedBytes,
     replica_import::durably,
-    state_machine_adapter::{GroupStateMachine, UnflushedBytes},
+    state_machine_adapter::GroupStateMachine,
     tasks,
 };
 

@@ -6,6 +6,7 @@ use super::{
     cluster::{Cluster, Disk, GROUPS, LIMIT},
     *,
 };
+use crate::settings::SNAPSHOT_BYTES;
 
 const A: GroupId = GROUPS[0];
 /// Large keys, so that a state has several chunks.
@@ -73,6 +74,50 @@ async fn under_way(cluster: &Cluster, lagging: NodeId, chunks: u64) {
         assert!(Instant::now() < deadline, "no state arrives");
         tokio::task::yield_now().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_replica_cuts_its_log_by_bytes_but_a_leader_not_what_another_lacks() {
+    let cluster = Cluster::start_on(simulated(), 3).await;
+    let key = "k".repeat(SNAPSHOT_BYTES as usize / 16);
+    let purged = |id: &NodeId| {
+        let metrics = cluster.nodes[id].group(A).raft.metrics();
+        metrics.borrow_watched().purged.map(|id| id.index)
+    };
+    cluster.add(A, "k").await;
+    cluster.converge(A).await;
+    let leader = cluster.leader(A, None).await;
+    let lagging = *cluster.nodes.keys().find(|id| **id != leader).unwrap();
+    cluster.isolate(lagging, true);
+    let held = *cluster.nodes[&lagging].group(A).applied().borrow();
+    for _ in 0..56 {
+        cluster.add(A, &key).await;
+    }
+    let third = cluster
+        .nodes
+        .keys()
+        .find(|id| ![leader, lagging].contains(id))
+        .unwrap();
+    // on a busy machine the third may have been elected meanwhile, and either may have followed for a while
+    let cut = [&leader, third].map(|id| purged(id) > Some(held + 8));
+    if cluster.nodes[&leader].group(A).status().term
+        == cluster.nodes[&lagging].group(A).status().term
+    {
+        assert_eq!(cut, [false, true]);
+    }
+    cluster.isolate(lagging, false);
+    cluster.converge(A).await;
+    for _ in 0..56 {
+        cluster.add(A, &key).await;
+    }
+    for node in cluster.nodes.values() {
+        wait_until(node.group(A), |m| {
+            m.purged.is_some_and(|id| id.index > held + 56)
+        })
+        .await;
+    }
+    cluster.agree(A);
+    cluster.stop().await;
 }
 
 async fn a_laggard_catches_up_and_starts_again(disks: Vec<Disk>) {
