@@ -36,6 +36,11 @@ pub(crate) struct RocksDbSettings {
 const MAX_OPEN_FILES: i32 = 256;
 const BACKGROUND_JOBS: i32 = 2;
 const ARENA_BLOCK_BYTES: usize = 64 << 10;
+const BLOCK_BYTES: usize = 16 << 10;
+const BLOOM_BITS_PER_KEY: f64 = 10.0;
+/// Flushed files from which on they are compacted.
+const LOG_LEVEL_ZERO_FILES: i32 = 16;
+const STATE_LEVEL_ZERO_FILES: i32 = 8;
 const KEPT_INFO_FILES: usize = 2;
 const INFO_FILE_BYTES: usize = 1 << 20;
 
@@ -69,15 +74,35 @@ impl RocksDbSettings {
         options
     }
 
-    pub(crate) fn family_options(&self) -> Options {
+    /// For the log. Most entries are purged soon after they were written, so compacting them early is work in vain.
+    pub(crate) fn log_options(&self) -> Options {
+        let mut options = self.family_options(BlockBasedOptions::default());
+        options.set_level_zero_file_num_compaction_trigger(LOG_LEVEL_ZERO_FILES);
+        options.set_level_zero_slowdown_writes_trigger(4 * LOG_LEVEL_ZERO_FILES);
+        options.set_level_zero_stop_writes_trigger(6 * LOG_LEVEL_ZERO_FILES);
+        options
+    }
+
+    /// For a replica. An append first looks for its request id, which is hardly ever there.
+    pub(crate) fn state_options(&self) -> Options {
         let mut table = BlockBasedOptions::default();
+        table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
+        let mut options = self.family_options(table);
+        options.set_level_zero_file_num_compaction_trigger(STATE_LEVEL_ZERO_FILES);
+        options.set_bottommost_compression_type(DBCompressionType::Lz4);
+        options
+    }
+
+    fn family_options(&self, mut table: BlockBasedOptions) -> Options {
+        table.set_block_size(BLOCK_BYTES);
         table.set_block_cache(&self.cache);
         table.set_cache_index_and_filter_blocks(true);
         let mut options = Options::default();
         options.set_block_based_table_factory(&table);
         options.set_write_buffer_size(self.limits.write_buffer_bytes);
         options.set_arena_block_size(ARENA_BLOCK_BYTES);
-        options.set_compression_type(DBCompressionType::Lz4);
+        // Nearly everything is sealed, and does not get smaller.
+        options.set_compression_type(DBCompressionType::None);
         options
     }
 }

@@ -38,8 +38,8 @@ impl RocksBackend {
         options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
         options.set_manual_wal_flush(true);
         options.set_max_total_wal_size(settings.limits().max_wal_bytes);
-        let families = [ENTRIES, META]
-            .map(|name| ColumnFamilyDescriptor::new(name, settings.family_options()));
+        let families =
+            [ENTRIES, META].map(|name| ColumnFamilyDescriptor::new(name, settings.log_options()));
         let db =
             DBWithThreadMode::open_cf_descriptors(&options, path, families).map_err(|error| {
                 // A database that should be there and is not has lost everything it acknowledged.

@@ -70,7 +70,7 @@ impl RocksState {
         }
         let families = names
             .into_iter()
-            .map(|name| ColumnFamilyDescriptor::new(name, settings.family_options()));
+            .map(|name| ColumnFamilyDescriptor::new(name, settings.state_options()));
         let db = RocksDb::open_cf_descriptors(&options, path, families)?;
         for record in db.iterator(IteratorMode::Start) {
             let (key, value) = record?;
@@ -83,7 +83,7 @@ impl RocksState {
                 damage,
                 _directory_lock: directory_lock,
             }),
-            family_options: settings.family_options(),
+            family_options: settings.state_options(),
             generations: Mutex::new(generations),
         };
         // What an interrupted transfer left, or an adoption did not get to drop.
