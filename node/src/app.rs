@@ -272,7 +272,7 @@ async fn start_coordinator(
     let (handle, coordinator) = Coordinator::start(settings, Arc::new(SessionMachine)).await?;
     let is_chosen = config.node.planned_nodes != NodeConfig::default().planned_nodes;
     let shards = handle.table().shard_count();
-    if is_chosen && shard_count(planned) != shards {
+    if is_chosen && shard_count(planned) > shards {
         tracing::warn!(
             shards,
             "node.planned_nodes = {planned} is left out: the number of shards was fixed when the cluster was made"

@@ -97,7 +97,7 @@ fn a_founder_with_a_lost_disk_joins_and_replaces_itself() -> Result<()> {
     );
     let last = &after["nodes"][2];
     ensure!(
-        last["node_id"] == "n4" && last["shards_total"] == 16,
+        last["node_id"] == "n4" && last["shards_total"] == 6,
         "ready without its copies: {after}"
     );
     Ok(())

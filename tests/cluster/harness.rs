@@ -58,22 +58,25 @@ impl World {
         let waited = wait_until("the shards are shared", SETTLED_WITHIN, || {
             cluster = self.document(0, &["show", "cluster"])?;
             let nodes = cluster["nodes"].as_array().context("no nodes")?;
-            let shares = nodes
-                .iter()
-                .all(|node| node["shards_led"] != 0 && node["shards_total"] == 16);
+            let shares = nodes.iter().all(|node| {
+                node["shards_led"] != 0 && node["shards_total"] == cluster["shards_total"]
+            });
             Ok(cluster["health"] == "healthy" && nodes.len() == 3 && shares)
         });
         waited.with_context(|| format!("{cluster:#}"))
     }
 
-    /// Runs `aiex` in the project, against one node alone.
-    pub(crate) fn run(&self, node: usize, args: &[&str]) -> Result<Ran> {
+    /// `aiex` in the project, against one node alone.
+    pub(crate) fn user(&self, node: usize) -> Result<CommandLine> {
         let directory = self.home.path().join("shop");
         let endpoint = &self.cluster.nodes[node].address;
-        CommandLine::new(self.home.path(), &directory, None)?
+        Ok(CommandLine::new(self.home.path(), &directory, None)?
             .with_endpoint(Some(endpoint))
-            .with_token(Some(self.cluster.token()))
-            .run(args)
+            .with_token(Some(self.cluster.token())))
+    }
+
+    pub(crate) fn run(&self, node: usize, args: &[&str]) -> Result<Ran> {
+        self.user(node)?.run(args)
     }
 
     /// Runs `aiex … --json`, whatever its exit code, and gives its one document.

@@ -68,7 +68,7 @@ impl Team {
         wait_until("the cluster is settled", SETTLED_WITHIN, || {
             let cluster = self.aiex(0, &["show", "cluster", "--json"])?.document()?;
             let nodes = cluster["nodes"].as_array().context("no nodes")?;
-            let whole = nodes.iter().filter(|node| node["shards_total"] == 16);
+            let whole = nodes.iter().filter(|node| node["shards_total"] == 6);
             Ok(cluster["health"] == "healthy" && whole.count() == 3)
         })
     }

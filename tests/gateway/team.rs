@@ -58,7 +58,7 @@ impl Team {
         wait_until("every node has a copy of everything", WITHIN, || {
             let shown = team.document(0, &["show", "cluster"])?;
             let nodes = shown["nodes"].as_array().context("no nodes")?;
-            let whole = nodes.iter().filter(|node| node["shards_total"] == 16);
+            let whole = nodes.iter().filter(|node| node["shards_total"] == 6);
             Ok(shown["health"] == "healthy" && whole.count() == 3)
         })?;
         Ok(team)

@@ -53,5 +53,5 @@ class Pods(TestCase):
         before = aiex("show node aiex-0")["node_id"]
         with unnoticed("loss of the first pod's disk"):
             manual("runbooks/lost-disk", "Replace the disk", POD="aiex-0")
-            self.assertEqual(aiex("show node aiex-0")["shards_total"], 16, "ready without its copies")
+            self.assertEqual(aiex("show node aiex-0")["shards_total"], 6, "ready without its copies")
         self.assertEqual(aiex(f"show node {before}")["state"], "gone")

@@ -9,7 +9,9 @@ use xxhash_rust::xxh3::xxh3_64;
 pub const SLOT_COUNT: u16 = 4096;
 
 /// Fewest shard groups a cluster has.
-const MIN_SHARDS: u64 = 16;
+const MIN_SHARDS: u64 = 4;
+/// Largest plan of a small cluster, where every node holds nearly every shard and more of them only make smaller batches.
+const SMALL_CLUSTER_NODES: u64 = 4;
 /// Most shard groups a cluster has.
 const MAX_SHARDS: u64 = 256;
 /// Shards planned per node, so that each node leads a handful.
@@ -50,9 +52,12 @@ pub fn slot_of(key: &[u8]) -> Slot {
 
 /// Returns the number of shard groups for a cluster planned to reach `planned_nodes` nodes.
 ///
-/// `clamp(next_pow2(4 × planned), 16, 256)`; chosen once, at the first start.
+/// Two for each node up to four nodes, then `next_pow2(4 × planned)`; 4 to 256. Chosen once, at the first start.
 pub fn shard_count(planned_nodes: u32) -> u16 {
-    let wanted = (SHARDS_PER_NODE * u64::from(planned_nodes)).next_power_of_two();
+    let wanted = match u64::from(planned_nodes) {
+        nodes @ ..=SMALL_CLUSTER_NODES => 2 * nodes,
+        nodes => (SHARDS_PER_NODE * nodes).next_power_of_two(),
+    };
     wanted.clamp(MIN_SHARDS, MAX_SHARDS) as u16
 }
 
@@ -63,9 +68,10 @@ mod tests {
     #[test]
     fn shard_count_follows_the_plan() {
         let cases = [
-            (0, 16),
-            (1, 16),
-            (4, 16),
+            (0, 4),
+            (1, 4),
+            (3, 6),
+            (4, 8),
             (5, 32),
             (8, 32),
             (9, 64),

@@ -18,7 +18,7 @@ async fn propose_read_registry_blobs_and_restart() {
     let dir = tempfile::tempdir().unwrap();
     let (handle, coordinator) = start(dir.path()).await;
     let (cluster, node) = (handle.cluster_id(), handle.node_id());
-    assert_eq!(handle.table().shard_count(), 16);
+    assert_eq!(handle.table().shard_count(), 4);
 
     let mut wanted = BTreeMap::new();
     for i in 0..64u32 {
