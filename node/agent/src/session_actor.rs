@@ -231,7 +231,7 @@ impl SessionActor {
             match received {
                 Ok(Some(message)) => {
                     idle_for = Duration::ZERO;
-                    let span = self.span();
+                    let span = self.turn_span();
                     self.receive(message).instrument(span).await?;
                 }
                 Ok(None) => return Ok(()),
@@ -243,7 +243,7 @@ impl SessionActor {
                     }
                 }
             }
-            let span = self.span();
+            let span = self.turn_span();
             self.advance().instrument(span).await?;
             self.tell_presence();
         }
@@ -416,6 +416,11 @@ impl SessionActor {
 
     fn task(&self) -> Option<&Task> {
         self.state.turn.as_ref().map(|turn| &turn.task)
+    }
+
+    /// The turn's span. That of the session is entered already, by its task.
+    fn turn_span(&self) -> Span {
+        self.turn_span.clone().unwrap_or_else(Span::none)
     }
 
     /// What lines about the present work stand in: the turn, or the session when none runs.

@@ -270,6 +270,11 @@ pub enum Event {
 }
 
 impl Event {
+    /// True for a note, which changes nothing of a session but its end.
+    pub const fn is_note(&self) -> bool {
+        matches!(self, Self::NoteAdded { .. })
+    }
+
     /// True when a content is too large to stand in the log.
     pub fn has_large_content(&self) -> bool {
         match self {

@@ -22,6 +22,7 @@ const EXPIRED_AT_ONCE: u64 = 2_048;
 pub(crate) struct SealedRecord<'a> {
     pub(crate) leaf: &'a str,
     /// Sealed to the leaf; empty once it has expired.
+    #[serde(with = "serde_bytes")]
     pub(crate) body: &'a [u8],
 }
 

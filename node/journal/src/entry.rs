@@ -4,7 +4,7 @@
 //! Nothing in here is readable text of a session: events, summaries and keys are sealed before.
 
 use aiex_security::KeyId;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 /// The version that this build writes.
 const VERSION: u8 = 1;
@@ -26,12 +26,12 @@ pub(crate) enum Entry<'a> {
     /// An append whose records enter the audit log if it takes effect.
     AuditedAppend(
         #[serde(borrow)] AppendEntry<'a>,
-        #[serde(borrow)] Vec<&'a [u8]>,
+        #[serde(borrow, serialize_with = "each_as_bytes")] Vec<&'a [u8]>,
     ),
     /// Records for the audit log, once for each `batch`.
     Audit {
         batch: &'a str,
-        #[serde(borrow)]
+        #[serde(borrow, serialize_with = "each_as_bytes")]
         records: Vec<&'a [u8]>,
     },
     /// The same for a record under a session's key, unless that is destroyed: no tombstone would account for it.
@@ -74,8 +74,10 @@ pub(crate) struct AppendEntry<'a> {
     /// The session's wrapped key; with the first events only.
     pub(crate) key: Option<&'a [u8]>,
     /// One record per event.
+    #[serde(serialize_with = "each_as_bytes")]
     pub(crate) events: Vec<&'a [u8]>,
     /// The session's line in a list, as it is after these events.
+    #[serde(serialize_with = "serde_bytes::serialize")]
     pub(crate) summary: Option<&'a [u8]>,
 }
 
@@ -123,7 +125,15 @@ pub(crate) struct Answered {
 /// Encodes an entry, a reply or a stored value.
 pub(crate) fn to_bytes(value: &impl Serialize) -> Vec<u8> {
     // Only a type that postcard cannot hold fails, and these are not such; an empty value is refused on read.
-    postcard::to_extend(value, vec![VERSION]).unwrap_or_default()
+    let size = postcard::experimental::serialized_size(value).unwrap_or_default();
+    let mut bytes = Vec::with_capacity(size + 1);
+    bytes.push(VERSION);
+    postcard::to_extend(value, bytes).unwrap_or_default()
+}
+
+/// The same encoding as without it, copied at once instead of byte by byte.
+fn each_as_bytes<S: Serializer>(all: &[&[u8]], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(all.iter().map(|one| serde_bytes::Bytes::new(one)))
 }
 
 /// Decodes what [`to_bytes`] wrote; `None` for another version, damage or bytes left over.

@@ -50,11 +50,7 @@ pub(crate) fn records(
             ..record(action, after + 1, payloads)
         }];
     }
-    if append
-        .events
-        .iter()
-        .all(|event| matches!(event, Event::NoteAdded { .. }))
-    {
+    if append.events.iter().all(Event::is_note) {
         return vec![record("event.note_added", after + 1, payloads)];
     }
     let events = append
@@ -107,7 +103,7 @@ fn describe(event: &Event) -> (&str, &str, Value) {
             changes,
             ..
         } => {
-            let first = accesses.first().map_or("", |access| &access.path);
+            let first = accesses.first().map_or("", target);
             (
                 status,
                 first,
@@ -157,7 +153,15 @@ const fn outcome_of(end: &TurnEnd) -> &'static str {
 }
 
 fn accessed(access: &FileAccess) -> Value {
-    json!({"operation": access.operation, "path": access.path, "decision": access.decision, "reason": access.reason, "bytes": access.size_bytes})
+    json!({"operation": access.operation, "path": target(access), "decision": access.decision, "reason": access.reason, "bytes": access.size_bytes})
+}
+
+/// Of a command only the program: its arguments may hold secrets, and the policy's decision has them without.
+fn target(access: &FileAccess) -> &str {
+    match access.operation == "execute" {
+        true => access.path.split(' ').next().unwrap_or_default(),
+        false => &access.path,
+    }
 }
 
 /// Not by BLAKE3: who knows that hash of a file can declare it in a workspace, and read it.

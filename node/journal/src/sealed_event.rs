@@ -21,7 +21,7 @@ pub(crate) type Address = [u8; 32];
 /// How a record stands in the shard.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Record {
-    Here(Vec<u8>),
+    Here(#[serde(with = "serde_bytes")] Vec<u8>),
     /// The sealed bytes are a blob.
     There(Address),
 }
@@ -34,6 +34,7 @@ struct Sealed<'a> {
     event_type: &'a str,
     schema_version: u32,
     compressed: bool,
+    #[serde(with = "serde_bytes")]
     payload: &'a [u8],
     /// Plain hash and address of each content that was moved out.
     blobs: Vec<Moved>,

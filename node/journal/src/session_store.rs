@@ -42,7 +42,7 @@ pub struct SessionStore {
     keys: Arc<OpenedKeys>,
     blobs: SealedBlobs,
     /// Each session's line in a list, as of its `head_seq`.
-    summaries: moka::sync::Cache<SessionId, Arc<SessionSummary>>,
+    summaries: moka::sync::Cache<SessionId, Arc<std::sync::Mutex<SessionSummary>>>,
     turnstiles: Vec<Mutex<()>>,
     claims: Claims,
 }

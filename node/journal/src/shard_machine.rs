@@ -11,7 +11,7 @@ use crate::entry::{
 use crate::session_keys::wrapper_of;
 use crate::{audit_machine, record_key};
 use aiex_coordinator::{StateMachine, StateTx};
-use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId, UNCLAIMED};
+use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId, UNCLAIMED, UNNAMED};
 
 /// The state machine of every shard that holds sessions.
 #[derive(Debug, Default, Clone, Copy)]
@@ -108,8 +108,7 @@ fn apply_append(tx: &mut dyn StateTx, append: &AppendEntry<'_>) -> ApplyResult {
         return ApplyResult::Refused;
     }
     // A repeat first: its answer must not depend on what happened since.
-    let request = record_key::request(session, append.request_id);
-    if let Some(answered) = stored::<Answered>(tx, &request) {
+    if let Some(answered) = answered_before(tx, session, append.request_id) {
         return repeated(&answered, append);
     }
     let head: Head = stored(tx, &record_key::head(session)).unwrap_or_default();
@@ -127,6 +126,13 @@ fn apply_append(tx: &mut dyn StateTx, append: &AppendEntry<'_>) -> ApplyResult {
         (_, _) => {}
     }
     write_append(tx, session, append, &head)
+}
+
+fn answered_before(tx: &dyn StateTx, session: SessionId, request_id: &str) -> Option<Answered> {
+    match request_id {
+        UNNAMED => None,
+        named => stored(tx, &record_key::request(session, named)),
+    }
 }
 
 fn is_retired(tx: &dyn StateTx, key: &[u8]) -> bool {
@@ -173,11 +179,14 @@ fn write_append(
         first_seq: head.seq + 1,
         last_seq: seq,
     };
-    remember(tx, session, append.request_id, &answered, head.requests);
+    let is_named = append.request_id != UNNAMED;
+    if is_named {
+        remember(tx, session, append.request_id, &answered, head.requests);
+    }
     let head = Head {
         seq,
         owner_epoch: append.owner_epoch,
-        requests: head.requests + 1,
+        requests: head.requests + u64::from(is_named),
     };
     tx.put(&record_key::head(session), &to_bytes(&head));
     ApplyResult::Appended {

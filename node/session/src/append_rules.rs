@@ -1,7 +1,7 @@
 //! What every store asks of an append, and how a rewritten past becomes appends.
 
 use crate::codec::encode;
-use crate::event_store::{Append, ExpectedSeq, StoreError, UNCLAIMED};
+use crate::event_store::{Append, ExpectedSeq, StoreError, UNCLAIMED, UNNAMED};
 use crate::{APPEND_BYTES_MAX, APPEND_EVENTS_MAX, NAME_BYTES_MAX};
 use aiex_contract::{Content, Event, Recorded, SessionId};
 
@@ -19,7 +19,8 @@ pub fn encode_append(append: &Append) -> Result<Vec<Vec<u8>>, StoreError> {
     if append.events.is_empty() {
         return Err(StoreError::Invalid("it has no events".to_owned()));
     }
-    if append.request_id.is_empty() || append.request_id.len() > NAME_BYTES_MAX {
+    let needs_name = append.expected == ExpectedSeq::Any;
+    if needs_name && append.request_id == UNNAMED || append.request_id.len() > NAME_BYTES_MAX {
         let why = format!("the request id is not 1 to {NAME_BYTES_MAX} bytes long");
         return Err(StoreError::Invalid(why));
     }

@@ -22,6 +22,9 @@ pub type OwnerEpoch = u64;
 /// Claims nothing: enough to begin a session, refused once the session has an owner.
 pub const UNCLAIMED: OwnerEpoch = 0;
 
+/// Names no append: the store keeps no result for it, and a repeat is a conflict. Needs [`ExpectedSeq::Exact`].
+pub const UNNAMED: &str = "";
+
 /// Events fetched at once when a whole session is read.
 const READ_PAGE_EVENTS: usize = 1024;
 
@@ -41,7 +44,7 @@ pub struct Append {
     /// From [`EventStore::claim`], or [`UNCLAIMED`]. An older claim than the last is refused.
     pub owner_epoch: OwnerEpoch,
     pub expected: ExpectedSeq,
-    /// Names this append; a repeat gives the first result and appends nothing.
+    /// Names this append; a repeat gives the first result and appends nothing. Or [`UNNAMED`].
     pub request_id: String,
     pub actor: String,
     pub at_unix_ms: i64,

@@ -38,7 +38,7 @@ pub use decide::{
 pub use error::Error;
 pub use event_store::{
     Append, Appended, EventStore, ExpectedSeq, LostFuture, OwnerEpoch, RETRY_WINDOW, StoreError,
-    StoreFuture, UNCLAIMED,
+    StoreFuture, UNCLAIMED, UNNAMED,
 };
 pub use export::{
     EXPORT_FORMAT, EXPORT_LINE_BYTES_MAX, EXPORT_VERSION, ImportError, SessionDocument, export,

@@ -124,6 +124,9 @@ impl Session {
     }
 
     fn remember(&mut self, request: SeenRequest) {
+        if request.id == crate::UNNAMED {
+            return;
+        }
         self.requests.push_back(request);
         if self.requests.len() > DEDUPE_REQUESTS_MAX {
             self.requests.pop_front();

@@ -3,6 +3,7 @@
 //! A case says what it found wrong as a [`Violation`]; it never panics, because it is not a test itself.
 
 mod ownership;
+mod unnamed;
 
 use crate::event_store::{Append, Appended, EventStore, ExpectedSeq, StoreError, UNCLAIMED};
 use crate::{APPEND_BYTES_MAX, APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, INLINE_BYTES_MAX};
@@ -33,6 +34,7 @@ pub async fn event_store_contract(
     named("repeats", repeats(store, fresh(), fresh()).await)?;
     named("ownership", ownership::judged(store, fresh()).await)?;
     named("window of repeats", window(store, fresh()).await)?;
+    named("unnamed appends", unnamed::judged(store, fresh()).await)?;
     named("limits", limits(store, fresh()).await)?;
     named("large contents", large_contents(store, fresh()).await)?;
     named("waiting", waiting(store, fresh()).await)?;

@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::{metrics, turn_logging};
 use aiex_session::{
     Actor, Append, Appended, Command, Event, ExpectedSeq, RETRY_WINDOW, Recorded, Rejection,
-    StoreError, decide,
+    StoreError, UNNAMED, decide,
 };
 use std::time::Duration;
 use tokio::time::Instant;
@@ -52,7 +52,7 @@ impl SessionActor {
             session: self.session,
             owner_epoch: self.epoch,
             expected: ExpectedSeq::Exact(self.state.head),
-            request_id: uuid::Uuid::now_v7().to_string(),
+            request_id: self.name_for(&events),
             actor: actor.to_string(),
             at_unix_ms: now,
             events,
@@ -68,6 +68,15 @@ impl SessionActor {
             self.committed(recorded);
         }
         Ok(())
+    }
+
+    /// Notes carry request ids of their own, so the store need not remember theirs. A lost answer then ends this actor
+    /// instead of being asked for again, which a running turn should not pay for.
+    fn name_for(&self, events: &[Event]) -> String {
+        match self.state.turn.is_none() && events.iter().all(Event::is_note) {
+            true => UNNAMED.to_owned(),
+            false => uuid::Uuid::now_v7().to_string(),
+        }
     }
 
     fn committed(&mut self, recorded: Recorded) {

@@ -10,7 +10,7 @@ use crate::sealed_event::{Moved, PlainEvent, Record, hex, seal};
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{MAX_ENTRY_BYTES, StateReader};
 use aiex_session::{
-    Append, Appended, Content, Event, ExpectedSeq, Seq, StoreError, encode, encode_append,
+    Append, Appended, Content, Event, ExpectedSeq, Seq, StoreError, UNNAMED, encode, encode_append,
 };
 use bytes::Bytes;
 use std::borrow::Cow;
@@ -37,8 +37,13 @@ struct SessionHead {
 }
 
 impl SessionStore {
-    pub(super) async fn append_timed(&self, append: Append) -> Result<Appended, StoreError> {
+    pub(super) async fn append_timed(&self, mut append: Append) -> Result<Appended, StoreError> {
         let started = Instant::now();
+        // Nodes that know no audit log would take every unnamed append for a repeat of the first.
+        if append.request_id == UNNAMED && append.expected != ExpectedSeq::Any && !self.is_audited()
+        {
+            append.request_id = uuid::Uuid::now_v7().to_string();
+        }
         let appended = self.append_checked(&append).await?;
         metrics::histogram!(names::APPEND_SECONDS).record(started.elapsed().as_secs_f64());
         if appended.repeated {
@@ -98,19 +103,22 @@ impl SessionStore {
         expected: Seq,
     ) -> Result<ApplyResult, StoreError> {
         let keys = &standing.keys;
-        let digest = keys.digest(payloads);
+        let digest = match append.request_id.as_str() {
+            UNNAMED => [0; 32],
+            _ => keys.digest(payloads),
+        };
         if let Some(reply) = self.known(append, digest).await.map_err(refused)? {
             return Ok(reply);
         }
         let proposed = async {
             let prepared = self.prepare(append, payloads, keys).await?;
-            let summary = self.summary_after(append, keys, expected).await;
+            let (summary, is_due) = self.summary_after(append, keys, expected).await;
             let audit = self.audit_of(append, payloads, expected, summary.as_ref(), keys)?;
             let room = EVENTS_BYTES_MAX.saturating_sub(audit.iter().map(Vec::len).sum());
             let records = self
                 .seal_events(append, keys, expected, &prepared, room)
                 .await?;
-            let sealed = match &summary {
+            let sealed = match summary.as_ref().filter(|_| is_due) {
                 Some(summary) => Some(super::listing::seal_summary(keys, summary)?),
                 None => None,
             };
@@ -140,7 +148,7 @@ impl SessionStore {
                 Some(summary),
             ) = (&reply, summary)
             {
-                self.summaries.insert(append.session, Arc::new(summary));
+                self.keep_summary(append.session, summary);
             }
             Ok::<_, Error>(reply)
         };

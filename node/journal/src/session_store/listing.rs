@@ -1,7 +1,7 @@
 //! Lists: heads of all sessions, and their summaries without replay.
 //!
-//! The writer seals a session's summary with each append. One that is behind its head, or damaged, is
-//! made anew from the events: a summary is a projection, never the truth.
+//! The writer seals a session's summary with each append, but for notes only once a second. One that is behind its head,
+//! or damaged, is made anew from the events: a summary is a projection, never the truth.
 
 use super::{SessionStore, stored_keys};
 use crate::entry::{Head, from_bytes};
@@ -9,8 +9,8 @@ use crate::error::Error;
 use crate::record_key;
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{ShardId, StateReader};
-use aiex_session::{Append, Projection, Recorded, Seq, SessionId, SessionSummary};
-use std::sync::Arc;
+use aiex_session::{Append, Event, Projection, Recorded, Seq, SessionId, SessionSummary};
+use std::sync::{Arc, PoisonError};
 
 /// Records of a list read at once.
 const PAGE_SESSIONS: usize = 1024;
@@ -42,26 +42,32 @@ impl SessionStore {
     }
 
     /// The session's summary after an append that begins at `expected`; `None` when the session does
-    /// not stand there, in which case the shard refuses the append.
+    /// not stand there, in which case the shard refuses the append. And whether it is due to be stored.
     pub(super) async fn summary_after(
         &self,
         append: &Append,
         keys: &Arc<SessionKeys>,
         expected: Seq,
-    ) -> Option<SessionSummary> {
+    ) -> (Option<SessionSummary>, bool) {
         let before = self.summary_at(append.session, keys, expected).await;
-        let mut summary = match before {
-            Ok(before) => before?,
-            Err(error) => {
-                tracing::warn!(%error, "a session's summary cannot be brought up to date");
-                return None;
-            }
+        let Ok(Some(mut summary)) = before.inspect_err(|error| {
+            tracing::warn!(%error, "a session's summary cannot be brought up to date");
+        }) else {
+            return (None, false);
         };
         let (at, actor) = (append.at_unix_ms, &append.actor);
+        let is_due = at / 1000 != summary.updated_unix_ms / 1000
+            || !append.events.iter().all(Event::is_note);
         for recorded in Recorded::sequence(expected, at, actor, append.events.clone()) {
             summary.apply(&recorded);
         }
-        Some(summary)
+        (Some(summary), is_due)
+    }
+
+    /// In place, as putting something into the cache costs more than all the rest of a note's summary.
+    pub(super) fn keep_summary(&self, session: SessionId, summary: SessionSummary) {
+        let kept = self.summaries.get_with(session, Arc::default);
+        *kept.lock().unwrap_or_else(PoisonError::into_inner) = summary;
     }
 
     async fn summary_at(
@@ -73,10 +79,10 @@ impl SessionStore {
         if seq == 0 {
             return Ok(Some(SessionSummary::default()));
         }
-        if let Some(kept) = self.summaries.get(&session)
-            && kept.head_seq == seq
-        {
-            return Ok(Some((*kept).clone()));
+        let kept = self.summaries.get(&session);
+        let kept = kept.map(|kept| kept.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        if let Some(kept) = kept.filter(|kept| kept.head_seq == seq) {
+            return Ok(Some(kept));
         }
         let keys = Arc::clone(keys);
         let read = move |state: &dyn StateReader| {
