@@ -96,6 +96,10 @@ fn secrets_in_files_and_tool_output_stay_here_and_an_edit_still_fits() -> Result
             "edit_file",
             json!({"path": "lib/db.ex", "edits": [edit], "verify": false}),
         ),
+        Step::tool(
+            "run_command",
+            json!({"argv": ["elixir", "-v", "--token", placeholder]}),
+        ),
         Step::text(format!("It is {placeholder}, grade A")),
     ];
     let sent = sent(Script::of_steps(steps), |company| {
@@ -163,4 +167,35 @@ fn every_pair_of_dialects_gets_the_secret_back_across_chunk_borders() -> Result<
         assert_eq!(ask("/v1/embeddings", json!({"model": "over-openai", "input": [text]}))?.0, 200);
         Ok(())
     }).map(drop)
+}
+
+#[test]
+fn secrets_in_the_data_of_a_tool_are_found_by_their_names_and_under_any() -> Result<()> {
+    let data = json!({"password": SECRET, "more": {"signature": "planted-4711"}});
+    let anthropic = json!({"model": "over-anthropic", "max_tokens": 9, "messages": [
+        {"role": "user", "content": "log in"},
+        {"role": "assistant", "content": [{"type": "tool_use", "id": "toolu_1", "name": "login", "input": data}]},
+        {"role": "user", "content": [{"type": "tool_result", "tool_use_id": "toolu_1", "content": "done"}]},
+    ]});
+    let google = json!({"contents": [
+        {"role": "user", "parts": [{"text": "log in"}]},
+        {"role": "model", "parts": [{"functionCall": {"name": "login", "args": {}}}]},
+        {"role": "user", "parts": [{"functionResponse": {"name": "login", "response": data}}]},
+    ]});
+    // a cluster each, as a node knows a secret again
+    for (path, body) in [
+        ("/v1/messages", anthropic),
+        ("/v1beta/models/over-gemini:generateContent", google),
+    ] {
+        let sent = sent(
+            Script::of_steps([Step::text("Yes."), Step::text("Yes.")]),
+            |company| {
+                company
+                    .http(0, company.cluster.token(), path, Some(&body))
+                    .map(drop)
+            },
+        )?;
+        assert_has(&sent, r#""password":"AIEX_SECRET_"#);
+    }
+    Ok(())
 }

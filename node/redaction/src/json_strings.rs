@@ -5,14 +5,27 @@ use serde::de::Visitor;
 use std::borrow::Cow;
 use std::fmt;
 
-/// Calls `change` with each value and the last key before it; `None` when it changed none.
+/// Where a string value stands.
+#[derive(Debug, Clone, Copy)]
+pub struct JsonField<'a> {
+    /// The last key before it.
+    pub key: &'a str,
+    /// True anywhere within an object that is the value of one of the `free_form` keys.
+    pub is_free_form: bool,
+}
+
+/// Calls `change` with each value and its place; `None` when it changed none.
 pub fn rewrite_json_strings(
     json: &[u8],
-    mut change: impl FnMut(&str, &str) -> Option<String>,
+    free_form: &[&str],
+    mut change: impl FnMut(JsonField<'_>, &str) -> Option<String>,
 ) -> Option<Vec<u8>> {
     let (mut out, mut copied, mut at, mut key) = (Vec::new(), 0, 0, Cow::Borrowed(""));
+    // open objects, counted from the free-form one on
+    let mut depth = 0;
     while let Some(offset) = memchr::memchr(b'"', &json[at..]) {
         let start = at + offset;
+        depth = depth_after(depth, &json[at..start]);
         at = end_of_string(json, start);
         // as bytes, so that half a surrogate pair does not keep a text from being looked at
         let Ok(text) =
@@ -20,15 +33,38 @@ pub fn rewrite_json_strings(
         else {
             continue;
         };
-        if json[at..].trim_ascii_start().starts_with(b":") {
+        let is_free_form = depth > 0;
+        if let Some(value) = json[at..].trim_ascii_start().strip_prefix(b":") {
             key = text;
-        } else if let Some(changed) = change(&key, &text) {
+            if !is_free_form
+                && let Some(inside) = value.trim_ascii_start().strip_prefix(b"{")
+                && free_form.contains(&&*key)
+            {
+                (depth, at) = (1, json.len() - inside.len());
+            }
+        } else if let Some(changed) = change(
+            JsonField {
+                key: &key,
+                is_free_form,
+            },
+            &text,
+        ) {
             out.extend(&json[copied..start]);
             out.extend(serde_json::Value::String(changed).to_string().bytes());
             copied = at;
         }
     }
     (copied > 0).then(|| [&out, &json[copied..]].concat())
+}
+
+fn depth_after(depth: usize, between_strings: &[u8]) -> usize {
+    let step = |depth: usize, byte: &u8| match byte {
+        _ if depth == 0 => None,
+        b'{' => Some(depth + 1),
+        b'}' => Some(depth - 1),
+        _ => Some(depth),
+    };
+    between_strings.iter().try_fold(depth, step).unwrap_or(0)
 }
 
 /// Behind the closing quote, or behind the line: a comment of an event stream may have a lone quote.

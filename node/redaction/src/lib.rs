@@ -10,6 +10,6 @@ mod shapes;
 #[cfg(test)]
 mod tests;
 
-pub use json_strings::rewrite_json_strings;
+pub use json_strings::{JsonField, rewrite_json_strings};
 pub use placeholders::{Placeholders, SeenSecrets};
 pub use scanner::{Config, Error, SecretScanner};

@@ -54,7 +54,7 @@ proptest! {
 
     #[test]
     fn any_bytes_can_be_walked(text in r#"["\\:{}\n u8da]{0,40}"#) {
-        prop_assert_eq!(rewrite_json_strings(text.as_bytes(), |_, _| None), None);
+        prop_assert_eq!(rewrite_json_strings(text.as_bytes(), &["a", ""], |_, _| None), None);
     }
 }
 
@@ -76,13 +76,24 @@ fn ordinary_code_stays() {
 #[test]
 fn values_are_seen_decoded_and_all_else_keeps_its_bytes() {
     let json = br#"{"a" : "\u0041\ud83d", "n": 1.50, "b": ["\/"]}"#;
-    let changed = rewrite_json_strings(json, |key, text| {
-        text.starts_with('A').then(|| format!("{key}\n"))
+    let changed = rewrite_json_strings(json, &[], |field, text| {
+        text.starts_with('A').then(|| format!("{}\n", field.key))
     });
     assert_eq!(
         changed.unwrap(),
         br#"{"a" : "a\n", "n": 1.50, "b": ["\/"]}"#
     );
+}
+
+#[test]
+fn a_free_form_object_ends_with_its_brace() {
+    let json = br#"[{"in": {}}, {"a": "1", "in" : {"b": {"in": {"c": "}"}}, "d": ["2"]}, "e": "3"}, {"in": ["4"]}]"#;
+    let mut free = Vec::new();
+    rewrite_json_strings(json, &["in"], |field, text| {
+        free.extend(field.is_free_form.then(|| text.to_owned()));
+        None
+    });
+    assert_eq!(free, ["}", "2"]);
 }
 
 #[test]

@@ -5,9 +5,10 @@ use super::steps::not_run;
 use crate::call_accesses::accesses;
 use crate::error::Error;
 use crate::offline_fallback::speaker;
+use crate::policy_enforcer::PolicyEnforcer;
 use crate::session_operations::read_all;
 use aiex_llm::OFFLINE;
-use aiex_policy::PolicyDecision;
+use aiex_policy::{PolicyDecision, Ruling};
 use aiex_session::{Actor, Command, ErrorCode, Event, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
 
 const TOO_OLD: &str =
@@ -35,8 +36,9 @@ impl SessionActor {
                 known.summary() != ruling.summary() || known.request.who != ruling.request.who
             });
             if is_new {
+                let recorded = self.without_secrets(enforcer.as_ref(), driver, &ruling);
                 enforcer
-                    .record(self.session, &call.call_id, &ruling)
+                    .record(self.session, &call.call_id, &recorded)
                     .await?;
             }
             let reason = match ruling.decision {
@@ -66,6 +68,33 @@ impl SessionActor {
             return Ok(false);
         }
         self.commands(denials, &Actor::Node).await.map(|()| true)
+    }
+
+    /// A model's placeholders are secrets again by now, and auditors may read records but no sessions.
+    fn without_secrets(
+        &self,
+        enforcer: &dyn PolicyEnforcer,
+        user: &str,
+        ruling: &Ruling,
+    ) -> Ruling {
+        let mut accesses = ruling.request.accesses.clone();
+        for (_, name) in &mut accesses {
+            if let Some(hidden) = self.dependencies.gateway.without_secrets(user, name) {
+                *name = hidden;
+            }
+        }
+        if accesses == ruling.request.accesses {
+            return ruling.clone();
+        }
+        // anew, as an explanation quotes the request; a rule that is about the secret itself keeps its own
+        let hidden = enforcer.decide(user, &self.state.project, accesses);
+        match hidden.summary() == ruling.summary() {
+            true => hidden,
+            false => Ruling {
+                request: hidden.request,
+                ..ruling.clone()
+            },
+        }
     }
 
     /// True when the call's terms were set, or it was granted, before so many people had to agree.

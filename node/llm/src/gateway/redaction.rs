@@ -4,12 +4,12 @@
 
 mod client_stream;
 
-use super::GatewayState;
 use super::call_kind::{CallKind, Steps};
 use super::target::{Target, lock};
+use super::{Gateway, GatewayState};
 use crate::{ClientCall, EmbeddingCall, Error, ErrorKind, Intent, ModelRequest, StreamEvent};
 use aiex_dialect::{Dialect, Glance};
-use aiex_redaction::{Placeholders, rewrite_json_strings};
+use aiex_redaction::{JsonField, Placeholders, rewrite_json_strings};
 use aiex_session::ContentBlock;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
@@ -25,6 +25,17 @@ const OPAQUE: [&str; 6] = [
     "thoughtSignature",
     "thought_signature",
 ];
+
+/// Fields whose object a tool has made or is given: names in there mean nothing to a provider.
+const TOOL_DATA: [&str; 5] = [
+    "input",
+    "args",
+    "arguments",
+    "functionResponse",
+    "function_response",
+];
+/// Longest value that is also searched together with its name.
+const NAMED_VALUE_BYTES_MAX: usize = 512;
 
 /// People whose secrets are remembered.
 const PEOPLE_MAX: usize = 1_024;
@@ -92,6 +103,18 @@ impl<'a, Q: Redactable> Redacted<'a, Q> {
         match self.placeholders {
             Some(placeholders) => Q::restore(steps, placeholders),
             None => steps,
+        }
+    }
+}
+
+impl Gateway {
+    /// `text` as a provider would get it from this user, when that is another one.
+    pub fn without_secrets(&self, user: &str, text: &str) -> Option<String> {
+        let scanner = Arc::clone(&lock(&self.inner.scanner));
+        let seen = lock(&self.inner.seen_secrets).get(user).cloned();
+        match scanner.scan(&seen.unwrap_or_default(), |search| search(text)) {
+            Ok(found) => found?.hide(text),
+            Err(_) => Some("(too many secrets)".to_owned()),
         }
     }
 }
@@ -166,12 +189,15 @@ fn rewrite_body(
     glance: &mut Glance,
     change: Rewrite<'_>,
 ) -> Result<(), Error> {
-    let changed = rewrite_json_strings(body, |key, text| {
-        if OPAQUE.contains(&key) || is_attachment(key, text) {
-            None
-        } else {
-            change(text)
+    let changed = rewrite_json_strings(body, &TOOL_DATA, |field, text| {
+        if is_opaque(field) || is_attachment(field.key, text) {
+            return None;
         }
+        if field.is_free_form && text.len() <= NAMED_VALUE_BYTES_MAX {
+            // for the search only: a password is known by its name
+            change(&format!("\"{}\": \"{text}\"", field.key));
+        }
+        change(text)
     });
     if let Some(changed) = changed {
         // the places in the body have moved; some dialects have `stream` in the address
@@ -181,6 +207,10 @@ fn rewrite_body(
         glance.stream = stream;
     }
     Ok(())
+}
+
+fn is_opaque(field: JsonField<'_>) -> bool {
+    !field.is_free_form && OPAQUE.contains(&field.key)
 }
 
 /// Base64 of some length holds every shape by chance.

@@ -3,7 +3,7 @@
 //! Steps wait while their text ends in what may begin a placeholder. Then the text is dealt out anew among their
 //! deltas, so a provider's own frames all stay, with every field that we do not know.
 
-use super::{OPAQUE, replace};
+use super::{TOOL_DATA, is_opaque, replace};
 use crate::{ClientStep, ClientSteps};
 use aiex_dialect::{Block, Event};
 use aiex_redaction::{Placeholders, rewrite_json_strings};
@@ -102,13 +102,14 @@ impl StreamRestorer {
                     }
                 }),
                 ClientStep::Untouched { bytes, .. } => {
-                    let changed = rewrite_json_strings(bytes, |key, text| match key {
-                        _ if OPAQUE.contains(&key) => None,
-                        _ if DELTA_FIELDS.contains(&key) => {
-                            dealt(text).or_else(|| self.placeholders.restore(text))
-                        }
-                        _ => self.placeholders.restore(text),
-                    });
+                    let changed =
+                        rewrite_json_strings(bytes, &TOOL_DATA, |field, text| match field.key {
+                            _ if is_opaque(field) => None,
+                            key if DELTA_FIELDS.contains(&key) => {
+                                dealt(text).or_else(|| self.placeholders.restore(text))
+                            }
+                            _ => self.placeholders.restore(text),
+                        });
                     if let Some(changed) = changed {
                         *bytes = changed.into();
                     }
