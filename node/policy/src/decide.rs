@@ -157,6 +157,13 @@ impl PolicyRule {
     }
 
     fn opens_for(&self, request: &AccessRequest) -> bool {
+        // tests and verification count as `mix test` too, and never get a network
+        let is_other_tool = |(kind, name): &(AccessKind, String)| {
+            *kind == AccessKind::Tool && name != "run_command"
+        };
+        if request.accesses.iter().any(is_other_tool) {
+            return false;
+        }
         let mut commands = request
             .accesses
             .iter()

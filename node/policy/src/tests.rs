@@ -46,6 +46,18 @@ fn the_example_decides_by_path_person_project_and_time() {
 }
 
 #[test]
+fn only_a_tool_that_can_have_a_network_is_said_to_reach_a_host() {
+    let policy = TeamPolicy::parse(EXAMPLE, &ROLES).unwrap();
+    for (tool, hosts) in [("run_command", 1), ("verify", 0)] {
+        let request = AccessRequest {
+            accesses: vec![(Tool, tool.into()), (Command, "mix deps.get".into())],
+            ..AccessRequest::default()
+        };
+        assert_eq!(policy.decide(request).restrictions.hosts.len(), hosts);
+    }
+}
+
+#[test]
 fn what_arguments_do_not_name_is_left_to_the_executor() {
     let restrictions = TeamPolicy::parse(EXAMPLE, &ROLES)
         .unwrap()
