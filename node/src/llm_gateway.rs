@@ -26,11 +26,13 @@ pub(crate) fn gateway(
     security: &Security,
 ) -> anyhow::Result<Arc<Gateway>> {
     let engine = Arc::new(AnalysisEngine::new(Arc::clone(workspaces)));
+    let unredacted = unredacted_providers(&config);
     let gateway = Gateway::new(config, engine, &secrets::provider_key);
     let gateway = gateway.context("configure the models")?;
     let meter = AuditedMeter {
         budgets: budgets.clone(),
         policy: Arc::clone(&security.policy),
+        unredacted,
     };
     Ok(Arc::new(gateway.metered_by(Arc::new(meter))))
 }
@@ -45,4 +47,10 @@ impl OfflineEngine for Nobody {
             "the node does not serve yet",
         ))
     }
+}
+
+/// Names of the providers that get secrets as they are.
+pub(crate) fn unredacted_providers(config: &Config) -> Vec<String> {
+    let providers = config.provider.iter().filter(|provider| !provider.redact);
+    providers.map(|provider| provider.name.clone()).collect()
 }

@@ -119,18 +119,11 @@ pub(crate) fn record_start(security: &Security, config: &Config, restored: Optio
             ..record("cluster.restored")
         });
     }
-    let unredacted: Vec<_> = config
-        .llm
-        .provider
-        .iter()
-        .filter(|provider| !provider.redact)
-        .map(|provider| &provider.name)
-        .collect();
     let mut started = record("node.started");
     started.add(json!({
         "version": env!("CARGO_PKG_VERSION"),
         "cosigner": security.cosigner.verifier_key(),
-        "unredacted_providers": unredacted,
+        "unredacted_providers": crate::llm_gateway::unredacted_providers(&config.llm),
         "retain_days": config.audit.retain_days,
         "sinks": security.sinks.len(),
     }));

@@ -4,6 +4,7 @@ mod founding;
 mod harness;
 mod inspection;
 mod joining;
+mod note_stream;
 mod operators;
 mod relay;
 mod upgrade;

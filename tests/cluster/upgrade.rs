@@ -64,5 +64,48 @@ fn a_cluster_is_upgraded_and_rolled_back_node_by_node_while_it_is_used() -> Resu
     let budget = ["create", "budget", "requests", "1000", "--per", "day"];
     wait_until("the new release is in use", USED_WITHIN, || {
         Ok(world.run(0, &budget)?.code == Some(0))
-    })
+    })?;
+    finish_the_upgrade(&mut world, id)
+}
+
+/// Raises the feature level: what was written before stays readable, and the audit log begins.
+fn finish_the_upgrade(world: &mut World, session: &str) -> Result<()> {
+    let note = |world: &World, node, text| {
+        world
+            .run(node, &["create", "note", text, "--session", session])?
+            .expect(0)
+            .map(drop)
+    };
+    let head = |world: &World| {
+        world.document(0, &["show", "session", session])?["session"]["head_seq"]
+            .as_u64()
+            .context("no head")
+    };
+    let before = head(world)?;
+    note(world, 0, "one")?;
+    note(world, 1, "two")?;
+    world
+        .run(0, &["set", "cluster", "--feature-level", "3"])?
+        .expect(0)?;
+    for node in 0..3 {
+        note(world, node, "more")?;
+    }
+    ensure!(head(world)? == before + 5, "a note was lost or doubled");
+    for node in 0..3 {
+        world.cluster.nodes[node].kill()?;
+        world.cluster.nodes[node].restart()?;
+        world.wait_until_shared()?;
+        world
+            .run(node, &["ask", "--session", session, "Shop.Price"])?
+            .expect(0)?;
+    }
+    let made = world.document(0, &["create", "token", "--role", "auditor"])?;
+    let auditor = world.user(0)?.with_token(made["token"].as_str());
+    let listed = auditor.run(["list", "audit", "--session", session])?;
+    ensure!(
+        listed.expect(0)?.contains("event.turn_finished"),
+        "{}",
+        listed.transcript()
+    );
+    Ok(())
 }

@@ -43,7 +43,8 @@ fn the_id_of_a_workspace_opens_no_more(company: &Company, whole: &str) -> Result
         &aiex_tests::run_to_end(&mut curl)?.stdout,
         "reading `lib/vault.ex` is denied",
     );
-
+    let refused = company.records("--user cy --failed --action workspace.read")?;
+    assert_eq!(refused.len(), 1, "{refused:?}");
     Ok(())
 }
 
@@ -195,5 +196,33 @@ fn a_denied_refactoring_says_so_and_a_command_reaches_only_its_host() -> Result<
         1,
         "{told}"
     );
+    Ok(())
+}
+
+#[test]
+fn closing_a_project_is_foreseen_for_who_only_read_and_stops_every_change() -> Result<()> {
+    let company = Company::start(1, "")?;
+    let (admin, bo) = (&company.admin, company.person("bo", "developer")?);
+    bo.ends(0, "explain code lib/shop.ex")?;
+    let session = bo.last_session()?;
+    company
+        .person("lea", "lead")?
+        .ends(0, &format!("show session {session}"))?;
+    let rule = r#"rule = [{ name = "closed", effect = "deny", action = "project", on = ["*"], who = ["user:lea", "user:bo"] }]"#;
+    company.write("../policy.toml", rule)?;
+    let tried = admin.json("set policy ../policy.toml --dry-run")?;
+    assert!(
+        items(&tried["changes"])
+            .iter()
+            .any(|it| it["user"] == "lea"),
+        "{tried}"
+    );
+    admin.ends(0, "set policy ../policy.toml")?;
+    for change in ["create note hello", "rename session mine"] {
+        assert_has(
+            &bo.ends(3, &format!("{change} --session {session}"))?,
+            "closed",
+        );
+    }
     Ok(())
 }

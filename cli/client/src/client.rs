@@ -4,6 +4,7 @@ mod security_calls;
 
 use crate::call::CallIds;
 use crate::endpoints::Endpoints;
+use crate::note_stream::NoteMerger;
 use crate::{Error, Token};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::admin_client::AdminClient;
@@ -14,14 +15,14 @@ use aiex_proto::v1::sessions_client::SessionsClient;
 use aiex_proto::v1::templates_client::TemplatesClient;
 use aiex_proto::v1::workspaces_client::WorkspacesClient;
 use aiex_proto::v1::{
-    AddNoteReply, AddNoteRequest, ArchiveSessionRequest, BackupRequest, ClusterStatus,
-    CreateSessionRequest, CreateTokenReply, CreateTokenRequest, DecommissionNodeReply,
-    DecommissionNodeRequest, DocumentChunk, DrainNodeReply, DrainNodeRequest, ExportSessionRequest,
-    FileContent, ForkSessionRequest, GetSessionRequest, IndexReply, IndexRequest, ListBudgetsReply,
-    ListBudgetsRequest, ListModelsReply, ListModelsRequest, ListNodesReply, ListNodesRequest,
-    ListPricesReply, ListPricesRequest, ListSessionsReply, ListSessionsRequest, ListShardsReply,
-    ListShardsRequest, ListTeamsReply, ListTeamsRequest, ListTokensReply, ListTokensRequest,
-    NodeStatus, ReleaseBudgetsReply, ReleaseBudgetsRequest, RemoveBudgetReply, RemoveBudgetRequest,
+    ArchiveSessionRequest, BackupRequest, ClusterStatus, CreateSessionRequest, CreateTokenReply,
+    CreateTokenRequest, DecommissionNodeReply, DecommissionNodeRequest, DocumentChunk,
+    DrainNodeReply, DrainNodeRequest, ExportSessionRequest, FileContent, ForkSessionRequest,
+    GetSessionRequest, IndexReply, IndexRequest, ListBudgetsReply, ListBudgetsRequest,
+    ListModelsReply, ListModelsRequest, ListNodesReply, ListNodesRequest, ListPricesReply,
+    ListPricesRequest, ListSessionsReply, ListSessionsRequest, ListShardsReply, ListShardsRequest,
+    ListTeamsReply, ListTeamsRequest, ListTokensReply, ListTokensRequest, NodeStatus,
+    ReleaseBudgetsReply, ReleaseBudgetsRequest, RemoveBudgetReply, RemoveBudgetRequest,
     RevokeTokenRequest, SearchReply, SearchRequest, SessionDetail, SessionSummary, SetBudgetReply,
     SetBudgetRequest, SetClusterReply, SetClusterRequest, SetPriceReply, SetPriceRequest,
     SetTeamReply, SetTeamRequest, ShowClusterRequest, ShowContextReply, ShowContextRequest,
@@ -89,6 +90,7 @@ struct ClientState {
     token: Token,
     config: Config,
     link: Mutex<Link>,
+    notes: NoteMerger,
 }
 
 /// The addresses and the one live connection, which ends when a call finds it broken.
@@ -131,6 +133,7 @@ impl Client {
                 token,
                 config,
                 link,
+                notes: NoteMerger::default(),
             }),
         };
         client.channel().await?;
@@ -153,6 +156,10 @@ impl Client {
 
     pub(crate) fn config(&self) -> &Config {
         &self.inner.config
+    }
+
+    pub(crate) fn notes(&self) -> &NoteMerger {
+        &self.inner.notes
     }
 
     pub(crate) fn call_ids(&self) -> CallIds {
@@ -182,6 +189,13 @@ impl Client {
             "no node answers ({})",
             reasons.join("; ")
         )))
+    }
+
+    /// The live channel if there is one, and the token is in time.
+    pub(crate) async fn live_channel(&self) -> Option<(Channel, u64)> {
+        self.inner.token.check_in_time().ok()?;
+        let link = self.inner.link.lock().await;
+        Some((link.channel.clone()?, link.generation))
     }
 
     /// Gives up a link that a call found broken; its node is tried last from now on.
@@ -291,8 +305,6 @@ unary! {
     idempotent SessionsClient.archive(ArchiveSessionRequest) -> SessionSummary;
     /// Renames, shares or steers a session, or answers an approval.
     idempotent SessionsClient.update(UpdateSessionRequest) -> UpdateSessionReply;
-    /// Leaves a remark in a session; a retry carries the same `request_id`.
-    idempotent SessionsClient.add_note(AddNoteRequest) -> AddNoteReply;
     /// Itemises what the next model call would contain.
     idempotent SessionsClient.show_context(ShowContextRequest) -> ShowContextReply;
     /// Declares the files of a working tree.

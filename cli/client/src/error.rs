@@ -1,6 +1,7 @@
 //! What went wrong in a call, in the terms of the contract.
 
 use aiex_proto::code::{CODE_HEADER, ErrorCode, HINT_HEADER};
+use aiex_proto::v1::StreamError;
 use std::error::Error as _;
 use tonic::{Code, Status};
 
@@ -35,6 +36,17 @@ impl Error {
             message,
             "check the endpoint and that a node runs there, or try again",
         )
+    }
+}
+
+impl From<StreamError> for Error {
+    fn from(error: StreamError) -> Self {
+        Self {
+            code: ErrorCode::parse(&error.code).unwrap_or(ErrorCode::Internal),
+            message: error.message,
+            hint: error.hint,
+            retryable: error.retryable,
+        }
     }
 }
 

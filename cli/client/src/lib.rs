@@ -8,10 +8,12 @@ mod client;
 mod credentials;
 mod endpoints;
 mod error;
+mod note_stream;
 mod recorded_event;
 mod retry;
 mod session_stream;
 mod stream_item;
+mod tasks;
 #[cfg(test)]
 mod tests;
 

@@ -288,8 +288,7 @@ impl SessionStream {
                 if error.retryable {
                     self.fall(error.message);
                 } else {
-                    let code = ErrorCode::parse(&error.code).unwrap_or(ErrorCode::Internal);
-                    return Err(Error::new(code, error.message, error.hint));
+                    return Err(error.into());
                 }
             }
         }
@@ -457,12 +456,7 @@ impl SessionStream {
                 });
                 Ok(())
             }
-            Some(ServerSays::Error(error)) => {
-                let code = ErrorCode::parse(&error.code).unwrap_or(ErrorCode::Internal);
-                let mut refusal = Error::new(code, error.message, error.hint);
-                refusal.retryable = error.retryable;
-                Err(refusal)
-            }
+            Some(ServerSays::Error(error)) => Err(error.into()),
             Some(_) => Err(Error::new(
                 ErrorCode::Internal,
                 "the node did not open the session before it spoke",

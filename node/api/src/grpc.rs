@@ -7,6 +7,7 @@ pub(crate) mod caller;
 pub(crate) mod cluster_service;
 pub(crate) mod key_service;
 pub(crate) mod node_keys_service;
+pub(crate) mod note_service;
 pub(crate) mod policy_service;
 pub(crate) mod session_service;
 pub(crate) mod session_stream;

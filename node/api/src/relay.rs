@@ -5,6 +5,7 @@
 //! other to be the owner must not play ball with it.
 
 use crate::convert::error::Refusal;
+use crate::layers::authenticate::bearer;
 use crate::layers::trace::REQUEST_ID_HEADER;
 use crate::server::MESSAGE_BYTES_MAX;
 use aiex_coordinator::NodeId;
@@ -13,6 +14,7 @@ use aiex_proto::v1::cluster_client::ClusterClient;
 use aiex_proto::v1::sessions_client::SessionsClient;
 use aiex_proto::v1::workspaces_client::WorkspacesClient;
 use http::{HeaderMap, HeaderName};
+use std::sync::Arc;
 use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
@@ -26,7 +28,7 @@ const HEADERS_KEPT: [&str; 2] = ["authorization", REQUEST_ID_HEADER];
 /// Who makes a call, as its metadata says it.
 #[derive(Debug, Clone)]
 pub(crate) struct Caller {
-    headers: HeaderMap,
+    headers: Arc<HeaderMap>,
     relayed: bool,
 }
 
@@ -40,9 +42,14 @@ impl Caller {
             }
         }
         Self {
-            headers,
+            headers: Arc::new(headers),
             relayed: metadata.contains_key(RELAYED_HEADER),
         }
+    }
+
+    /// The token that the call was made with.
+    pub(crate) fn token(&self) -> Result<&str, Refusal> {
+        bearer(&self.headers)
     }
 
     /// True when another node handed the call on.
@@ -52,7 +59,7 @@ impl Caller {
 
     /// Wraps a message for the next node.
     fn request<T>(&self, message: T) -> Request<T> {
-        let mut headers = self.headers.clone();
+        let mut headers = HeaderMap::clone(&self.headers);
         headers.insert(RELAYED_HEADER, http::HeaderValue::from_static("1"));
         aiex_telemetry::inject(&Span::current(), &mut headers);
         let mut request = Request::new(message);

@@ -9,6 +9,7 @@ use crate::grpc::budget_service::BudgetService;
 use crate::grpc::cluster_service::ClusterService;
 use crate::grpc::key_service::KeyService;
 use crate::grpc::node_keys_service::NodeKeysService;
+use crate::grpc::note_service::NoteService;
 use crate::grpc::policy_service::PolicyService;
 use crate::grpc::session_service::SessionService;
 use crate::grpc::sign_on_service::SignOnService;
@@ -30,6 +31,7 @@ use aiex_proto::v1::audit_server::AuditServer;
 use aiex_proto::v1::budgets_server::BudgetsServer;
 use aiex_proto::v1::cluster_server::ClusterServer;
 use aiex_proto::v1::keys_server::KeysServer;
+use aiex_proto::v1::notes_server::NotesServer;
 use aiex_proto::v1::policies_server::PoliciesServer;
 use aiex_proto::v1::sessions_server::SessionsServer;
 use aiex_proto::v1::sign_on_server::SignOnServer;
@@ -150,6 +152,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
         .build_v1()
         .map_err(crate::Error::Reflection)?;
     let router = Routes::new(sessions)
+        .add_service(NotesServer::new(NoteService(Arc::clone(&services))))
         .add_service(workspaces)
         .add_service(cluster)
         .add_service(admin)

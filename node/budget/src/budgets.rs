@@ -123,10 +123,13 @@ impl Budgets {
     /// [`Error::Cluster`].
     pub async fn remove(&self, name: &Name) -> Result<bool, Error> {
         let (quota, key) = (self.inner.cluster.quota(), name.key());
-        let was_there = quota.usage(&key).await?.is_some();
+        // the audit log would tell of a change
+        if quota.usage(&key).await?.is_none() {
+            return Ok(false);
+        }
         quota.remove_limit(&key).await?;
         self.set_unpriced(name, Unpriced::Free).await?;
-        Ok(was_there)
+        Ok(true)
     }
 
     /// Returns how every budget stands, by name.

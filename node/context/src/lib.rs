@@ -22,6 +22,7 @@ mod tokens;
 mod worker_threads;
 mod workspace_store;
 
+pub use aiex_graph::TRACED_CALLS_PATH;
 pub use assemble::{AssembleInput, Assembled, Budget, Item, ItemKind, Rules, assemble, begins};
 pub use content_store::{ContentHash, FILE_BYTES_MAX, FileSealer};
 pub use error::Error;

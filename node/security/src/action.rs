@@ -55,7 +55,7 @@ actions! {
     /// Reads a session's content.
     SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext"];
     /// Prompts, answers and tool results within a session.
-    SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update"];
+    SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update", "Notes/Add"];
     /// Starts a session.
     SessionCreate = "session.create" ["Sessions/Create"];
     /// Lists sessions without their content.

@@ -111,14 +111,18 @@ const fn delta_kind(kind: DeltaKind) -> v1::delta::Kind {
 
 /// A refusal inside a stream that stays open.
 pub(crate) fn refusal_to_wire(refusal: Refusal) -> v1::ServerFrame {
-    let retryable = refusal.retryable();
     v1::ServerFrame {
-        frame: Some(v1::server_frame::Frame::Error(v1::StreamError {
-            code: refusal.code.as_str().to_owned(),
-            message: refusal.message,
-            hint: refusal.hint,
-            retryable,
-        })),
+        frame: Some(v1::server_frame::Frame::Error(stream_error(refusal))),
+    }
+}
+
+/// A refusal that does not end its stream.
+pub(crate) fn stream_error(refusal: Refusal) -> v1::StreamError {
+    v1::StreamError {
+        code: refusal.code.as_str().to_owned(),
+        retryable: refusal.retryable(),
+        message: refusal.message,
+        hint: refusal.hint,
     }
 }
 

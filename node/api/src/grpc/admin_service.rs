@@ -3,6 +3,7 @@
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::layers::audit;
+use crate::layers::audit::StreamAuditor;
 use crate::services::Services;
 use crate::status_metrics;
 use aiex_proto::code::ErrorCode;
@@ -40,8 +41,12 @@ impl Admin for AdminService {
         let (pieces, ready) = mpsc::channel(PIECES_WAITING);
         let (done, ended) = oneshot::channel();
         let services = Arc::clone(&self.services);
+        let auditor = StreamAuditor::of_call();
         self.services.spawn(async move {
             let written = back_up(&services, pieces).await;
+            if let Err(refusal) = &written {
+                auditor.refused(None, refusal.code);
+            }
             // Nobody listens when the client is gone.
             let _ = done.send(written);
         });

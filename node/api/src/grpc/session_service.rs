@@ -3,12 +3,12 @@
 use crate::convert::error::Refusal;
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::{derived_session_id, permit, session_id};
-use crate::grpc::session_stream;
+use crate::grpc::{note_service, session_stream};
 use crate::layers::audit;
 use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::services::Services;
-use aiex_agent::{ContextQuestion, Note, NoteAdded, SessionView, participant};
+use aiex_agent::{ContextQuestion, SessionView, participant};
 use aiex_proto::v1::{self, sessions_server::Sessions};
 use aiex_security::{
     Marker, Permit, SessionArchive, SessionCreate, SessionExport, SessionFork, SessionImport,
@@ -42,7 +42,7 @@ impl Sessions for SessionService {
         let caller = Caller::of(&request);
         let (services, frames) = (Arc::clone(&self.services), request.into_inner());
         let frames = session_stream::attach(services, permit, caller, frames).await?;
-        Ok(Response::new(frames))
+        Ok(Response::new(session_stream::with_denials_recorded(frames)))
     }
 
     async fn create(
@@ -165,7 +165,7 @@ impl Sessions for SessionService {
         let permit = permit(&request, SessionWrite)?;
         let caller = Caller::of(&request);
         let wanted = request.into_inner();
-        let session = session_id(&wanted.session_id)?;
+        let session = self.readable(&permit, &wanted.session_id).await?;
         let change: SessionChange = serde_json::from_str(&wanted.change_json).map_err(|error| {
             Refusal::invalid(
                 format!("the change cannot be read: {error}"),
@@ -203,21 +203,11 @@ impl Sessions for SessionService {
         let caller = Caller::of(&request);
         let wanted = request.into_inner();
         let session = session_id(&wanted.session_id)?;
-        let mut search = self.services.owner_search(session, caller);
-        loop {
-            let tried = match search.way().await? {
-                Way::Here => self.add_note_here(&permit, session, wanted.clone()).await,
-                Way::There(relay) => {
-                    let request = relay.request(wanted.clone());
-                    relay.heard(relay.sessions().add_note(request).await)
-                }
-            };
-            if let Some(added) = search.settled(tried).await {
-                // the note's own entry has the record
-                audit::covered();
-                return Ok(Response::new(added?));
-            }
-        }
+        let added =
+            note_service::add_note(&self.services, &permit, caller, session, &wanted).await?;
+        // the note's own entry has the record
+        audit::covered();
+        Ok(Response::new(added))
     }
 
     async fn export(
@@ -325,7 +315,7 @@ impl SessionService {
     ) -> Result<SessionId, Refusal> {
         let (session, policy) = (session_id(id)?, &self.services.security.policy);
         policy
-            .check_session(&permit.principal().user, session)
+            .open_session(&permit.principal().user, session)
             .await
             .map(|()| session)
     }
@@ -338,22 +328,6 @@ impl SessionService {
         self.services.agent.archive(permit, session).await?;
         let summary = self.summary(permit, session).await?;
         Ok(self.summary_to_wire(session, &summary))
-    }
-
-    async fn add_note_here(
-        &self,
-        permit: &Permit<SessionWrite>,
-        session: SessionId,
-        wanted: v1::AddNoteRequest,
-    ) -> Result<v1::AddNoteReply, Refusal> {
-        let note = Note {
-            request_id: wanted.request_id,
-            expected_seq: wanted.expected_seq,
-            text: wanted.text,
-        };
-        let NoteAdded { seq, repeated } =
-            self.services.agent.add_note(permit, session, note).await?;
-        Ok(v1::AddNoteReply { seq, repeated })
     }
 
     /// A summary for the reply of a call that was already permitted.

@@ -14,6 +14,7 @@ use crate::relay::Caller;
 use crate::relayed_stream::RelayedStream;
 use crate::services::Services;
 use aiex_agent::{Attachment, AttachmentSender, Incoming};
+use aiex_proto::code::ErrorCode;
 use aiex_proto::v1;
 use aiex_security::{Permit, SessionWrite};
 use aiex_session::SessionId;
@@ -96,6 +97,21 @@ pub(crate) async fn attach(
             stream.join(frames, &services.client_address, services.stopping())
         }
     })
+}
+
+/// Records each frame of the client that it may not send. On the node that took the call, whichever one denies it.
+pub(crate) fn with_denials_recorded(frames: Frames) -> Frames {
+    let auditor = layers::audit::StreamAuditor::of_call();
+    let record = move |frame: &Result<v1::ServerFrame, Status>| {
+        if let Ok(v1::ServerFrame {
+            frame: Some(v1::server_frame::Frame::Error(error)),
+        }) = frame
+            && error.code == ErrorCode::PermissionDenied.as_str()
+        {
+            auditor.refused(None, ErrorCode::PermissionDenied);
+        }
+    };
+    frames.inspect(record).boxed()
 }
 
 /// The frames of a session that is worked on here.
@@ -218,7 +234,7 @@ fn outgoing(
 /// The client attaches again with the last event it has seen; nothing is lost.
 fn let_go() -> Refusal {
     Refusal::new(
-        aiex_proto::code::ErrorCode::Unavailable,
+        ErrorCode::Unavailable,
         "the session let go of this client",
         "attach again with the last event seen",
     )

@@ -55,12 +55,11 @@ impl Workspaces for WorkspaceService {
             policy.record_of("", &ruling).details.into(),
         );
         // what may not be read is never sent, indexed or shown to a model
-        wanted.files.retain(|file| {
-            !ruling
-                .restrictions
-                .unreadable
-                .iter()
-                .any(|rule| rule.covers(&file.path))
+        let unreadable = &ruling.restrictions.unreadable;
+        wanted.files.retain(|file| match &*file.path {
+            // it tells of the calls in all files
+            aiex_context::TRACED_CALLS_PATH => unreadable.is_empty(),
+            path => !unreadable.iter().any(|rule| rule.covers(path)),
         });
         let manifest = wanted
             .files

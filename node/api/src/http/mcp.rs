@@ -6,7 +6,7 @@ use crate::convert::budget::standing_to_wire;
 use crate::convert::error::Refusal;
 use crate::grpc::budget_service::is_visible;
 use crate::grpc::workspace_service::blocking;
-use crate::layers::audit::workspace_name;
+use crate::layers::audit::{self, StreamAuditor, workspace_name};
 use crate::layers::authenticate::bearer;
 use crate::security::now_unix_ms;
 use crate::services::Services;
@@ -45,15 +45,16 @@ async fn serve(State(services): State<Arc<Services>>, request: Request) -> Respo
     }
     .await
     {
-        Ok(principal) => aiex_mcp::serve_http(
-            NodeTools {
+        Ok(principal) => {
+            let tools = NodeTools {
                 services,
                 principal,
-            },
-            request,
-        )
-        .await
-        .into_response(),
+                auditor: StreamAuditor::of_call(),
+            };
+            // it is answered with 200 whatever a tool says, so reads and refusals have records of their own
+            audit::describe(|record| record.action = "mcp.request".to_owned());
+            aiex_mcp::serve_http(tools, request).await.into_response()
+        }
         Err(refusal) => {
             let error =
                 json!({"jsonrpc": "2.0", "error": {"code": -32000, "message": told(&refusal)}});
@@ -70,6 +71,7 @@ async fn serve(State(services): State<Arc<Services>>, request: Request) -> Respo
 struct NodeTools {
     services: Arc<Services>,
     principal: Principal,
+    auditor: StreamAuditor,
 }
 
 impl Toolbox for NodeTools {
@@ -88,7 +90,10 @@ impl Toolbox for NodeTools {
             BUDGET => self.budgets().await.map(Ok),
             _ => self.code(name.to_owned(), arguments).await,
         };
-        answered.map_err(|refusal| told(&refusal))?
+        answered.map_err(|refusal| {
+            self.auditor.refused(None, refusal.code);
+            told(&refusal)
+        })?
     }
 }
 

@@ -12,7 +12,9 @@ use aiex_audit::{AuditRecord, OK};
 use aiex_audit_trail::{AuditTrail, Durability};
 use aiex_coordinator::recording_changes;
 use aiex_journal::{SessionStore, audit_entry};
+use aiex_proto::code::ErrorCode;
 use aiex_security::{Action, Principal};
+use aiex_session::SessionId;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
@@ -21,6 +23,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use tonic::Status;
 
+const DENIED: &str = "denied";
 const NAME_CHARS_MAX: usize = 256;
 /// Records a second of callers who are nobody; more are counted, so that strangers cannot fill the log.
 const STRANGERS_MAX: u64 = 10;
@@ -67,6 +70,32 @@ impl CallAuditor {
         };
         *left_out += u64::from(*count > STRANGERS_MAX);
         (*count <= STRANGERS_MAX).then(|| std::mem::take(left_out))
+    }
+}
+
+/// Records what goes wrong in a call after its answer has begun, when the call's own record is written already.
+#[derive(Clone)]
+pub(crate) struct StreamAuditor(Option<Arc<(Arc<AuditTrail>, AuditRecord)>>);
+
+impl StreamAuditor {
+    /// For the call that is being served.
+    pub(crate) fn of_call() -> Self {
+        Self(with_call(|call| {
+            Arc::new((Arc::clone(&call.auditor.trail), call.record.clone()))
+        }))
+    }
+
+    /// Adds a record like the call's with another outcome, and with `session` if the call named none.
+    pub(crate) fn refused(&self, session: Option<SessionId>, code: ErrorCode) {
+        let Some((trail, of_call)) = self.0.as_deref() else {
+            return;
+        };
+        trail.note(AuditRecord {
+            at_unix_ms: now_unix_ms(),
+            outcome: outcome_of_code(code.as_str()).to_owned(),
+            session: session.map_or_else(|| of_call.session.clone(), |it| it.to_string()),
+            ..of_call.clone()
+        });
     }
 }
 
@@ -229,10 +258,17 @@ fn with_call<T>(work: impl FnOnce(&mut AuditedCall) -> T) -> Option<T> {
 
 fn outcome(response: &Response) -> String {
     match (code_of(response.headers()), response.status().as_u16()) {
-        (Some("permission_denied"), _) | (_, 403) => "denied".to_owned(),
-        (Some(code), _) => code.to_owned(),
+        (_, 403) => DENIED.to_owned(),
+        (Some(code), _) => outcome_of_code(code).to_owned(),
         (_, 200..300) => OK.to_owned(),
         (_, 401) => "unauthenticated".to_owned(),
         (_, status) => format!("http_{status}"),
+    }
+}
+
+fn outcome_of_code(code: &str) -> &str {
+    match code {
+        "permission_denied" => DENIED,
+        other => other,
     }
 }

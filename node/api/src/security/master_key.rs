@@ -131,7 +131,10 @@ async fn fetch(services: &Services, id: &str) -> Result<(), Refusal> {
 /// Keeps `master.key` under the newest key of the key service, if there is one. Nothing else needs the service now.
 pub(super) async fn follow_key_service(services: Arc<Services>) {
     let mut was_failing = false;
-    while services.security.master_keys.has_service() {
+    // an earlier release cannot read a wrapped key, and may come back until the level is raised
+    let mut tables = services.coordinator.watch_table();
+    while !services.journal.is_audited() && tables.changed().await.is_ok() {}
+    while services.journal.is_audited() && services.security.master_keys.has_service() {
         let followed = on_disk(&services, MasterKeyStore::follow_service).await;
         match &followed {
             Ok(true) => services

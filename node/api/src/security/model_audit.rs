@@ -18,6 +18,8 @@ use std::sync::Arc;
 pub struct AuditedMeter {
     pub budgets: Budgets,
     pub policy: Arc<PolicyInForce>,
+    /// Providers that get secrets as they are.
+    pub unredacted: Vec<String>,
 }
 
 impl Meter for AuditedMeter {
@@ -83,6 +85,10 @@ impl AuditedMeter {
         audit::stand_for_call(&mut record);
         let attempt = format!("{:016x}", rand::random::<u64>());
         record.add(json!({"attempt": attempt, "route": model, "estimated_tokens": input_tokens, "redacted": redacted}));
+        let provider = target.split('/').next().unwrap_or_default();
+        if self.unredacted.iter().any(|name| name == provider) {
+            record.add(json!({"unredacted_providers": [provider]}));
+        }
         for (kind, count) in redacted {
             metrics::counter!("aiex_redacted_secrets_total", "kind" => kind.clone())
                 .increment((*count).into());

@@ -3,6 +3,7 @@
 use super::now_unix_ms;
 use crate::convert::error::Refusal;
 use crate::grpc::workspace_service::blocking;
+use crate::layers::audit;
 use crate::tokens::TokenDirectory;
 use aiex_agent::PolicyEnforcer;
 use aiex_audit::{AuditRecord, OK};
@@ -149,21 +150,35 @@ impl PolicyInForce {
         user: &str,
         session: SessionId,
     ) -> Result<(), Refusal> {
-        if !self.policy.borrow().1.guards_projects() {
+        if !self.guards_projects() {
             return Ok(());
         }
-        match self
-            .journal
-            .read(session, 0, 1)
-            .await?
-            .pop()
-            .map(|first| first.event)
-        {
-            Some(Event::SessionCreated { project, .. }) => {
-                self.require(user, &project, Vec::new()).map(drop)
-            }
-            _ => Ok(()),
-        }
+        let project = Box::pin(self.project_of(session)).await?;
+        self.require(user, &project, Vec::new()).map(drop)
+    }
+
+    /// The same, and tells the call's record also while no rule is about projects: a dry run of the first one needs it.
+    pub(crate) async fn open_session(&self, user: &str, session: SessionId) -> Result<(), Refusal> {
+        let project = match self.project_of(session).await {
+            // who reads the session says better what is wrong with it
+            Err(refusal) if !refusal.retryable() && !self.guards_projects() => return Ok(()),
+            project => project?,
+        };
+        let decided = self.record_of("", &self.require(user, &project, Vec::new())?);
+        audit::about(&decided.resource, decided.details.into());
+        Ok(())
+    }
+
+    fn guards_projects(&self) -> bool {
+        self.policy.borrow().1.guards_projects()
+    }
+
+    async fn project_of(&self, session: SessionId) -> Result<String, Refusal> {
+        let first = self.journal.read(session, 0, 1).await?.pop();
+        Ok(match first.map(|first| first.event) {
+            Some(Event::SessionCreated { project, .. }) => project,
+            _ => String::new(),
+        })
     }
 
     pub(crate) fn is_closed(&self, user: &str, project: &str) -> bool {
@@ -176,7 +191,7 @@ impl PolicyInForce {
         user: &str,
         workspace_id: &str,
     ) -> Result<(), Refusal> {
-        if workspace_id.is_empty() || !self.policy.borrow().1.guards_projects() {
+        if workspace_id.is_empty() || !self.guards_projects() {
             return Ok(());
         }
         let (workspaces, workspace_id) =
