@@ -8,6 +8,7 @@ mod duplicate_writes;
 mod etcd;
 mod failover;
 mod idle;
+mod leader_connections;
 pub(crate) mod members;
 mod nats;
 mod open_loop;

@@ -2,7 +2,7 @@
 
 use crate::Bench;
 use crate::cluster::aiex::Aiex;
-use crate::cluster::driver::Cluster as _;
+use crate::cluster::driver::{Calls, Cluster as _};
 use crate::node_process::NodeProcess;
 use crate::report::{Goal, Line, Report};
 use futures_util::future::try_join_all;
@@ -72,7 +72,10 @@ async fn costs(binaries: &Path, home: &Path) -> anyhow::Result<Costs> {
         ("a write, 1 client", 1, 1_000),
         ("a write, 128 clients", 128, 100),
     ] {
-        let (driver, begun) = (&cluster.connect(clients).await?, Instant::now());
+        let (driver, begun) = (
+            &cluster.connect(clients, Calls::PerWrite).await?,
+            Instant::now(),
+        );
         let write = async |client| {
             for _ in 0..writes {
                 driver.append(client).await?;

@@ -1,6 +1,7 @@
 //! Three nodes of Aiex: notes left in sessions, each acknowledged when a majority of its session's shard has it.
 
-use crate::cluster::driver::{CONNECTIONS_MAX, Cluster, Driver, PAYLOAD_BYTES};
+use crate::cluster::driver::{Calls, Cluster, Driver, PAYLOAD_BYTES};
+use crate::cluster::leader_connections;
 use crate::cluster::members::{Launch, MEMBERS, Members, free_ports, wait_for};
 use aiex_client::{Client, Endpoints, Token};
 use aiex_placement::slot_of;
@@ -178,6 +179,7 @@ impl Aiex {
     pub(crate) async fn writers(
         &self,
         clients: usize,
+        calls: Calls,
         text: String,
     ) -> anyhow::Result<Arc<dyn Driver>> {
         let leaders = wait_for("leaders of all shards", async || {
@@ -185,28 +187,21 @@ impl Aiex {
             leaders.context("a shard without a leader")
         })
         .await?;
-        let each = clients.min(CONNECTIONS_MAX / MEMBERS);
-        let mut connections = Vec::with_capacity(MEMBERS);
-        for address in &self.addresses {
-            let mut to_member = Vec::with_capacity(each);
-            for _ in 0..each {
-                to_member.push(connect(address, &self.token).await?);
-            }
-            connections.push(to_member);
-        }
         let any = &self.any().await?;
         let more = stream::iter(1..clients).map(|_| create_session(any));
         let more: Vec<Uuid> = more.buffer_unordered(CREATED_AT_ONCE).try_collect().await?;
-        let sessions = [self.first].into_iter().chain(more).enumerate();
-        let writers = sessions.map(|(client, session)| {
-            let to_leader = &connections[leaders[shard_of(&session, leaders.len())]];
-            (
-                session.to_string(),
-                to_leader[client % to_leader.len()].clone(),
-            )
-        });
+        let sessions: Vec<Uuid> = [self.first].into_iter().chain(more).collect();
+        let leader = |session| leaders[shard_of(session, leaders.len())];
+        let leaders: Vec<usize> = sessions.iter().map(leader).collect();
+        let dial = |member: usize| connect(&self.addresses[member], &self.token);
+        let connections = leader_connections::connect(&leaders, calls, dial).await?;
         Ok(Arc::new(Notes {
-            writers: writers.collect(),
+            writers: sessions
+                .iter()
+                .map(Uuid::to_string)
+                .zip(connections)
+                .collect(),
+            calls,
             text,
             notes: Arc::clone(&self.notes),
         }))
@@ -299,14 +294,16 @@ fn shard_of(session: &Uuid, shards: usize) -> usize {
 
 #[async_trait(?Send)]
 impl Cluster for Aiex {
-    async fn connect(&self, clients: usize) -> anyhow::Result<Arc<dyn Driver>> {
-        self.writers(clients, "x".repeat(PAYLOAD_BYTES)).await
+    async fn connect(&self, clients: usize, calls: Calls) -> anyhow::Result<Arc<dyn Driver>> {
+        self.writers(clients, calls, "x".repeat(PAYLOAD_BYTES))
+            .await
     }
 
     async fn connect_through(&self, member: usize) -> anyhow::Result<Arc<dyn Driver>> {
         let connection = connect(&self.addresses[member], &self.token).await?;
         Ok(Arc::new(Notes {
             writers: vec![(self.first.to_string(), connection)],
+            calls: Calls::PerWrite,
             text: "x".repeat(PAYLOAD_BYTES),
             notes: Arc::clone(&self.notes),
         }))
@@ -353,6 +350,7 @@ impl Cluster for Aiex {
 struct Notes {
     /// By client: its session, and the connection to the node that leads it.
     writers: Vec<(String, Client)>,
+    calls: Calls,
     text: String,
     notes: Arc<AtomicU64>,
 }
@@ -368,7 +366,10 @@ impl Driver for Notes {
             expected_seq: None,
             text: self.text.clone(),
         };
-        connection.add_note(note).await?;
+        match self.calls {
+            Calls::PerWrite => connection.add_note_unmerged(note).await?,
+            Calls::Merged | Calls::OwnConnection => connection.add_note(note).await?,
+        };
         Ok(())
     }
 }

@@ -2,18 +2,52 @@
 
 use crate::cluster::members::Members;
 use async_trait::async_trait;
+use serde::Serialize;
+use std::fmt;
 use std::sync::Arc;
 
 /// Bytes of one append's payload, whatever the system.
 pub(crate) const PAYLOAD_BYTES: usize = 256;
 /// Connections that the clients of one load share, for every system; a single client has one of its own.
-pub(crate) const CONNECTIONS_MAX: usize = 12;
+const CONNECTIONS_MAX: usize = 12;
+
+/// How the appends of many clients travel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Calls {
+    /// A call for each, on shared connections. NATS has no calls: its client always merges.
+    PerWrite,
+    /// Those that wait on a shared connection go together.
+    Merged,
+    /// Every client has a connection of its own, as on a machine of its own.
+    OwnConnection,
+}
+
+impl Calls {
+    /// Connections to one member, when the clients are spread over `members`.
+    pub(crate) fn connections(self, clients: usize, members: usize) -> usize {
+        match self {
+            Self::OwnConnection => clients,
+            Self::PerWrite | Self::Merged => clients.min(CONNECTIONS_MAX / members),
+        }
+    }
+}
+
+impl fmt::Display for Calls {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::PerWrite => "a call each",
+            Self::Merged => "merged",
+            Self::OwnConnection => "a connection each",
+        })
+    }
+}
 
 /// A running cluster of three members.
 #[async_trait(?Send)]
 pub(crate) trait Cluster {
     /// Connects as the best client would: each append goes straight to the member that leads its stream.
-    async fn connect(&self, clients: usize) -> anyhow::Result<Arc<dyn Driver>>;
+    async fn connect(&self, clients: usize, calls: Calls) -> anyhow::Result<Arc<dyn Driver>>;
 
     /// Connects one client by way of a given member, whoever leads.
     async fn connect_through(&self, member: usize) -> anyhow::Result<Arc<dyn Driver>>;

@@ -1,6 +1,6 @@
 //! Three members of etcd, with its own settings: it syncs every write unless it is told not to.
 
-use crate::cluster::driver::{CONNECTIONS_MAX, Cluster, Driver, PAYLOAD_BYTES};
+use crate::cluster::driver::{Calls, Cluster, Driver, PAYLOAD_BYTES};
 use crate::cluster::members::{Launch, MEMBERS, Members, free_ports, wait_for};
 use anyhow::{Context as _, ensure};
 use async_trait::async_trait;
@@ -8,6 +8,8 @@ use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinSet;
 use tonic::transport::{Channel, Endpoint};
 
 mod api {
@@ -20,6 +22,9 @@ use api::maintenance_client::MaintenanceClient;
 
 /// A member that does not answer its status by then counts as gone.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// What etcd takes in one transaction unless it is told otherwise.
+const TRANSACTION_PUTS_MAX: usize = 128;
 
 pub(crate) struct Etcd {
     members: Members,
@@ -103,12 +108,13 @@ async fn find_leader(endpoints: &[Endpoint]) -> anyhow::Result<usize> {
 
 #[async_trait(?Send)]
 impl Cluster for Etcd {
-    async fn connect(&self, clients: usize) -> anyhow::Result<Arc<dyn Driver>> {
+    async fn connect(&self, clients: usize, calls: Calls) -> anyhow::Result<Arc<dyn Driver>> {
         let leader = self.leader().await?;
-        let connections = clients.min(CONNECTIONS_MAX);
-        Ok(Arc::new(
-            Puts::connect(&self.endpoints[leader], connections).await?,
-        ))
+        let puts = Puts::connect(&self.endpoints[leader], calls.connections(clients, 1)).await?;
+        Ok(match calls {
+            Calls::Merged => Arc::new(Transactions::over(puts)),
+            Calls::PerWrite | Calls::OwnConnection => Arc::new(puts),
+        })
     }
 
     async fn connect_through(&self, member: usize) -> anyhow::Result<Arc<dyn Driver>> {
@@ -162,18 +168,85 @@ impl Puts {
         let value = Bytes::from(vec![b'x'; PAYLOAD_BYTES]);
         Ok(Self { connections, value })
     }
+
+    fn put(&self, client: usize) -> api::PutRequest {
+        api::PutRequest {
+            key: format!("client/{client:06}").into(),
+            value: self.value.clone(),
+        }
+    }
 }
 
 #[async_trait]
 impl Driver for Puts {
     async fn append(&self, client: usize) -> anyhow::Result<()> {
-        let put = api::PutRequest {
-            key: format!("client/{client:06}").into(),
-            value: self.value.clone(),
-        };
         let mut connection = self.connections[client % self.connections.len()].clone();
-        let reply = connection.put(put).await?.into_inner();
+        let reply = connection.put(self.put(client)).await?.into_inner();
         ensure!(reply.header.is_some(), "a reply without a header");
         Ok(())
+    }
+}
+
+type WaitingPut = (api::PutRequest, oneshot::Sender<Result<(), tonic::Status>>);
+
+/// The same puts; those that wait on a connection share a transaction.
+struct Transactions {
+    puts: Puts,
+    /// By connection.
+    queues: Vec<mpsc::Sender<WaitingPut>>,
+    _senders: JoinSet<()>,
+}
+
+impl Transactions {
+    fn over(puts: Puts) -> Self {
+        let (mut queues, mut senders) = (Vec::new(), JoinSet::new());
+        for connection in &puts.connections {
+            let (queue, waiting) = mpsc::channel(TRANSACTION_PUTS_MAX);
+            senders.spawn(send_transactions(connection.clone(), waiting));
+            queues.push(queue);
+        }
+        Self {
+            puts,
+            queues,
+            _senders: senders,
+        }
+    }
+}
+
+async fn send_transactions(
+    mut connection: KvClient<Channel>,
+    mut queue: mpsc::Receiver<WaitingPut>,
+) {
+    while let Some(first) = queue.recv().await {
+        // as Aiex's client does
+        tokio::task::yield_now().await;
+        let more = std::iter::from_fn(|| queue.try_recv().ok());
+        let waiting = std::iter::once(first)
+            .chain(more)
+            .take(TRANSACTION_PUTS_MAX);
+        let (success, waiters): (_, Vec<_>) = waiting
+            .map(|(put, waiter)| {
+                (
+                    api::RequestOp {
+                        request_put: Some(put),
+                    },
+                    waiter,
+                )
+            })
+            .unzip();
+        let done = connection.txn(api::TxnRequest { success }).await.map(drop);
+        for waiter in waiters {
+            let _ = waiter.send(done.clone());
+        }
+    }
+}
+
+#[async_trait]
+impl Driver for Transactions {
+    async fn append(&self, client: usize) -> anyhow::Result<()> {
+        let (waiter, done) = oneshot::channel();
+        let queue = &self.queues[client % self.queues.len()];
+        queue.send((self.puts.put(client), waiter)).await?;
+        Ok(done.await??)
     }
 }

@@ -1,6 +1,7 @@
 //! Three members of NATS with JetStream, told to sync every write: by default it acknowledges what is not on disk yet.
 
-use crate::cluster::driver::{CONNECTIONS_MAX, Cluster, Driver, PAYLOAD_BYTES};
+use crate::cluster::driver::{Calls, Cluster, Driver, PAYLOAD_BYTES};
+use crate::cluster::leader_connections;
 use crate::cluster::members::{Launch, MEMBERS, Members, free_ports, wait_for};
 use anyhow::{Context as _, bail, ensure};
 use async_nats::jetstream::{self, stream};
@@ -130,26 +131,20 @@ async fn make_stream(address: &str, number: usize) -> anyhow::Result<()> {
 
 #[async_trait(?Send)]
 impl Cluster for Nats {
-    async fn connect(&self, clients: usize) -> anyhow::Result<Arc<dyn Driver>> {
+    async fn connect(&self, clients: usize, calls: Calls) -> anyhow::Result<Arc<dyn Driver>> {
         let leaders = self.leaders().await?;
-        let each = clients.min(CONNECTIONS_MAX / MEMBERS);
-        let mut connections = Vec::with_capacity(MEMBERS);
-        for address in &self.addresses {
-            let mut to_member = Vec::with_capacity(each);
-            for _ in 0..each {
-                to_member.push(jetstream::new(connect(address).await?));
-            }
-            connections.push(to_member);
-        }
-        Ok(Arc::new(Publishers::new(connections, leaders)))
+        let leaders: Vec<usize> = (0..clients)
+            .map(|client| leaders[client % STREAMS])
+            .collect();
+        let dial =
+            async |member: usize| Ok(jetstream::new(connect(&self.addresses[member]).await?));
+        let connections = leader_connections::connect(&leaders, calls, dial).await?;
+        Ok(Arc::new(Publishers::new(connections)))
     }
 
     async fn connect_through(&self, member: usize) -> anyhow::Result<Arc<dyn Driver>> {
         let connection = jetstream::new(connect(&self.addresses[member]).await?);
-        Ok(Arc::new(Publishers::new(
-            vec![vec![connection]],
-            vec![0; STREAMS],
-        )))
+        Ok(Arc::new(Publishers::new(vec![connection])))
     }
 
     async fn whole(&self) -> anyhow::Result<()> {
@@ -183,19 +178,16 @@ impl Cluster for Nats {
 
 /// Each client publishes to a subject of its own.
 struct Publishers {
-    /// By member.
-    connections: Vec<Vec<jetstream::Context>>,
-    /// By stream.
-    leaders: Vec<usize>,
+    /// By client.
+    connections: Vec<jetstream::Context>,
     payload: Bytes,
 }
 
 impl Publishers {
-    fn new(connections: Vec<Vec<jetstream::Context>>, leaders: Vec<usize>) -> Self {
+    fn new(connections: Vec<jetstream::Context>) -> Self {
         let payload = Bytes::from(vec![b'x'; PAYLOAD_BYTES]);
         Self {
             connections,
-            leaders,
             payload,
         }
     }
@@ -205,10 +197,8 @@ impl Publishers {
 impl Driver for Publishers {
     async fn append(&self, client: usize) -> anyhow::Result<()> {
         let stream = client % STREAMS;
-        let to_leader = &self.connections[self.leaders[stream]];
-        let connection = &to_leader[client / STREAMS % to_leader.len()];
         let subject = format!("client.{stream}.{client}");
-        connection
+        self.connections[client]
             .publish(subject, self.payload.clone())
             .await?
             .await?;

@@ -1,6 +1,7 @@
 //! The comparison as a picture: writes a second and their slowest hundredth by load, and how long a killed leader is missed.
 
-use crate::cluster::rounds::{CLIENTS, Load};
+use crate::cluster::driver::Calls;
+use crate::cluster::rounds::{Load, WORKLOADS};
 use crate::cluster::{Figures, System};
 use crate::distribution::median;
 use crate::drawing::{Area, COLOURS, HEADROOM, INK, bars, name_columns, sheet, text};
@@ -10,11 +11,16 @@ use std::path::Path;
 
 /// Draws `figures` into a PNG file.
 pub(crate) fn draw(figures: &Figures, file: &Path) -> anyhow::Result<()> {
-    let note = "three members each on one machine, 256-byte payloads, every write synced; medians of all rounds";
+    let note = "three members each, 256 bytes, every write synced; m: merged, c: a connection each";
     let by_clients = |figure: fn(&Load) -> f64| {
-        CLIENTS.map(|clients| {
-            let of = |system| figures.rounds.median(system, clients, figure);
-            (clients.to_string(), System::ALL.map(of))
+        WORKLOADS.map(|workload @ (clients, calls)| {
+            let of = |system| figures.rounds.median(system, workload, figure);
+            let mark = match calls {
+                Calls::PerWrite => "",
+                Calls::Merged => " m",
+                Calls::OwnConnection => " c",
+            };
+            (format!("{clients}{mark}"), System::ALL.map(of))
         })
     };
     let names = System::ALL.map(|system| system.to_string());

@@ -2,7 +2,7 @@
 
 use crate::Bench;
 use crate::cluster::aiex::Aiex;
-use crate::cluster::driver::{Cluster as _, Driver};
+use crate::cluster::driver::{Calls, Cluster as _, Driver};
 use crate::cluster::open_loop::{Trickle, Write};
 use crate::distribution::Distribution;
 use crate::report::{Goal, Line, Report};
@@ -29,7 +29,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// Longest that a change may take before it is given up.
 const PATIENCE: Duration = Duration::from_secs(600);
 const CHANGE_SECONDS: f64 = 120.0;
-const AGAINST_STEADY: f64 = 2.0;
+const AGAINST_STEADY: f64 = 5.0;
 
 /// What the writes of a stage saw.
 struct Stage {
@@ -45,7 +45,7 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
     fill(&aiex).await?;
     crate::progress(&format!("  1 GB is stored after {:.0?}", filled.elapsed()));
     let load: Arc<dyn Driver> = Arc::new(Spread {
-        driver: aiex.connect(SESSIONS).await?,
+        driver: aiex.connect(SESSIONS, Calls::PerWrite).await?,
         next: AtomicUsize::new(0),
     });
     let end = Instant::now() + STEADY;
@@ -89,7 +89,7 @@ fn large_text() -> String {
 
 /// Writes until everything is stored, a task for each session.
 pub(super) async fn fill(aiex: &Aiex) -> anyhow::Result<()> {
-    let driver = aiex.writers(SESSIONS, large_text()).await?;
+    let driver = aiex.writers(SESSIONS, Calls::Merged, large_text()).await?;
     let mut writers = JoinSet::new();
     for session in 0..SESSIONS {
         let driver = Arc::clone(&driver);

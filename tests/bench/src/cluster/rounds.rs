@@ -2,10 +2,10 @@
 
 use crate::Bench;
 use crate::closed_loop::{self, Looped, Window};
-use crate::cluster::driver::{Cluster, Driver};
+use crate::cluster::driver::{Calls, Cluster, Driver};
 use crate::cluster::system::System;
-use crate::disk_probe;
 use crate::distribution::median;
+use crate::{disk_probe, process_cost};
 use anyhow::Context as _;
 use serde::Serialize;
 use std::path::Path;
@@ -13,8 +13,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// Clients side by side, each with one append under way.
-pub(crate) const CLIENTS: [usize; 4] = [1, 16, 128, 512];
+/// Clients side by side, each with one append under way, and how these travel.
+pub(crate) type Workload = (usize, Calls);
+
+pub(crate) const WORKLOADS: [Workload; 7] = [
+    (1, Calls::PerWrite),
+    (16, Calls::PerWrite),
+    (128, Calls::PerWrite),
+    (512, Calls::PerWrite),
+    (128, Calls::Merged),
+    (512, Calls::Merged),
+    (512, Calls::OwnConnection),
+];
 const WARM_UP: Duration = Duration::from_secs(1);
 /// Appends that still fail so long after their window make a load fail.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -28,6 +38,7 @@ const REPEATS_MAX: usize = 1;
 pub(crate) struct Load {
     pub(crate) system: System,
     pub(crate) clients: usize,
+    calls: Calls,
     pub(crate) per_second: f64,
     pub(crate) p50_ms: f64,
     /// Corrected for what slow answers kept waiting.
@@ -35,6 +46,8 @@ pub(crate) struct Load {
     p99_uncorrected_ms: f64,
     /// Processor time of all three members together, for each append.
     pub(crate) processor_us: f64,
+    /// The same of the program that plays the clients, which shares the processors with them.
+    pub(crate) client_us: f64,
     /// Tries that failed; the client tried again, and its time went on.
     pub(crate) failed: u64,
 }
@@ -55,9 +68,9 @@ impl Round {
         slowest <= fastest * DISK_CHANGE_MAX
     }
 
-    fn load(&self, system: System, clients: usize) -> Option<&Load> {
+    fn load(&self, system: System, workload: Workload) -> Option<&Load> {
         let mut loads = self.loads.iter();
-        loads.find(|load| load.system == system && load.clients == clients)
+        loads.find(|load| load.system == system && (load.clients, load.calls) == workload)
     }
 }
 
@@ -99,9 +112,9 @@ impl Rounds {
         &self.failures
     }
 
-    /// Whether a system was measured with so many clients.
-    pub(crate) fn hold(&self, system: System, clients: usize) -> bool {
-        let mut loads = self.rounds.iter().map(|round| round.load(system, clients));
+    /// Whether a system was measured under a workload.
+    pub(crate) fn hold(&self, system: System, workload: Workload) -> bool {
+        let mut loads = self.rounds.iter().map(|round| round.load(system, workload));
         loads.any(|load| load.is_some())
     }
 
@@ -110,11 +123,11 @@ impl Rounds {
     }
 
     /// The largest of a figure over all rounds.
-    pub(crate) fn most(&self, system: System, clients: usize, figure: fn(&Load) -> f64) -> f64 {
+    pub(crate) fn most(&self, system: System, workload: Workload, figure: fn(&Load) -> f64) -> f64 {
         let loads = self
             .rounds
             .iter()
-            .filter_map(|round| round.load(system, clients));
+            .filter_map(|round| round.load(system, workload));
         loads.map(figure).fold(0.0, f64::max)
     }
 
@@ -122,13 +135,13 @@ impl Rounds {
     pub(crate) fn median(
         &self,
         system: System,
-        clients: usize,
+        workload: Workload,
         figure: fn(&Load) -> f64,
     ) -> Option<f64> {
         let loads = self
             .rounds
             .iter()
-            .filter_map(|round| round.load(system, clients));
+            .filter_map(|round| round.load(system, workload));
         let figures: Vec<f64> = loads.map(figure).collect();
         (!figures.is_empty()).then(|| median(&figures))
     }
@@ -138,12 +151,12 @@ impl Rounds {
         &self,
         one: System,
         other: System,
-        clients: usize,
+        workload: Workload,
         figure: fn(&Load) -> f64,
     ) -> Vec<f64> {
         let steady = self.rounds.iter().filter(|round| round.steady());
         let ratio = |round: &Round| {
-            let (one, other) = (round.load(one, clients)?, round.load(other, clients)?);
+            let (one, other) = (round.load(one, workload)?, round.load(other, workload)?);
             Some(figure(one) / figure(other))
         };
         steady.filter_map(ratio).collect()
@@ -161,13 +174,13 @@ async fn measure(
     let probed = disk_probe::run(home)?;
     round.syncs_ms.push(probed.median.as_secs_f64() * 1e3);
     let mut cluster = system.start(bench, home).await?;
-    for clients in CLIENTS {
-        let load = load(cluster.as_mut(), system, clients, bench.window).await;
+    for workload @ (clients, calls) in WORKLOADS {
+        let load = load(cluster.as_mut(), system, workload, bench.window).await;
         // a member that died explains more than the error of a client
         cluster.members().check()?;
         round
             .loads
-            .push(load.with_context(|| format!("{clients} clients"))?);
+            .push(load.with_context(|| format!("{clients} clients, {calls}"))?);
     }
     Ok(())
 }
@@ -175,15 +188,17 @@ async fn measure(
 async fn load(
     cluster: &mut dyn Cluster,
     system: System,
-    clients: usize,
+    (clients, calls): Workload,
     counted: Duration,
 ) -> anyhow::Result<Load> {
-    let driver = cluster.connect(clients).await?;
+    let driver = cluster.connect(clients, calls).await?;
     let window = Window {
         warm_up: WARM_UP,
         counted,
     };
     let before: Duration = cluster.members().processor_times()?.iter().sum();
+    let own_time = || process_cost::processor_time(std::process::id());
+    let own_before = own_time()?;
     let failed = Arc::new(AtomicU64::new(0));
     let tell_failed = Arc::clone(&failed);
     let give_up = Instant::now() + window.whole() + PATIENCE;
@@ -200,11 +215,13 @@ async fn load(
     Ok(Load {
         system,
         clients,
+        calls,
         per_second,
         p50_ms: millis(times.median()),
         p99_ms: millis(times.at_a_steady_pace().percentile(99.0)),
         p99_uncorrected_ms: millis(times.percentile(99.0)),
         processor_us: after.saturating_sub(before).as_secs_f64() * 1e6 / appends,
+        client_us: own_time()?.saturating_sub(own_before).as_secs_f64() * 1e6 / appends,
         failed: failed.load(Ordering::Relaxed),
     })
 }
@@ -235,11 +252,13 @@ mod tests {
         let loads = loads.map(|(system, per_second)| Load {
             system,
             clients: 16,
+            calls: Calls::Merged,
             per_second,
             p50_ms: 1.0,
             p99_ms: 2.0,
             p99_uncorrected_ms: 2.0,
             processor_us: 50.0,
+            client_us: 10.0,
             failed: 0,
         });
         Round {
@@ -259,16 +278,25 @@ mod tests {
             failures: Vec::new(),
         };
         let rate = |load: &Load| load.per_second;
-        let ratios = rounds.ratios(System::Aiex, System::Etcd, 16, rate);
+        let ratios = rounds.ratios(System::Aiex, System::Etcd, (16, Calls::Merged), rate);
         assert_eq!(ratios, [3.0, 2.0]);
-        assert!(rounds.hold(System::Etcd, 16) && !rounds.hold(System::Etcd, 1));
+        assert!(
+            rounds.hold(System::Etcd, (16, Calls::Merged))
+                && !rounds.hold(System::Etcd, (16, Calls::PerWrite))
+        );
         assert_eq!((rounds.all(), rounds.steady()), (3, 2));
         assert!(
             rounds
-                .ratios(System::Aiex, System::Nats, 16, rate)
+                .ratios(System::Aiex, System::Nats, (16, Calls::Merged), rate)
                 .is_empty()
         );
-        assert_eq!(rounds.median(System::Aiex, 16, rate), Some(300.0));
-        assert_eq!(rounds.median(System::Aiex, 128, rate), None);
+        assert_eq!(
+            rounds.median(System::Aiex, (16, Calls::Merged), rate),
+            Some(300.0)
+        );
+        assert_eq!(
+            rounds.median(System::Aiex, (128, Calls::Merged), rate),
+            None
+        );
     }
 }

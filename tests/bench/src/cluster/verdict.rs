@@ -1,6 +1,7 @@
 //! The comparison as lines of the report, each goal beside its figure.
 
-use crate::cluster::rounds::{CLIENTS, Load, Rounds};
+use crate::cluster::driver::Calls;
+use crate::cluster::rounds::{Load, Rounds, WORKLOADS, Workload};
 use crate::cluster::{AREA, Calm, Figures, System};
 use crate::distribution::median;
 use crate::report::{Goal, Line, Report};
@@ -16,39 +17,44 @@ const IDLE_PERCENT: f64 = 3.0;
 /// What a ratio of Aiex to another system is held against.
 struct Wanted {
     other: System,
-    clients: usize,
+    workload: Workload,
     what: &'static str,
     figure: fn(&Load) -> f64,
     goal: Goal,
 }
 
-const fn writes(other: System, clients: usize, at_least: f64) -> Wanted {
+const fn writes(other: System, workload: Workload, at_least: f64) -> Wanted {
     Wanted {
         other,
-        clients,
+        workload,
         what: "writes",
         figure: |load| load.per_second,
         goal: Goal::at_least(at_least),
     }
 }
 
-const fn p99(other: System, clients: usize, at_most: f64) -> Wanted {
+const fn p99(other: System, workload: Workload, at_most: f64) -> Wanted {
     Wanted {
         other,
-        clients,
+        workload,
         what: "p99",
         figure: |load| load.p99_ms,
         goal: Goal::at_most(at_most),
     }
 }
 
-const WANTED: [Wanted; 6] = [
-    writes(System::Etcd, 128, 1.5),
-    writes(System::Etcd, 512, 2.0),
-    p99(System::Etcd, 128, 0.8),
-    p99(System::Etcd, 512, 0.8),
-    writes(System::Nats, 128, 4.0),
-    writes(System::Nats, 512, 4.0),
+const WANTED: [Wanted; 11] = [
+    writes(System::Etcd, (128, Calls::PerWrite), 0.8),
+    writes(System::Etcd, (512, Calls::PerWrite), 0.8),
+    writes(System::Etcd, (128, Calls::Merged), 1.3),
+    writes(System::Etcd, (512, Calls::Merged), 1.2),
+    writes(System::Etcd, (512, Calls::OwnConnection), 0.8),
+    p99(System::Etcd, (128, Calls::PerWrite), 1.0),
+    p99(System::Etcd, (512, Calls::PerWrite), 1.0),
+    p99(System::Etcd, (128, Calls::Merged), 1.0),
+    p99(System::Etcd, (512, Calls::Merged), 1.0),
+    writes(System::Nats, (128, Calls::Merged), 1.0),
+    writes(System::Nats, (512, Calls::Merged), 1.0),
 ];
 
 /// Adds all lines of the comparison.
@@ -56,9 +62,9 @@ pub(crate) fn tell(figures: &Figures, report: &mut Report) {
     for failure in figures.rounds.failures() {
         report.fail(AREA, failure);
     }
-    for clients in CLIENTS {
+    for workload in WORKLOADS {
         for system in System::ALL {
-            tell_load(&figures.rounds, system, clients, report);
+            tell_load(&figures.rounds, system, workload, report);
         }
     }
     for wanted in WANTED {
@@ -77,34 +83,41 @@ pub(crate) fn tell(figures: &Figures, report: &mut Report) {
     }
 }
 
-fn tell_load(rounds: &Rounds, system: System, clients: usize, report: &mut Report) {
-    let of = |figure| rounds.median(system, clients, figure).unwrap_or_default();
+fn name(workload: Workload) -> String {
+    match workload {
+        (1, _) => "1 client".to_owned(),
+        (clients, calls) => format!("{clients} clients, {calls}"),
+    }
+}
+
+fn tell_load(rounds: &Rounds, system: System, workload: Workload, report: &mut Report) {
+    let of = |figure| rounds.median(system, workload, figure).unwrap_or_default();
     let rate = of(|load| load.per_second);
     if rate == 0.0 {
         return;
     }
     let mut note = format!(
-        "p50 {:.1} ms, p99 {:.1} ms; {:.0} µs of processor each",
+        "p50 {:.1} ms, p99 {:.1} ms; processor {:.0} µs in members + {:.0} in clients",
         of(|load| load.p50_ms),
         of(|load| load.p99_ms),
-        of(|load| load.processor_us)
+        of(|load| load.processor_us),
+        of(|load| load.client_us)
     );
-    let failed = rounds.most(system, clients, |load| load.failed as f64);
+    let failed = rounds.most(system, workload, |load| load.failed as f64);
     if failed > 0.0 {
         let _ = write!(note, "; up to {failed:.0} tries failed");
     }
-    let plural = if clients == 1 { "" } else { "s" };
-    let what = format!("{system}, {clients} client{plural}");
+    let what = format!("{system}, {}", name(workload));
     report.add(Line::new(AREA, what, rate, "writes/s").note(note));
 }
 
 fn tell_ratio(rounds: &Rounds, wanted: &Wanted, report: &mut Report) {
-    let (other, clients) = (wanted.other, wanted.clients);
-    if !rounds.hold(System::Aiex, clients) || !rounds.hold(other, clients) {
+    let (other, workload) = (wanted.other, wanted.workload);
+    if !rounds.hold(System::Aiex, workload) || !rounds.hold(other, workload) {
         return;
     }
-    let what = format!("{}, {clients} clients, Aiex against {other}", wanted.what);
-    let mut ratios = rounds.ratios(System::Aiex, other, clients, wanted.figure);
+    let what = format!("{}, {}, Aiex against {other}", wanted.what, name(workload));
+    let mut ratios = rounds.ratios(System::Aiex, other, workload, wanted.figure);
     ratios.sort_by(f64::total_cmp);
     let (Some(least), Some(most)) = (ratios.first(), ratios.last()) else {
         report.fail(

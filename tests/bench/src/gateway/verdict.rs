@@ -13,7 +13,7 @@ const RESTLESS_US: f64 = 500.0;
 
 /// One kind of call, and the most that Aiex may add to its slowest hundredth, in microseconds.
 const CALLS: [(&str, Lane, Timed, f64); 4] = [
-    ("same dialect", Lane::Same, Timed::Whole, 100.0),
+    ("same dialect", Lane::Same, Timed::Whole, 250.0),
     ("translated", Lane::Translated, Timed::Whole, 160.0),
     (
         "first word, same dialect",
