@@ -99,6 +99,10 @@ fn secrets_in_files_and_tool_output_stay_here_and_an_edit_still_fits() -> Result
         Step::tool(
             "run_command",
             json!({"argv": ["elixir", "-v", "--token", placeholder]}),
+        )
+        .and_tool(
+            "run_command",
+            json!({"argv": [format!("PGPASSWORD={placeholder}"), "psql"]}),
         ),
         Step::text(format!("It is {placeholder}, grade A")),
     ];

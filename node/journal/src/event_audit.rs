@@ -153,13 +153,22 @@ const fn outcome_of(end: &TurnEnd) -> &'static str {
 }
 
 fn accessed(access: &FileAccess) -> Value {
-    json!({"operation": access.operation, "path": target(access), "decision": access.decision, "reason": access.reason, "bytes": access.size_bytes})
+    let reason = match (&*access.operation, &*access.decision) {
+        // it quotes the command
+        ("execute", "denied") => "see the session's event",
+        _ => &access.reason,
+    };
+    json!({"operation": access.operation, "path": target(access), "decision": access.decision, "reason": reason, "bytes": access.size_bytes})
 }
 
 /// Of a command only the program: its arguments may hold secrets, and the policy's decision has them without.
 fn target(access: &FileAccess) -> &str {
     match access.operation == "execute" {
-        true => access.path.split(' ').next().unwrap_or_default(),
+        true => access
+            .path
+            .split([' ', '\t', '\n', '='])
+            .next()
+            .unwrap_or_default(),
         false => &access.path,
     }
 }
