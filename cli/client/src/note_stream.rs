@@ -23,8 +23,8 @@ use tonic::{Code, Request, Streaming};
 const BATCH_NOTES_MAX: usize = 128;
 /// A larger note is refused by the node, and must not make a message too large for the others.
 const NOTE_BYTES_MAX: usize = 16 << 10;
-/// Notes that wait to be sent, and as many that wait for their answers.
-const WAITING_MAX: usize = 1024;
+/// Notes under way; more wait. A session knows a repeat among its last 1,024, which these must not push out.
+const UNDER_WAY_MAX: usize = 256;
 /// Time without a note after which a stream is closed.
 const IDLE_MAX: Duration = Duration::from_secs(5);
 /// How often a stream looks at its time limits.
@@ -38,6 +38,7 @@ type QueuedNote = (AddNoteRequest, Waiter);
 pub(crate) struct NoteMerger {
     /// Held by the one note that may go alone.
     alone: Semaphore,
+    under_way: Semaphore,
     stream: Mutex<Option<NoteQueue>>,
 }
 
@@ -55,6 +56,7 @@ impl Default for NoteMerger {
     fn default() -> Self {
         Self {
             alone: Semaphore::new(1),
+            under_way: Semaphore::new(UNDER_WAY_MAX),
             stream: Mutex::default(),
         }
     }
@@ -68,6 +70,7 @@ impl Client {
     /// # Errors
     /// What the node refused, or `Unavailable` after the last retry.
     pub async fn add_note(&self, note: AddNoteRequest) -> Result<AddNoteReply, Error> {
+        let _place = self.notes().under_way.acquire().await;
         let alone = self.notes().alone.try_acquire();
         match self.by_stream(&note, alone.is_err()).await {
             Some(Outcome::Added(added)) => Ok(added),
@@ -116,7 +119,7 @@ impl Client {
             _ if !may_open => return None,
             _ => {}
         }
-        let (notes, queue) = mpsc::channel(WAITING_MAX);
+        let (notes, queue) = mpsc::channel(UNDER_WAY_MAX);
         let (batches, outgoing) = mpsc::unbounded_channel();
         let is_unknown = Arc::<AtomicBool>::default();
         let task = NoteStream {
@@ -172,7 +175,7 @@ impl NoteStream {
         let mut ticks = tokio::time::interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            let has_room = self.waiting.len() < WAITING_MAX;
+            let has_room = self.waiting.len() < UNDER_WAY_MAX;
             let goes_on = tokio::select! {
                 biased;
                 _ = ticks.tick() => self.is_in_time(),

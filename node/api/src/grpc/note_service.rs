@@ -23,7 +23,7 @@ use tonic::{Request, Response, Status, Streaming};
 /// Notes of one message.
 const BATCH_NOTES_MAX: usize = 256;
 /// Notes without an answer from which on a stream is not read.
-const UNDER_WAY_MAX: usize = 1024;
+const UNDER_WAY_MAX: usize = 256;
 
 /// Serves `aiex.v1.Notes`.
 pub(crate) struct NoteService(pub(crate) Arc<Services>);
