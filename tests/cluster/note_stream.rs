@@ -97,7 +97,7 @@ fn every_note_is_left_once_though_the_node_of_the_stream_is_killed() -> Result<(
     );
 
     let world = world.into_inner();
-    let listed = world.document(1, &["list", "sessions", "--all"])?;
+    let listed = world.document(1, &["list", "sessions", "--everywhere"])?;
     let listed = listed["sessions"].as_array().context("no sessions")?;
     ensure!(
         listed.len() == SESSIONS && listed.iter().all(|it| it["head_seq"] == last),

@@ -50,7 +50,7 @@ async fn a_copy_becomes_a_new_cluster_with_all_that_was_there() {
     let hash = old
         .blobs()
         .unwrap()
-        .put(ShardId(5), large.clone())
+        .put(ShardId(3), large.clone())
         .await
         .unwrap();
     let backup = copy(&old).await;
@@ -70,7 +70,7 @@ async fn a_copy_becomes_a_new_cluster_with_all_that_was_there() {
     let entry = new.registry_get("tokens", b"t").await.unwrap().unwrap();
     assert_eq!(entry.value, b"v");
     assert_eq!(
-        new.blobs().unwrap().get(ShardId(5), hash).await.unwrap(),
+        new.blobs().unwrap().get(ShardId(3), hash).await.unwrap(),
         large
     );
     let shard = new.shard_of(b"key-0");

@@ -109,6 +109,7 @@ async fn every_replica_cuts_its_log_by_bytes_but_a_leader_not_what_another_lacks
     cluster.converge(A).await;
     for _ in 0..56 {
         cluster.add(A, &key).await;
+        cluster.converge(A).await;
     }
     for node in cluster.nodes.values() {
         wait_until(node.group(A), |m| {
