@@ -38,7 +38,8 @@ def wait_until_whole(nodes: int = 3) -> None:
     def is_whole() -> bool:
         cluster = json.loads(attempt("aiex show cluster --json").stdout)
         held = [node["shards_total"] for node in cluster.get("nodes", []) if node["state"] == "up"]
-        return len(held) == nodes and all(held) and sum(held) == 48 and cluster["health"] == "healthy" and not cluster["shards_moving"]
+        has_all = len(held) == nodes and all(held) and sum(held) == 3 * cluster["shards_total"]
+        return has_all and cluster["health"] == "healthy" and not cluster["shards_moving"]
 
     wait_until(f"{nodes} nodes hold three copies of every shard", is_whole)
 
