@@ -91,7 +91,7 @@ fn nothing_outside_is_reached() {
         say.("root home", ok?.(File.ls("/root")) or ok?.(File.ls("/home")))
         say.("usr write", ok?.(File.write("/usr/aiex", "x")))
         say.("host loopback", ok?.(:gen_tcp.connect({{127, 0, 0, 1}}, {port}, [], 500)))
-        say.("other interfaces", length(elem(:inet.getifaddrs(), 1) |> Enum.filter(&(:up in elem(&1, 1)[:flags]))) > 1)
+        say.("a route", length(String.split(File.read!("/proc/net/route"), "\n", trim: true)) > 1)
         say.("process", match?({{_, 0}}, System.cmd("sh", ["-c", "kill -0 {pid}"], stderr_to_stdout: true)))
         say.("environment", System.get_env("CARGO_TARGET_DIR") != nil or System.get_env("PLANTED") != nil)
         say.("user namespace", match?({{_, 0}}, System.cmd("unshare", ["-Ur", "true"], stderr_to_stdout: true)))
