@@ -41,11 +41,11 @@ const NAMED_VALUE_BYTES_MAX: usize = 512;
 const PEOPLE_MAX: usize = 1_024;
 
 /// Gives another text for one, or `None` to leave it.
-type Rewrite<'a> = &'a mut dyn FnMut(&str) -> Option<String>;
+type TextRewrite<'a> = &'a mut dyn FnMut(&str) -> Option<String>;
 
 pub(super) trait Redactable: CallKind + Clone {
     /// Shows `change` every text that a provider would get.
-    fn rewrite(&mut self, change: Rewrite<'_>) -> Result<(), Error>;
+    fn rewrite(&mut self, change: TextRewrite<'_>) -> Result<(), Error>;
 
     fn restore(steps: Steps<Self>, placeholders: Placeholders) -> Steps<Self>;
 }
@@ -120,7 +120,7 @@ impl Gateway {
 }
 
 impl Redactable for ModelRequest {
-    fn rewrite(&mut self, change: Rewrite<'_>) -> Result<(), Error> {
+    fn rewrite(&mut self, change: TextRewrite<'_>) -> Result<(), Error> {
         let blocks = self
             .messages
             .iter_mut()
@@ -159,7 +159,7 @@ impl Redactable for ModelRequest {
 }
 
 impl Redactable for ClientCall {
-    fn rewrite(&mut self, change: Rewrite<'_>) -> Result<(), Error> {
+    fn rewrite(&mut self, change: TextRewrite<'_>) -> Result<(), Error> {
         rewrite_body(self.dialect, &mut self.body, &mut self.glance, change)
     }
 
@@ -169,7 +169,7 @@ impl Redactable for ClientCall {
 }
 
 impl Redactable for EmbeddingCall {
-    fn rewrite(&mut self, change: Rewrite<'_>) -> Result<(), Error> {
+    fn rewrite(&mut self, change: TextRewrite<'_>) -> Result<(), Error> {
         rewrite_body(
             Dialect::OpenaiChat,
             &mut self.body,
@@ -187,7 +187,7 @@ fn rewrite_body(
     dialect: Dialect,
     body: &mut Bytes,
     glance: &mut Glance,
-    change: Rewrite<'_>,
+    change: TextRewrite<'_>,
 ) -> Result<(), Error> {
     let changed = rewrite_json_strings(body, &TOOL_DATA, |field, text| {
         if is_opaque(field) || is_attachment(field.key, text) {
@@ -247,7 +247,7 @@ const fn text_of(block: &mut ContentBlock) -> Option<&mut String> {
     }
 }
 
-fn replace(text: &mut String, change: Rewrite<'_>) {
+fn replace(text: &mut String, change: TextRewrite<'_>) {
     if let Some(changed) = change(text) {
         *text = changed;
     }
