@@ -172,3 +172,20 @@ fn without_a_ledger_the_policy_decides() {
         assert!(matches!(retry, Retry::After(_) | Retry::Never), "{retry:?}");
     }
 }
+
+#[test]
+fn a_ledger_that_has_not_answered_has_not_said_that_a_budget_is_used_up() {
+    let mut fixture =
+        LedgerFixture::new(1, LimitKind::Budget { cap: 1_000 }, IsolationPolicy::Strict);
+    for mut holder in [holder_of(&mut fixture, 1), LeaseHolder::new(1, 1)] {
+        let later = fixture.now + 10 * SECOND;
+        // as when the first request came before the ledger knew the node
+        for now in [later, later + REFRESH_US] {
+            holder.next_request(now).unwrap();
+        }
+        let denied = holder
+            .reserve(&[(KEY, 900)], later + REFRESH_US)
+            .unwrap_err();
+        assert_eq!(denied.retry, Retry::Ask);
+    }
+}

@@ -184,7 +184,9 @@ impl TrackedLimit {
             self.smallest_need.min(amount)
         };
         self.need = self.need.saturating_add(amount);
-        if state.is_silent {
+        // Only a rate comes back by itself. A time for anything else would be told as "used up".
+        let has_floor = matches!(self.class, Some(GrantKind::Rate | GrantKind::OpenRate));
+        if state.is_silent && has_floor {
             // When the floor may have it, or the ledger may be back.
             Retry::After(self.floor.rate.time_for(lack).clamp(REFRESH_US, LEASE_US))
         } else {
