@@ -36,6 +36,16 @@ pub(crate) fn with_record(command: Bytes) -> Bytes {
     }
 }
 
+/// Passes the answer to a command of [`with_record`] on, unless the command was refused for its record.
+pub(crate) fn unless_record_refused(answer: Bytes) -> Result<Bytes, Error> {
+    match answer.is_empty() {
+        false => Ok(answer),
+        true => Err(Error::Unavailable {
+            reason: "nothing was changed: the audit record was sealed under a key that has just been replaced".to_owned(),
+        }),
+    }
+}
+
 fn joined(command: Vec<u8>, record: Vec<u8>) -> Bytes {
     // Bytes always encode; an empty entry is refused.
     postcard::to_stdvec(&MetadataCommand::Recorded { command, record })
@@ -53,6 +63,9 @@ impl StateMachine for RecordingMachine {
         };
         if command.is_empty() {
             return self.0.apply(tx, index, &record);
+        }
+        if !self.0.accepts(tx, &record) {
+            return Vec::new();
         }
         let answer = MetadataStateMachine.apply(tx, index, &command);
         let took_effect = match postcard::from_bytes(&command) {

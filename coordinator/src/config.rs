@@ -3,6 +3,7 @@
 use std::{fmt::Debug, net::SocketAddr, path::PathBuf, sync::Arc};
 
 use aiex_consensus::{PeerSecurity, RaftTiming};
+use aiex_membership::GossipKeys;
 use aiex_membership::{Transport, WallClock};
 use aiex_storage::{LogStore, RocksDbLimits, StateStore};
 
@@ -85,7 +86,7 @@ pub struct PeerSettings {
     /// Where peers reach it; `None`: as it listens.
     pub gossip_advertise: Option<SocketAddr>,
     /// Authenticates gossip; `None` for tests on a loopback only.
-    pub gossip_key: Option<GossipKey>,
+    pub gossip_keys: Option<GossipKeys>,
     /// How connections between nodes are protected.
     pub security: PeerSecurity,
     /// Peer addresses of members, `host:port`. An empty data directory joins their cluster; without any it founds one.
@@ -95,16 +96,6 @@ pub struct PeerSettings {
     pub founder: Option<String>,
     /// What every node of the cluster must have beside the table.
     pub keys: Arc<dyn ClusterKeys>,
-}
-
-/// What all nodes derive from the cluster's secret.
-#[derive(Clone)]
-pub struct GossipKey(pub [u8; 32]);
-
-impl Debug for GossipKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("GossipKey")
-    }
 }
 
 /// The keys that every node of a cluster must have. What they open is not known here.

@@ -47,9 +47,10 @@ pub use aiex_placement::{
 pub use aiex_quota::{IsolationPolicy, Limit, LimitKind, LimitUsage, Rate};
 pub use aiex_storage::{BlobHash, MAX_BLOB_BYTES, RocksDbLimits};
 
+pub use aiex_membership::GossipKeys;
 pub use blobs::{Blobs, ScrubReport};
 pub use change_records::recording_changes;
-pub use config::{ClusterKeys, Config, GossipKey, PeerSettings, Simulated};
+pub use config::{ClusterKeys, Config, PeerSettings, Simulated};
 pub use coordinator::Coordinator;
 pub use disk_maintenance::turn_of_week;
 pub use error::Error;

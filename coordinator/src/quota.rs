@@ -23,7 +23,10 @@ pub(crate) use ledger_state::{QuotaEntry, apply, read_usage};
 pub use running_sums::{Addition, SUMS_PER_ADDITION, SUMS_READ_MAX, Sum};
 
 use crate::{
-    Error, Handle, change_records::with_record, group_factory::METADATA, local_node::LocalNode,
+    Error, Handle,
+    change_records::{unless_record_refused, with_record},
+    group_factory::METADATA,
+    local_node::LocalNode,
     metadata,
 };
 use ledger_state::read_limits;
@@ -261,7 +264,8 @@ fn done(answer: LedgerReply) -> Result<(), Error> {
 async fn propose(local: &Arc<LocalNode>, command: &LedgerCommand) -> Result<LedgerReply, Error> {
     let answer = local
         .propose_once(METADATA, with_record(encode(command)?))
-        .await?;
+        .await
+        .and_then(unless_record_refused)?;
     Ok(LedgerReply::decode(&answer)?)
 }
 

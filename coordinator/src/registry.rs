@@ -5,7 +5,7 @@ use bytes::Bytes;
 
 use crate::{
     Error, Handle,
-    change_records::with_record,
+    change_records::{unless_record_refused, with_record},
     group_factory::METADATA,
     metadata::{
         MAX_NAMESPACE_BYTES, MAX_REGISTRY_KEY_BYTES, MAX_REGISTRY_VALUE_BYTES,
@@ -162,7 +162,8 @@ impl Handle {
         let answer = self
             .local()?
             .propose_once(METADATA, with_record(Bytes::from(bytes)))
-            .await?;
+            .await
+            .and_then(unless_record_refused)?;
         match postcard::from_bytes(&answer) {
             Ok(MetadataReply::Version(version)) => Ok(version),
             Ok(MetadataReply::Mismatch(current)) => Err(Error::VersionMismatch { current }),

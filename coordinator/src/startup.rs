@@ -371,9 +371,9 @@ impl<'a> Startup<'a> {
             None => Environment {
                 clock: Arc::new(SystemClock),
                 resolver,
-                transport: match &settings.gossip_key {
-                    Some(key) => {
-                        Arc::new(AuthenticatedUdp::new(key.0, move || is_secured(&tables)))
+                transport: match settings.gossip_keys.clone() {
+                    Some(keys) => {
+                        Arc::new(AuthenticatedUdp::new(keys, move || is_secured(&tables)))
                     }
                     None => Arc::new(UdpTransport),
                 },

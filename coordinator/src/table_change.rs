@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::{
     Error,
-    change_records::with_record,
+    change_records::{unless_record_refused, with_record},
     group_factory::METADATA,
     local_node::LocalNode,
     metadata::{MetadataCommand, MetadataReply, read_table},
@@ -67,7 +67,8 @@ impl LocalNode {
         })?;
         let answer = self
             .propose(METADATA, with_record(Bytes::from(command)))
-            .await?;
+            .await
+            .and_then(unless_record_refused)?;
         match postcard::from_bytes(&answer) {
             Ok(MetadataReply::Version(_)) => {
                 self.learn_table(table);

@@ -1,9 +1,10 @@
 //! The root: every part of a node, built in floor order.
 
 use crate::args::Args;
+use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::config::{Config, NodeConfig, is_everywhere};
 use crate::data_dir::DataDir;
-use crate::security::{self, Secured};
+use crate::security::{self, NodeSecrets, Secured};
 use crate::shutdown::{self, StopSignals};
 use crate::{first_token, llm_gateway, peer_settings, restore, secrets, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
@@ -12,7 +13,6 @@ use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Coordinator, FOUNDER, Handle, Restore, shard_count};
 use aiex_journal::SessionMachine;
-use aiex_security::MasterKeyStore;
 use anyhow::Context as _;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -69,14 +69,16 @@ impl App {
         let layout = DataDir::at(&config.node.data_dir);
         let master_keys = security::master_keys(&config, &layout);
         let restore = restore::prepare(args, &config.cluster, &layout, &master_keys).await?;
+        let shared = ClusterSecretWatch::open(&config.cluster).map_err(anyhow::Error::msg)?;
+        let keys = (shared.as_ref(), &master_keys);
         let (handle, coordinator) =
-            start_coordinator(&config, &layout, &ports, restore.clone(), &master_keys).await?;
+            start_coordinator(&config, &layout, &ports, restore.clone(), keys).await?;
         let workspaces = open_context(&layout).await?;
         let Secured {
             journal,
             tokens,
             security,
-        } = security::open(&config, &handle, master_keys, &workspaces).await?;
+        } = security::open(&config, &handle, keys, &workspaces).await?;
         let restored = restore.filter(|_| handle.node_id() == FOUNDER);
         security::record_start(&security, &config, restored.as_ref());
         let budgets = open_budgets(&handle, layout.model_calls).await?;
@@ -112,6 +114,7 @@ impl App {
             client_tls,
         });
         tasks::keep_books(&services);
+        tasks::follow_cluster_secret(&services, shared);
         let app = Self::serve(services, coordinator, ports, telemetry, &config.node)?;
         match is_whole {
             true => app.services.readiness.set(Life::Ready),
@@ -259,7 +262,7 @@ async fn start_coordinator(
     layout: &DataDir,
     ports: &Ports,
     restore: Option<Restore>,
-    master_keys: &Arc<MasterKeyStore>,
+    (shared, master_keys): NodeSecrets<'_>,
 ) -> anyhow::Result<(Handle, Coordinator)> {
     let mut settings = aiex_coordinator::Config::new(&layout.cluster);
     settings.planned_nodes = u32::from(config.node.planned_nodes);
@@ -267,7 +270,9 @@ async fn start_coordinator(
     env!("CARGO_PKG_VERSION").clone_into(&mut settings.version);
     settings.zone.clone_from(&config.cluster.zone);
     settings.restore = restore;
-    settings.peers = peer_settings::peer_settings(&config.cluster, master_keys)?;
+    settings.peers = shared
+        .map(|shared| peer_settings::peer_settings(&config.cluster, shared, master_keys))
+        .transpose()?;
     let planned = settings.planned_nodes;
     let (handle, coordinator) = Coordinator::start(settings, Arc::new(SessionMachine)).await?;
     let is_chosen = config.node.planned_nodes != NodeConfig::default().planned_nodes;

@@ -13,6 +13,7 @@ use std::path::PathBuf;
 
 // The secrets that no cluster can keep: they are what makes one.
 pub(crate) const SECRET_KEY: &str = "cluster.secret";
+pub(crate) const PREVIOUS_SECRET: &str = "cluster.previous_secret";
 pub(crate) const MASTER_KEY: &str = "cluster.master_key";
 pub(crate) const FIRST_TOKEN: &str = "cluster.first_token";
 
@@ -71,6 +72,8 @@ impl Default for NodeConfig {
 pub(crate) struct ClusterConfig {
     /// What all nodes share and nobody else knows: env:NAME or file:PATH.
     pub(crate) secret: Option<String>,
+    /// The secret that is being replaced, as a reference to what need not exist.
+    pub(crate) previous_secret: Option<String>,
     /// The key that opens sessions and backups, as a reference; absent: the founder makes one.
     pub(crate) master_key: Option<String>,
     /// The first administrator's token, as a reference; taken when the cluster has no valid one.
@@ -99,6 +102,7 @@ impl Default for ClusterConfig {
     fn default() -> Self {
         Self {
             secret: None,
+            previous_secret: None,
             master_key: None,
             first_token: None,
             join: Vec::new(),
@@ -236,6 +240,7 @@ impl Config {
             .map(|(index, it)| (format!("audit.sink[{index}].secret"), it.secret()));
         let own = [
             (SECRET_KEY, self.cluster.secret.as_mut()),
+            (PREVIOUS_SECRET, self.cluster.previous_secret.as_mut()),
             (MASTER_KEY, self.cluster.master_key.as_mut()),
             (FIRST_TOKEN, self.cluster.first_token.as_mut()),
             (

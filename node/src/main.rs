@@ -3,6 +3,7 @@
 mod allocator;
 mod app;
 mod args;
+mod cluster_secret_watch;
 mod config;
 mod data_dir;
 mod first_token;
@@ -55,6 +56,7 @@ fn main() -> ExitCode {
         false => config
             .check_keys(|setting, key| match setting {
                 config::SECRET_KEY => secrets::cluster_secret(key).map(|_| ()),
+                config::PREVIOUS_SECRET => secrets::previous_cluster_secret(key).map(|_| ()),
                 config::MASTER_KEY => secrets::master_key(key).map(|_| ()),
                 config::FIRST_TOKEN => secrets::first_token(key).map(|_| ()),
                 _ => secrets::provider_key(key).map(|_| ()),

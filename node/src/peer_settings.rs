@@ -1,54 +1,38 @@
 //! What makes this node a member of a cluster: the secret that all share, and the keys that a new one is given.
 
+use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::config::ClusterConfig;
-use crate::secrets;
-use aiex_coordinator::{
-    ClusterKeys, GossipKey, NodeCertificates, PeerSecurity, PeerSettings, PeerTls,
-};
+use aiex_coordinator::{ClusterKeys, PeerSecurity, PeerSettings};
 use aiex_security::{MasterKey, MasterKeyStore};
 use anyhow::Context as _;
 use std::sync::Arc;
 
-/// How the node meets the others; `None` when it has no secret to share with them.
+/// How the node meets the others.
 ///
 /// # Errors
-/// A secret that cannot be read or is too short, and addresses that are none.
+/// Addresses that are none.
 pub(crate) fn peer_settings(
     config: &ClusterConfig,
+    secrets: &ClusterSecretWatch,
     master_keys: &Arc<MasterKeyStore>,
-) -> anyhow::Result<Option<PeerSettings>> {
-    let Some(reference) = &config.secret else {
-        return Ok(None);
-    };
-    let reference = reference.parse().map_err(anyhow::Error::msg)?;
-    let secret = secrets::cluster_secret(&reference).map_err(anyhow::Error::msg)?;
-    let gossip_key = Some(GossipKey(secret.gossip_key()));
-    let certificates = NodeCertificates::new(move |node| {
-        let minted = secret.peer_certificates(&node.to_string()).map_err(told)?;
-        Ok(PeerTls {
-            authority: minted.authority_pem,
-            certificate: minted.certificate_pem,
-            key: minted.key_pem,
-            server_name: minted.server_name,
-        })
-    });
+) -> anyhow::Result<PeerSettings> {
     let gossip_advertise = config.gossip_advertise.as_deref().map(str::parse);
-    Ok(Some(PeerSettings {
+    Ok(PeerSettings {
         listen: config.peer_address.parse()?,
         advertise: config.peer_advertise.clone(),
         gossip_listen: config.gossip_address.parse()?,
         gossip_advertise: gossip_advertise
             .transpose()
             .context("cluster.gossip_advertise is not an address")?,
-        gossip_key,
-        security: PeerSecurity::Minted(certificates),
+        gossip_keys: Some(secrets.gossip_keys()),
+        security: PeerSecurity::Minted(secrets.certificates()),
         join: config.join.clone(),
         founder: config.founder.clone(),
         keys: Arc::new(MasterKeyFile {
             store: Arc::clone(master_keys),
             is_given: config.master_key.is_some(),
         }),
-    }))
+    })
 }
 
 /// The master key of the sessions: made by the founder of a cluster, handed to every node that joins.

@@ -29,6 +29,17 @@ pub(crate) fn cluster_secret(reference: &SecretRef) -> Result<ClusterSecret, Str
     ClusterSecret::parse(&text).map_err(|error| format!("{error}; {}", error.hint()))
 }
 
+/// The same for the one that is being replaced; `None` when its file or variable does not exist.
+pub(crate) fn previous_cluster_secret(
+    reference: &SecretRef,
+) -> Result<Option<ClusterSecret>, String> {
+    match reference {
+        SecretRef::Env(name) if std::env::var_os(name).is_none() => Ok(None),
+        SecretRef::File(path) if matches!(std::fs::exists(path), Ok(false)) => Ok(None),
+        _ => cluster_secret(reference).map(Some),
+    }
+}
+
 /// The same for the first administrator's token.
 pub(crate) fn first_token(reference: &SecretRef) -> Result<PresentedToken, String> {
     let text = read(reference, aiex_secret::key)?;

@@ -1,23 +1,27 @@
 //! Opens what audits, signs on and keeps keys.
 
+use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::config::{Config, ConfigError};
 use crate::data_dir::DataDir;
 use crate::secrets;
 use aiex_agent::{Clock, SystemClock};
-use aiex_api::{KmsPlugin, PolicyInForce, Security, TokenDirectory, TokenFreshness};
-use aiex_audit::{AuditRecord, Signer};
+use aiex_api::{KmsPlugin, OwnKeys, PolicyInForce, Security, TokenDirectory, TokenFreshness};
+use aiex_audit::AuditRecord;
 use aiex_audit_trail::{AuditTrail, CheckpointSink};
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Handle, Restore};
 use aiex_identity::RelyingParty;
 use aiex_journal::SessionStore;
-use aiex_security::{KeyWrapper, MasterKeyStore, load_or_create_key_file};
+use aiex_security::{KeyWrapper, MasterKeyStore};
 use anyhow::Context as _;
 use serde_json::json;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// What the node shares with the others, unless it is alone, and its master key.
+pub(crate) type NodeSecrets<'a> = (Option<&'a ClusterSecretWatch>, &'a Arc<MasterKeyStore>);
 
 /// What the rest of the node is built on.
 pub(crate) struct Secured {
@@ -47,10 +51,14 @@ pub(crate) fn master_keys(config: &Config, layout: &DataDir) -> Arc<MasterKeySto
 pub(crate) async fn open(
     config: &Config,
     handle: &Handle,
-    master_keys: Arc<MasterKeyStore>,
+    (shared, master_keys): NodeSecrets<'_>,
     workspaces: &Arc<WorkspaceStore>,
 ) -> anyhow::Result<Secured> {
     let (config, handle, workspaces) = (config.clone(), handle.clone(), Arc::clone(workspaces));
+    let (shared, master_keys) = (
+        shared.map(ClusterSecretWatch::held),
+        Arc::clone(master_keys),
+    );
     let open = move || {
         let (layout, node) = (DataDir::at(&config.node.data_dir), handle.node_id());
         let master = master_keys
@@ -71,10 +79,10 @@ pub(crate) async fn open(
             Arc::clone(&journal),
             node.to_string(),
         )?);
-        let own_key = load_or_create_key_file(&layout.cosigner_key)
+        let own_keys = OwnKeys::open(node, layout.cosigner_key, shared)
             .context("load the node's key for audit checkpoints")?;
         let security = Security {
-            cosigner: Signer::of_node(&format!("aiex-node/{node}"), own_key.expose())?,
+            own_keys,
             policy: Arc::new(PolicyInForce::new(
                 handle,
                 Arc::clone(&journal),
@@ -122,7 +130,7 @@ pub(crate) fn record_start(security: &Security, config: &Config, restored: Optio
     let mut started = record("node.started");
     started.add(json!({
         "version": env!("CARGO_PKG_VERSION"),
-        "cosigner": security.cosigner.verifier_key(),
+        "cosigner": security.own_keys.cosigner().verifier_key(),
         "unredacted_providers": crate::llm_gateway::unredacted_providers(&config.llm),
         "retain_days": config.audit.retain_days,
         "sinks": security.sinks.len(),

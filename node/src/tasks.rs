@@ -1,6 +1,7 @@
 //! The tasks of the root: the two ports, the wait for the others, and the books of the budgets.
 
 use crate::args::Args;
+use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::{first_token, readiness};
 use aiex_api::{Life, Operations, Services};
 use aiex_coordinator::{Owner, ShardId, turn_of_week};
@@ -111,4 +112,17 @@ pub(crate) fn keep_books(services: &Arc<Services>) {
             () = budgets.keep_books() => {}
         }
     });
+}
+
+/// Takes a new secret of the cluster from its file. Owner: the services. Ends: with the node.
+pub(crate) fn follow_cluster_secret(services: &Services, secrets: Option<ClusterSecretWatch>) {
+    if let Some(secrets) = secrets {
+        let following = secrets.follow(Arc::clone(&services.security.trail));
+        services.tracker.spawn(
+            services
+                .stopping
+                .clone()
+                .run_until_cancelled_owned(following),
+        );
+    }
 }

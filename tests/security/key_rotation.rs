@@ -1,4 +1,4 @@
-//! Every key that wraps others is replaced under load, the outermost in a real KMS v2 plugin.
+//! Every key of a cluster is replaced under load, the outermost in a real KMS v2 plugin.
 
 use crate::harness::{Background, Company, WITHIN, Words, assert_has, contents, items};
 use aiex_scripted_provider::{Script, Step};
@@ -6,12 +6,12 @@ use aiex_tests::{
     CommandLine, Node, ScriptedModel, installed, node_command, run_to_end, wait_until,
 };
 use anyhow::{Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 fn give_provider_key(company: &Company, key: &str) -> Result<()> {
     company.write("../provider.key", key)?;
@@ -26,40 +26,169 @@ fn give_provider_key(company: &Company, key: &str) -> Result<()> {
     Ok(())
 }
 
-/// New sessions and calls of the gateway through each node in turn; gives how many.
-fn load(company: &Company, is_over: &AtomicBool) -> Result<usize> {
-    let body = json!({"model": "over-openai", "messages": [{"role": "user", "content": "hi"}]});
-    let rounds = (0..1_000)
-        .take_while(|_| !is_over.load(Ordering::Relaxed))
-        .map(|round| {
-            let person = company
-                .admin
-                .clone()
-                .with_endpoint(Some(&company.cluster.nodes[round % 3].address));
+/// A client at each node, and how many rounds each has done.
+#[derive(Default)]
+struct Load {
+    rounds: [AtomicUsize; 3],
+    is_over: AtomicBool,
+}
+
+impl Load {
+    /// A round is a new session, a change of the metadata and a call of the gateway, which nobody repeats.
+    fn run(&self, company: &Company, node: usize) -> Result<()> {
+        let body = json!({"model": "over-openai", "messages": [{"role": "user", "content": "hi"}]});
+        let address = &company.cluster.nodes[node].address;
+        let person = company.admin.clone().with_endpoint(Some(address));
+        let round = |_| {
             person.ends(0, "explain code lib/shop.ex")?;
+            person.ends(0, "create token --role viewer")?;
             let answer = company.http(
-                round % 3,
+                node,
                 company.cluster.token(),
                 "/v1/chat/completions",
                 Some(&body),
             )?;
             ensure!(answer.0 == 200, "{answer:?}");
-            Ok(1)
-        });
-    rounds.sum()
+            self.rounds[node].fetch_add(1, Ordering::Relaxed);
+            Ok(())
+        };
+        let ended = (0..1_000)
+            .take_while(|_| !self.is_over.load(Ordering::Relaxed))
+            .try_for_each(round);
+        self.is_over.store(true, Ordering::Relaxed);
+        ended
+    }
+
+    fn done(&self) -> [usize; 3] {
+        self.rounds.each_ref().map(|it| it.load(Ordering::Relaxed))
+    }
+
+    /// Waits until every client has begun and ended a round.
+    fn goes_on(&self) -> Result<()> {
+        let before = self.done();
+        wait_until("every client is served", WITHIN, || {
+            let is_served = self
+                .done()
+                .iter()
+                .zip(before)
+                .all(|(now, then)| *now >= then + 2);
+            Ok(is_served || self.is_over.load(Ordering::Relaxed))
+        })
+    }
 }
 
-fn rotate_all(company: &Company, key_ids: &Path) -> Result<()> {
+/// Waits until `show keys` says the same of all three nodes, and gives one of them.
+fn all_nodes(company: &Company, what: &str, holds: impl Fn(&Value) -> bool) -> Result<Value> {
+    let nodes = || Ok(company.admin.json("show keys")?["nodes"].take());
+    wait_until(what, WITHIN, || {
+        Ok(items(&nodes()?).iter().filter(|node| holds(node)).count() == 3)
+    })?;
+    nodes().map(|nodes: Value| nodes[0].clone())
+}
+
+fn replace_cluster_secret(company: &Company, previous: &Path, load: &Load) -> Result<()> {
+    let old =
+        all_nodes(company, "all answer", |node| node["answers"] == true)?["cluster_secret"].take();
+    fs::copy(company.home.path().join("cluster.secret"), previous)?;
+    company.write(
+        "../cluster.secret",
+        "another one for this test, and as long as the first",
+    )?;
+    all_nodes(company, "all hold both secrets", |node| {
+        node["previous_secret"] == old
+    })?;
+    load.goes_on()?;
+    fs::remove_file(previous)?;
+    let last = all_nodes(company, "all hold the new secret alone", |node| {
+        node["previous_secret"] == ""
+    })?;
+    ensure!(last["cluster_secret"] != old);
+    load.goes_on()
+}
+
+fn rotate_all(company: &Company, outside: &Path, load: &Load) -> Result<()> {
+    load.goes_on()?;
     give_provider_key(company, "second")?;
-    company
-        .admin
-        .ends(0, "rotate keys --wait --master-key ../new.key")?;
-    company.admin.ends(0, "rotate keys --wait")?;
-    fs::write(key_ids, "outer-2\nouter-1\n")?;
+    replace_cluster_secret(company, &outside.join("previous"), load)?;
+    for more in ["--master-key ../new.key --audit-keys", ""] {
+        company
+            .admin
+            .ends(0, &format!("rotate keys --wait {more}"))?;
+        load.goes_on()?;
+    }
+    fs::write(outside.join("ids"), "outer-2\nouter-1\n")?;
     wait_until("every node follows the key service", WITHIN, || {
         Ok(company.records("--action master_key.wrapped")?.len() == 3)
     })?;
-    Ok(fs::write(key_ids, "outer-2\n")?)
+    fs::write(outside.join("ids"), "outer-2\n")?;
+    load.goes_on()
+}
+
+/// Gives the number of rounds.
+fn rotate_all_under_load(company: &Company, outside: &Path) -> Result<usize> {
+    let load = &Load::default();
+    std::thread::scope(|threads| {
+        let clients = [0, 1, 2].map(|node| threads.spawn(move || load.run(company, node)));
+        let rotated = rotate_all(company, outside, load);
+        load.is_over.store(true, Ordering::Relaxed);
+        clients
+            .into_iter()
+            .try_for_each(|client| client.join().unwrap())
+            .and(rotated)
+    })?;
+    Ok(load.done().iter().sum())
+}
+
+/// The old data keys are gone, so an export that has every record shows that none was left under them.
+fn the_log_is_whole_and_signed_anew(company: &Company) -> Result<()> {
+    let admin = &company.admin;
+    admin.ends(0, "export audit ../rotated")?;
+    let verified = admin
+        .json("verify audit ../rotated --keys ../rotated/keys --against ../before --cosigners 3")?;
+    assert_eq!(verified["destroyed"], 0);
+    let (before, now) = (
+        company.read("../before/keys")?,
+        company.read("../rotated/keys")?,
+    );
+    assert!(
+        now.lines().all(|key| !before.contains(key)),
+        "{before}{now}"
+    );
+    assert_has(
+        &admin.ends(6, "verify audit ../before --keys ../rotated/keys")?,
+        "has been replaced",
+    );
+    assert_eq!(company.records("--action cluster_secret.changed")?.len(), 6);
+    Ok(())
+}
+
+fn project_files_are_under(node: &Node, data_key: u8) -> Result<bool> {
+    let files = contents(&node.data_dir().join("workspaces"))?;
+    let start = [b'a', b'i', b'e', b'x', 2, 0, 0, 0, data_key];
+    Ok(files.iter().all(|file| file.starts_with(&start)))
+}
+
+#[test]
+fn a_node_that_has_missed_a_rotation_drops_its_files_and_serves() -> Result<()> {
+    let mut company = Company::start(3, "")?;
+    let away = |company: &Company| {
+        company
+            .admin
+            .clone()
+            .with_endpoint(Some(&company.cluster.nodes[2].address))
+    };
+    away(&company).ends(0, "explain code lib/shop.ex")?;
+    company.cluster.nodes[2].kill()?;
+    company.admin.ends(0, "rotate keys --wait --audit-keys")?;
+    assert_has(&company.admin.ends(0, "show keys")?, "does not answer");
+    assert!(!project_files_are_under(&company.cluster.nodes[2], 2)?);
+    company.cluster.nodes[2].restart()?;
+    all_nodes(&company, "all have followed", |node| {
+        node["data_key"] == 2 && node["audit_key"] == 2
+    })?;
+    assert!(project_files_are_under(&company.cluster.nodes[2], 2)?);
+    away(&company).ends(0, "explain code lib/shop.ex")?;
+    away(&company).ends(0, "export audit ../after").map(drop)
 }
 
 #[test]
@@ -74,8 +203,9 @@ fn every_key_is_replaced_under_load_and_nothing_is_left_under_an_old_one() -> Re
     let model = ScriptedModel::start(Script::of_steps([Step::text("Hello.")]))?;
     let providers = model.every_dialect("cluster:main");
     let config = format!(
-        "[llm]\ndefault_model = \"offline\"\n{providers}[cluster]\nkms_socket = {socket:?}\nmaster_key = \"file:{}\"\n",
-        old.display()
+        "[llm]\ndefault_model = \"offline\"\n{providers}[cluster]\nkms_socket = {socket:?}\nmaster_key = \"file:{}\"\nprevious_secret = \"file:{}/previous\"\n",
+        old.display(),
+        outside.path().display()
     );
     let mut company = Company::start(3, &config)?;
     company.write("../new.key", "02".repeat(32))?;
@@ -83,14 +213,9 @@ fn every_key_is_replaced_under_load_and_nothing_is_left_under_an_old_one() -> Re
     company.admin.ends(0, "explain code lib/shop.ex")?;
     company.admin.ends(0, "export audit ../before")?;
 
-    let is_over = AtomicBool::new(false);
-    let rounds = std::thread::scope(|threads| {
-        let loading = threads.spawn(|| load(&company, &is_over));
-        let rotated = rotate_all(&company, &key_ids);
-        is_over.store(true, Ordering::Relaxed);
-        rotated.and(loading.join().unwrap())
-    })?;
-    println!("{rounds} sessions and as many calls, none failed");
+    let rounds = rotate_all_under_load(&company, outside.path())?;
+    println!("{rounds} sessions, tokens and calls each, none failed");
+    the_log_is_whole_and_signed_anew(&company)?;
     let versions = &company.admin.json("show keys")?["versions"];
     assert_eq!(
         (items(versions).len(), &versions[0]["sessions"]),
@@ -109,11 +234,8 @@ fn every_key_is_replaced_under_load_and_nothing_is_left_under_an_old_one() -> Re
             !String::from_utf8_lossy(&contents(&node.data_dir().join("keys"))?.concat())
                 .contains("outer-1")
         );
-        let files = contents(&node.data_dir().join("workspaces"))?;
-        assert!(
-            !files.is_empty() && files.iter().all(|file| file.starts_with(b"aiex")),
-            "projects' files are sealed"
-        );
+        assert!(!contents(&node.data_dir().join("workspaces"))?.is_empty());
+        assert!(project_files_are_under(node, 4)?);
         node.restart()?;
     }
     company.admin.ends(0, "create backup ../all.backup")?;
@@ -155,7 +277,7 @@ fn only_the_new_key_restores(company: &Company, old: &Path, sessions: usize) -> 
     admin.ends(0, "export audit ../after")?;
     admin.ends(
         0,
-        "verify audit ../after --keys ../before/keys --against ../before",
+        "verify audit ../after --keys ../rotated/keys --against ../before",
     )?;
     assert_has(
         &admin.ends(0, "list audit --action cluster.restored")?,

@@ -84,6 +84,8 @@ fn a_login_is_renewed_silently_and_follows_the_provider() -> Result<()> {
     let first = text(&ana.json("show token")?["token"])?;
     let mut attached = Background::start(&mut ana.command(["attach", "session", "--json"])?)?;
     attached.line_with("caught_up")?;
+    // her renewal was sealed under the key that ends here
+    company.admin.ends(0, "rotate keys --wait")?;
     wait_until("the first token expires", WITHIN, || {
         Ok(company.http(0, &first, "/v1/models", None)?.0 == 401)
     })?;

@@ -32,8 +32,8 @@ pub(crate) enum RotateWhat {
 
 /// Begin a new version of the cluster's key
 ///
-/// New data is sealed under it at once; sessions and providers' keys follow while the cluster serves, then the old version
-/// is destroyed. Needs the role operator or admin.
+/// New data is sealed under it at once; sessions, providers' keys, audit records and projects' files follow while the
+/// cluster serves, then the old version is destroyed. Needs the role operator or admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -46,6 +46,9 @@ pub(crate) struct RotateKeys {
     /// Replace the master key of every node too, by the one in this file; needs the role admin
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) master_key: Option<PathBuf>,
+    /// Replace the keys that sign audit checkpoints too; needs the role admin
+    #[arg(long)]
+    pub(crate) audit_keys: bool,
 }
 
 /// Put a prompt's template in the place of the built-in one

@@ -4,7 +4,7 @@ use super::verify_audit::with_export;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use aiex_audit::{TILE_WIDTH, TileWriter, TreeHead, Verified, VerifiedRecord};
+use aiex_audit::{REPLACED_KEY, TILE_WIDTH, TileWriter, TreeHead, Verified, VerifiedRecord};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ReadAuditRequest, ShowAuditReply, ShowAuditRequest};
 use serde_json::json;
@@ -93,10 +93,7 @@ pub(super) fn export(
         Ok(shown)
     })?;
     invocation.output.rest();
-    write(
-        &root.join(OWN_KEYS),
-        (shown.verifier_keys.join("\n") + "\n").as_bytes(),
-    )?;
+    write(&root.join(OWN_KEYS), (key_file(&shown) + "\n").as_bytes())?;
     let verified = with_export(
         root,
         &root.join(OWN_KEYS),
@@ -117,4 +114,19 @@ pub(super) fn write(path: &Path, bytes: &[u8]) -> Result<(), Error> {
         .map_or(Ok(()), fs::create_dir_all)
         .and_then(|()| fs::write(path, bytes));
     written.map_err(|error| Error::file("write", path, &error))
+}
+
+/// The public keys as `verify audit` reads them.
+pub(super) fn key_file(shown: &ShowAuditReply) -> String {
+    let replaced = shown
+        .replaced_keys
+        .iter()
+        .map(|key| format!("{REPLACED_KEY}{key}"));
+    let lines: Vec<_> = shown
+        .verifier_keys
+        .iter()
+        .cloned()
+        .chain(replaced)
+        .collect();
+    lines.join("\n")
 }

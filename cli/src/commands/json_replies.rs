@@ -1,8 +1,9 @@
 //! The JSON of what the cluster answers; field names are those of the contract.
 
 use aiex_proto::v1::{
-    Budget, BudgetStanding, ClusterKeyReply, ClusterStatus, InspectNodeReply, KeyInfo, NodeStatus,
-    Price, ProfileStack, SessionEvent, SessionSummary, ShardStatus, TemplateInfo, TokenInfo,
+    Budget, BudgetStanding, ClusterKeyReply, ClusterStatus, InspectNodeReply, KeyAge, KeyInfo,
+    NodeStatus, Price, ProfileStack, SessionEvent, SessionSummary, ShardStatus, TemplateInfo,
+    TokenInfo,
 };
 use serde_json::{Value, json};
 
@@ -132,7 +133,18 @@ pub(super) fn cluster_key(counted: &ClusterKeyReply) -> Value {
             "sessions": version.sessions, "keys": version.keys,
         })
     });
-    json!({"versions": versions.collect::<Vec<_>>()})
+    let age = |age: KeyAge| json!({"version": age.version, "since_unix_ms": age.since_unix_ms});
+    let nodes = counted.nodes.iter().map(|node| {
+        json!({
+            "node_id": node.node_id, "answers": node.answers, "data_key": node.data_key, "audit_key": node.audit_key,
+            "cluster_secret": node.cluster_secret, "previous_secret": node.previous_secret,
+        })
+    });
+    json!({
+        "versions": versions.collect::<Vec<_>>(), "data_key": counted.data_key.map(age),
+        "records_left": counted.records_left, "audit_key": counted.audit_key.map(age),
+        "nodes": nodes.collect::<Vec<_>>(),
+    })
 }
 
 /// With its source only where it was asked for.

@@ -48,7 +48,10 @@ const POPULATIONS: [(&str, Belongs); 9] = [
     }),
     ("providers", |it| is(it, "model.send model.outcome")),
     ("key-changes", |it| {
-        is(it, "key.write key.rotate master_key.")
+        is(
+            it,
+            "key.write key.rotate master_key. audit_key. cluster_secret.",
+        )
     }),
     ("policy-changes", |it| {
         is(it, "policy.write template.write budget.set")
@@ -209,12 +212,16 @@ fn keys(invocation: &Invocation, root: &Path) -> Result<ReportFile, Error> {
             client.list_keys(ListKeysRequest {}).await?,
         ))
     })?;
+    let others = [("data", cluster.data_key), ("audit", cluster.audit_key)];
+    let others = others.into_iter().filter_map(|(kind, key)| {
+        key.map(|key| (kind, format!("version {}", key.version), key.since_unix_ms))
+    });
     let cluster = cluster
         .versions
         .into_iter()
         .map(|key| ("cluster", key.id, key.created_unix_ms));
     let mut report = ReportFile::create(root, "keys", &["kind", "name", "since", "age_days"])?;
-    for (kind, name, since) in cluster.chain(
+    for (kind, name, since) in cluster.chain(others).chain(
         providers
             .keys
             .into_iter()

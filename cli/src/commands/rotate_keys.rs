@@ -6,7 +6,10 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::Output;
 use aiex_client::Client;
-use aiex_proto::v1::{ReplaceMasterKeyRequest, RotateClusterKeyRequest, ShowClusterKeyRequest};
+use aiex_proto::v1::{
+    ReplaceAuditKeysRequest, ReplaceMasterKeyRequest, RotateClusterKeyRequest,
+    ShowClusterKeyRequest,
+};
 use serde_json::json;
 use std::path::Path;
 use std::time::Duration;
@@ -26,11 +29,27 @@ pub(super) fn run(invocation: &Invocation, args: &RotateKeys) -> Result<Exit, Er
         .map(|file| read_key(&invocation.environment.cwd.join(file)))
         .transpose()?;
     let version = invocation.call(async |client| {
-        let begun = match master_key {
-            Some(key) => client.replace_master_key(key).await,
-            None => client.rotate_cluster_key(RotateClusterKeyRequest {}).await,
+        let mut begun = None;
+        if let Some(key) = master_key {
+            begun = Some(client.replace_master_key(key).await?);
+        }
+        // after it, so that who has the old master key never sees them
+        if args.audit_keys {
+            begun = Some(
+                client
+                    .replace_audit_keys(ReplaceAuditKeysRequest {})
+                    .await?,
+            );
+        }
+        let version = match begun {
+            Some(begun) => begun.version,
+            None => {
+                client
+                    .rotate_cluster_key(RotateClusterKeyRequest {})
+                    .await?
+                    .version
+            }
         };
-        let version = begun?.version;
         if wait {
             over(&client, &invocation.output).await?;
         }
@@ -45,6 +64,9 @@ pub(super) fn run(invocation: &Invocation, args: &RotateKeys) -> Result<Exit, Er
     })?;
     if args.master_key.is_some() {
         invocation.output.note("the master key is replaced: new backups need the new one, earlier ones the old; change cluster.master_key where it is set");
+    }
+    if args.audit_keys {
+        invocation.output.note("auditors need the new public keys, and the old ones for earlier exports: aiex show audit --keys");
     }
     Ok(Exit::Done)
 }
@@ -73,7 +95,10 @@ async fn over(client: &Client, output: &Output) -> Result<(), Error> {
                     return Ok(());
                 };
                 let sessions: u64 = old.iter().map(|version| version.sessions).sum();
-                output.progress(&format!("{sessions} sessions are under an old key"));
+                output.progress(&format!(
+                    "{sessions} sessions and at most {} audit records are under an old key",
+                    counted.records_left
+                ));
             }
             Err(error) if error.retryable && heard.elapsed() < SILENCE_MAX => {
                 output.progress(&error.message);

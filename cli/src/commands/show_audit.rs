@@ -22,10 +22,10 @@ pub(super) fn run(invocation: &Invocation, only_keys: bool) -> Result<Exit, Erro
         .iter()
         .map(|hold| json!({"name": hold.name, "session_id": hold.session_id}))
         .collect();
-    let document = json!({"records": records, "checkpoints": shown.checkpoints, "keys": shown.verifier_keys, "holds": holds});
+    let document = json!({"records": records, "checkpoints": shown.checkpoints, "keys": shown.verifier_keys, "replaced_keys": shown.replaced_keys, "holds": holds});
     invocation.output.either(&document, |theme| {
         if only_keys {
-            return printable(&shown.verifier_keys.join("\n")).into_owned();
+            return printable(&super::export_audit::key_file(&shown)).into_owned();
         }
         let mut rows = vec![(
             "records",

@@ -1,13 +1,13 @@
-//! `aiex show keys`: the versions of the cluster's key, and what is sealed under each.
+//! `aiex show keys`: the versions of the cluster's key, what is sealed under each, and which keys each node has.
 
 use super::json_replies;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::present::table::{table, time};
+use crate::present::table::{pairs, table, time};
 use crate::theme::Theme;
-use aiex_proto::v1::{ClusterKeyReply, ShowClusterKeyRequest};
+use aiex_proto::v1::{ClusterKeyReply, KeyAge, NodeKeysInfo, ShowClusterKeyRequest};
 
 pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let asked = ShowClusterKeyRequest {};
@@ -20,6 +20,57 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
 }
 
 fn shown(counted: &ClusterKeyReply, theme: Theme) -> String {
+    let (Some(data), Some(audit)) = (counted.data_key, counted.audit_key) else {
+        return versions(counted, theme);
+    };
+    let mut rows = vec![("data key", aged(data)), ("audit key", aged(audit))];
+    if counted.versions.len() > 1 {
+        rows.push(("audit records left", counted.records_left.to_string()));
+    }
+    [
+        versions(counted, theme),
+        pairs(&rows, theme),
+        nodes(&counted.nodes, theme),
+    ]
+    .join("\n\n")
+}
+
+fn aged(key: KeyAge) -> String {
+    match key.since_unix_ms {
+        0 => format!("version {}", key.version),
+        at => format!("version {}, since {}", key.version, time(at, &time_zone())),
+    }
+}
+
+fn nodes(nodes: &[NodeKeysInfo], theme: Theme) -> String {
+    let row = |node: &NodeKeysInfo| {
+        let secret = match (node.cluster_secret.as_str(), node.previous_secret.as_str()) {
+            _ if !node.answers => "the node does not answer".to_owned(),
+            ("", _) => "none".to_owned(),
+            (only, "") => only.to_owned(),
+            (new, old) => format!("{new}, still accepts {old}"),
+        };
+        let version = |version: u32| match version {
+            0 => "-".to_owned(),
+            known => known.to_string(),
+        };
+        [
+            node.node_id.to_string(),
+            version(node.data_key),
+            version(node.audit_key),
+            secret,
+        ]
+    };
+    let rows: Vec<_> = nodes.iter().map(row).collect();
+    table(
+        ["NODE", "DATA KEY", "AUDIT KEY", "CLUSTER SECRET"],
+        &rows,
+        "no node",
+        theme,
+    )
+}
+
+fn versions(counted: &ClusterKeyReply, theme: Theme) -> String {
     let (zone, newest) = (time_zone(), counted.versions.last());
     let rows: Vec<[String; 6]> = counted
         .versions

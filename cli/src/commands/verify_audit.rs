@@ -217,8 +217,9 @@ fn kept_checkpoints(place: &Path, keys: &TrustedKeys) -> Result<Vec<SignedHead>,
             "it may be of another cluster",
         )
     };
+    let keys = keys.with_replaced();
     notes
         .iter()
-        .map(|note| SignedHead::open(note, keys, 0).map_err(foreign))
+        .map(|note| SignedHead::open(note, &keys, 0).map_err(foreign))
         .collect()
 }

@@ -19,6 +19,7 @@ mod service;
 mod snapshot_transfer;
 mod tls_accept;
 mod transport;
+mod trusted_stream;
 mod wire;
 
 use std::{

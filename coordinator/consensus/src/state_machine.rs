@@ -9,6 +9,11 @@ pub trait StateMachine: Send + Sync + 'static {
     /// `index` is the position of the Raft entry; proposals that were batched together share it and are applied in
     /// order. `tx` shows the effects of everything applied before. Runs on a blocking thread.
     fn apply(&self, tx: &mut dyn StateTx, index: u64, entry: &[u8]) -> Vec<u8>;
+
+    /// Says whether `entry` could be applied now, for a machine that makes something else depend on it.
+    fn accepts(&self, _state: &dyn StateReader, _entry: &[u8]) -> bool {
+        true
+    }
 }
 
 /// Reads of a shard's state. A failing disk shows as "nothing there", and then fails the whole operation afterwards,

@@ -1,8 +1,10 @@
 //! Gossip over UDP with an authentication code behind each datagram, where older releases do not look.
 //!
+//! While the key is replaced there are two codes, the second over the first too, and either is enough.
+//!
 //! Not encrypted. A replayed datagram is harmless: gossip only takes what is newer than what it has.
 
-use std::{io::ErrorKind, net::SocketAddr, sync::Arc};
+use std::{fmt, io::ErrorKind, iter::successors, net::SocketAddr, sync::Arc};
 
 use async_trait::async_trait;
 use chitchat::{
@@ -14,28 +16,45 @@ use tokio::net::UdpSocket;
 use crate::{loopback_codec::LoopbackCodec, metrics};
 
 const DATAGRAM_BYTES_MAX: usize = 65_507;
+const CODES_MAX: usize = 2;
+
+/// Gives the keys that a node holds now: one, or two while the cluster's secret is replaced.
+#[derive(Clone)]
+pub struct GossipKeys(pub Arc<dyn Fn() -> Vec<[u8; 32]> + Send + Sync>);
+
+impl fmt::Debug for GossipKeys {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("GossipKeys")
+    }
+}
 
 /// The transport of a cluster whose nodes share a key.
 #[derive(Clone)]
 pub struct AuthenticatedUdp {
-    key: [u8; 32],
+    keys: GossipKeys,
     is_required: Arc<dyn Fn() -> bool + Send + Sync>,
 }
 
 impl AuthenticatedUdp {
     /// Always sends the code, and drops datagrams without it once `is_required` says that every node sends it.
-    pub fn new(key: [u8; 32], is_required: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+    pub fn new(keys: GossipKeys, is_required: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         Self {
-            key,
+            keys,
             is_required: Arc::new(is_required),
         }
     }
 
     fn accepts(&self, datagram: &[u8]) -> bool {
-        let parts = datagram.split_last_chunk::<{ blake3::OUT_LEN }>();
+        let (keys, split) = (
+            self.keys.0(),
+            <[u8]>::split_last_chunk::<{ blake3::OUT_LEN }>,
+        );
+        let mut codes = successors(split(datagram), |(message, _)| split(message)).take(CODES_MAX);
         // `blake3::Hash` compares in constant time
-        parts.is_some_and(|(message, code)| blake3::keyed_hash(&self.key, message) == *code)
-            || !(self.is_required)()
+        codes.any(|(message, code)| {
+            keys.iter()
+                .any(|key| blake3::keyed_hash(key, message) == *code)
+        }) || !(self.is_required)()
     }
 }
 
@@ -71,7 +90,9 @@ impl Socket for AuthenticatedSocket {
     ) -> anyhow::Result<SendOutcome> {
         let length = self.codec.encode(envelope, &mut self.buffer).await?;
         let mut datagram = self.buffer[..length].to_vec();
-        datagram.extend(blake3::keyed_hash(&self.transport.key, &datagram).as_bytes());
+        for key in self.transport.keys.0() {
+            datagram.extend(blake3::keyed_hash(&key, &datagram).as_bytes());
+        }
         Ok(SendOutcome {
             num_bytes_sent: self.socket.send_to(&datagram, to).await?,
         })
@@ -132,9 +153,25 @@ mod tests {
             .position(|socket| socket.local_addr().unwrap() == from)
     }
 
+    fn holding(keys: &[u8], is_required: bool) -> AuthenticatedUdp {
+        let keys: Vec<_> = keys.iter().map(|key| [*key; 32]).collect();
+        AuthenticatedUdp::new(GossipKeys(Arc::new(move || keys.clone())), move || {
+            is_required
+        })
+    }
+
+    #[tokio::test]
+    async fn one_shared_key_is_enough() {
+        let (stranger, both) = (holding(&[3, 4], true), holding(&[1, 2], true));
+        for one in [holding(&[1], true), holding(&[2], true)] {
+            assert_eq!(first_heard(&one, &[&stranger, &both]).await, Some(1));
+            assert_eq!(first_heard(&both, &[&stranger, &one]).await, Some(1));
+        }
+    }
+
     #[tokio::test]
     async fn gossip_without_the_key_is_dropped_once_all_nodes_are_upgraded() {
-        let keyed = |key, is_required| AuthenticatedUdp::new([key; 32], move || is_required);
+        let keyed = |key, is_required| holding(&[key], is_required);
         let senders: [&dyn Transport; 3] = [&UdpTransport, &keyed(2, true), &keyed(1, true)];
         assert_eq!(first_heard(&keyed(1, true), &senders).await, Some(2));
         assert_eq!(first_heard(&keyed(1, false), &senders).await, Some(0));

@@ -28,7 +28,7 @@ mod warning;
 /// How gossip travels; a simulation brings its own.
 pub use chitchat::transport::{Transport, UdpTransport};
 
-pub use authenticated_udp::AuthenticatedUdp;
+pub use authenticated_udp::{AuthenticatedUdp, GossipKeys};
 pub use clock::{SystemClock, WallClock};
 pub use config::{Config, DEFAULT_GOSSIP_PORT, Timing};
 pub use error::Error;

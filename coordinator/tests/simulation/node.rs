@@ -141,7 +141,7 @@ impl Node {
         let mut config = Config::new(self.files.path());
         config.client_address = address(self.host, 7400).to_string();
         config.peers = Some(PeerSettings {
-            gossip_key: None,
+            gossip_keys: None,
             founder: None,
             listen: address(self.host, 7401),
             advertise: None,

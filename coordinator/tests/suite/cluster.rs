@@ -57,7 +57,7 @@ impl Node {
         let keys = Arc::new(Keys(Mutex::new(keys)));
         let any = "127.0.0.1:0".parse().unwrap();
         let settings = PeerSettings {
-            gossip_key: None,
+            gossip_keys: None,
             founder: None,
             listen: any,
             advertise: None,

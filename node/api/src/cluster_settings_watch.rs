@@ -3,13 +3,10 @@
 //! Each node follows the register and takes a change in as soon as it has heard of it. Nothing is decided here.
 
 use crate::convert::error::Refusal;
-use crate::grpc::workspace_service::blocking;
-use crate::security::master_key;
+use crate::security::{master_key, node_keys};
 use crate::services::Services;
 use crate::templates;
-use aiex_context::{ContentHash, FileSealer};
-use aiex_journal::{Rotation, SessionStore};
-use aiex_security::DataKeys;
+use aiex_journal::Rotation;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,29 +77,10 @@ async fn learn_keys(services: &Services) -> Result<(), Refusal> {
     services
         .gateway
         .set_placeholder_key(ring.master().derive("aiex 2026 placeholders v1"));
-    if let Some(keys) = ring.data_keys().map_err(aiex_journal::Error::from)?
-        && services
-            .workspaces
-            .seal_with(&(Arc::new(ProjectFiles(keys)) as _))
-    {
-        let workspaces = Arc::clone(&services.workspaces);
-        services.spawn(blocking(move || workspaces.seal_plain_files()));
+    if ring.data_keys().is_some() {
+        node_keys::seal_project_files(services);
     }
     master_key::promote(services, &ring).await
-}
-
-struct ProjectFiles(DataKeys);
-
-impl FileSealer for ProjectFiles {
-    fn seal(&self, name: &ContentHash, plain: &[u8]) -> std::io::Result<Vec<u8>> {
-        self.0
-            .seal("workspace", name, plain)
-            .map_err(std::io::Error::other)
-    }
-
-    fn open(&self, name: &ContentHash, sealed: &[u8]) -> Option<Vec<u8>> {
-        self.0.open("workspace", name, sealed).ok()
-    }
 }
 
 async fn learn_templates(services: &Services) -> Result<(), String> {
@@ -116,14 +94,24 @@ async fn learn_templates(services: &Services) -> Result<(), String> {
 }
 
 /// Does this node's part of every rotation. Never ends by itself.
-pub(crate) async fn rotate(journal: Arc<SessionStore>) {
+pub(crate) async fn rotate(services: Arc<Services>) {
+    let (journal, mut was_damaged) = (&services.journal, false);
     let mut keys = journal.cluster_keys().watch();
     loop {
         // Marked as seen before the work: a change during it begins it again.
-        keys.borrow_and_update();
-        let advanced = journal.advance_rotation().await;
-        if let Err(error) = &advanced {
-            tracing::debug!(%error, "a rotation waits");
+        let data = keys.borrow_and_update().1.data_keys();
+        let followed = match data.is_some_and(|keys| keys.is_rotating()) {
+            true => followed_by_all(&services).await,
+            false => 0,
+        };
+        let advanced = journal.advance_rotation(followed).await;
+        match &advanced {
+            Err(error @ aiex_journal::Error::AuditDamaged { .. }) if !was_damaged => {
+                was_damaged = true;
+                tracing::error!(%error, "the old keys stay");
+            }
+            Err(error) => tracing::debug!(%error, "a rotation waits"),
+            Ok(_) => {}
         }
         // The store holds the other end.
         let _changed = match advanced {
@@ -133,4 +121,11 @@ pub(crate) async fn rotate(journal: Arc<SessionStore>) {
                 .is_ok(),
         };
     }
+}
+
+/// The oldest data key among the nodes that answer. Who does not holds nothing up: its files are copies, and it drops them.
+async fn followed_by_all(services: &Services) -> u32 {
+    let nodes = node_keys::of_all_nodes(services).await;
+    let answering = nodes.iter().filter(|node| node.answers);
+    answering.map(|node| node.data_key).min().unwrap_or(0)
 }

@@ -37,6 +37,7 @@ pub use peers::Peers;
 pub use security::Security;
 pub use security::kms_plugin::KmsPlugin;
 pub use security::model_audit::AuditedMeter;
+pub use security::node_keys::OwnKeys;
 pub use security::policy_in_force::PolicyInForce;
 pub use security::token_freshness::TokenFreshness;
 pub use server::{peer_routes, serve_clients, serve_operations};

@@ -6,18 +6,20 @@ pub(crate) mod audit_search;
 pub(crate) mod kms_plugin;
 pub(crate) mod master_key;
 pub(crate) mod model_audit;
+pub(crate) mod node_keys;
 pub(crate) mod policy_in_force;
 pub(crate) mod token_freshness;
 
 use crate::convert::error::Refusal;
 use crate::services::Services;
 use aiex_agent::{Clock, SystemClock};
-use aiex_audit::{AuditRecord, Signer};
+use aiex_audit::AuditRecord;
 use aiex_audit_trail::{AuditTrail, CheckpointSink};
 use aiex_coordinator::SECURITY_LEVEL;
 use aiex_identity::RelyingParty;
 use aiex_proto::code::ErrorCode;
 use aiex_security::MasterKeyStore;
+use node_keys::OwnKeys;
 use policy_in_force::PolicyInForce;
 use std::sync::Arc;
 use token_freshness::TokenFreshness;
@@ -27,8 +29,7 @@ pub struct Security {
     pub trail: Arc<AuditTrail>,
     pub audit: aiex_audit_trail::Config,
     pub sinks: Vec<CheckpointSink>,
-    /// This node's own key for checkpoints.
-    pub cosigner: Signer,
+    pub own_keys: OwnKeys,
     pub policy: Arc<PolicyInForce>,
     pub sign_on: Option<RelyingParty>,
     pub master_keys: Arc<MasterKeyStore>,
@@ -43,6 +44,7 @@ pub(crate) fn start(services: &Arc<Services>) {
     services.spawn(token_freshness::keep_fresh(Arc::clone(services)));
     services.spawn(audit_retention::expire_old_records(Arc::clone(services)));
     services.spawn(master_key::follow_key_service(Arc::clone(services)));
+    services.spawn(node_keys::follow(Arc::clone(services)));
     for sink in 0..services.security.sinks.len() {
         services.spawn(audit_checkpoints::feed_sink(Arc::clone(services), sink));
     }

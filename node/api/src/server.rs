@@ -63,9 +63,7 @@ pub async fn serve_clients(
     let routes = peer_routes(Arc::clone(&services)).await?;
     services.coordinator.serve_to_peers(routes);
     services.spawn(cluster_settings_watch::follow(Arc::clone(&services)));
-    services.spawn(cluster_settings_watch::rotate(Arc::clone(
-        &services.journal,
-    )));
+    services.spawn(cluster_settings_watch::rotate(Arc::clone(&services)));
     security::start(&services);
     let contract = client_router(Arc::clone(&services)).await?;
     let tls = services.client_tls.clone();

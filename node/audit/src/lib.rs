@@ -19,6 +19,6 @@ pub use error::Error;
 pub use inclusion_proof::{prove, verify_proof};
 pub use merkle_tree::{Frontier, Hash, leaf_hash};
 pub use record::{AuditRecord, ERASED, EXPIRED, Leaf, OK, RecordId, digest};
-pub use signed_note::{Signer, TrustedKeys};
+pub use signed_note::{REPLACED_KEY, Signer, TrustedKeys};
 pub use tiles::{TILE_WIDTH, TileWriter};
 pub use verify::{Verified, VerifiedRecord, Verifier};

@@ -11,6 +11,8 @@ use std::fmt;
 const LOG: u8 = 1;
 const COSIGNER: u8 = 4;
 const SIGNATURES_MAX: usize = 100;
+/// In a file of keys, what stands before an earlier key of the log.
+pub const REPLACED_KEY: &str = "replaced ";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct VerifierKey {
@@ -31,6 +33,15 @@ impl Signer {
         let mut signer = Self::new("", LOG, seed)?;
         signer.key.name = format!("aiex/{:08x}", u32::from_be_bytes(signer.key.id()));
         Ok(signer)
+    }
+
+    /// Takes the name of the key `replaced`, a [`Signer::verifier_key`]: a log keeps its origin.
+    #[must_use]
+    pub fn succeeding(mut self, replaced: Option<&str>) -> Self {
+        if let Some(replaced) = replaced.and_then(VerifierKey::parse) {
+            self.key.name = replaced.name;
+        }
+        self
     }
 
     /// The key with which one node says that its replica has the same tree.
@@ -76,7 +87,10 @@ impl Signer {
 
 /// The public keys that an auditor holds: that of the logs, and those of nodes.
 #[derive(Debug, Clone)]
-pub struct TrustedKeys(Vec<VerifierKey>);
+pub struct TrustedKeys {
+    valid: Vec<VerifierKey>,
+    replaced: Vec<VerifierKey>,
+}
 
 impl TrustedKeys {
     /// Reads one key a line; `#` begins a comment.
@@ -86,13 +100,30 @@ impl TrustedKeys {
             .map(str::trim)
             .zip(1..)
             .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
-        let keys = lines.map(|(line, number)| {
-            VerifierKey::parse(line).ok_or_else(|| Error(format!("line {number} is no public key")))
-        });
-        let keys: Vec<_> = keys.collect::<Result<_, _>>()?;
-        let logs = keys.iter().filter(|key| key.kind == LOG).count();
+        let (mut valid, mut replaced) = (Vec::new(), Vec::new());
+        for (line, number) in lines {
+            let (list, key) = match line.strip_prefix(REPLACED_KEY) {
+                Some(key) => (&mut replaced, key),
+                None => (&mut valid, line),
+            };
+            list.push(
+                VerifierKey::parse(key)
+                    .ok_or_else(|| Error(format!("line {number} is no public key")))?,
+            );
+        }
+        let logs = valid.iter().filter(|key| key.kind == LOG).count();
         require(logs == 1, "exactly one line must be the key of the log")?;
-        Ok(Self(keys))
+        Ok(Self { valid, replaced })
+    }
+
+    /// The keys for checkpoints that were kept from earlier. Those can only make a verification fail, so a stolen key
+    /// that was replaced gains nothing there.
+    #[must_use]
+    pub fn with_replaced(&self) -> Self {
+        Self {
+            valid: [&self.valid[..], &self.replaced].concat(),
+            replaced: Vec::new(),
+        }
     }
 
     /// Checks the signature lines of `text`; gives the time of each known node's. Unknown signers are skipped.
@@ -101,18 +132,16 @@ impl TrustedKeys {
             lines.ends_with('\n') && lines.lines().count() <= SIGNATURES_MAX,
             "its signatures are cut off, or too many",
         )?;
-        let (mut is_signed, mut cosigned) = (false, BTreeMap::new());
+        let (mut is_signed, mut is_outdated, mut cosigned) = (false, false, BTreeMap::new());
         for line in lines.split_terminator('\n') {
             let read = || {
                 let (name, signature) = line.strip_prefix("— ")?.split_once(' ')?;
                 Some((name, BASE64.decode(signature).ok()?))
             };
             let (name, bytes) = read().ok_or_else(|| Error::new("a signature cannot be read"))?;
-            let Some(key) = self
-                .0
-                .iter()
-                .find(|key| key.name == name && bytes.starts_with(&key.id()))
-            else {
+            let made_it = |key: &&VerifierKey| key.name == name && bytes.starts_with(&key.id());
+            let Some(key) = self.valid.iter().find(made_it) else {
+                is_outdated |= self.replaced.iter().any(|key| made_it(&key));
                 continue;
             };
             let time = key
@@ -121,6 +150,10 @@ impl TrustedKeys {
             is_signed |= key.kind == LOG;
             cosigned.extend((key.kind == COSIGNER).then_some((name, time)));
         }
+        require(
+            is_signed || !is_outdated,
+            "it is signed with a key that has been replaced, and needs the keys of its time",
+        )?;
         require(is_signed, "it is not signed with the given key")?;
         Ok(cosigned.into_values().collect())
     }

@@ -224,3 +224,34 @@ fn a_proof_holds_for_its_own_place_only() {
 fn tiles_are_named_as_the_specification_says() {
     assert_eq!(tiles::tile_name(1_234_067, 8), "x001/x234/067.p/8");
 }
+
+#[test]
+fn a_replaced_key_vouches_for_kept_checkpoints_and_for_nothing_else() {
+    let old = Signer::of_log(&[1; 32]).unwrap();
+    let new = Signer::of_log(&[3; 32])
+        .unwrap()
+        .succeeding(Some(&old.verifier_key()));
+    assert_eq!(new.name(), old.name());
+    let file = format!(
+        "{}\n{REPLACED_KEY}{}",
+        new.verifier_key(),
+        old.verifier_key()
+    );
+    let keys = TrustedKeys::parse(&file).unwrap();
+    let head = TreeHead {
+        name: old.name().to_owned(),
+        log: 0,
+        logs: 1,
+        size: 1,
+        root: leaf_hash("leaf"),
+    };
+    let [earlier, later] =
+        [old, new].map(|signer| format!("{head}\n{}", signer.sign(&head.to_string(), 0)));
+    assert!(SignedHead::open(&later, &keys, 0).is_ok());
+    assert!(SignedHead::open(&earlier, &keys.with_replaced(), 0).is_ok());
+    let refused = SignedHead::open(&earlier, &keys, 0).unwrap_err();
+    assert!(
+        refused.to_string().contains("has been replaced"),
+        "{refused}"
+    );
+}

@@ -6,7 +6,7 @@ use std::fs;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 /// A BLAKE3 hash of a file's content.
 pub type ContentHash = [u8; 32];
@@ -36,12 +36,16 @@ const ZSTD_LEVEL: i32 = 3;
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
 const SEALED_MAGIC: [u8; 4] = *b"aiex";
+/// How much of a file tells how it is sealed.
+const START_BYTES: u64 = 32;
 
 /// Encrypts files, each bound to its name.
 pub trait FileSealer: Send + Sync {
     fn seal(&self, name: &ContentHash, plain: &[u8]) -> std::io::Result<Vec<u8>>;
     /// `None` for a damaged file.
     fn open(&self, name: &ContentHash, sealed: &[u8]) -> Option<Vec<u8>>;
+    /// True when a file that begins like this is under a key that is being replaced, or has been.
+    fn is_outdated(&self, start: &[u8]) -> bool;
 }
 
 /// A folder of compressed files named by 64 hexadecimal digits, in 256 subfolders.
@@ -50,6 +54,8 @@ pub(crate) struct HashFolder {
     used_bytes: AtomicU64,
     temporary: AtomicU64,
     sealer: OnceLock<Arc<dyn FileSealer>>,
+    /// Read-locked from sealing a file until it is in its place.
+    writing: RwLock<()>,
 }
 
 impl HashFolder {
@@ -64,6 +70,7 @@ impl HashFolder {
             used_bytes: AtomicU64::new(0),
             temporary: AtomicU64::new(0),
             sealer: OnceLock::new(),
+            writing: RwLock::new(()),
         };
         let mut used = 0;
         opened.for_each_file(|path, size| {
@@ -101,32 +108,50 @@ impl HashFolder {
         self.write(name, packed)
     }
 
-    /// Seals what is written from now on; true the first time.
-    pub(crate) fn seal_with(&self, sealer: &Arc<dyn FileSealer>) -> bool {
-        self.sealer.set(Arc::clone(sealer)).is_ok()
+    /// Seals what is written from now on. Only the first call counts.
+    pub(crate) fn seal_with(&self, sealer: &Arc<dyn FileSealer>) {
+        self.sealer.get_or_init(|| Arc::clone(sealer));
     }
 
-    /// Seals the files that were written before.
-    pub(crate) fn seal_plain_files(&self) -> Result<(), Error> {
-        let mut sealed = Ok(());
+    /// Leaves no file that is plain or under an outdated key. What cannot be sealed anew is dropped: it is sent again.
+    pub(crate) fn reseal(&self) -> Result<(), Error> {
+        let Some(sealer) = self.sealer.get() else {
+            return Ok(());
+        };
+        // behind this, whoever writes has the newest key
+        drop(self.writing.write());
+        let is_due = |file: &[u8]| {
+            file.strip_prefix(&SEALED_MAGIC)
+                .is_none_or(|sealed| sealer.is_outdated(sealed))
+        };
         self.for_each_file(|path, _| {
-            let mut start = [0; 4];
+            let mut start = Vec::new();
             if let Some(name) = path.file_name().and_then(|name| from_hex(name.to_str()?))
-                && fs::File::open(path)
-                    .and_then(|mut file| file.read_exact(&mut start))
-                    .is_ok()
-                && start == ZSTD_MAGIC
-                && let Ok(packed) = fs::read(path)
-                && packed.starts_with(&ZSTD_MAGIC)
-                && let Err(error) = self.write(&name, packed)
+                && let Ok(file) = fs::File::open(path)
+                && file.take(START_BYTES).read_to_end(&mut start).is_ok()
+                && is_due(&start)
+                && self.reseal_file(&name, &**sealer).is_none()
             {
-                sealed = Err(error);
+                self.remove(&name);
             }
-        })?;
-        sealed
+        })
+    }
+
+    fn reseal_file(&self, name: &ContentHash, sealer: &dyn FileSealer) -> Option<()> {
+        let path = self.path(name);
+        let (modified, file) = (fs::metadata(&path).ok()?.modified(), fs::read(&path).ok()?);
+        let packed = match file.strip_prefix(&SEALED_MAGIC) {
+            Some(sealed) => sealer.open(name, sealed)?,
+            None => Some(file).filter(|file| file.starts_with(&ZSTD_MAGIC))?,
+        };
+        self.write(name, packed).ok()?;
+        // the oldest files go first when the store is full
+        let _only_a_hint = modified.and_then(|at| fs::File::open(&path)?.set_modified(at));
+        Some(())
     }
 
     fn write(&self, name: &ContentHash, mut packed: Vec<u8>) -> Result<(), Error> {
+        let _writing = self.writing.read().unwrap_or_else(PoisonError::into_inner);
         let path = self.path(name);
         let before = fs::metadata(&path)
             .map(|meta| meta.len())
@@ -303,6 +328,51 @@ mod tests {
         assert_eq!(again.get(&hash).unwrap().unwrap(), text.as_bytes());
         again.folder().remove(&hash);
         assert_eq!(again.folder().used_bytes(), 0);
+    }
+
+    /// Has the keys from the first number to the second; a sealed file is the newest and the plain text.
+    struct Keys(std::sync::Mutex<(u8, u8)>);
+
+    impl FileSealer for Keys {
+        fn seal(&self, _: &ContentHash, plain: &[u8]) -> std::io::Result<Vec<u8>> {
+            Ok([&[self.0.lock().unwrap().1], plain].concat())
+        }
+
+        fn open(&self, _: &ContentHash, sealed: &[u8]) -> Option<Vec<u8>> {
+            (sealed[0] >= self.0.lock().unwrap().0).then(|| sealed[1..].to_vec())
+        }
+
+        fn is_outdated(&self, start: &[u8]) -> bool {
+            start[0] < self.0.lock().unwrap().1
+        }
+    }
+
+    #[test]
+    fn files_follow_their_key_and_go_when_they_have_missed_it() {
+        let home = tempfile::tempdir().unwrap();
+        let (folder, name) = (HashFolder::open(home.path().into()).unwrap(), [1; 32]);
+        folder.put(&name, b"text").unwrap();
+        let modified = || {
+            fs::metadata(folder.path(&name))
+                .unwrap()
+                .modified()
+                .unwrap()
+        };
+        let (written, keys) = (modified(), Arc::new(Keys((1, 1).into())));
+        folder.seal_with(&(Arc::clone(&keys) as _));
+        for newest in [1, 2] {
+            *keys.0.lock().unwrap() = (1, newest);
+            folder.reseal().unwrap();
+            assert_eq!(
+                fs::read(folder.path(&name)).unwrap()[..5],
+                [b'a', b'i', b'e', b'x', newest]
+            );
+            assert_eq!(folder.get(&name, 9).unwrap().unwrap(), b"text");
+        }
+        assert_eq!(modified(), written);
+        *keys.0.lock().unwrap() = (3, 3);
+        folder.reseal().unwrap();
+        assert_eq!((folder.contains(&name), folder.used_bytes()), (false, 0));
     }
 
     #[test]

@@ -118,18 +118,16 @@ impl WorkspaceStore {
         })
     }
 
-    /// Seals contents, lists and analyses from now on; true the first time. Does not block.
-    pub fn seal_with(&self, sealer: &Arc<dyn FileSealer>) -> bool {
-        self.folders()
-            .map(|folder| folder.seal_with(sealer))
-            .contains(&true)
+    /// Seals contents, lists and analyses from now on. Only the first call counts. Does not block.
+    pub fn seal_with(&self, sealer: &Arc<dyn FileSealer>) {
+        for folder in self.folders() {
+            folder.seal_with(sealer);
+        }
     }
 
-    /// Seals what was stored before that.
-    pub fn seal_plain_files(&self) -> Result<(), Error> {
-        self.folders()
-            .into_iter()
-            .try_for_each(HashFolder::seal_plain_files)
+    /// Seals what was stored before that, or under a key that is outdated.
+    pub fn reseal(&self) -> Result<(), Error> {
+        self.folders().into_iter().try_for_each(HashFolder::reseal)
     }
 
     fn folders(&self) -> [&HashFolder; 3] {

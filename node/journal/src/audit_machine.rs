@@ -2,11 +2,12 @@
 //!
 //! Keys: `AN` the number of records; `AL ‖ index` a record; `AF ‖ size` the tree's frontier and the newest time behind
 //! each full tile, so that both cost one tile at any size; `AB ‖ batch` a batch that is in; `AX` the first record that
-//! has not expired.
+//! has not expired; `AK` how far the records are sealed under the newest data key.
 
-use crate::entry::{ApplyResult, from_bytes, to_bytes};
+use crate::entry::{ApplyResult, Resealed, from_bytes, to_bytes};
 use aiex_audit::{Frontier, Leaf, TILE_WIDTH, leaf_hash};
 use aiex_coordinator::{StateReader, StateTx};
+use aiex_security::data_key_of;
 use serde::{Deserialize, Serialize};
 
 const SIZE: &[u8] = b"AN";
@@ -14,6 +15,7 @@ const RECORDS: &[u8] = b"AL";
 const FRONTIERS: &[u8] = b"AF";
 const BATCHES: &[u8] = b"AB";
 const UNEXPIRED: &[u8] = b"AX";
+const RESEALING: &[u8] = b"AK";
 /// Records that one entry lets expire.
 const EXPIRED_AT_ONCE: u64 = 2_048;
 
@@ -24,6 +26,62 @@ pub(crate) struct SealedRecord<'a> {
     /// Sealed to the leaf; empty once it has expired.
     #[serde(with = "serde_bytes")]
     pub(crate) body: &'a [u8],
+}
+
+/// Only the records from `next` to `end` may be under a data key below `version`.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Resealing {
+    pub(crate) version: u32,
+    pub(crate) next: u64,
+    pub(crate) end: u64,
+}
+
+pub(crate) fn resealing(state: &dyn StateReader) -> Resealing {
+    state
+        .get(RESEALING)
+        .and_then(|stored| from_bytes(&stored))
+        .unwrap_or_default()
+}
+
+/// False when one of these records of the data key is under a retired version.
+pub(crate) fn accepts(state: &dyn StateReader, records: &[&[u8]]) -> bool {
+    let oldest = resealing(state).version;
+    let mut records = records
+        .iter()
+        .filter_map(|stored| from_bytes::<SealedRecord<'_>>(stored));
+    records.all(|record| data_key_of(record.body) >= oldest)
+}
+
+pub(crate) fn has_batch(state: &dyn StateReader, batch: &str) -> bool {
+    state.get(&[BATCHES, batch.as_bytes()].concat()).is_some()
+}
+
+pub(crate) fn retire_data_keys(tx: &mut dyn StateTx, version: u32) -> ApplyResult {
+    if version > resealing(tx).version {
+        let (next, end) = (0, size(tx));
+        tx.put(RESEALING, &to_bytes(&Resealing { version, next, end }));
+    }
+    ApplyResult::Done
+}
+
+/// Takes effect if it goes on where the last one ended. No leaf changes, and a body that has expired stays away.
+pub(crate) fn reseal(tx: &mut dyn StateTx, page: &Resealed<'_>) -> ApplyResult {
+    let known = resealing(tx);
+    if (known.version, known.next) != (page.version, page.first) {
+        return ApplyResult::Refused;
+    }
+    for (index, body) in &page.bodies {
+        let key = numbered(RECORDS, *index);
+        if let Some(stored) = tx.get(&key)
+            && let Some(record) = from_bytes::<SealedRecord<'_>>(&stored)
+            && !record.body.is_empty()
+        {
+            tx.put(&key, &to_bytes(&SealedRecord { body, ..record }));
+        }
+    }
+    let next = page.next;
+    tx.put(RESEALING, &to_bytes(&Resealing { next, ..known }));
+    ApplyResult::Done
 }
 
 pub(crate) fn append(tx: &mut dyn StateTx, records: &[&[u8]]) {
@@ -41,9 +99,8 @@ pub(crate) fn append(tx: &mut dyn StateTx, records: &[&[u8]]) {
 }
 
 pub(crate) fn append_once(tx: &mut dyn StateTx, batch: &str, records: &[&[u8]]) -> ApplyResult {
-    let key = [BATCHES, batch.as_bytes()].concat();
-    if tx.get(&key).is_none() {
-        tx.put(&key, &[1]);
+    if !has_batch(tx, batch) {
+        tx.put(&[BATCHES, batch.as_bytes()].concat(), &[1]);
         append(tx, records);
     }
     ApplyResult::Done
@@ -129,6 +186,42 @@ fn numbered(kind: &[u8], number: u64) -> Vec<u8> {
 mod tests {
     use super::*;
     use crate::in_memory_state::Map;
+
+    #[test]
+    fn sealing_anew_revives_no_expired_body_and_skips_no_record() {
+        let mut state = Map::default();
+        let stored = |leaf, body| to_bytes(&SealedRecord { leaf, body });
+        let [first, second, tombstone] = [
+            "1 key.write - digest",
+            "5 key.write - digest",
+            "6 audit.expired 2 digest",
+        ];
+        append(
+            &mut state,
+            &[&stored(first, b"old"), &stored(second, b"old")],
+        );
+        retire_data_keys(&mut state, 2);
+        assert!(!accepts(&state, &[&stored(first, b"old")]));
+        assert!(accepts(&state, &[&stored(first, b"\x02\0\0\0\x02new")]));
+        expire(&mut state, 2, &stored(tombstone, b"new"));
+        let page = |version, first| Resealed {
+            version,
+            first,
+            next: 2,
+            bodies: [0, 1]
+                .map(|index| (index, serde_bytes::Bytes::new(b"new")))
+                .into(),
+        };
+        let results = [page(1, 0), page(2, 1), page(2, 0), page(2, 0)];
+        let done = results.map(|page| reseal(&mut state, &page) == ApplyResult::Done);
+        assert_eq!(done, [false, false, true, false]);
+        assert_eq!(
+            records(&state, 0, 2),
+            [stored(first, b""), stored(second, b"new")]
+        );
+        retire_data_keys(&mut state, 2);
+        assert_eq!((resealing(&state).next, resealing(&state).end), (2, 2));
+    }
 
     #[test]
     fn the_tree_is_known_at_every_size_after_repeats_and_expiry() {

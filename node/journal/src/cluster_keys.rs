@@ -109,14 +109,12 @@ impl ClusterKeys {
     ///
     /// # Errors
     /// As [`ClusterKeys::change`].
-    pub async fn data_keys(&self) -> Result<DataKeys, Error> {
-        if let Ok(Some(keys)) = self.ring().data_keys() {
+    pub async fn data_keys(&self) -> Result<Arc<DataKeys>, Error> {
+        if let Some(keys) = self.ring().data_keys() {
             return Ok(keys);
         }
-        let made = Box::pin(self.change(KeyRing::with_data_keys))
-            .await?
-            .data_keys()?;
-        made.ok_or(Error::Refused)
+        let made = Box::pin(self.change(KeyRing::with_data_keys)).await?;
+        made.data_keys().ok_or(Error::Refused)
     }
 
     /// Learns what this node has heard of, without asking anybody.

@@ -50,6 +50,21 @@ pub(crate) enum Entry<'a> {
         before_unix_ms: i64,
         tombstone: &'a [u8],
     },
+    /// The audit log takes no record under a data key below this version, from now on.
+    RetireDataKeys {
+        below: u32,
+    },
+    Reseal(#[serde(borrow)] Resealed<'a>),
+}
+
+/// The bodies of those audit records from `first` to `next` that were under a retired data key, under `version`.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Resealed<'a> {
+    pub(crate) version: u32,
+    pub(crate) first: u64,
+    pub(crate) next: u64,
+    #[serde(borrow)]
+    pub(crate) bodies: Vec<(u64, &'a serde_bytes::Bytes)>,
 }
 
 /// Takes effect if the session's key record still is as it was: a destroyed key stays destroyed.
@@ -100,7 +115,7 @@ pub(crate) enum ApplyResult {
     /// Not an entry of this version, or one that breaks a limit.
     Refused,
     Claimed,
-    /// The cluster's key that wraps the new session's was retired.
+    /// The cluster's key that wraps the new session's was retired, or the data key of a record.
     KeyRetired,
     Done,
 }

@@ -4,6 +4,7 @@
 
 mod append;
 mod audit_log;
+mod audit_resealing;
 mod garbage;
 mod listing;
 mod ownership;

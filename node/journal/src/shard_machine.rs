@@ -10,7 +10,7 @@ use crate::entry::{
 };
 use crate::session_keys::wrapper_of;
 use crate::{audit_machine, record_key};
-use aiex_coordinator::{StateMachine, StateTx};
+use aiex_coordinator::{StateMachine, StateReader, StateTx};
 use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId, UNCLAIMED, UNNAMED};
 
 /// The state machine of every shard that holds sessions.
@@ -20,6 +20,7 @@ pub struct SessionMachine;
 impl StateMachine for SessionMachine {
     fn apply(&self, tx: &mut dyn StateTx, _index: u64, entry: &[u8]) -> Vec<u8> {
         let reply = match from_bytes(entry) {
+            Some(entry) if is_under_retired_data_key(tx, &entry) => ApplyResult::KeyRetired,
             Some(Entry::Append(append)) => apply_append(tx, &append),
             Some(Entry::Claim { epoch }) => apply_claim(tx, epoch),
             Some(Entry::RetireKey { key }) => {
@@ -55,9 +56,28 @@ impl StateMachine for SessionMachine {
                 before_unix_ms,
                 tombstone,
             }) => audit_machine::expire(tx, before_unix_ms, tombstone),
+            Some(Entry::RetireDataKeys { below }) => audit_machine::retire_data_keys(tx, below),
+            Some(Entry::Reseal(page)) => audit_machine::reseal(tx, &page),
             None => ApplyResult::Refused,
         };
         to_bytes(&reply)
+    }
+
+    fn accepts(&self, state: &dyn StateReader, entry: &[u8]) -> bool {
+        from_bytes(entry).is_none_or(|entry| !is_under_retired_data_key(state, &entry))
+    }
+}
+
+/// A repeat is not: its answer must not depend on what happened since.
+fn is_under_retired_data_key(state: &dyn StateReader, entry: &Entry<'_>) -> bool {
+    match entry {
+        Entry::Audit { batch, records } => {
+            !audit_machine::accepts(state, records) && !audit_machine::has_batch(state, batch)
+        }
+        Entry::Erase { tombstone, .. } | Entry::Expire { tombstone, .. } => {
+            !audit_machine::accepts(state, &[tombstone])
+        }
+        _ => false,
     }
 }
 

@@ -106,6 +106,8 @@ actions! {
     ProfileRead = "profile.read" ["Admin/WhoAmI"];
     /// Replaces the master key by one that the caller knows.
     MasterKeyReplace = "master_key.write" ["Keys/ReplaceMasterKey"];
+    /// Replaces the keys that sign audit checkpoints.
+    AuditKeyReplace = "audit_key.write" ["Keys/ReplaceAuditKeys"];
     /// Destroys a session's key.
     SessionErase = "session.erase" ["Audit/EraseSession"];
     /// Searches the audit log.

@@ -139,7 +139,10 @@ pub fn reach_of(role: AccessRole, action: Action) -> Option<Scope> {
         (A::AuditRead | A::AuditHold, AccessRole::Auditor | AccessRole::Admin) => Some(Any),
         (A::AuditRead, _) => Some(Own),
         (A::AuditExport, AccessRole::Auditor) | (A::PolicyWrite, AccessRole::Lead) => Some(Any),
-        (A::PolicyWrite | A::SessionErase | A::MasterKeyReplace, AccessRole::Admin) => Some(Any),
+        (
+            A::PolicyWrite | A::SessionErase | A::MasterKeyReplace | A::AuditKeyReplace,
+            AccessRole::Admin,
+        ) => Some(Any),
 
         (A::BudgetSet, AccessRole::Lead | AccessRole::Admin) => Some(Any),
         (A::BudgetRead, AccessRole::Viewer | AccessRole::Developer) => Some(Own),

@@ -1,8 +1,8 @@
 //! The one secret that makes nodes a cluster, and the certificates that each node mints from it.
 //!
 //! Every node derives the same authority, signs a certificate of its own and trusts no other
-//! authority. Nothing is stored: a node mints anew at each start and each day. Who changes the secret makes
-//! another cluster, so it changes on all nodes while they are stopped.
+//! authority. Nothing is stored: a node mints anew at each start and each day. While the secret is replaced, a
+//! node holds two: it trusts both, and the old authority vouches for the new one. So two nodes talk if they share any.
 
 use crate::Error;
 use crate::token::hex;
@@ -36,12 +36,20 @@ pub struct ClusterSecret {
     fingerprint: String,
 }
 
+/// The secrets that a node holds.
+#[derive(Debug)]
+pub struct ClusterSecrets {
+    pub current: ClusterSecret,
+    /// The one that is being replaced.
+    pub previous: Option<ClusterSecret>,
+}
+
 /// What a node needs for mutual TLS with the others, as PEM text.
 #[derive(Clone)]
 pub struct PeerCertificates {
-    /// The cluster's authority, the only one to trust.
+    /// The cluster's authorities, the only ones to trust.
     pub authority_pem: String,
-    /// This node's certificate, for serving and for connecting.
+    /// This node's certificate with its chain, for serving and for connecting.
     pub certificate_pem: String,
     /// Its private key.
     pub key_pem: String,
@@ -77,12 +85,12 @@ impl ClusterSecret {
     }
 
     /// Gives the key that authenticates gossip.
-    pub fn gossip_key(&self) -> [u8; 32] {
+    fn gossip_key(&self) -> [u8; 32] {
         blake3::derive_key("aiex 2026 gossip v1", self.authority_seed.as_ref())
     }
 
     /// Mints a certificate for `node` with a fresh key, signed by the cluster's authority.
-    pub fn peer_certificates(&self, node: &str) -> Result<PeerCertificates, Error> {
+    fn peer_certificates(&self, node: &str) -> Result<PeerCertificates, Error> {
         let authority = self.authority()?;
         let mut params = CertificateParams::new(vec![
             SERVER_NAME.to_owned(),
@@ -107,6 +115,11 @@ impl ClusterSecret {
     /// The authority, the same on every node. Its certificates have no practical end: the secret
     /// is what is trusted, and a wrong clock must not part a cluster.
     fn authority(&self) -> Result<CertifiedIssuer<'static, KeyPair>, Error> {
+        let (params, key) = self.unsigned_authority()?;
+        Ok(CertifiedIssuer::self_signed(params, key)?)
+    }
+
+    fn unsigned_authority(&self) -> Result<(CertificateParams, KeyPair), Error> {
         let mut pkcs8 = Zeroizing::new([0_u8; PKCS8_PREFIX.len() + SEED_BYTES]);
         let (prefix, seed) = pkcs8.split_at_mut(PKCS8_PREFIX.len());
         prefix.copy_from_slice(&PKCS8_PREFIX);
@@ -117,7 +130,32 @@ impl ClusterSecret {
         params.distinguished_name = common_name(&format!("aiex cluster {}", self.fingerprint));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-        Ok(CertifiedIssuer::self_signed(params, key)?)
+        Ok((params, key))
+    }
+}
+
+impl ClusterSecrets {
+    /// Gives their public names; the second is empty when there is only one.
+    pub fn fingerprints(&self) -> [&str; 2] {
+        let previous = self.previous.as_ref().map(ClusterSecret::fingerprint);
+        [self.current.fingerprint(), previous.unwrap_or_default()]
+    }
+
+    /// Gives the keys that authenticate gossip.
+    pub fn gossip_keys(&self) -> Vec<[u8; 32]> {
+        let all = self.previous.iter().chain([&self.current]);
+        all.map(ClusterSecret::gossip_key).collect()
+    }
+
+    /// Mints a certificate for `node` with a fresh key, which whoever has one of the secrets believes.
+    pub fn peer_certificates(&self, node: &str) -> Result<PeerCertificates, Error> {
+        let mut minted = self.current.peer_certificates(node)?;
+        if let Some(previous) = &self.previous {
+            let (old, (new, key)) = (previous.authority()?, self.current.unsigned_authority()?);
+            minted.certificate_pem += &new.signed_by(&key, &old)?.pem();
+            minted.authority_pem += &old.pem();
+        }
+        Ok(minted)
     }
 }
 

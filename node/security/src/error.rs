@@ -27,6 +27,8 @@ pub enum Error {
     RecordVersion { version: u8 },
     #[error("the key was wrapped by master key {wrapped_by}, but {present} is loaded")]
     OtherMasterKey { wrapped_by: String, present: String },
+    #[error("it is sealed under version {version} of the data key, which this node does not have")]
+    DataKeyUnknown { version: u32 },
     #[error("{versions} versions of the cluster's key are in use already")]
     RotationUnderWay { versions: usize },
     #[error("this sealer belongs to another session")]
@@ -96,6 +98,7 @@ impl Error {
             Self::OtherMasterKey { .. } => {
                 "start the node with the master key file this data was written with".into()
             }
+            Self::DataKeyUnknown { .. } => "try again: the keys may just have been rotated".into(),
             Self::RotationUnderWay { .. } => {
                 "wait until what is under the old ones was sealed anew; see: aiex show keys".into()
             }

@@ -21,18 +21,28 @@ const MODE_PRIVATE: u32 = 0o600;
 const MODE_PRIVATE_DIRECTORY: u32 = 0o700;
 const MODE_OTHERS: u32 = 0o077;
 
-/// Loads the master key, or makes one at first start. Two starts at once end with the same key.
-pub fn load_or_create_key_file(path: &Path) -> Result<MasterKey, Error> {
-    if let Some(key) = load_key(path)? {
-        return Ok(key);
+/// Loads a key with its version, and makes a new one when there is none or its version is below `version_min`.
+pub fn load_versioned_key_file(path: &Path, version_min: u32) -> Result<(u32, MasterKey), Error> {
+    if let Some(saved) = read_secret_file(path)? {
+        let (key, version) = match saved.split_first_chunk() {
+            Some((key, [])) => (key, 1),
+            Some((key, &[a, b, c, d])) => (key, u32::from_be_bytes([a, b, c, d])),
+            _ => {
+                return Err(Error::FileSize {
+                    path: path.into(),
+                    found: saved.len() as u64,
+                    expected: (KEY_FILE_BYTES + size_of::<u32>()).to_string(),
+                });
+            }
+        };
+        if version >= version_min {
+            return Ok((version, MasterKey::from_bytes(key)?));
+        }
     }
-    let fresh = random_bytes::<KEY_FILE_BYTES>()?;
-    match write_secret_file(path, fresh.as_ref()) {
-        Ok(()) => MasterKey::from_bytes(&fresh),
-        // another process was first: its key counts
-        Err(Error::FileExists { path }) => load_key(&path)?.ok_or(Error::FileExists { path }),
-        Err(other) => Err(other),
-    }
+    let key = random_bytes::<KEY_FILE_BYTES>()?;
+    let saved = Zeroizing::new([&key[..], &version_min.to_be_bytes()].concat());
+    replace_secret_file(path, &saved)?;
+    Ok((version_min, MasterKey::from_bytes(&key)?))
 }
 
 /// Reads a secret file; `None` when there is none. Fails when others could read it too.
@@ -93,18 +103,6 @@ pub(crate) fn replace_secret_file(path: &Path, bytes: &[u8]) -> Result<(), Error
     synced.map_err(failed("sync", path))
 }
 
-fn load_key(path: &Path) -> Result<Option<MasterKey>, Error> {
-    let Some(bytes) = read_secret_file(path)? else {
-        return Ok(None);
-    };
-    let key: &[u8; KEY_FILE_BYTES] = bytes.as_slice().try_into().map_err(|_| Error::FileSize {
-        path: path.into(),
-        found: bytes.len() as u64,
-        expected: KEY_FILE_BYTES.to_string(),
-    })?;
-    MasterKey::from_bytes(key).map(Some)
-}
-
 /// A link, unlike a rename, never replaces what another process put there meanwhile.
 fn write_then_link(path: &Path, temporary: &Path, bytes: &[u8]) -> Result<(), Error> {
     let mut options = OpenOptions::new();
@@ -163,6 +161,10 @@ mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
 
+    fn load_or_create(path: &Path) -> Result<MasterKey, Error> {
+        load_versioned_key_file(path, 1).map(|(_, key)| key)
+    }
+
     fn mode_of(path: &Path) -> u32 {
         std::fs::metadata(path).unwrap().permissions().mode() & 0o777
     }
@@ -171,38 +173,33 @@ mod tests {
     fn the_first_start_makes_a_private_key_and_the_next_loads_it() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("keys/master.key");
-        let first = load_or_create_key_file(&path).unwrap();
+        let first = load_or_create(&path).unwrap();
         assert_eq!(mode_of(&path), 0o600);
         assert_eq!(mode_of(path.parent().unwrap()), 0o700);
-        assert_eq!(load_or_create_key_file(&path).unwrap().id(), first.id());
+        assert_eq!(load_or_create(&path).unwrap().id(), first.id());
         let left: Vec<_> = std::fs::read_dir(path.parent().unwrap()).unwrap().collect();
         assert_eq!(left.len(), 1, "{left:?}");
     }
 
     #[test]
-    fn many_first_starts_agree_on_one_key() {
+    fn a_key_is_replaced_only_by_a_later_version() {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("master.key");
-        let ids: Vec<String> = std::thread::scope(|scope| {
-            let starts: Vec<_> = (0..8)
-                .map(|_| scope.spawn(|| load_or_create_key_file(&path).unwrap().id()))
-                .collect();
-            starts
-                .into_iter()
-                .map(|start| start.join().unwrap())
-                .collect()
-        });
-        assert!(ids.iter().all(|id| *id == ids[0]), "{ids:?}");
+        let path = folder.path().join("cosigner.key");
+        write_secret_file(&path, &[7; KEY_FILE_BYTES]).unwrap();
+        let found = [1, 3, 2].map(|version| load_versioned_key_file(&path, version).unwrap());
+        assert_eq!(found.each_ref().map(|(version, _)| *version), [1, 3, 3]);
+        let [first, new, again] = found.map(|(_, key)| *key.expose());
+        assert!(first == [7; KEY_FILE_BYTES] && new != first && again == new);
     }
 
     #[test]
     fn wide_modes_links_directories_and_wrong_sizes_are_refused() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("master.key");
-        load_or_create_key_file(&path).unwrap();
+        load_or_create(&path).unwrap();
         for mode in [0o640, 0o604, 0o610, 0o777] {
             std::fs::set_permissions(&path, PermissionsExt::from_mode(mode)).unwrap();
-            let refused = load_or_create_key_file(&path).unwrap_err();
+            let refused = load_or_create(&path).unwrap_err();
             assert!(
                 matches!(refused, Error::FileModeTooWide { .. }),
                 "{refused}"
@@ -214,25 +211,22 @@ mod tests {
             );
         }
         std::fs::set_permissions(&path, PermissionsExt::from_mode(0o400)).unwrap();
-        assert!(load_or_create_key_file(&path).is_ok());
+        assert!(load_or_create(&path).is_ok());
 
         let link = folder.path().join("link");
         std::os::unix::fs::symlink(&path, &link).unwrap();
-        assert!(matches!(
-            load_or_create_key_file(&link),
-            Err(Error::FileKind { .. })
-        ));
+        assert!(matches!(load_or_create(&link), Err(Error::FileKind { .. })));
         let directory = folder.path().join("directory");
         std::fs::create_dir(&directory).unwrap();
         assert!(matches!(
-            load_or_create_key_file(&directory),
+            load_or_create(&directory),
             Err(Error::FileKind { .. })
         ));
 
         let short = folder.path().join("short");
         write_secret_file(&short, &[0; 31]).unwrap();
         assert!(matches!(
-            load_or_create_key_file(&short),
+            load_or_create(&short),
             Err(Error::FileSize { found: 31, .. })
         ));
     }

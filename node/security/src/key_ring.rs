@@ -60,6 +60,8 @@ pub struct KeyRing {
     record: RingRecord,
     /// One for each version of the record, the newest last.
     keys: Vec<Arc<MasterKey>>,
+    /// The secret [`DATA_KEYS`], opened.
+    data: Option<Arc<DataKeys>>,
 }
 
 /// A version of the cluster's key, as people may see it.
@@ -98,6 +100,7 @@ impl KeyRing {
                 versions: vec![first],
                 secrets: BTreeMap::new(),
             },
+            data: None,
         }
     }
 
@@ -114,7 +117,13 @@ impl KeyRing {
         if keys.is_empty() {
             return Err(Error::RecordRefused);
         }
-        Ok(Self { root, record, keys })
+        Self {
+            root,
+            record,
+            keys,
+            data: None,
+        }
+        .with_data_opened()
     }
 
     /// Gives what is to be stored.
@@ -144,7 +153,7 @@ impl KeyRing {
         old.iter().map(|key| key.key_id()).collect()
     }
 
-    /// Adds a version that everything new is wrapped by, and wraps the secrets anew with it.
+    /// Adds a version that everything new is wrapped by, wraps the secrets anew with it, and adds a data key.
     pub fn rotated(&self, now_unix_ms: i64) -> Result<Self, Error> {
         let versions = self.record.versions.len();
         if versions >= VERSIONS_MAX {
@@ -169,18 +178,17 @@ impl KeyRing {
             }
         }
         next.record.secrets = secrets;
-        Ok(next)
+        next.changing_data_keys(|keys| keys.rotated(now_unix_ms))
     }
 
     /// Leaves the newest version alone. What is still wrapped by another is lost: count before.
-    #[must_use]
-    pub fn without_old_keys(&self) -> Self {
+    pub fn without_old_keys(&self) -> Result<Self, Error> {
         let mut next = self.clone();
         next.keys.drain(..self.keys.len().saturating_sub(1));
         next.record
             .versions
             .drain(..self.record.versions.len().saturating_sub(1));
-        next
+        next.changing_data_keys(|keys| Ok(keys.without_older()))
     }
 
     /// Makes a session's key and gives its wrapped form, to be stored with the session.
@@ -230,15 +238,39 @@ impl KeyRing {
             hex(random_bytes::<KEY_BYTES>()?.as_ref()).as_bytes(),
             "",
             0,
-        )
+        )?
+        .with_data_opened()
         .map(Some)
     }
 
-    /// Opens them.
-    pub fn data_keys(&self) -> Result<Option<DataKeys>, Error> {
-        Ok(self
-            .secret(DATA_KEYS)?
-            .map(|seed| DataKeys::from_seed(seed.expose_secret().as_bytes())))
+    /// Gives them.
+    pub fn data_keys(&self) -> Option<Arc<DataKeys>> {
+        self.data.clone()
+    }
+
+    /// Replaces the key that signs audit checkpoints, whose public half is `replaced`, and begins a rotation.
+    pub fn with_new_signer(&self, replaced: String, now_unix_ms: i64) -> Result<Self, Error> {
+        self.rotated(now_unix_ms)?
+            .changing_data_keys(|keys| keys.with_new_signer(replaced, now_unix_ms))
+    }
+
+    fn changing_data_keys(
+        self,
+        change: impl FnOnce(&DataKeys) -> Result<DataKeys, Error>,
+    ) -> Result<Self, Error> {
+        let Some(keys) = &self.data else {
+            return Ok(self);
+        };
+        let changed = change(keys)?.encode()?;
+        self.keeping(DATA_KEYS, changed.expose_secret().as_bytes(), "", 0)?
+            .with_data_opened()
+    }
+
+    fn with_data_opened(mut self) -> Result<Self, Error> {
+        let stored = self.secret(DATA_KEYS)?;
+        let opened = stored.map(|text| DataKeys::decode(text.expose_secret()));
+        self.data = opened.transpose()?.map(Arc::new);
+        Ok(self)
     }
 
     /// The master key that opens this ring.

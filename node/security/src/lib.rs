@@ -19,22 +19,24 @@ mod token;
 mod xaes;
 
 pub use action::{
-    Action, AuditExport, AuditHold, AuditRead, BudgetRead, BudgetSet, ClusterBackup,
-    ClusterOperate, ClusterRead, KeyList, KeyRotate, KeyWrite, Marker, MasterKeyReplace, ModelCall,
-    ModelList, OperationsRead, PolicyRead, PolicyWrite, ProfileRead, SessionArchive, SessionCreate,
-    SessionErase, SessionExport, SessionFork, SessionImport, SessionList, SessionRead,
-    SessionWrite, TemplateRead, TemplateWrite, TokenCreate, TokenList, TokenRevoke, WorkspaceRead,
-    WorkspaceWrite,
+    Action, AuditExport, AuditHold, AuditKeyReplace, AuditRead, BudgetRead, BudgetSet,
+    ClusterBackup, ClusterOperate, ClusterRead, KeyList, KeyRotate, KeyWrite, Marker,
+    MasterKeyReplace, ModelCall, ModelList, OperationsRead, PolicyRead, PolicyWrite, ProfileRead,
+    SessionArchive, SessionCreate, SessionErase, SessionExport, SessionFork, SessionImport,
+    SessionList, SessionRead, SessionWrite, TemplateRead, TemplateWrite, TokenCreate, TokenList,
+    TokenRevoke, WorkspaceRead, WorkspaceWrite,
 };
 pub use authorize::{Denied, Permit, Scope, authorize, ceiling, reach_of};
-pub use cluster_secret::{CLUSTER_SECRET_CHARACTERS_MIN, ClusterSecret, PeerCertificates};
-pub use data_keys::DataKeys;
+pub use cluster_secret::{
+    CLUSTER_SECRET_CHARACTERS_MIN, ClusterSecret, ClusterSecrets, PeerCertificates,
+};
+pub use data_keys::{DataKeys, KeyAge, data_key_of};
 pub use envelope::{
     KeyId, MasterKey, RECORD_OVERHEAD_BYTES, SessionSealer, WRAPPED_KEY_BYTES, wrapped_by,
 };
 pub use error::Error;
 pub use key_file::{
-    KEY_FILE_BYTES, SECRET_FILE_BYTES_MAX, load_or_create_key_file, read_secret_file,
+    KEY_FILE_BYTES, SECRET_FILE_BYTES_MAX, load_versioned_key_file, read_secret_file,
     write_secret_file,
 };
 pub use key_ring::{KeptSecret, KeyRing, KeyVersion, RingRecord, SECRET_BYTES_MAX};

@@ -34,6 +34,7 @@ impl ClusterConfig {
                 "cluster.peer_address",
                 self.peer_address != usual.peer_address,
             ),
+            ("cluster.previous_secret", self.previous_secret.is_some()),
             ("cluster.peer_advertise", self.peer_advertise.is_some()),
             (
                 "cluster.gossip_address",

@@ -32,6 +32,8 @@ unary! {
     once SignOnClient.finish_sign_on(FinishSignOnRequest) -> FinishSignOnReply;
     /// Gets the next token of a login.
     once SignOnClient.renew_sign_on(RenewSignOnRequest) -> Login;
+    /// Replaces the keys that sign audit checkpoints.
+    once KeysClient.replace_audit_keys(ReplaceAuditKeysRequest) -> RotateClusterKeyReply;
     /// Replaces the master key on every node.
     idempotent KeysClient.replace_master_key(ReplaceMasterKeyRequest) -> RotateClusterKeyReply;
 }

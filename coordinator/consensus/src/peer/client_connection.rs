@@ -62,12 +62,17 @@ impl ClientConnection {
     pub(crate) async fn run(mut self) {
         let mut pause = REDIAL.0;
         loop {
+            let outdated = self.config.security.authorities_changed();
             let reason = match self.dial().await {
                 Ok(stream) => {
                     pause = REDIAL.0;
                     self.state.send_replace(ConnectionState::Up);
                     tracing::info!(peer = %self.node, channel = ?self.channel, "connected to a peer");
-                    self.pump(stream).await
+                    tokio::select! {
+                        biased;
+                        reason = self.pump(stream) => reason,
+                        () = outdated => "the cluster's secret has changed".to_owned(),
+                    }
                 }
                 Err(reason) => reason,
             };

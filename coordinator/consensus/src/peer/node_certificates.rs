@@ -1,4 +1,5 @@
-//! This node's certificate for its peers: named after it, and minted anew, with a fresh key, every day.
+//! This node's certificate for its peers: named after it, and minted anew, with a fresh key, every day and when
+//! the cluster's secret changes.
 
 use std::{
     fmt,
@@ -7,7 +8,7 @@ use std::{
 };
 
 use aiex_placement::NodeId;
-use tokio::time::Instant;
+use tokio::{sync::watch, time::Instant};
 
 use super::{PeerTls, lock};
 use crate::Error;
@@ -20,7 +21,15 @@ pub struct NodeCertificates {
     mint: Arc<dyn Fn(NodeId) -> Result<PeerTls, String> + Send + Sync>,
     node: NodeId,
     are_names_required: Arc<dyn Fn() -> bool + Send + Sync>,
-    current: Arc<Mutex<Option<(Instant, PeerTls)>>>,
+    /// Counts the changes of the authorities; shared with the certificates that these were made of.
+    generation: watch::Sender<u64>,
+    current: Arc<Mutex<Option<Minted>>>,
+}
+
+struct Minted {
+    at: Instant,
+    generation: u64,
+    tls: PeerTls,
 }
 
 impl NodeCertificates {
@@ -30,6 +39,7 @@ impl NodeCertificates {
             mint: Arc::new(mint),
             node: NodeId(0),
             are_names_required: Arc::new(|| false),
+            generation: watch::Sender::new(0),
             current: Arc::default(),
         }
     }
@@ -45,8 +55,19 @@ impl NodeCertificates {
             mint: Arc::clone(&self.mint),
             node,
             are_names_required: Arc::new(are_names_required),
+            generation: self.generation.clone(),
             current: Arc::default(),
         }
+    }
+
+    /// Says that minting gives other authorities now. Connections to peers are opened anew, and those from peers end
+    /// if no authority vouches for them any more.
+    pub fn change_authorities(&self) {
+        self.generation.send_modify(|generation| *generation += 1);
+    }
+
+    pub(super) const fn generation(&self) -> &watch::Sender<u64> {
+        &self.generation
     }
 
     pub(super) fn are_names_required(&self) -> bool {
@@ -54,15 +75,17 @@ impl NodeCertificates {
     }
 
     pub(super) fn current(&self) -> Result<PeerTls, Error> {
-        let mut current = lock(&self.current);
-        if let Some((_, tls)) = current
-            .as_ref()
-            .filter(|(since, _)| since.elapsed() < RENEW_AFTER)
-        {
-            return Ok(tls.clone());
+        let (mut current, generation) = (lock(&self.current), *self.generation.borrow());
+        let is_fresh = |it: &&Minted| it.generation == generation && it.at.elapsed() < RENEW_AFTER;
+        if let Some(minted) = current.as_ref().filter(is_fresh) {
+            return Ok(minted.tls.clone());
         }
         let tls = (self.mint)(self.node).map_err(|reason| Error::PeerLink { reason })?;
-        *current = Some((Instant::now(), tls.clone()));
+        *current = Some(Minted {
+            at: Instant::now(),
+            generation,
+            tls: tls.clone(),
+        });
         Ok(tls)
     }
 }

@@ -83,6 +83,8 @@ where
 /// The channels to one node for requests beside Raft; they connect at their first use, and again after they broke.
 pub(super) struct PeerChannels {
     address: String,
+    /// What [`PeerSecurity::trust`] said when they were made.
+    trust: (u64, bool),
     questions: Channel,
     clients: Channel,
 }
@@ -135,13 +137,16 @@ impl PeerLink {
             reason: format!("the address of node {node} is not known"),
         })?;
         let mut channels = lock(&self.inner.channels);
-        if let Some(known) = channels.get(&node).filter(|known| known.address == address) {
+        let security = &self.inner.config.security;
+        let trust = security.trust();
+        let still_fits = |known: &&PeerChannels| known.address == address && known.trust == trust;
+        if let Some(known) = channels.get(&node).filter(still_fits) {
             return Ok(pick(known));
         }
-        let security = &self.inner.config.security;
         let endpoint = security.endpoint(&address, Some(node))?;
         let opened = PeerChannels {
             address,
+            trust,
             questions: security.connect_lazy(&endpoint),
             clients: security.connect_lazy(&endpoint),
         };

@@ -6,8 +6,8 @@ use aiex_placement::NodeId;
 use rustls::{
     RootCertStore, ServerConfig,
     crypto::ring,
-    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
-    server::WebPkiClientVerifier,
+    pki_types::{CertificateDer, PrivateKeyDer, UnixTime, pem::PemObject as _},
+    server::{WebPkiClientVerifier, danger::ClientCertVerifier},
 };
 use tokio_rustls::TlsAcceptor;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity, Server};
@@ -31,7 +31,7 @@ pub enum PeerSecurity {
 /// What mutual TLS needs, as PEM text.
 #[derive(Clone)]
 pub struct PeerTls {
-    /// The authority that signed every node's certificate; no other one is trusted.
+    /// The authorities that signed the nodes' certificates; no other one is trusted.
     pub authority: String,
     /// This node's certificate, for serving and for connecting.
     pub certificate: String,
@@ -98,6 +98,44 @@ impl PeerSecurity {
         endpoint.tls_config(config).map_err(|e| unusable(&e))
     }
 
+    /// Differs whenever [`PeerSecurity::endpoint`] would trust others than before.
+    pub(super) fn trust(&self) -> (u64, bool) {
+        match self {
+            Self::Minted(minted) => (*minted.generation().borrow(), minted.are_names_required()),
+            Self::Tls(_) | Self::Insecure | Self::Simulated(_) => (0, false),
+        }
+    }
+
+    /// Ends when the authorities change after this call.
+    pub(super) fn authorities_changed(&self) -> impl Future<Output = ()> + use<> {
+        let mut generation = match self {
+            Self::Minted(minted) => Some(minted.generation().subscribe()),
+            Self::Tls(_) | Self::Insecure | Self::Simulated(_) => None,
+        };
+        async move {
+            if let Some(generation) = &mut generation
+                && generation.changed().await.is_ok()
+            {
+                return;
+            }
+            std::future::pending().await
+        }
+    }
+
+    /// Ends when no authority vouches for the client that showed `chain` any more.
+    pub(super) async fn distrusted(self, chain: Vec<CertificateDer<'static>>) {
+        loop {
+            let changed = self.authorities_changed();
+            if self
+                .tls()
+                .is_ok_and(|tls| tls.is_some_and(|tls| !tls.trusts(&chain)))
+            {
+                return;
+            }
+            changed.await;
+        }
+    }
+
     /// Returns how a server proves itself and whom it lets in; `None` for everybody.
     pub(super) fn acceptor(&self) -> Result<Option<TlsAcceptor>, Error> {
         let Some(tls) = self.tls()? else {
@@ -111,27 +149,39 @@ impl PeerSecurity {
 }
 
 impl PeerTls {
-    fn server_config(&self) -> Result<ServerConfig, Box<dyn std::error::Error>> {
-        let certificates = |pem: &str| -> Result<Vec<_>, _> {
-            CertificateDer::pem_slice_iter(pem.as_bytes()).collect()
-        };
+    fn client_verifier(&self) -> Result<Arc<dyn ClientCertVerifier>, Box<dyn std::error::Error>> {
         let mut authorities = RootCertStore::empty();
         for authority in certificates(&self.authority)? {
             authorities.add(authority)?;
         }
         let provider = Arc::new(ring::default_provider());
-        let clients = WebPkiClientVerifier::builder_with_provider(
-            Arc::new(authorities),
-            Arc::clone(&provider),
-        );
+        Ok(WebPkiClientVerifier::builder_with_provider(Arc::new(authorities), provider).build()?)
+    }
+
+    fn trusts(&self, chain: &[CertificateDer<'_>]) -> bool {
+        let (Some((own, others)), Ok(verifier)) = (chain.split_first(), self.client_verifier())
+        else {
+            return false;
+        };
+        verifier
+            .verify_client_cert(own, others, UnixTime::now())
+            .is_ok()
+    }
+
+    fn server_config(&self) -> Result<ServerConfig, Box<dyn std::error::Error>> {
+        let provider = Arc::new(ring::default_provider());
         let key = PrivateKeyDer::from_pem_slice(self.key.as_bytes())?;
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
-            .with_client_cert_verifier(clients.build()?)
+            .with_client_cert_verifier(self.client_verifier()?)
             .with_single_cert(certificates(&self.certificate)?, key)?;
         config.alpn_protocols = vec![b"h2".to_vec()];
         Ok(config)
     }
+}
+
+fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, rustls::pki_types::pem::Error> {
+    CertificateDer::pem_slice_iter(pem.as_bytes()).collect()
 }
 
 /// Returns a server with the windows and probes of the peer link.

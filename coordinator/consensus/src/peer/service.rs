@@ -22,6 +22,7 @@ use super::{
     server_connection::ServerConnection,
     snapshot_transfer::{MAX_CHUNK_MESSAGE_BYTES, SnapshotService},
     tls_accept,
+    trusted_stream::TrustedStream,
     wire::{VERSION, hello_problem, v1},
 };
 use crate::{Error, tasks};
@@ -139,16 +140,14 @@ pub(super) fn server(
                     .with_keepalive(Some(KEEPALIVE));
                 match acceptor {
                     Some(acceptor) => {
-                        let accept_tls = tls_accept::accept_tls(incoming, move || {
-                            // the certificate may have been renewed
-                            security
-                                .acceptor()
-                                .ok()
-                                .flatten()
-                                .unwrap_or_else(|| acceptor.clone())
-                        });
+                        // the certificate may have been renewed
+                        let renewed = || security.acceptor().ok().flatten();
+                        let acceptor = || renewed().unwrap_or_else(|| acceptor.clone());
+                        let trusted = |stream| TrustedStream::new(stream, security.clone());
+                        let accepted = tls_accept::accept_tls(incoming, acceptor)
+                            .map(|stream| stream.map(trusted));
                         served
-                            .serve_with_incoming_shutdown(accept_tls, cancelled)
+                            .serve_with_incoming_shutdown(accepted, cancelled)
                             .await
                     }
                     None => {

@@ -262,3 +262,35 @@ async fn a_certificate_names_its_node_and_is_renewed_while_it_runs() {
         link.shutdown().await;
     }
 }
+
+#[tokio::test]
+async fn a_connection_ends_with_the_authority_that_let_it_in() {
+    let (old, new) = (Authority::new(), Authority::new());
+    let held = Arc::new(Mutex::new(old.tls()));
+    let minting = Arc::clone(&held);
+    let certificates = NodeCertificates::new(move |_| Ok(lock(&minting).clone()));
+    let node = link(7, 1, PeerSecurity::Minted(certificates.clone())).await;
+    let thief = link(7, 2, PeerSecurity::Tls(old.tls())).await;
+    let hold = |tls| {
+        *lock(&held) = tls;
+        certificates.change_authorities();
+    };
+    assert_eq!(ask(&thief, &node, 1).await, REACHED);
+    // no new connection could be made now: the thief does not know the new authority
+    hold(PeerTls {
+        authority: old.0.pem() + &new.0.pem(),
+        ..new.tls()
+    });
+    assert_eq!(ask(&thief, &node, 1).await, REACHED);
+    hold(new.tls());
+    let peer = thief.peer(NodeId(1), "");
+    let question = Body::Vote(wire::v1::Ballot::default());
+    let answer = peer.control.ask(GroupId(1), question, LIMIT).await;
+    assert!(
+        !matches!(answer, Ok(_) | Err(RequestError::Refused(_))),
+        "{answer:?}"
+    );
+    for link in [node, thief] {
+        link.shutdown().await;
+    }
+}

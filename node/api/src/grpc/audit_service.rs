@@ -72,6 +72,7 @@ impl Audit for AuditService {
         Ok(Response::new(v1::ShowAuditReply {
             checkpoints: signed.notes,
             verifier_keys: signed.keys,
+            replaced_keys: signed.replaced_keys,
             holds,
             permissions: permissions(),
         }))

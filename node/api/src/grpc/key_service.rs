@@ -3,13 +3,15 @@
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::layers::audit;
-use crate::security::master_key;
+use crate::security::{audit_checkpoints, master_key, node_keys};
 use crate::services::Services;
 use aiex_agent::{Clock, SystemClock};
 use aiex_journal::KeyUse;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, keys_server::Keys};
-use aiex_security::{KeptSecret, KeyList, KeyRotate, KeyWrite, MasterKeyReplace};
+use aiex_security::{
+    AuditKeyReplace, KeptSecret, KeyAge, KeyList, KeyRing, KeyRotate, KeyWrite, MasterKeyReplace,
+};
 use secrecy::SecretString;
 use serde_json::json;
 use std::sync::Arc;
@@ -97,10 +99,17 @@ impl Keys for KeyService {
         permit(&request, MasterKeyReplace)?;
         let key = master_key::from_wire(&request.get_ref().key)?;
         audit::about(&key.id(), json!({}));
-        let versions = master_key::replace(&self.services, key).await?.versions();
-        Ok(Response::new(v1::RotateClusterKeyReply {
-            version: versions.last().map_or(0, |key| key.version),
-        }))
+        Ok(begun(&*master_key::replace(&self.services, key).await?))
+    }
+
+    async fn replace_audit_keys(
+        &self,
+        request: Request<v1::ReplaceAuditKeysRequest>,
+    ) -> Result<Response<v1::RotateClusterKeyReply>, Status> {
+        permit(&request, AuditKeyReplace)?;
+        Ok(begun(
+            &*audit_checkpoints::replace_keys(&self.services).await?,
+        ))
     }
 
     async fn show_cluster_key(
@@ -108,11 +117,32 @@ impl Keys for KeyService {
         request: Request<v1::ShowClusterKeyRequest>,
     ) -> Result<Response<v1::ClusterKeyReply>, Status> {
         permit(&request, KeyList)?;
-        let uses = self.services.journal.key_uses().await;
-        let uses = uses.map_err(Refusal::from)?;
-        Ok(Response::new(v1::ClusterKeyReply {
+        let journal = &self.services.journal;
+        let uses = journal.key_uses().await.map_err(Refusal::from)?;
+        let mut reply = v1::ClusterKeyReply {
             versions: uses.iter().map(use_to_wire).collect(),
-        }))
+            ..Default::default()
+        };
+        if let Some(keys) = journal.cluster_keys().ring().data_keys() {
+            let left = journal.records_to_reseal(&keys).await;
+            reply.records_left = left.map_err(Refusal::from)?.unwrap_or(0);
+            reply.data_key = Some(age_to_wire(keys.newest()));
+            reply.audit_key = Some(age_to_wire(keys.signer()));
+            reply.nodes = node_keys::of_all_nodes(&self.services).await;
+        }
+        Ok(Response::new(reply))
+    }
+}
+
+fn begun(ring: &KeyRing) -> Response<v1::RotateClusterKeyReply> {
+    let version = ring.versions().last().map_or(0, |key| key.version);
+    Response::new(v1::RotateClusterKeyReply { version })
+}
+
+const fn age_to_wire(age: KeyAge) -> v1::KeyAge {
+    v1::KeyAge {
+        version: age.version,
+        since_unix_ms: age.since_unix_ms,
     }
 }
 

@@ -4,6 +4,7 @@ use crate::security::{audit_checkpoints, master_key};
 use crate::services::Services;
 use aiex_proto::peer::v1::node_keys_server::NodeKeys;
 use aiex_proto::peer::v1::{CosignReply, CosignRequest, MasterKeyBytes, Nothing};
+use aiex_proto::v1::NodeKeysInfo;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
@@ -27,6 +28,10 @@ impl NodeKeys for NodeKeysService {
     ) -> Result<Response<Nothing>, Status> {
         master_key::stage(&self.0, master_key::from_wire(&request.get_ref().key)?).await?;
         Ok(Response::new(Nothing {}))
+    }
+
+    async fn describe_keys(&self, _: Request<Nothing>) -> Result<Response<NodeKeysInfo>, Status> {
+        Ok(Response::new(self.0.security.own_keys.describe()))
     }
 
     async fn read_master_key(

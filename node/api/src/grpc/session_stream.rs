@@ -54,7 +54,7 @@ pub(crate) async fn attach(
     services
         .security
         .policy
-        .check_session(&permit.principal().user, session)
+        .open_session(&permit.principal().user, session)
         .await?;
     layers::audit::shows_content();
     if let Some(executor) = &open.executor {

@@ -11,7 +11,7 @@ use aiex_audit::AuditRecord;
 use aiex_identity::{Identity, PendingSignOn, RelyingParty, SignOnStep};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, sign_on_server::SignOn};
-use aiex_security::{MintedToken, NewToken, SignOnRecord, mint};
+use aiex_security::{MintedToken, NewToken, SignOnRecord, data_key_of, mint};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD as BASE64, Engine as _};
 use secrecy::ExposeSecret as _;
 use serde::de::DeserializeOwned;
@@ -71,8 +71,9 @@ impl SignOn for SignOnService {
             self.provider("sign_on.finish", &self.sign_ons)?,
             now_unix_ms(),
         );
-        let (ends, pending): (i64, PendingSignOn) =
-            self.open(TICKET, &request.get_ref().ticket).await?;
+        let (ends, pending): (i64, PendingSignOn) = self
+            .open(TICKET, &request.get_ref().ticket, TICKET_MS.unsigned_abs())
+            .await?;
         if now > ends {
             return Err(sign_on_again("the sign-on took longer than ten minutes").into());
         }
@@ -118,8 +119,13 @@ impl SignOn for SignOnService {
             self.provider("sign_on.renew", &self.renewals)?,
             &self.services.tokens,
         );
-        let (token_id, refresh_token): (String, String) =
-            self.open(RENEWAL, &request.get_ref().renewal).await?;
+        let (token_id, refresh_token): (String, String) = self
+            .open(
+                RENEWAL,
+                &request.get_ref().renewal,
+                provider.config.login_ms,
+            )
+            .await?;
         let (now, ended) = (now_unix_ms(), || sign_on_again("the login has ended"));
         let (mut token, version) = tokens.find(&token_id).await?.ok_or_else(ended)?;
         audit::describe(|record| (record.user, record.token_id) = (token.user.clone(), token_id));
@@ -268,17 +274,33 @@ impl SignOnService {
     async fn seal(&self, purpose: &str, value: Value) -> Result<String, Refusal> {
         let keys = self.services.journal.cluster_keys().data_keys().await?;
         Ok(BASE64.encode(
-            keys.seal(purpose, b"", value.to_string().as_bytes())
+            keys.seal_ticket(purpose, value.to_string().as_bytes())
                 .map_err(Refusal::internal)?,
         ))
     }
 
-    async fn open<T: DeserializeOwned>(&self, purpose: &str, text: &str) -> Result<T, Refusal> {
-        let keys = self.services.journal.cluster_keys().data_keys().await?;
-        let opened = || {
-            serde_json::from_slice(&keys.open(purpose, b"", &BASE64.decode(text).ok()?).ok()?).ok()
-        };
-        opened().ok_or_else(|| sign_on_again("this sign-on is not one of this cluster"))
+    /// Opens what was sealed at most `lifetime_ms` ago.
+    async fn open<T: DeserializeOwned>(
+        &self,
+        purpose: &str,
+        text: &str,
+        lifetime_ms: u64,
+    ) -> Result<T, Refusal> {
+        let (ring, ticket) = (
+            self.services.journal.cluster_keys(),
+            BASE64.decode(text).unwrap_or_default(),
+        );
+        if data_key_of(&ticket) > ring.data_keys().await?.newest().version {
+            ring.refresh().await?;
+        }
+        let (keys, since) = (
+            ring.data_keys().await?,
+            now_unix_ms().saturating_sub_unsigned(lifetime_ms),
+        );
+        let opened =
+            || serde_json::from_slice(&keys.open_ticket(purpose, &ticket, since).ok()?).ok();
+        opened()
+            .ok_or_else(|| sign_on_again("this sign-on has ended, or is not one of this cluster"))
     }
 }
 

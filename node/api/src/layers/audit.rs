@@ -245,10 +245,13 @@ pub(crate) async fn with_change<T>(
         return Ok(work.await);
     }
     let (keys, batch) = (
-        journal.cluster_keys().data_keys().await?,
+        journal.cluster_keys().clone(),
         uuid::Uuid::now_v7().to_string(),
     );
-    Ok(recording_changes(move || audit_entry(&keys, &batch, &[record()?]).ok(), work).await)
+    keys.data_keys().await?;
+    // the key of the moment of the change: a call may outlast a rotation
+    let entry = move || audit_entry(&*keys.ring().data_keys()?, &batch, &[record()?]).ok();
+    Ok(recording_changes(entry, work).await)
 }
 
 fn with_call<T>(work: impl FnOnce(&mut AuditedCall) -> T) -> Option<T> {

@@ -81,7 +81,7 @@ const fn changes_metadata(action: Action) -> bool {
     use Action::*;
     match action {
         ClusterOperate | TokenCreate | TokenRevoke | BudgetSet | KeyWrite | KeyRotate
-        | TemplateWrite | MasterKeyReplace | AuditHold | PolicyWrite => true,
+        | TemplateWrite | MasterKeyReplace | AuditKeyReplace | AuditHold | PolicyWrite => true,
         SessionRead | SessionWrite | SessionCreate | SessionList | SessionFork | SessionArchive
         | SessionExport | SessionImport | SessionErase | WorkspaceWrite | WorkspaceRead
         | ClusterRead | ClusterBackup | ModelList | ModelCall | TokenList | BudgetRead

@@ -4,9 +4,9 @@ use super::now_unix_ms;
 use crate::convert::error::Refusal;
 use crate::services::Services;
 use aiex_audit::{Signer, TreeHead};
-use aiex_coordinator::{Owner, ShardId};
 use aiex_proto::peer::v1::node_keys_client::NodeKeysClient;
 use aiex_proto::peer::v1::{CosignReply, CosignRequest};
+use aiex_security::{DataKeys, KeyRing};
 use futures_util::future::{join_all, try_join_all};
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -20,26 +20,14 @@ const COSIGNED_WITHIN: Duration = Duration::from_secs(3);
 pub(crate) struct SignedNotes {
     pub(crate) notes: Vec<String>,
     pub(crate) keys: Vec<String>,
-}
-
-/// The logs that this node looks after: those of its shards, and with shard 0 that of the metadata.
-pub(super) fn own_logs(services: &Services) -> Vec<u32> {
-    let is_ours = |log: &u32| {
-        services
-            .coordinator
-            .owner(ShardId(log.saturating_sub(1) as u16))
-            == Owner::Here
-    };
-    (0..services.journal.audit_logs())
-        .filter(|log| services.journal.is_audited() && is_ours(log))
-        .collect()
+    pub(crate) replaced_keys: Vec<String>,
 }
 
 pub(crate) async fn heads(
     services: &Services,
     wanted: impl IntoIterator<Item = u32>,
 ) -> Result<Vec<TreeHead>, Refusal> {
-    let signer = &log_signer(services).await?;
+    let signer = &log_signer(&*services.journal.cluster_keys().data_keys().await?)?;
     let head = |log| async move {
         let tree = services.journal.audit_tree(log).await?;
         Ok(TreeHead {
@@ -54,8 +42,9 @@ pub(crate) async fn heads(
 }
 
 pub(crate) async fn sign(services: &Services, heads: &[TreeHead]) -> Result<SignedNotes, Refusal> {
+    let keys = services.journal.cluster_keys().data_keys().await?;
     let (signer, request) = (
-        log_signer(services).await?,
+        log_signer(&keys)?,
         &CosignRequest {
             heads: heads.iter().map(ToString::to_string).collect(),
         },
@@ -82,6 +71,7 @@ pub(crate) async fn sign(services: &Services, heads: &[TreeHead]) -> Result<Sign
     let mut signed = SignedNotes {
         notes,
         keys: vec![signer.verifier_key()],
+        replaced_keys: keys.replaced_signers().to_vec(),
     };
     for reply in [own].into_iter().chain(others.into_iter().flatten()) {
         signed
@@ -96,7 +86,10 @@ pub(crate) async fn sign(services: &Services, heads: &[TreeHead]) -> Result<Sign
 
 /// Signs what this node's own replicas bear out.
 pub(crate) async fn cosign(services: &Services, request: &CosignRequest) -> CosignReply {
-    let (cosigner, logs) = (&services.security.cosigner, services.journal.audit_logs());
+    let (cosigner, logs) = (
+        &services.security.own_keys.cosigner(),
+        services.journal.audit_logs(),
+    );
     let vouch = |head: Option<TreeHead>| async move {
         let head = head.filter(|head| head.logs == logs && head.log < logs)?;
         if services
@@ -157,7 +150,7 @@ async fn send_news(
     sent: &mut HashMap<u32, u64>,
 ) -> Result<(), Refusal> {
     super::need_level(services)?;
-    let mut heads = heads(services, own_logs(services)).await?;
+    let mut heads = heads(services, services.journal.own_audit_logs()).await?;
     heads.retain(|head| head.size > sent.get(&head.log).copied().unwrap_or(0));
     if heads.is_empty() {
         return Ok(());
@@ -169,14 +162,21 @@ async fn send_news(
     Ok(())
 }
 
-async fn log_signer(services: &Services) -> Result<Signer, Refusal> {
-    Signer::of_log(
-        services
-            .journal
-            .cluster_keys()
-            .data_keys()
-            .await?
-            .signing_seed(),
-    )
-    .map_err(Refusal::internal)
+/// Replaces the key of the logs and begins a rotation, in which each node replaces its own.
+pub(crate) async fn replace_keys(services: &Services) -> Result<Arc<KeyRing>, Refusal> {
+    super::need_level(services)?;
+    let keys = services.journal.cluster_keys();
+    keys.data_keys().await?;
+    let replace = |ring: &KeyRing| {
+        let signer = ring.data_keys().and_then(|keys| log_signer(&keys).ok());
+        let replaced = signer.ok_or(aiex_security::Error::KeyDerivation)?;
+        ring.with_new_signer(replaced.verifier_key(), now_unix_ms())
+            .map(Some)
+    };
+    Ok(keys.change(replace).await?)
+}
+
+fn log_signer(keys: &DataKeys) -> Result<Signer, Refusal> {
+    let signer = Signer::of_log(keys.signing_seed()).map_err(Refusal::internal)?;
+    Ok(signer.succeeding(keys.replaced_signers().last().map(String::as_str)))
 }

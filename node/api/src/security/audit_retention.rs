@@ -1,6 +1,5 @@
 //! Lets old audit records expire, unless a legal hold stands.
 
-use super::audit_checkpoints::own_logs;
 use super::now_unix_ms;
 use crate::convert::error::Refusal;
 use crate::services::Services;
@@ -50,7 +49,7 @@ pub(super) async fn expire_old_records(services: Arc<Services>) {
 }
 
 async fn expire(services: &Services, before_unix_ms: i64) -> Result<(), Refusal> {
-    for log in own_logs(services) {
+    for log in services.journal.own_audit_logs() {
         // any hold stops all: who read a session may stand in any log
         while holds(services).await?.is_empty()
             && services

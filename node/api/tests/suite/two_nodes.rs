@@ -260,7 +260,7 @@ fn services(
             trail,
             audit,
             sinks: Vec::new(),
-            cosigner: aiex_audit::Signer::of_node("n1", &[1; 32]).unwrap(),
+            own_keys: aiex_api::OwnKeys::open(NodeId(1), dir.join("cosigner.key"), None).unwrap(),
             policy: Arc::new(policy),
             sign_on: None,
             master_keys: Arc::new(MasterKeyStore::new(dir.join("master.key"), None)),

@@ -9,14 +9,14 @@ use crate::error::Error;
 use crate::event_audit;
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_audit::{AuditRecord, ERASED, EXPIRED, Frontier, Leaf, RecordId};
-use aiex_coordinator::{SECURITY_LEVEL, ShardId, StateReader};
-use aiex_security::DataKeys;
+use aiex_coordinator::{Owner, SECURITY_LEVEL, ShardId, StateReader};
+use aiex_security::{DataKeys, Error as KeyError};
 use aiex_session::{Append, Seq, SessionId, SessionSummary};
 use std::collections::HashMap;
 use std::sync::Arc;
 use uuid::Uuid;
 
-const PURPOSE: &str = "audit";
+pub(super) const PURPOSE: &str = "audit";
 
 /// A record as it was read.
 #[derive(Debug, Clone)]
@@ -60,6 +60,15 @@ impl SessionStore {
         u32::from(self.handle.table().shard_count()) + 1
     }
 
+    /// The logs that this node looks after: those of its shards, and with shard 0 that of the metadata.
+    pub fn own_audit_logs(&self) -> Vec<u32> {
+        let is_ours =
+            |log: &u32| self.handle.owner(group_of(*log).unwrap_or(ShardId(0))) == Owner::Here;
+        (0..self.audit_logs())
+            .filter(|log| self.is_audited() && is_ours(log))
+            .collect()
+    }
+
     /// Where the records of a spool's file go: always to the same shard, which knows a repeat.
     pub fn audit_shard(&self, file: &str) -> ShardId {
         self.handle.shard_of(file.as_bytes())
@@ -72,9 +81,7 @@ impl SessionStore {
         batch: &str,
         records: &[AuditRecord],
     ) -> Result<(), Error> {
-        let entry = audit_entry(&self.cluster_keys.data_keys().await?, batch, records)?;
-
-        self.commit_record(Some(shard), entry)
+        self.commit_sealed(Some(shard), |keys| audit_entry(keys, batch, records))
             .await?
             .then_some(())
             .ok_or(Error::Refused)
@@ -110,19 +117,14 @@ impl SessionStore {
             action: ERASED.to_owned(),
             ..by
         };
-        let tombstone = &seal(
-            &self.cluster_keys.data_keys().await?,
-            &record,
-            &session.to_string(),
-        )?;
-        self.commit_record(
-            Some(self.shard_of(session)),
-            to_bytes(&Entry::Erase {
+        let entry = |keys: &DataKeys| {
+            Ok(to_bytes(&Entry::Erase {
                 session: *session.as_bytes(),
-                tombstone,
-            }),
-        )
-        .await
+                tombstone: &seal(keys, &record, &session.to_string())?,
+            }))
+        };
+        self.commit_sealed(Some(self.shard_of(session)), entry)
+            .await
     }
 
     /// Drops the bodies of some old records; false when none is left to drop.
@@ -134,19 +136,13 @@ impl SessionStore {
     ) -> Result<bool, Error> {
         let mut record = AuditRecord::new(EXPIRED, now_unix_ms);
         record.add(serde_json::json!({"before_unix_ms": before_unix_ms}));
-        let tombstone = &seal(
-            &self.cluster_keys.data_keys().await?,
-            &record,
-            &before_unix_ms.to_string(),
-        )?;
-        self.commit_record(
-            group_of(log),
-            to_bytes(&Entry::Expire {
+        let entry = |keys: &DataKeys| {
+            Ok(to_bytes(&Entry::Expire {
                 before_unix_ms,
-                tombstone,
-            }),
-        )
-        .await
+                tombstone: &seal(keys, &record, &before_unix_ms.to_string())?,
+            }))
+        };
+        self.commit_sealed(group_of(log), entry).await
     }
 
     /// The tree of a log with everything that was committed by now.
@@ -188,7 +184,21 @@ impl SessionStore {
         first: RecordId,
         count: u64,
     ) -> Result<Vec<LoggedRecord>, Error> {
-        let data = Arc::new(self.cluster_keys.data_keys().await?);
+        let read = || Box::pin(self.read_with_known_keys(first, count));
+        match read().await {
+            Err(Error::Keys(KeyError::DataKeyUnknown { .. })) => {}
+            found => return found,
+        }
+        Box::pin(self.cluster_keys.refresh()).await?;
+        read().await
+    }
+
+    async fn read_with_known_keys(
+        &self,
+        first: RecordId,
+        count: u64,
+    ) -> Result<Vec<LoggedRecord>, Error> {
+        let data = self.cluster_keys.data_keys().await?;
         let read = move |state: &dyn StateReader, opened: &OpenedKeys| {
             open_records(state, (&data, opened), first, count)
         };
@@ -221,12 +231,38 @@ impl SessionStore {
             .collect()
     }
 
-    async fn commit_record(&self, shard: Option<ShardId>, entry: Vec<u8>) -> Result<bool, Error> {
+    /// Commits what `entry` seals with the data key; once more when a rotation has retired the one that this node knew.
+    async fn commit_sealed(
+        &self,
+        shard: Option<ShardId>,
+        entry: impl Fn(&DataKeys) -> Result<Vec<u8>, Error>,
+    ) -> Result<bool, Error> {
+        for _ in 0..2 {
+            let sealed = entry(&*self.cluster_keys.data_keys().await?)?;
+            match from_bytes(&Box::pin(self.handle.propose_record(shard, sealed)).await?) {
+                Some(ApplyResult::KeyRetired) => Box::pin(self.cluster_keys.refresh()).await?,
+                result => return Ok(result == Some(ApplyResult::Done)),
+            };
+        }
+        Err(Error::Refused)
+    }
+
+    pub(super) async fn commit_record(
+        &self,
+        shard: Option<ShardId>,
+        entry: Vec<u8>,
+    ) -> Result<bool, Error> {
         Ok(from_bytes(&self.handle.propose_record(shard, entry).await?) == Some(ApplyResult::Done))
     }
 }
 
-fn group_of(log: u32) -> Option<ShardId> {
+/// The session whose key seals the record with this leaf; `None` for the data key.
+pub(super) fn session_of(leaf: &str) -> Option<SessionId> {
+    let leaf = Leaf::parse(leaf).filter(|leaf| !leaf.is_tombstone())?;
+    leaf.subject.parse().ok()
+}
+
+pub(super) fn group_of(log: u32) -> Option<ShardId> {
     log.checked_sub(1).map(|shard| ShardId(shard as u16))
 }
 
@@ -259,9 +295,7 @@ fn open_records(
         .zip(first.index..)
     {
         let SealedRecord { leaf, body } = from_bytes(stored).ok_or_else(damaged)?;
-        let session = Leaf::parse(leaf)
-            .filter(|leaf| !leaf.is_tombstone())
-            .and_then(|leaf| leaf.subject.parse::<SessionId>().ok());
+        let session = session_of(leaf);
         if let Some(session) = session.filter(|session| !keys.contains_key(session)) {
             keys.insert(
                 session,
@@ -278,7 +312,10 @@ fn open_records(
                 .map(|keys| keys.open(leaf.as_bytes(), body)),
             None => Some(data.open(PURPOSE, leaf.as_bytes(), body)),
         };
-        let body = body.transpose().map_err(|_| damaged())?;
+        let body = body.transpose().map_err(|error| match error {
+            unknown @ KeyError::DataKeyUnknown { .. } => unknown.into(),
+            _ => damaged(),
+        })?;
         records.push(LoggedRecord {
             id: RecordId { log, index },
             leaf: leaf.to_owned(),

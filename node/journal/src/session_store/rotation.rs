@@ -1,4 +1,5 @@
-//! Rotation of the cluster's key while it serves: a new version at once, the sessions' keys after it, the old version last.
+//! Rotation of the cluster's key while it serves: a new version at once, the sessions' keys and the audit records
+//! after it, the old version last.
 //!
 //! What is done stands in the cluster, not here: each shard knows which keys were retired, each session's key says what
 //! wraps it. So any step may be cut off, made twice, or made by another node, and the end is the same. A shard retires a
@@ -54,11 +55,12 @@ impl SessionStore {
     }
 
     /// Wraps the sessions of the shards that this node owns anew, if a rotation is under way, and ends it when nothing
-    /// anywhere is under an old key.
+    /// anywhere is under an old key. Audit records follow once all nodes that answer have put their own files under
+    /// the newest data key: `followed` is the oldest version among them.
     ///
     /// # Errors
     /// Those of the shards and the register; try again.
-    pub async fn advance_rotation(&self) -> Result<Rotation, Error> {
+    pub async fn advance_rotation(&self, followed: u32) -> Result<Rotation, Error> {
         let ring = self.cluster_keys.refresh().await?;
         let old = ring.old_keys();
         if old.is_empty() {
@@ -70,7 +72,21 @@ impl SessionStore {
             self.retire(shard, &old).await?;
             self.wrap_shard_anew(shard, &ring).await?;
         }
+        let data = ring.data_keys().filter(|keys| keys.is_rotating());
+        if let Some(keys) = &data {
+            if followed < keys.newest().version {
+                return Ok(Rotation::Waiting);
+            }
+            for log in self.own_audit_logs() {
+                self.reseal_log(log, keys).await?;
+            }
+        }
         if !is_ours(&LAST_WORD) {
+            return Ok(Rotation::Waiting);
+        }
+        if let Some(keys) = &data
+            && self.records_to_reseal(keys).await?.is_some()
+        {
             return Ok(Rotation::Waiting);
         }
         for shard in shards {
@@ -80,7 +96,11 @@ impl SessionStore {
                 return Ok(Rotation::Waiting);
             }
         }
-        let closed = |now: &KeyRing| Ok((now.old_keys() == old).then(|| now.without_old_keys()));
+        let closed = |now: &KeyRing| {
+            (now.old_keys() == old)
+                .then(|| now.without_old_keys())
+                .transpose()
+        };
         let ring = self.cluster_keys.change(closed).await?;
         match ring.old_keys().is_empty() {
             true => Ok(Rotation::Over),

@@ -32,6 +32,7 @@ template.read     A A A A A A
 template.write    - - A - - A
 profile.read      A A A A A A
 master_key.write  - - - - - A
+audit_key.write   - - - - - A
 session.erase     - - - - - A
 audit.read        o o o o A A
 audit.export      - - - - A -

@@ -14,16 +14,20 @@ fn secret(text: &str) -> ClusterSecret {
     ClusterSecret::parse(&SecretString::from(text)).unwrap()
 }
 
+fn certificates(pem: &str) -> Vec<CertificateDer<'static>> {
+    let all = CertificateDer::pem_slice_iter(pem.as_bytes());
+    all.map(Result::unwrap).collect()
+}
+
 fn roots(node: &PeerCertificates) -> Arc<RootCertStore> {
     let mut roots = RootCertStore::empty();
-    let authority = CertificateDer::from_pem_slice(node.authority_pem.as_bytes()).unwrap();
-    roots.add(authority).unwrap();
+    roots.add_parsable_certificates(certificates(&node.authority_pem));
     Arc::new(roots)
 }
 
 fn identity(node: &PeerCertificates) -> (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>) {
     (
-        vec![CertificateDer::from_pem_slice(node.certificate_pem.as_bytes()).unwrap()],
+        certificates(&node.certificate_pem),
         PrivateKeyDer::from_pem_slice(node.key_pem.as_bytes()).unwrap(),
     )
 }
@@ -116,4 +120,34 @@ fn a_short_secret_is_refused_with_the_way_to_a_good_one() {
     );
     assert!(!refused.to_string().contains(&short));
     assert!(refused.hint().contains("openssl rand -hex 32"));
+}
+
+#[test]
+fn nodes_talk_exactly_when_they_share_a_secret() {
+    const THIRD: &str = "a-secret-of-the-tests-that-comes-after-those";
+    let held = [
+        vec![OURS],
+        vec![THEIRS, OURS],
+        vec![THEIRS],
+        vec![THIRD, THEIRS],
+        vec![THIRD],
+    ];
+    let node = |held: &[&str]| {
+        let secrets = ClusterSecrets {
+            current: secret(held[0]),
+            previous: held.get(1).map(|text| secret(text)),
+        };
+        secrets.peer_certificates("n1").unwrap()
+    };
+    for client in &held {
+        for server in &held {
+            let shares = client.iter().any(|one| server.contains(one));
+            let connected = connect(&node(client), &node(server));
+            assert_eq!(
+                connected.is_ok(),
+                shares,
+                "{client:?} to {server:?}: {connected:?}"
+            );
+        }
+    }
 }

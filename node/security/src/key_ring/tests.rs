@@ -34,7 +34,7 @@ fn what_was_wrapped_before_there_were_versions_is_under_the_first() {
 #[test]
 fn a_rotation_takes_everything_over_and_the_old_key_opens_nothing() {
     // Not the first version: that is the master key, which wraps every later one and is named there for ever.
-    let second = ring().rotated(7).unwrap().without_old_keys();
+    let second = ring().rotated(7).unwrap().without_old_keys().unwrap();
     let old = with(&second, "openai", "sk-one").unwrap();
     let wrapped = old.new_wrapped_key(&SESSION).unwrap();
     let record = old.sealer(&SESSION, &wrapped).unwrap();
@@ -56,7 +56,7 @@ fn a_rotation_takes_everything_over_and_the_old_key_opens_nothing() {
         assert_eq!(sealer.open(&SESSION, b"1", &record).unwrap(), b"text");
     }
 
-    let new = both.without_old_keys();
+    let new = both.without_old_keys().unwrap();
     assert!(new.old_keys().is_empty());
     assert!(new.sealer(&SESSION, &anew).is_ok());
     let refused = new.sealer(&SESSION, &wrapped).unwrap_err();
