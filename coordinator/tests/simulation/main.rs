@@ -121,12 +121,21 @@ fn run_apart(seed: u64) -> Result<String, String> {
 
 #[test]
 fn seeds_lose_and_double_nothing() {
-    for seed in 0..number(SEEDS).unwrap_or(6) {
-        match run_apart(seed) {
-            Ok(verdict) => println!("{verdict}"),
-            Err(failure) => panic!("{failure}"),
+    let seeds = number(SEEDS).unwrap_or(6);
+    let lanes = std::thread::available_parallelism().unwrap().get();
+    let play = |lane: u64| {
+        for seed in (lane..seeds).step_by(lanes) {
+            match run_apart(seed) {
+                Ok(verdict) => println!("{verdict}"),
+                Err(failure) => panic!("{failure}"),
+            }
         }
-    }
+    };
+    std::thread::scope(|threads| {
+        for lane in 0..lanes as u64 {
+            threads.spawn(move || play(lane));
+        }
+    });
 }
 
 #[test]
