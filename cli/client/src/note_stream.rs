@@ -227,3 +227,27 @@ impl NoteStream {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::node::TestNode;
+
+    #[tokio::test]
+    async fn at_a_node_without_the_stream_each_note_takes_a_call() {
+        let node = TestNode::start().await;
+        let client = node.client().await;
+        let add = async |text: &str| {
+            let note = AddNoteRequest {
+                text: text.to_owned(),
+                ..AddNoteRequest::default()
+            };
+            client.add_note(note).await.unwrap().seq
+        };
+        let mut numbers: [u64; 3] = tokio::join!(add("a"), add("b"), add("c")).into();
+        numbers.sort_unstable();
+        assert_eq!((numbers, node.log().events.len()), ([1, 2, 3], 3));
+        let tried = client.notes().stream.lock().unwrap().take().unwrap();
+        assert!(tried.is_unknown.load(Ordering::Relaxed));
+    }
+}

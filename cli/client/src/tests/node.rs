@@ -357,8 +357,19 @@ impl Sessions for TestNode {
         Err(Status::unimplemented("not part of this test"))
     }
 
-    async fn add_note(&self, _: Request<AddNoteRequest>) -> Result<Response<AddNoteReply>, Status> {
-        Err(Status::unimplemented("not part of this test"))
+    async fn add_note(
+        &self,
+        note: Request<AddNoteRequest>,
+    ) -> Result<Response<AddNoteReply>, Status> {
+        let mut log = self.log();
+        log.append(
+            "note_added",
+            serde_json::json!({"text": note.get_ref().text}),
+        );
+        Ok(Response::new(AddNoteReply {
+            seq: log.events.len() as u64,
+            repeated: false,
+        }))
     }
 
     async fn export(
