@@ -124,6 +124,24 @@ fn rotate_all(company: &Company, outside: &Path, load: &Load) -> Result<()> {
     load.goes_on()
 }
 
+/// Two of the three streams are relayed, over connections that the first secret has let in.
+fn attach_at_every_node(company: &Company) -> Result<(String, Vec<Background>)> {
+    let session = company.admin.last_session()?;
+    let attach = |node: &Node| {
+        let person = company.admin.clone().with_endpoint(Some(&node.address));
+        let attached =
+            Background::start(&mut person.command(["attach", "session", &session, "--json"])?)?;
+        attached.line_with("caught_up").map(|_| attached)
+    };
+    let attached = company
+        .cluster
+        .nodes
+        .iter()
+        .map(attach)
+        .collect::<Result<_>>()?;
+    Ok((session, attached))
+}
+
 /// Gives the number of rounds.
 fn rotate_all_under_load(company: &Company, outside: &Path) -> Result<usize> {
     let load = &Load::default();
@@ -158,6 +176,9 @@ fn the_log_is_whole_and_signed_anew(company: &Company) -> Result<()> {
         &admin.ends(6, "verify audit ../before --keys ../rotated/keys")?,
         "has been replaced",
     );
+    let earlier = "verify audit ../before --keys ../before/keys --against ../rotated --skip-newer";
+    assert_has(&admin.ends(6, earlier)?, "--later-keys");
+    admin.ends(0, &format!("{earlier} --later-keys ../rotated/keys"))?;
     assert_eq!(company.records("--action cluster_secret.changed")?.len(), 6);
     Ok(())
 }
@@ -213,7 +234,14 @@ fn every_key_is_replaced_under_load_and_nothing_is_left_under_an_old_one() -> Re
     company.admin.ends(0, "explain code lib/shop.ex")?;
     company.admin.ends(0, "export audit ../before")?;
 
+    let (session, attached) = attach_at_every_node(&company)?;
     let rounds = rotate_all_under_load(&company, outside.path())?;
+    company
+        .admin
+        .ends(0, &format!("create note still-here --session {session}"))?;
+    for person in attached {
+        person.line_with("still-here")?;
+    }
     println!("{rounds} sessions, tokens and calls each, none failed");
     the_log_is_whole_and_signed_anew(&company)?;
     let versions = &company.admin.json("show keys")?["versions"];

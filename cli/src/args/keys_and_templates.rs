@@ -46,7 +46,7 @@ pub(crate) struct RotateKeys {
     /// Replace the master key of every node too, by the one in this file; needs the role admin
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) master_key: Option<PathBuf>,
-    /// Replace the keys that sign audit checkpoints too; needs the role admin
+    /// Replace the keys that sign audit checkpoints too, and wait; needs the role admin
     #[arg(long)]
     pub(crate) audit_keys: bool,
 }

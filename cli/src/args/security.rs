@@ -63,6 +63,9 @@ pub(crate) struct VerifyAudit {
     /// Leave out those of them that were signed after the export, as a sink soon has
     #[arg(long, requires = "against")]
     pub(crate) skip_newer: bool,
+    /// Today's public keys, for those of them that were signed after the keys were replaced
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "against")]
+    pub(crate) later_keys: Option<PathBuf>,
 }
 
 /// Prove that a record is in the audit log

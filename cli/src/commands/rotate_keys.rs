@@ -22,7 +22,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 pub(super) fn run(invocation: &Invocation, args: &RotateKeys) -> Result<Exit, Error> {
-    let wait = args.wait;
+    // until every node has followed, the public keys that it names for auditors are not all new
+    let wait = args.wait || args.audit_keys;
     let master_key = args
         .master_key
         .as_ref()

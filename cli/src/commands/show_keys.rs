@@ -8,6 +8,7 @@ use crate::invocation::Invocation;
 use crate::present::table::{pairs, table, time};
 use crate::theme::Theme;
 use aiex_proto::v1::{ClusterKeyReply, KeyAge, NodeKeysInfo, ShowClusterKeyRequest};
+use std::collections::BTreeSet;
 
 pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let asked = ShowClusterKeyRequest {};
@@ -16,6 +17,13 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     invocation
         .output
         .either(&document, |theme| shown(&counted, theme))?;
+    let answering = counted.nodes.iter().filter(|node| node.answers);
+    let secrets: BTreeSet<_> = answering.map(|node| &node.cluster_secret).collect();
+    if secrets.len() > 1 {
+        invocation.output.warn(
+            "the nodes differ in cluster.secret; keep cluster.previous_secret until they agree",
+        );
+    }
     Ok(Exit::Done)
 }
 

@@ -27,8 +27,13 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
     }
     let mut earlier = Vec::new();
     let verified = with_export(&path, &keys, |export| {
+        let later = args
+            .later_keys
+            .as_ref()
+            .map(|file| trusted(&cwd.join(file)));
+        let keys = export.keys.of_all_times(later.transpose()?.as_ref());
         for place in &args.against {
-            let mut kept = kept_checkpoints(&cwd.join(place), export.keys)?;
+            let mut kept = kept_checkpoints(&cwd.join(place), &keys)?;
             if args.skip_newer {
                 skip_newer(&mut kept, &export, output)?;
             }
@@ -214,12 +219,11 @@ fn kept_checkpoints(place: &Path, keys: &TrustedKeys) -> Result<Vec<SignedHead>,
         Error::refused(
             ErrorCode::VerificationFailed,
             format!("a checkpoint in {}: {error}", place.display()),
-            "it may be of another cluster",
+            "it may be of another cluster; if the keys were replaced since, name today's with --later-keys",
         )
     };
-    let keys = keys.with_replaced();
     notes
         .iter()
-        .map(|note| SignedHead::open(note, &keys, 0).map_err(foreign))
+        .map(|note| SignedHead::open(note, keys, 0).map_err(foreign))
         .collect()
 }

@@ -95,7 +95,7 @@ async fn learn_templates(services: &Services) -> Result<(), String> {
 
 /// Does this node's part of every rotation. Never ends by itself.
 pub(crate) async fn rotate(services: Arc<Services>) {
-    let (journal, mut was_damaged) = (&services.journal, false);
+    let journal = &services.journal;
     let mut keys = journal.cluster_keys().watch();
     loop {
         // Marked as seen before the work: a change during it begins it again.
@@ -105,13 +105,8 @@ pub(crate) async fn rotate(services: Arc<Services>) {
             false => 0,
         };
         let advanced = journal.advance_rotation(followed).await;
-        match &advanced {
-            Err(error @ aiex_journal::Error::AuditDamaged { .. }) if !was_damaged => {
-                was_damaged = true;
-                tracing::error!(%error, "the old keys stay");
-            }
-            Err(error) => tracing::debug!(%error, "a rotation waits"),
-            Ok(_) => {}
+        if let Err(error) = &advanced {
+            tracing::debug!(%error, "a rotation waits");
         }
         // The store holds the other end.
         let _changed = match advanced {

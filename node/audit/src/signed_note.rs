@@ -116,12 +116,15 @@ impl TrustedKeys {
         Ok(Self { valid, replaced })
     }
 
-    /// The keys for checkpoints that were kept from earlier. Those can only make a verification fail, so a stolen key
+    /// The keys for checkpoints that were kept elsewhere. Those can only make a verification fail, so a stolen key
     /// that was replaced gains nothing there.
     #[must_use]
-    pub fn with_replaced(&self) -> Self {
+    pub fn of_all_times(&self, later: Option<&Self>) -> Self {
+        let files = [self].into_iter().chain(later);
         Self {
-            valid: [&self.valid[..], &self.replaced].concat(),
+            valid: files
+                .flat_map(|keys| [&keys.valid[..], &keys.replaced].concat())
+                .collect(),
             replaced: Vec::new(),
         }
     }

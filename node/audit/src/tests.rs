@@ -248,7 +248,7 @@ fn a_replaced_key_vouches_for_kept_checkpoints_and_for_nothing_else() {
     let [earlier, later] =
         [old, new].map(|signer| format!("{head}\n{}", signer.sign(&head.to_string(), 0)));
     assert!(SignedHead::open(&later, &keys, 0).is_ok());
-    assert!(SignedHead::open(&earlier, &keys.with_replaced(), 0).is_ok());
+    assert!(SignedHead::open(&earlier, &keys.of_all_times(None), 0).is_ok());
     let refused = SignedHead::open(&earlier, &keys, 0).unwrap_err();
     assert!(
         refused.to_string().contains("has been replaced"),

@@ -313,7 +313,7 @@ fn open_records(
             None => Some(data.open(PURPOSE, leaf.as_bytes(), body)),
         };
         let body = body.transpose().map_err(|error| match error {
-            unknown @ KeyError::DataKeyUnknown { .. } => unknown.into(),
+            KeyError::DataKeyUnknown { version } if version > data.newest().version => error.into(),
             _ => damaged(),
         })?;
         records.push(LoggedRecord {

@@ -36,7 +36,7 @@ impl SessionStore {
             if known.version != version || records.is_empty() {
                 return Ok(());
             }
-            let entry = resealed(keys, known, &records).ok_or(Error::AuditDamaged { log })?;
+            let entry = resealed(keys, log, known, &records)?;
             if !self.commit_record(group, entry).await? {
                 return Ok(());
             }
@@ -68,25 +68,37 @@ fn next_page(state: &dyn StateReader) -> (Resealing, Vec<Vec<u8>>) {
     (known, audit_machine::records(state, known.next, count))
 }
 
-/// The entry for as many of `records` as fit; `None` when one does not open.
-fn resealed(keys: &DataKeys, known: Resealing, records: &[Vec<u8>]) -> Option<Vec<u8>> {
+/// The entry for as many of `records` as fit.
+fn resealed(
+    keys: &DataKeys,
+    log: u32,
+    known: Resealing,
+    records: &[Vec<u8>],
+) -> Result<Vec<u8>, Error> {
     let (mut bodies, mut bytes, mut next) = (Vec::new(), 0, known.next);
+    let is_due = |SealedRecord { leaf, body }: &SealedRecord<'_>| {
+        !body.is_empty() && session_of(leaf).is_none() && data_key_of(body) < known.version
+    };
     for stored in records {
-        let SealedRecord { leaf, body } = from_bytes(stored)?;
-        if !body.is_empty() && session_of(leaf).is_none() && data_key_of(body) < known.version {
+        if let Some(SealedRecord { leaf, body }) = from_bytes(stored).filter(is_due) {
             bytes += body.len();
             if bytes > PAGE_BYTES && !bodies.is_empty() {
                 break;
             }
-            let plain = keys.open(PURPOSE, leaf.as_bytes(), body).ok()?;
-            bodies.push((next, keys.seal(PURPOSE, leaf.as_bytes(), &plain).ok()?));
+            match keys.open(PURPOSE, leaf.as_bytes(), body) {
+                Ok(plain) => bodies.push((next, keys.seal(PURPOSE, leaf.as_bytes(), &plain)?)),
+                // Its key does not open it, so keeping that for it would save nothing.
+                Err(error) => {
+                    tracing::error!(log, index = next, %error, "an audit record is damaged, and is left as it is")
+                }
+            }
         }
         next += 1;
     }
     let bodies = bodies
         .iter()
         .map(|(index, body)| (*index, Bytes::new(body)));
-    Some(to_bytes(&Entry::Reseal(Resealed {
+    Ok(to_bytes(&Entry::Reseal(Resealed {
         version: known.version,
         first: known.next,
         next,
