@@ -4,7 +4,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use aiex_storage::{Error, GroupId, Replica, StateChange, StateStore, state::decode_chunk};
+use aiex_storage::{Error, GroupId, Replica, StateStore, state::decode_chunk};
 
 /// Why a chunk of a snapshot is refused.
 #[derive(Debug, thiserror::Error)]
@@ -38,7 +38,6 @@ pub(crate) struct TransferProgress {
 
 struct Transfer {
     id: u64,
-    applied_state: Vec<u8>,
     received: ReceivedSnapshot,
     progress: TransferProgress,
 }
@@ -102,7 +101,6 @@ impl SnapshotReceiver {
         replica.write(&[], applied_state)?;
         slot.transfer = Some(Transfer {
             id,
-            applied_state: applied_state.to_vec(),
             received: ReceivedSnapshot {
                 generation,
                 replica,
@@ -127,9 +125,7 @@ impl SnapshotReceiver {
             return Err(ReceiveError::Disorder);
         }
         let last = pairs.last().map(|(key, _)| key.clone());
-        let puts = pairs.into_iter().map(|(k, v)| StateChange::Put(k, v));
-        let replica = &transfer.received.replica;
-        replica.write(&puts.collect::<Vec<_>>(), &transfer.applied_state)?;
+        transfer.received.replica.fill(&pairs)?;
         transfer.progress = TransferProgress {
             chunks: number + 1,
             last,

@@ -9,8 +9,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::tasks;
 
-/// Bytes of keys and values in one chunk, unless a single pair is larger. Tests have small states of several chunks.
-const CHUNK_BYTES: usize = if cfg!(test) { 32 << 10 } else { 1 << 20 };
+/// Bytes of keys and values in one chunk, unless a single pair is larger. It is encrypted and copied on a thread that
+/// serves writes too, so it is small. Tests have small states of several chunks.
+const CHUNK_BYTES: usize = if cfg!(test) { 32 << 10 } else { 256 << 10 };
 
 /// A chunk of a state, in key order.
 #[derive(Debug)]

@@ -41,6 +41,8 @@ const BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// Flushed files from which on they are compacted.
 const LOG_LEVEL_ZERO_FILES: i32 = 16;
 const STATE_LEVEL_ZERO_FILES: i32 = 8;
+/// A file is handed to the disk in pieces of this size: a sync of the log waits for whatever is ahead of it there.
+const WRITE_BACK_BYTES: u64 = 512 << 10;
 const KEPT_INFO_FILES: usize = 2;
 const INFO_FILE_BYTES: usize = 1 << 20;
 
@@ -65,6 +67,7 @@ impl RocksDbSettings {
         options.set_max_open_files(MAX_OPEN_FILES);
         options.set_max_background_jobs(BACKGROUND_JOBS);
         options.set_write_buffer_manager(&self.buffers);
+        options.set_bytes_per_sync(WRITE_BACK_BYTES);
         options.set_log_level(LogLevel::Warn);
         options.set_keep_log_file_num(KEPT_INFO_FILES);
         options.set_max_log_file_size(INFO_FILE_BYTES);
@@ -89,7 +92,6 @@ impl RocksDbSettings {
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
         let mut options = self.family_options(table);
         options.set_level_zero_file_num_compaction_trigger(STATE_LEVEL_ZERO_FILES);
-        options.set_bottommost_compression_type(DBCompressionType::Lz4);
         options
     }
 
@@ -101,7 +103,7 @@ impl RocksDbSettings {
         options.set_block_based_table_factory(&table);
         options.set_write_buffer_size(self.limits.write_buffer_bytes);
         options.set_arena_block_size(ARENA_BLOCK_BYTES);
-        // Nearly everything is sealed, and does not get smaller.
+        // Nearly everything is sealed, and does not get smaller. Alike on all levels, so that files can move down as they are.
         options.set_compression_type(DBCompressionType::None);
         options
     }

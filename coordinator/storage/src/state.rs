@@ -58,6 +58,13 @@ pub trait Replica: KeyValueReader {
     /// [`Error::DiskFull`] or [`Error::Io`].
     fn write(&self, changes: &[StateChange], applied_state: &[u8]) -> Result<(), Error>;
 
+    /// Adds `pairs` to a state that is being filled in key order, and leaves its `applied_state` alone. Otherwise as
+    /// [`Replica::write`].
+    ///
+    /// # Errors
+    /// [`Error::DiskFull`] or [`Error::Io`].
+    fn fill(&self, pairs: &[KeyValue]) -> Result<(), Error>;
+
     /// Returns the `applied_state` written last.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
 //! Transfer of snapshots between nodes.
 //!
 //! Each snapshot has a connection of its own, so that heartbeats and entries never wait behind it, and all that a node sends
-//! share one rate. Memory is bounded on both sides: a chunk is read when there is room for it.
+//! share one rate, which falls on a busy machine. Memory is bounded on both sides: a chunk is read when there is room for it.
 
 mod incoming;
 mod outgoing;
@@ -26,6 +26,11 @@ pub(super) use outgoing::OutgoingSnapshot;
 
 /// Bytes of state that a node sends to others in a second, all together and before compression.
 const BYTES_PER_SECOND: u64 = 50 << 20;
+/// A chunk takes this many times as long of that as it took to read: sending, receiving and storing it cost about eight
+/// times the reading, and that is slow when processors or disks are busy.
+const TIMES_ITS_READING: u32 = 16;
+/// How much slower than the rate this makes it at most; a lost replica must come back under any load.
+const SLOWDOWN_MAX: u32 = 2;
 /// Largest message accepted: a chunk, which is larger than usual when it has a single large value.
 pub(super) const MAX_CHUNK_MESSAGE_BYTES: usize = 32 << 20;
 /// States that a node sends at once; more wait.
@@ -50,18 +55,24 @@ impl Default for SnapshotTransfers {
 }
 
 impl SnapshotTransfers {
-    /// Waits until `bytes` more may be sent.
-    async fn pace(&self, bytes: usize) {
-        let rate = self.rate.load(Ordering::Relaxed).max(1);
-        let rank = book(&mut lock(&self.next), Instant::now(), bytes, rate);
+    /// Waits until `bytes` more may be sent, which took `reading` to read.
+    async fn pace(&self, bytes: usize, reading: Duration) {
+        let share = share(bytes, reading, self.rate.load(Ordering::Relaxed).max(1));
+        let rank = book(&mut lock(&self.next), Instant::now(), share);
         sleep_until(rank).await;
     }
 }
 
-/// Returns when `bytes` may go, and moves `next` behind them. Time that was not used is not saved up.
-fn book(next: &mut Instant, now: Instant, bytes: usize, rate: u64) -> Instant {
+/// Returns how much of the node's time for sending a chunk uses up.
+fn share(bytes: usize, reading: Duration, rate: u64) -> Duration {
+    let at_rate = Duration::from_secs_f64(bytes as f64 / rate as f64);
+    (reading * TIMES_ITS_READING).clamp(at_rate, at_rate * SLOWDOWN_MAX)
+}
+
+/// Returns when a chunk may go, and moves `next` behind its `share`. Time that was not used is not saved up.
+fn book(next: &mut Instant, now: Instant, share: Duration) -> Instant {
     let rank = now.max(*next);
-    *next = rank + Duration::from_secs_f64(bytes as f64 / rate as f64);
+    *next = rank + share;
     rank
 }
 
@@ -74,8 +85,20 @@ mod tests {
         let now = Instant::now();
         let after = |ms| now + Duration::from_millis(ms);
         let mut next = now;
-        let turns = [0, 0, 50, 1000].map(|ms| book(&mut next, after(ms), 1 << 20, 10 << 20));
+        let turns = [0, 0, 50, 1000].map(|ms| {
+            book(
+                &mut next,
+                after(ms),
+                share(1 << 20, Duration::ZERO, 10 << 20),
+            )
+        });
         assert_eq!(turns, [0, 100, 200, 1000].map(after));
         assert_eq!(next, after(1100));
+    }
+
+    #[test]
+    fn slow_reading_lowers_the_rate_within_bounds() {
+        let shares = [1, 10, 1000].map(|ms| share(1 << 20, Duration::from_millis(ms), 10 << 20));
+        assert_eq!(shares, [100, 160, 200].map(Duration::from_millis));
     }
 }

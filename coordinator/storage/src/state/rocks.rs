@@ -225,6 +225,12 @@ impl SharedDatabase {
         self.damage.check(result)
     }
 
+    fn write_unlogged(&self, batch: WriteBatch) -> Result<(), Error> {
+        let mut options = WriteOptions::default();
+        options.disable_wal(true);
+        self.check(self.db.write_opt(batch, &options))
+    }
+
     fn machine_pairs(
         &self,
         pairs: DBIteratorWithThreadMode<'_, RocksDb>,
@@ -269,9 +275,16 @@ impl Replica for RocksReplica {
             }
         }
         batch.put_cf(&family, APPLIED_STATE, applied_state);
-        let mut options = WriteOptions::default();
-        options.disable_wal(true);
-        self.shared.check(self.shared.db.write_opt(batch, &options))
+        self.shared.write_unlogged(batch)
+    }
+
+    // With the applied position in each, all files would overlap, and be compacted again and again instead of moved.
+    fn fill(&self, pairs: &[KeyValue]) -> Result<(), Error> {
+        let (family, mut batch) = (self.family()?, WriteBatch::default());
+        for (key, value) in pairs {
+            batch.put_cf(&family, machine_key(key), value);
+        }
+        self.shared.write_unlogged(batch)
     }
 
     fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {

@@ -192,6 +192,16 @@ impl Replica for SimReplica {
         })
     }
 
+    fn fill(&self, pairs: &[KeyValue]) -> Result<(), Error> {
+        self.with(|content, full| {
+            if full {
+                return Err(Error::DiskFull);
+            }
+            content.live.pairs.extend(pairs.iter().cloned());
+            Ok(())
+        })
+    }
+
     fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
         self.with(|content, _| Ok(content.live.applied_state.clone()))
     }

@@ -99,8 +99,13 @@ impl OutgoingSnapshot {
         *received = begin.chunks;
         let mut number = begin.chunks;
         let mut after = (number > 0).then(|| begin.last.to_vec());
-        while let Some(chunk) = self.view.chunk(after).await.map_err(|e| e.to_string())? {
-            self.link.inner.snapshots.pace(chunk.plain_bytes).await;
+        loop {
+            let asked = Instant::now();
+            let Some(chunk) = self.view.chunk(after).await.map_err(|e| e.to_string())? else {
+                break;
+            };
+            let transfers = &self.link.inner.snapshots;
+            transfers.pace(chunk.plain_bytes, asked.elapsed()).await;
             let packed = chunk.packed.into();
             let parcel = Parcel::Chunk(v1::Chunk { number, packed });
             stream.send(parcel).await?;
