@@ -5,7 +5,7 @@ use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{
     CommandLine, Node, ScriptedModel, installed, node_command, run_to_end, wait_until,
 };
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -151,7 +151,7 @@ fn rotate_all_under_load(company: &Company, outside: &Path) -> Result<usize> {
         load.is_over.store(true, Ordering::Relaxed);
         clients
             .into_iter()
-            .try_for_each(|client| client.join().unwrap())
+            .try_for_each(|client| client.join().ok().context("a client has panicked")?)
             .and(rotated)
     })?;
     Ok(load.done().iter().sum())

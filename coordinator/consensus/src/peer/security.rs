@@ -118,7 +118,7 @@ impl PeerSecurity {
             {
                 return;
             }
-            std::future::pending().await
+            std::future::pending::<()>().await;
         }
     }
 

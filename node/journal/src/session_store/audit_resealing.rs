@@ -89,7 +89,7 @@ fn resealed(
                 Ok(plain) => bodies.push((next, keys.seal(PURPOSE, leaf.as_bytes(), &plain)?)),
                 // Its key does not open it, so keeping that for it would save nothing.
                 Err(error) => {
-                    tracing::error!(log, index = next, %error, "an audit record is damaged, and is left as it is")
+                    tracing::error!(log, index = next, %error, "an audit record is damaged, and is left as it is");
                 }
             }
         }
