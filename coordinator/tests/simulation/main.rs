@@ -123,12 +123,12 @@ fn run_apart(seed: u64) -> Result<String, String> {
 fn seeds_lose_and_double_nothing() {
     let seeds = number(SEEDS).unwrap_or(6);
     let lanes = std::thread::available_parallelism().unwrap().get();
+    // Rare faults are what a long run is for, so it goes on behind one.
+    let failed = std::sync::Mutex::new(Vec::new());
     let play = |lane: u64| {
         for seed in (lane..seeds).step_by(lanes) {
-            match run_apart(seed) {
-                Ok(verdict) => println!("{verdict}"),
-                Err(failure) => panic!("{failure}"),
-            }
+            let verdict = run_apart(seed).inspect_err(|_| failed.lock().unwrap().push(seed));
+            println!("{}", verdict.unwrap_or_else(|failure| failure));
         }
     };
     std::thread::scope(|threads| {
@@ -136,6 +136,7 @@ fn seeds_lose_and_double_nothing() {
             threads.spawn(move || play(lane));
         }
     });
+    assert_eq!(failed.into_inner().unwrap(), [0; 0], "these seeds failed");
 }
 
 #[test]
