@@ -3,8 +3,7 @@
 use std::{fmt::Debug, net::SocketAddr, path::PathBuf, sync::Arc};
 
 use aiex_consensus::{PeerSecurity, RaftTiming};
-use aiex_membership::GossipKeys;
-use aiex_membership::{Transport, WallClock};
+use aiex_membership::{GossipKeys, Transport, WallClock};
 use aiex_storage::{LogStore, RocksDbLimits, StateStore};
 
 use crate::Restore;

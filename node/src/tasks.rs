@@ -1,4 +1,4 @@
-//! The tasks of the root: the two ports, the wait for the others, and the books of the budgets.
+//! The tasks of the root: the two ports, the wait for the others, the books of the budgets, and the cluster's secret.
 
 use crate::args::Args;
 use crate::cluster_secret_watch::ClusterSecretWatch;

@@ -217,6 +217,14 @@ fn closing_a_project_is_foreseen_for_who_only_read_and_stops_every_change() -> R
             .any(|it| it["user"] == "lea"),
         "{tried}"
     );
+    let mut attached = company.records("--action session.write")?;
+    attached.retain(|it| it["details"]["call"] == "/aiex.v1.Sessions/Attach");
+    let can_be_decided =
+        |it: &Value| it["details"]["request"].is_object() && it["resource"].is_string();
+    assert!(
+        !attached.is_empty() && attached.iter().all(can_be_decided),
+        "{attached:?}"
+    );
     admin.ends(0, "set policy ../policy.toml")?;
     for change in ["create note hello", "rename session mine"] {
         assert_has(

@@ -124,6 +124,7 @@ impl HashFolder {
             file.strip_prefix(&SEALED_MAGIC)
                 .is_none_or(|sealed| sealer.is_outdated(sealed))
         };
+        let mut dropped = 0_u64;
         self.for_each_file(|path, _| {
             let mut start = Vec::new();
             if let Some(name) = path.file_name().and_then(|name| from_hex(name.to_str()?))
@@ -133,8 +134,17 @@ impl HashFolder {
                 && self.reseal_file(&name, &**sealer).is_none()
             {
                 self.remove(&name);
+                dropped += 1;
             }
-        })
+        })?;
+        if dropped > 0 {
+            tracing::warn!(
+                dropped,
+                folder = %self.root.display(),
+                "dropped files of projects whose key is gone or that could not be written anew; clients send them again"
+            );
+        }
+        Ok(())
     }
 
     fn reseal_file(&self, name: &ContentHash, sealer: &dyn FileSealer) -> Option<()> {

@@ -26,8 +26,8 @@ pub(super) use outgoing::OutgoingSnapshot;
 
 /// Bytes of state that a node sends to others in a second, all together and before compression.
 const BYTES_PER_SECOND: u64 = 50 << 20;
-/// A chunk takes this many times as long of that as it took to read: sending, receiving and storing it cost about eight
-/// times the reading, and that is slow when processors or disks are busy.
+/// The next chunk waits this many times as long as the last took to read, which is longer on a busy machine. Reading is
+/// about an eighth of what a transfer costs.
 const TIMES_ITS_READING: u32 = 16;
 /// How much slower than the rate this makes it at most; a lost replica must come back under any load.
 const SLOWDOWN_MAX: u32 = 2;

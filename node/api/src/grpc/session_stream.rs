@@ -58,10 +58,8 @@ pub(crate) async fn attach(
         .await?;
     layers::audit::shows_content();
     if let Some(executor) = &open.executor {
-        layers::audit::about(
-            "",
-            serde_json::json!({"sandbox": format!("{:.32}", executor.sandbox_tier)}),
-        );
+        let sandbox = format!("{:.32}", executor.sandbox_tier);
+        layers::audit::describe(|record| record.add(serde_json::json!({"sandbox": sandbox})));
     }
     let relayed = caller.relayed();
     let mut search = services.owner_search(session, caller);

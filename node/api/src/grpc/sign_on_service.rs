@@ -279,7 +279,7 @@ impl SignOnService {
         ))
     }
 
-    /// Opens what was sealed at most `lifetime_ms` ago.
+    /// Opens a ticket, also under a key that was replaced at most `lifetime_ms` ago.
     async fn open<T: DeserializeOwned>(
         &self,
         purpose: &str,
