@@ -2,7 +2,7 @@
 //!
 //! Everything of a node is real but what it stands on: consensus, peer link, gossip, placement, steps, registry. A run lets nodes
 //! die, stand still and lose each other while clients work, then heals everything; it fails when something acknowledged is lost
-//! or doubled, a deposed leader leads again in its term, replicas differ, or the cluster does not come to rest.
+//! or doubled, a deposed leader is granted its shard, replicas differ, or the cluster does not come to rest.
 //!
 //! Each seed runs in a process of its own: the clock and the chance of the C library are replaced there ([`seeded_clock_and_random`]). The commands
 //! are in `chaos/README.md`.
@@ -14,6 +14,7 @@
 )]
 #![allow(clippy::print_stdout, reason = "a run tells its parent what happened")]
 
+mod claims;
 mod clients;
 mod fault_schedule;
 mod network;
@@ -84,12 +85,14 @@ fn simulate(seed: u64) {
         world.clients.are_done() && world.is_settled()
     });
     world.check_states();
+    assert!(world.claims.granted > 0, "no claim was ever granted");
     println!(
-        "seed {seed}: trace {:016x}, {} notes, {} sent again, {} reads, at rest after {rested} ms, {:?}",
+        "seed {seed}: trace {:016x}, {} notes, {} sent again, {} reads, {} claims, at rest after {rested} ms, {:?}",
         world.trace.hash(),
         world.clients.acknowledged(),
         world.clients.repeats,
         world.clients.reads,
+        world.claims.granted,
         storm.counts,
     );
 }

@@ -10,6 +10,7 @@ use aiex_storage::GroupId;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::{
+    claims::Claims,
     clients::{BOOKS, Clients},
     network::Network,
     node::{Life, Node},
@@ -28,12 +29,11 @@ pub(crate) struct World {
     pub(crate) nodes: Vec<Node>,
     pub(crate) network: Network,
     pub(crate) clients: Clients,
+    pub(crate) claims: Claims,
     /// Whether clients have new wishes.
     pub(crate) busy: bool,
     pub(crate) trace: Trace,
     carriers: Life,
-    /// Who led a group in a term.
-    leaders: BTreeMap<(ShardId, u64), BTreeSet<NodeId>>,
 }
 
 impl World {
@@ -46,10 +46,10 @@ impl World {
             nodes: Vec::new(),
             network,
             clients: Clients::new(),
+            claims: Claims::default(),
             busy: false,
             trace,
             carriers,
-            leaders: BTreeMap::new(),
         };
         for _ in 0..count {
             world.add_node();
@@ -90,6 +90,7 @@ impl World {
         }
         self.clients
             .act(&self.nodes, self.busy, &mut self.chance, &self.trace);
+        self.claims.check_answers();
         if seeded_clock_and_random::now_ms().is_multiple_of(LOOK_MS) {
             self.look_at_leaders();
             self.stop_who_left();
@@ -155,21 +156,14 @@ impl World {
         groups.collect()
     }
 
-    /// Checks that leaders follow each other. Within a term the library lets a node take over from one with a lower id; never
-    /// the other way round.
+    /// Checks that no group has stopped, and puts every leader of a shard to the proof.
     fn look_at_leaders(&mut self) {
-        for (node, shard, group) in self.reports() {
-            assert_eq!(group.failure, None, "node {node} stopped shard {shard}");
-            if group.leader != Some(node) {
-                continue;
+        for (id, shard, group) in self.reports() {
+            assert_eq!(group.failure, None, "node {id} stopped shard {shard}");
+            if shard != METADATA && group.leader == Some(id) {
+                let node = self.nodes.iter().find(|node| node.id == Some(id));
+                self.claims.begin(node.expect("it reports"), shard);
             }
-            let led = self.leaders.entry((shard, group.term)).or_default();
-            assert!(
-                led.contains(&node) || led.range(node..).next().is_none(),
-                "node {node} leads shard {shard} in term {} after {led:?}",
-                group.term
-            );
-            led.insert(node);
         }
     }
 
