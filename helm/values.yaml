@@ -2,7 +2,7 @@
 
 # Nodes of the cluster. To lower it, follow docs/runbooks/scale.md.
 replicas: 3
-# The size that the cluster may grow to; fixes the number of shards when it is founded.
+# The size that the cluster may grow to; fixes the number of shards when it is founded or restored.
 plannedReplicas: 3
 
 image:

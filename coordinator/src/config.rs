@@ -13,7 +13,7 @@ use crate::Restore;
 pub struct Config {
     /// Where everything is kept; made when absent.
     pub data_dir: PathBuf,
-    /// Nodes the cluster is planned to reach; fixes the number of shards at the very first start, ignored later.
+    /// Nodes the cluster is planned to reach; fixes the number of shards at the very first start, also of a restore.
     pub planned_nodes: u32,
     /// Failure domain of this node, empty if unknown.
     pub zone: String,

@@ -32,6 +32,7 @@ mod replica_reconciler;
 mod report;
 mod restore;
 mod routing;
+mod shard_split;
 mod startup;
 mod table_change;
 mod tasks;
@@ -63,6 +64,7 @@ pub use owner_epoch::term_of_epoch;
 pub use quota::{Addition, Amounts, Quota, Reserved, SUMS_PER_ADDITION, SUMS_READ_MAX, Sum};
 pub use report::{GroupReport, NodeReport};
 pub use restore::{Restore, holds_cluster};
+pub use shard_split::{KeyScope, ScopeOf, ShardSplit};
 pub use startup::{FEATURE_LEVEL, FOUNDER, SECURITY_LEVEL};
 
 /// Names of the metrics of the cluster side.

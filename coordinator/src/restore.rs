@@ -11,7 +11,7 @@ use std::{
 };
 
 use aiex_consensus::ReplicaImport;
-use aiex_placement::NodeId;
+use aiex_placement::{NodeId, ShardId};
 use aiex_storage::{
     BlobHash, BlobStore, DataDir, GroupId, KeyValue, LogStore, StateStore, state::decode_chunk,
 };
@@ -23,6 +23,7 @@ use crate::{
     group_factory::METADATA,
     metadata::TABLE,
     peer_protocol::decode,
+    shard_split::{ScopeOf, ShardSplit},
 };
 
 /// This file is in the data directory while a restore fills it.
@@ -40,14 +41,45 @@ pub struct Restore {
     pub file: PathBuf,
     /// The name of the keys that this node has; those of the backup must have the same.
     pub key: String,
+    /// Where each key of the shards' machine goes when they are split.
+    pub scope_of: ScopeOf,
 }
 
 /// The empty stores of a new node.
 pub(crate) struct Stores {
-    pub(crate) directory: PathBuf,
     pub(crate) log: Arc<dyn LogStore>,
     pub(crate) state: Arc<dyn StateStore>,
     pub(crate) blobs: Arc<BlobStore>,
+}
+
+/// What one group of the backup is imported into: itself, and the parts that are split off it.
+struct GroupImport {
+    group: GroupId,
+    parts: Vec<(GroupId, ReplicaImport)>,
+}
+
+impl GroupImport {
+    fn begin(group: GroupId, split: ShardSplit, stores: &Stores) -> Result<Self, Error> {
+        let shards = match group {
+            METADATA => vec![ShardId(group.0)],
+            _ => split.parts_of(ShardId(group.0)),
+        };
+        let mut parts = Vec::new();
+        for part in shards.into_iter().map(|shard| GroupId(shard.0)) {
+            let import = ReplicaImport::begin(part, Arc::clone(&stores.log), &*stores.state)?;
+            parts.push((part, import));
+        }
+        Ok(Self { group, parts })
+    }
+
+    /// Which session a blob belongs to is sealed, so every part gets it, and the first collection sorts them out.
+    fn put_blob(&self, blobs: &BlobStore, hash: BlobHash, packed: &[u8]) -> Result<(), Error> {
+        blobs.put_packed(self.group, hash, packed)?;
+        for (part, _) in &self.parts[1..] {
+            blobs.share_as_old(self.group, hash, *part)?;
+        }
+        Ok(())
+    }
 }
 
 /// Marks `directory` as being filled, before anything is in it: what a crash leaves is never taken for a cluster.
@@ -57,8 +89,9 @@ pub(crate) fn begin(directory: &Path) -> Result<(), Error> {
     noted.map_err(|e| unfinished(directory, &e))
 }
 
-/// Removes the mark, durably: a cluster that serves must not have it.
-fn end(directory: &Path) -> Result<(), Error> {
+/// Removes the mark, durably: a cluster that serves must not have it. Not before the first table is committed, which alone
+/// says for how many shards the data was laid out.
+pub(crate) fn end(directory: &Path) -> Result<(), Error> {
     let removed = fs::remove_file(directory.join(UNFINISHED))
         .and_then(|()| File::open(directory)?.sync_all());
     removed.map_err(|e| unfinished(directory, &e))
@@ -194,39 +227,60 @@ impl Restore {
     pub(crate) fn import_into(
         &self,
         stores: &Stores,
+        split: ShardSplit,
         node: NodeId,
         address: &str,
     ) -> Result<(), Error> {
         let mut reader = BackupReader::open(&self.file)?;
-        let mut imports: Vec<(GroupId, ReplicaImport)> = Vec::new();
+        let mut imports: Vec<GroupImport> = Vec::new();
         loop {
             let (part, value) = reader.next()?;
             match (part, imports.last()) {
                 (BackupPart::Group { group }, _) => {
-                    let group = GroupId(group);
-                    let import =
-                        ReplicaImport::begin(group, Arc::clone(&stores.log), &*stores.state)?;
-                    imports.push((group, import));
+                    imports.push(GroupImport::begin(GroupId(group), split, stores)?);
                 }
-                (BackupPart::Pairs, Some((group, import))) => {
-                    let mut pairs: Vec<KeyValue> = decode_chunk(&value)?;
-                    // The new cluster places its shards anew.
-                    pairs.retain(|(key, _)| *group != METADATA || key != TABLE);
-                    import.write(pairs)?;
-                }
-                (BackupPart::Blob { hash }, Some((group, _))) => {
-                    stores.blobs.put_packed(*group, BlobHash(hash), &value)?;
-                }
-                (BackupPart::Terms(terms), _) => {
-                    for (group, import) in imports.drain(..) {
-                        let term = terms.get(&group.0).copied().unwrap_or_default();
-                        import.finish(node, address.to_owned(), term)?;
+                (BackupPart::Pairs, Some(import)) => {
+                    let dealt = self.deal(import.group, decode_chunk(&value)?, split)?;
+                    for ((_, part), pairs) in import.parts.iter().zip(dealt) {
+                        part.write(&pairs)?;
                     }
                 }
-                (BackupPart::End { .. }, _) => break,
+                (BackupPart::Blob { hash }, Some(import)) => {
+                    import.put_blob(&stores.blobs, BlobHash(hash), &value)?;
+                }
+                (BackupPart::Terms(terms), _) => {
+                    for import in imports.drain(..) {
+                        // The parts inherit it: their sessions know the epochs of the shard's owners.
+                        let term = terms.get(&import.group.0).copied().unwrap_or_default();
+                        for (_, part) in import.parts {
+                            part.finish(node, address.to_owned(), term)?;
+                        }
+                    }
+                }
+                (BackupPart::End { .. }, _) => return Ok(()),
                 _ => {}
             }
         }
-        end(&stores.directory)
+    }
+
+    /// Returns what each part of `group` gets of `pairs`.
+    fn deal(
+        &self,
+        group: GroupId,
+        mut pairs: Vec<KeyValue>,
+        split: ShardSplit,
+    ) -> Result<Vec<Vec<KeyValue>>, Error> {
+        if group == METADATA {
+            // The new cluster places its shards anew.
+            pairs.retain(|(key, _)| key != TABLE);
+            return Ok(vec![pairs]);
+        }
+        split.deal(pairs, self.scope_of).map_err(|key| {
+            let kind = key[..key.len().min(2)].escape_ascii();
+            let reason = format!(
+                "its shards cannot be split, as this release does not know records of the kind {kind}; begin again in an empty data directory, with a newer release or the earlier node.planned_nodes"
+            );
+            backup_error(&self.file, &reason)
+        })
     }
 }

@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 use crate::{
-    Config, Error, PeerSettings, Restore,
+    Config, Error, PeerSettings, Restore, ShardSplit,
     coordinator::blocking,
     gossip_seeds::{MEMBERS, Members},
     group_factory::{Bootstrap, DiskFailure, GroupFactory, METADATA},
@@ -129,8 +129,8 @@ pub(crate) struct Startup<'a> {
     peer_port: Option<PeerPort>,
     /// What the cluster told a node that has just joined it.
     admitted: Option<JoinResponse>,
-    /// The backup that fills an empty directory, checked, and how many shards it has.
-    restored: Option<(Restore, u16)>,
+    /// The backup that fills an empty directory, checked, and what becomes of its shards.
+    restored: Option<(Restore, ShardSplit)>,
 }
 
 impl<'a> Startup<'a> {
@@ -188,10 +188,11 @@ impl<'a> Startup<'a> {
             _ => None,
         };
         if let (None, Some(restore)) = (&self.admitted, self.config.restore.clone()) {
+            let planned_nodes = self.config.planned_nodes;
             let checked = blocking(move || {
-                let shards = restore.check()?;
+                let split = ShardSplit::new(restore.check()?, planned_nodes);
                 restore::begin(&directory)?;
-                Ok::<_, Error>((restore, shards))
+                Ok::<_, Error>((restore, split))
             });
             self.restored = Some(checked.await??);
         }
@@ -219,8 +220,8 @@ impl<'a> Startup<'a> {
     ) -> Result<(LocalNode, Option<Service>), Error> {
         let node = NodeId(data.marker.node_id);
         let group_factory = self.group_factory(data, machine);
-        if let Some((restore, _)) = self.restored.clone() {
-            self.restore(restore, data).await?;
+        if let Some((restore, split)) = self.restored.clone() {
+            self.restore(restore, split, data).await?;
         }
         // the table is in a group that needs the link
         let later_tables = Arc::new(OnceLock::new());
@@ -270,6 +271,10 @@ impl<'a> Startup<'a> {
         if is_new {
             found_cluster(&local).await?;
         }
+        if self.restored.is_some() {
+            let directory = self.config.data_dir.clone();
+            blocking(move || restore::end(&directory)).await??;
+        }
         Ok((local, service))
     }
 
@@ -296,16 +301,20 @@ impl<'a> Startup<'a> {
         }
     }
 
-    async fn restore(&self, restore: Restore, data: &DataDir) -> Result<(), Error> {
+    async fn restore(
+        &self,
+        restore: Restore,
+        split: ShardSplit,
+        data: &DataDir,
+    ) -> Result<(), Error> {
         let stores = restore::Stores {
-            directory: self.config.data_dir.clone(),
             log: Arc::clone(&data.log),
             state: Arc::clone(&data.state),
             blobs: Arc::clone(&data.blobs),
         };
         let address = self.facts.peer_address.clone();
-        tracing::info!(file = %restore.file.display(), "restoring a backup");
-        blocking(move || restore.import_into(&stores, FOUNDER, &address)).await?
+        tracing::info!(file = %restore.file.display(), shards = split.shards(), "restoring a backup");
+        blocking(move || restore.import_into(&stores, split, FOUNDER, &address)).await?
     }
 
     fn group_factory(&self, data: &DataDir, machine: Arc<dyn StateMachine>) -> GroupFactory {
@@ -408,7 +417,7 @@ impl<'a> Startup<'a> {
             facts: self.facts.clone(),
             state: NodeState::Up,
         };
-        let restored = self.restored.as_ref().map(|(_, shards)| *shards);
+        let restored = self.restored.as_ref().map(|(_, split)| split.shards());
         let shards = restored.unwrap_or_else(|| shard_count(self.config.planned_nodes));
         let plan = assign_shards_v1(&[view], shards);
         debug_assert!(plan.iter().all(|a| a.shard < ShardId(METADATA.0)));

@@ -40,6 +40,7 @@ spec:
           args: [--restore, {{ quote $file }}, --restore-only]
           env:
             - {name: AIEX__CLUSTER__MASTER_KEY, value: "file:/etc/aiex/secrets/master-key"}
+            - {name: AIEX__NODE__PLANNED_NODES, value: {{ quote $.Values.plannedReplicas }}}
             - {name: AIEX__NODE__SHUTDOWN_GRACE_MS, value: "600000"}
           resources: {{ toJson $.Values.resources }}
           volumeMounts:

@@ -11,7 +11,7 @@ use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
 use aiex_api::{ClientTls, Life, Operations, Readiness, Services};
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
-use aiex_coordinator::{Coordinator, FOUNDER, Handle, Restore, shard_count};
+use aiex_coordinator::{Coordinator, FOUNDER, Handle, Restore, ShardSplit};
 use aiex_journal::SessionMachine;
 use anyhow::Context as _;
 use std::net::SocketAddr;
@@ -81,6 +81,9 @@ impl App {
         } = security::open(&config, &handle, keys, &workspaces).await?;
         let restored = restore.filter(|_| handle.node_id() == FOUNDER);
         security::record_start(&security, &config, restored.as_ref());
+        if restored.is_some() {
+            restore::sort_out_blobs(&journal, &handle).await;
+        }
         let budgets = open_budgets(&handle, layout.model_calls).await?;
         let gateway = llm_gateway::gateway(config.llm, &workspaces, &budgets, &security)?;
         let (kept, ours, known) = (journal.clone(), gateway.clone(), workspaces.clone());
@@ -275,12 +278,11 @@ async fn start_coordinator(
         .transpose()?;
     let planned = settings.planned_nodes;
     let (handle, coordinator) = Coordinator::start(settings, Arc::new(SessionMachine)).await?;
-    let is_chosen = config.node.planned_nodes != NodeConfig::default().planned_nodes;
     let shards = handle.table().shard_count();
-    if is_chosen && shard_count(planned) > shards {
+    if ShardSplit::new(shards, planned).shards() > shards {
         tracing::warn!(
             shards,
-            "node.planned_nodes = {planned} is left out: the number of shards was fixed when the cluster was made"
+            "node.planned_nodes = {planned} is left out: the number of shards was fixed when the cluster was made; restoring a backup with this setting splits them"
         );
     }
     Ok((handle, coordinator))

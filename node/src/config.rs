@@ -45,7 +45,7 @@ pub(crate) struct NodeConfig {
     pub(crate) tls_key: Option<PathBuf>,
     /// host:port for probes and metrics.
     pub(crate) operations_address: String,
-    /// Nodes the cluster is planned for; decides the number of shards when the cluster is made.
+    /// Nodes the cluster is planned for; decides the number of shards when the cluster is made or restored.
     pub(crate) planned_nodes: u16,
     /// Time that running turns get to reach a safe point when the node stops.
     pub(crate) shutdown_grace_ms: u64,

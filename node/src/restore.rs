@@ -1,10 +1,11 @@
-//! What comes before the stores are opened: a master key that is given, and the backup to restore.
+//! A master key that is given and the backup to restore: what comes before the stores are opened, and right after.
 
 use crate::args::Args;
 use crate::config::ClusterConfig;
 use crate::data_dir::DataDir;
-use crate::{secrets, security};
-use aiex_coordinator::{Restore, holds_cluster};
+use crate::{secrets, security, tasks};
+use aiex_coordinator::{Handle, Restore, holds_cluster};
+use aiex_journal::SessionStore;
 use aiex_security::{KEY_FILE_BYTES, MasterKey, MasterKeyStore};
 use anyhow::Context as _;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,7 @@ pub(crate) async fn prepare(
             return Ok(Some(Restore {
                 file: newest(file)?,
                 key,
+                scope_of: aiex_journal::scope_of,
             }));
         }
         anyhow::ensure!(
@@ -62,6 +64,13 @@ pub(crate) async fn prepare(
         Ok(None)
     };
     tokio::task::spawn_blocking(prepare).await?
+}
+
+/// A split gives each part all blobs of its shard; they go before other nodes copy them. Does nothing without a split.
+pub(crate) async fn sort_out_blobs(store: &SessionStore, handle: &Handle) {
+    for (shard, _) in handle.table().shards() {
+        tasks::collect_garbage_of(store, shard).await;
+    }
 }
 
 /// Returns a file as it is, and of a folder the last backup that `aiex create backup` named by its time.

@@ -5,7 +5,7 @@ use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::{first_token, readiness};
 use aiex_api::{Life, Operations, Services};
 use aiex_coordinator::{Owner, ShardId, turn_of_week};
-use aiex_journal::GARBAGE_AGE;
+use aiex_journal::{GARBAGE_AGE, SessionStore};
 use aiex_security::PresentedToken;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -82,15 +82,8 @@ pub(crate) fn collect_garbage(services: &Services) {
             }
             let due = (0..handle.table().shard_count()).map(ShardId);
             for shard in due.filter(|shard| u64::from(shard.0) % HOURS_OF_WEEK == hour) {
-                if handle.owner(shard) != Owner::Here {
-                    continue;
-                }
-                match store.collect_garbage(shard, GARBAGE_AGE).await {
-                    Ok(0) => {}
-                    Ok(blobs) => tracing::info!(%shard, blobs, "removed unreferenced blobs"),
-                    Err(error) => {
-                        tracing::warn!(%shard, %error, "could not remove unreferenced blobs");
-                    }
+                if handle.owner(shard) == Owner::Here {
+                    collect_garbage_of(&store, shard).await;
                 }
             }
         }
@@ -101,6 +94,15 @@ pub(crate) fn collect_garbage(services: &Services) {
             () = collect => {}
         }
     });
+}
+
+/// One turn of [`collect_garbage`]; what fails is left for the next.
+pub(crate) async fn collect_garbage_of(store: &SessionStore, shard: ShardId) {
+    match store.collect_garbage(shard, GARBAGE_AGE).await {
+        Ok(0) => {}
+        Ok(blobs) => tracing::info!(%shard, blobs, "removed unreferenced blobs"),
+        Err(error) => tracing::warn!(%shard, %error, "could not remove unreferenced blobs"),
+    }
 }
 
 /// Tells the cluster what models were used for, and begins the periods of budgets. Owner: the services. Ends: with the node.

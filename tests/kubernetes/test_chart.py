@@ -43,6 +43,10 @@ class Chart(TestCase):
                               ("expose.kind=Ingress,expose.host=a", "needs networkPolicy.clients")]:
             refused(f"helm template aiex helm --set {values}", words)
 
+    def test_a_restore_knows_the_plan_by_which_it_splits_shards(self) -> None:
+        job = run("helm template aiex helm -s templates/restore.yaml --set restore=latest,backup.claim=a,plannedReplicas=8")
+        self.assertIn('AIEX__NODE__PLANNED_NODES, value: "8"', job)
+
     def test_the_plain_manifests_are_what_the_chart_renders(self) -> None:
         self.assertEqual(run("packaging/manifests"), (ROOT / "k8s/aiex.yaml").read_text(), "run: make fix")
 

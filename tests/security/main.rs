@@ -6,4 +6,5 @@ mod harness;
 mod key_rotation;
 mod policy;
 mod redaction;
+mod shard_split;
 mod sign_on;

@@ -158,7 +158,8 @@ fn skip_newer(
     output: &Output,
 ) -> Result<(), Error> {
     let all = kept.len();
-    for log in 0..export.checkpoint(0)?.head.logs {
+    let logs = export.checkpoint(0)?.head.logs;
+    for log in 0..logs {
         let own = export.checkpoint(log)?;
         let is_later = |it: &SignedHead| {
             own.cosigned_unix_s
@@ -166,7 +167,12 @@ fn skip_newer(
                 .min()
                 .is_some_and(|at| it.cosigned_unix_s.iter().any(|kept| kept >= at))
         };
-        kept.retain(|it| !(it.head.log == log && it.head.size > own.head.size && is_later(it)));
+        // Logs that a split has added since are held against the time of the first.
+        let is_ahead = |it: &SignedHead| match it.head.log < logs {
+            true => it.head.log == log && it.head.size > own.head.size,
+            false => log == 0,
+        };
+        kept.retain(|it| !(is_ahead(it) && is_later(it)));
     }
     if kept.len() < all {
         output.warn(&format!(

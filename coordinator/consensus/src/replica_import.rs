@@ -9,7 +9,7 @@ use std::{
 };
 
 use aiex_placement::NodeId;
-use aiex_storage::{GroupId, KeyValue, LogId, LogStore, Replica, StateChange, StateStore, Vote};
+use aiex_storage::{GroupId, KeyValue, LogId, LogStore, Replica, StateStore, Vote};
 use openraft::BasicNode;
 
 use crate::{
@@ -50,14 +50,8 @@ impl ReplicaImport {
     ///
     /// # Errors
     /// [`Error::Storage`] when the disk fails or is full.
-    pub fn write(&self, pairs: Vec<KeyValue>) -> Result<(), Error> {
-        let puts = pairs
-            .into_iter()
-            .map(|(key, value)| StateChange::Put(key, value));
-        let puts: Vec<_> = puts.collect();
-        Ok(self
-            .replica
-            .write(&puts, &AppliedState::default().encode())?)
+    pub fn write(&self, pairs: &[KeyValue]) -> Result<(), Error> {
+        Ok(self.replica.fill(pairs)?)
     }
 
     /// Makes `node` at `address` the only member, in a term above `term`, and everything durable.

@@ -12,7 +12,7 @@ use std::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use crate::{
@@ -135,6 +135,29 @@ impl BlobStore {
             return Ok(());
         }
         self.write(group, hash, packed)
+    }
+
+    /// Gives `other` the blob that `group` has at `hash`, by a hard link where the disk knows those. Both count as
+    /// [`BlobStore::older_than`] any age from then on.
+    /// # Errors
+    /// [`Error::BlobMissing`], [`Error::DiskFull`] or [`Error::Io`].
+    pub fn share_as_old(
+        &self,
+        group: GroupId,
+        hash: BlobHash,
+        other: GroupId,
+    ) -> Result<(), Error> {
+        let (from, to) = (self.path(group, hash), self.path(other, hash));
+        self.ensure_directories(&to)?;
+        match fs::hard_link(&from, &to) {
+            Ok(()) => to.parent().map_or(Ok(()), sync_directory)?,
+            Err(_) => self.write(other, hash, &self.read(group, hash)?)?,
+        }
+        [from, to].iter().try_for_each(|path| {
+            fs::File::open(path)
+                .and_then(|file| file.set_modified(SystemTime::UNIX_EPOCH))
+                .map_err(|e| Error::from_io(path, &e))
+        })
     }
 
     /// Reads the blob at `hash` and checks it.
@@ -294,10 +317,7 @@ impl BlobStore {
 
     fn write(&self, group: GroupId, hash: BlobHash, packed: &[u8]) -> Result<(), Error> {
         let path = self.path(group, hash);
-        let directories = path.ancestors().skip(1).take(2).collect::<Vec<_>>();
-        for directory in directories.into_iter().rev() {
-            self.ensure_directory(directory)?;
-        }
+        self.ensure_directories(&path)?;
         write_durably(&path, &self.temporary(), packed)?;
         metrics::counter!(names::BLOBS_WRITTEN_TOTAL).increment(1);
         Ok(())
@@ -316,6 +336,13 @@ impl BlobStore {
         self.group_directory(group)
             .join(format!("{:02x}", hash.0[0]))
             .join(format!("{hash}{SUFFIX}"))
+    }
+
+    /// Makes the two directories above a blob's file.
+    fn ensure_directories(&self, file: &Path) -> Result<(), Error> {
+        let directories = file.ancestors().skip(1).take(2).collect::<Vec<_>>();
+        let mut outer_first = directories.into_iter().rev();
+        outer_first.try_for_each(|directory| self.ensure_directory(directory))
     }
 
     /// Makes `directory` if it is not there, and its name durable once in the life of this process: whoever made it may

@@ -2,21 +2,27 @@
 
 use std::{path::Path, sync::Arc};
 
-use aiex_coordinator::{Config, Coordinator, Error, Handle, Restore, ShardId};
+use aiex_coordinator::{Config, Coordinator, Error, Handle, PeerSettings, Restore, ShardId};
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
+use crate::cluster::on_any_ports;
 use crate::counter::{Counter, add, count_of};
 
 const KEY: &str = "the name of a key";
 
-async fn start(dir: &Path, restore: Option<&Path>) -> Result<(Handle, Coordinator), Error> {
+fn config(dir: &Path, restore: Option<&Path>) -> Config {
     let mut config = Config::new(dir);
     config.restore = restore.map(|file| Restore {
         file: file.to_owned(),
         key: KEY.to_owned(),
+        scope_of: |_| None,
     });
-    Coordinator::start(config, Arc::new(Counter)).await
+    config
+}
+
+async fn start(dir: &Path, restore: Option<&Path>) -> Result<(Handle, Coordinator), Error> {
+    Coordinator::start(config(dir, restore), Arc::new(Counter)).await
 }
 
 async fn copy(handle: &Handle) -> Vec<u8> {
@@ -129,4 +135,25 @@ async fn an_interrupted_restore_never_founds_an_empty_cluster() {
         let refused = start(new.path(), again).await.err().unwrap();
         assert!(matches!(refused, Error::Backup { .. }), "{refused}");
     }
+}
+
+/// The next start would lay the table out by its own plan, and look for keys in other shards than they are in.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_that_fails_before_its_first_table_is_not_served() {
+    let [old, new, shelf] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let (handle, coordinator) = start(old.path(), None).await.unwrap();
+    let file = shelf.path().join("backup");
+    std::fs::write(&file, copy(&handle).await).unwrap();
+    coordinator.shutdown().await.unwrap();
+
+    let taken = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let mut first = config(new.path(), Some(&file));
+    first.peers = Some(PeerSettings {
+        gossip_listen: taken.local_addr().unwrap(),
+        ..on_any_ports()
+    });
+    let failed = Coordinator::start(first, Arc::new(Counter)).await;
+    assert!(matches!(failed.err(), Some(Error::Port { .. })));
+    let refused = start(new.path(), Some(&file)).await.err().unwrap();
+    assert!(matches!(refused, Error::Backup { .. }), "{refused}");
 }

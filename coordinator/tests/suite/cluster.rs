@@ -40,6 +40,22 @@ impl ClusterKeys for Keys {
     }
 }
 
+/// For a founder on the loopback.
+pub(crate) fn on_any_ports() -> PeerSettings {
+    let any = "127.0.0.1:0".parse().unwrap();
+    PeerSettings {
+        gossip_keys: None,
+        founder: None,
+        listen: any,
+        advertise: None,
+        gossip_listen: any,
+        gossip_advertise: None,
+        security: PeerSecurity::Insecure,
+        join: Vec::new(),
+        keys: Arc::new(Keys(Mutex::default())),
+    }
+}
+
 pub(crate) struct Node {
     dir: TempDir,
     keys: Arc<Keys>,
@@ -55,17 +71,10 @@ impl Node {
             _ => Vec::new(),
         };
         let keys = Arc::new(Keys(Mutex::new(keys)));
-        let any = "127.0.0.1:0".parse().unwrap();
         let settings = PeerSettings {
-            gossip_keys: None,
-            founder: None,
-            listen: any,
-            advertise: None,
-            gossip_listen: any,
-            gossip_advertise: None,
-            security: PeerSecurity::Insecure,
             join: join.iter().map(|node| node.address()).collect(),
             keys: Arc::clone(&keys) as _,
+            ..on_any_ports()
         };
         let dir = tempfile::tempdir().unwrap();
         let (handle, coordinator) = run(&dir, &settings).await;

@@ -185,6 +185,22 @@ fn only_a_later_tombstone_accounts_for_a_missing_record() {
 }
 
 #[test]
+fn of_a_later_log_an_erasure_counts_and_an_expiry_does_not() {
+    let keeper = Keeper::new();
+    let missing = (record("b", 5, "s1").0, None);
+    let is_sound = |logs: [&(String, Option<Vec<u8>>); 2]| {
+        let export = |log: u32| keeper.export(log, 2, &vec![logs[log as usize].clone()]).1;
+        keeper
+            .verify(&(0..2).flat_map(export).collect(), &[])
+            .is_ok()
+    };
+    assert!(is_sound([&missing, &record(ERASED, 6, "s1")]));
+    assert!(!is_sound([&missing, &record(ERASED, 6, "s2")]));
+    assert!(!is_sound([&missing, &record(EXPIRED, 7, "6")]));
+    assert!(!is_sound([&record(ERASED, 6, "s1"), &missing]));
+}
+
+#[test]
 fn no_log_can_be_left_out_or_stand_for_another() {
     let keeper = Keeper::new();
     let mut files = keeper.export(0, 2, &records(0)).1;
@@ -197,6 +213,27 @@ fn no_log_can_be_left_out_or_stand_for_another() {
         keeper.verify(&files, &[]).unwrap_err().0,
         "1/checkpoint: it belongs to another log"
     );
+}
+
+#[test]
+fn checkpoints_from_before_a_split_hide_no_log() {
+    let keeper = Keeper::new();
+    let export = |log, logs| keeper.export(log, logs, &records(1));
+    let verify = |counts: [u32; 2], kept: &[TreeHead]| {
+        let files = (0..)
+            .zip(counts)
+            .flat_map(|(log, logs)| export(log, logs).1);
+        keeper
+            .verify(&files.collect(), kept)
+            .map_err(|error| error.0)
+    };
+    assert!(verify([2, 2], &[]).is_ok());
+    for counts in [[3, 2], [2, 3]] {
+        let refusal = verify(counts, &[]).unwrap_err();
+        assert_eq!(refusal, "1/checkpoint: it counts other logs than the first");
+    }
+    let refusal = verify([2, 2], &[export(2, 3).0]).unwrap_err();
+    assert!(refusal.contains("log 2 of a kept checkpoint"), "{refusal}");
 }
 
 #[test]

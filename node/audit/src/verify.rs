@@ -39,18 +39,30 @@ pub struct Verified {
 impl Verifier<'_> {
     /// Walks every log, with one tile in memory.
     pub fn verify(&self, mut visit: impl FnMut(VerifiedRecord<'_>)) -> Result<Verified, Error> {
-        let (mut verified, mut log, mut logs) = (Verified::default(), 0, 1);
-        while log < logs {
+        let (mut verified, mut missing) = (Verified::default(), MissingBodies::default());
+        let logs = self.checkpoint(0)?.head.logs;
+        if let Some(kept) = self.earlier.iter().find(|it| it.log >= logs && it.size > 0) {
+            return Err(Error(format!(
+                "log {} of a kept checkpoint is not there: it was left out, or the export is the older one",
+                kept.log
+            )));
+        }
+        for log in 0..logs.max(1) {
             let signed = self.checkpoint(log)?;
-            self.walk(&signed.head, &mut |record| {
+            // A split adds logs under the same key; a checkpoint from before it must not hide them.
+            require(
+                signed.head.logs == logs,
+                "it counts other logs than the first",
+            )
+            .map_err(|error| error.at(&format!("{log}/checkpoint")))?;
+            self.walk(&signed.head, &mut missing, &mut |record| {
                 verified.records += 1;
                 verified.destroyed += u64::from(record.body.is_none());
                 visit(record);
             })?;
-            (log, logs) = (log + 1, signed.head.logs);
             verified.checkpoints.push(signed);
         }
-        Ok(verified)
+        missing.finish().map(|()| verified)
     }
 
     /// Checks the signatures of one log.
@@ -67,6 +79,7 @@ impl Verifier<'_> {
     fn walk(
         &self,
         head: &TreeHead,
+        missing: &mut MissingBodies,
         visit: &mut dyn FnMut(VerifiedRecord<'_>),
     ) -> Result<(), Error> {
         let log = head.log;
@@ -76,11 +89,7 @@ impl Verifier<'_> {
             .filter(|it| it.log == log && it.size > 0)
             .collect();
         earlier.sort_by_key(|it| std::cmp::Reverse(it.size));
-        let (mut tree, mut hashes, mut missing) = (
-            Frontier::default(),
-            TileWriter::default(),
-            MissingBodies::default(),
-        );
+        let (mut tree, mut hashes) = (Frontier::default(), TileWriter::default());
         while tree.size() < head.size {
             let width = TILE_WIDTH.min(head.size - tree.size());
             let name = tile_name(tree.size() / TILE_WIDTH, width);
@@ -133,8 +142,7 @@ impl Verifier<'_> {
                 head.size, longer.size
             )));
         }
-        self.compare(log, hashes.finish())?;
-        missing.finish()
+        self.compare(log, hashes.finish())
     }
 
     fn compare(&self, log: u32, tiles: Vec<(String, Vec<u8>)>) -> Result<(), Error> {
@@ -154,22 +162,27 @@ impl Verifier<'_> {
     }
 }
 
-/// By subject, the newest record whose body is missing and that no tombstone has accounted for yet.
+/// By subject and log, the newest record whose body is missing and that no tombstone has accounted for yet.
+///
+/// An expiry counts in its own log. An erasure counts in the logs before too: a split moves a session to a later one.
 #[derive(Default)]
-struct MissingBodies(BTreeMap<String, (i64, RecordId)>);
+struct MissingBodies(BTreeMap<(String, u32), (i64, RecordId)>);
 
 impl MissingBodies {
     fn check(&mut self, record: VerifiedRecord<'_>) -> Result<(), Error> {
         let leaf = Leaf::parse(record.leaf).ok_or_else(|| Error::new("its leaf was changed"))?;
         let Some(body) = record.body else {
             let this = (leaf.at_unix_ms, record.id);
-            let newest = self.0.entry(leaf.subject.to_owned()).or_insert(this);
+            let place = (leaf.subject.to_owned(), record.id.log);
+            let newest = self.0.entry(place).or_insert(this);
             *newest = this.max(*newest);
             return require(!leaf.is_tombstone(), "it was removed");
         };
         match (leaf.action, leaf.subject.parse::<i64>()) {
-            (ERASED, _) => self.0.retain(|subject, _| subject != leaf.subject),
-            (EXPIRED, Ok(before)) => self.0.retain(|_, (at, _)| *at >= before),
+            (ERASED, _) => self.0.retain(|(subject, _), _| subject != leaf.subject),
+            (EXPIRED, Ok(before)) => self
+                .0
+                .retain(|(_, log), (at, _)| *log != record.id.log || *at >= before),
             _ => {}
         }
         require(digest(body) == leaf.digest, "it was changed")

@@ -1,5 +1,6 @@
 //! Keys of a shard's records. The first byte is the kind; numbers are big-endian, so that they sort.
 
+use aiex_coordinator::KeyScope;
 use aiex_security::KeyId;
 use aiex_session::{Seq, SessionId};
 
@@ -58,6 +59,43 @@ pub(crate) fn session_after(prefix: &[u8], key: &[u8]) -> Option<SessionId> {
     Some(SessionId::from_bytes(rest.try_into().ok()?))
 }
 
+/// Says what a key belongs to, for the split of a shard. An audit log is one signed tree, and stays whole.
+pub fn scope_of(key: &[u8]) -> Option<KeyScope<'_>> {
+    match key {
+        [b'E' | b'H' | b'K' | b'D' | b'X', rest @ ..] | [b'P', b'S', rest @ ..] => {
+            Some(KeyScope::Entity(rest.first_chunk::<16>()?))
+        }
+        [b'O'] | [b'R', ..] => Some(KeyScope::EveryPart),
+        [b'A', ..] => Some(KeyScope::ThisShard),
+        _ => None,
+    }
+}
+
 fn joined(kind: &[u8], session: SessionId, rest: &[u8]) -> Vec<u8> {
     [kind, session.as_bytes(), rest].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_of_a_session_goes_with_it_and_fences_go_everywhere() {
+        let id = SessionId::from_bytes([7; 16]);
+        let of_session = [
+            event(id, 1),
+            head(id),
+            wrapped_key(id),
+            request(id, "r"),
+            expiry(id, 1),
+            summary(id),
+        ];
+        for key in of_session {
+            assert_eq!(scope_of(&key), Some(KeyScope::Entity(id.as_bytes())));
+        }
+        for key in [OWNER, &retired(&KeyId::default())] {
+            assert_eq!(scope_of(key), Some(KeyScope::EveryPart));
+        }
+        assert_eq!([scope_of(b"Z"), scope_of(b"Hshort")], [None; 2]);
+    }
 }

@@ -79,6 +79,12 @@ fn read_elsewhere(backup: &Path, key: &Path, token: &str, then: &Inventory) -> R
     // The key of the providers came with it.
     restored.run(&aiex, &["ask", "--model", "over-openai", "still there?"])?;
 
+    let plan = "[node]\nplanned_nodes = 8\n";
+    let split = Estate::start_with(&binary("aiex-node")?, &more, Some(token), plan)?;
+    assert_eq!(split.inventory(&aiex)?.sessions, then.sessions);
+    let shards = split.run(&aiex, &["list", "shards"])?.stdout;
+    ensure!(shards.lines().count() > 32, "not split:\n{shards}");
+
     let fresh = Estate::start(&binary("aiex-node")?, &[], None)?;
     let file = fresh.home.path().join("session.ndjson");
     let path = file.to_str().context("a path")?;

@@ -54,6 +54,16 @@ pub(super) struct Inventory {
 impl Estate {
     /// Starts `program`; `more` are arguments of each start, and `token` is known when a backup has it.
     pub(super) fn start(program: &Path, more: &[&OsStr], token: Option<&str>) -> Result<Self> {
+        Self::start_with(program, more, token, "")
+    }
+
+    /// With more `settings`, in TOML.
+    pub(super) fn start_with(
+        program: &Path,
+        more: &[&OsStr],
+        token: Option<&str>,
+        settings: &str,
+    ) -> Result<Self> {
         let home = tempfile::tempdir()?;
         let look = Step::tool("read_file", json!({"path": "lib/shop.ex"}));
         let tell = Step::text("It greets the world.");
@@ -63,7 +73,7 @@ impl Estate {
         let provider = ScriptedModel::start(script)?;
         let project = mix_project(home.path(), "shop")?;
         let config = provider.every_dialect("cluster:team");
-        let config = format!("[llm]\ndefault_model = \"offline\"\n\n{config}");
+        let config = format!("{settings}[llm]\ndefault_model = \"offline\"\n\n{config}");
         let node = Node::start_as(program, home.path(), Some(&config), more)?;
         let token = token.map_or_else(|| node.token(), |token| Ok(token.to_owned()))?;
         Ok(Self {

@@ -7,16 +7,19 @@ use crate::audit_machine::{self, SealedRecord};
 use crate::entry::{ApplyResult, Entry, from_bytes, to_bytes};
 use crate::error::Error;
 use crate::event_audit;
+use crate::sealed_blob::blocking;
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_audit::{AuditRecord, ERASED, EXPIRED, Frontier, Leaf, RecordId};
 use aiex_coordinator::{Owner, SECURITY_LEVEL, ShardId, StateReader};
 use aiex_security::{DataKeys, Error as KeyError};
 use aiex_session::{Append, Seq, SessionId, SessionSummary};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use uuid::Uuid;
 
 pub(super) const PURPOSE: &str = "audit";
+
+type KeysBySession = HashMap<SessionId, Arc<SessionKeys>>;
 
 /// A record as it was read.
 #[derive(Debug, Clone)]
@@ -199,18 +202,29 @@ impl SessionStore {
         count: u64,
     ) -> Result<Vec<LoggedRecord>, Error> {
         let data = self.cluster_keys.data_keys().await?;
-        let read = move |state: &dyn StateReader, opened: &OpenedKeys| {
-            open_records(state, (&data, opened), first, count)
-        };
-        let keys = Arc::clone(&self.keys);
-        match group_of(first.log) {
-            Some(shard) => self.read_opened(shard, read).await,
-            None => {
-                self.handle
-                    .read_group(None, move |state| read(state, &keys))
-                    .await?
-            }
+        let read = move |state: &dyn StateReader| audit_machine::records(state, first.index, count);
+        let stored = self.handle.read_group(group_of(first.log), read).await?;
+        let keys = self.keys_of_records(&stored).await?;
+        blocking(move || open_records(&stored, &data, &keys, first)).await?
+    }
+
+    /// The keys of the sessions that records tell of, unless they were erased. Once a shard was split, a session may be
+    /// in another one than its older records.
+    async fn keys_of_records(&self, stored: &[Vec<u8>]) -> Result<KeysBySession, Error> {
+        let mut by_shard: BTreeMap<ShardId, HashSet<SessionId>> = BTreeMap::new();
+        let session = |stored| session_of(from_bytes::<SealedRecord<'_>>(stored)?.leaf);
+        for session in stored.iter().map(Vec::as_slice).filter_map(session) {
+            let sessions = by_shard.entry(self.shard_of(session)).or_default();
+            sessions.insert(session);
         }
+        let mut keys = HashMap::new();
+        for (shard, sessions) in by_shard {
+            let read = move |state: &dyn StateReader, opened: &OpenedKeys| {
+                keys_unless_erased(state, opened, &sessions)
+            };
+            keys.extend(self.read_opened(shard, read).await?);
+        }
+        Ok(keys)
     }
 
     /// The sealed records that go into one entry with an append.
@@ -282,33 +296,36 @@ fn seal_with_session(keys: &SessionKeys, record: &AuditRecord) -> Result<Vec<u8>
     }))
 }
 
-fn open_records(
+fn keys_unless_erased(
     state: &dyn StateReader,
-    (data, opened): (&DataKeys, &OpenedKeys),
+    opened: &OpenedKeys,
+    sessions: &HashSet<SessionId>,
+) -> Result<KeysBySession, Error> {
+    let mut keys = HashMap::new();
+    for &session in sessions {
+        match stored_keys(state, opened, session) {
+            Err(Error::KeyDestroyed { .. }) => {}
+            found => keys.extend(found?.map(|found| (session, found))),
+        }
+    }
+    Ok(keys)
+}
+
+fn open_records(
+    stored: &[Vec<u8>],
+    data: &DataKeys,
+    keys: &KeysBySession,
     first: RecordId,
-    count: u64,
 ) -> Result<Vec<LoggedRecord>, Error> {
-    let (log, mut keys, mut records) = (first.log, HashMap::new(), Vec::new());
+    let (log, mut records) = (first.log, Vec::new());
     let damaged = || Error::AuditDamaged { log };
-    for (stored, index) in audit_machine::records(state, first.index, count)
-        .iter()
-        .zip(first.index..)
-    {
+    for (stored, index) in stored.iter().zip(first.index..) {
         let SealedRecord { leaf, body } = from_bytes(stored).ok_or_else(damaged)?;
         let session = session_of(leaf);
-        if let Some(session) = session.filter(|session| !keys.contains_key(session)) {
-            keys.insert(
-                session,
-                match stored_keys(state, opened, session) {
-                    Err(Error::KeyDestroyed { .. }) => None,
-                    found => found?,
-                },
-            );
-        }
         let body = match session {
             _ if body.is_empty() => None,
-            Some(session) => keys[&session]
-                .as_ref()
+            Some(session) => keys
+                .get(&session)
                 .map(|keys| keys.open(leaf.as_bytes(), body)),
             None => Some(data.open(PURPOSE, leaf.as_bytes(), body)),
         };

@@ -7,3 +7,4 @@ mod node;
 mod races;
 mod restart;
 mod rotation;
+mod shard_split;

@@ -16,8 +16,12 @@ pub(crate) struct Node {
 
 impl Node {
     pub(crate) async fn start(dir: &Path) -> Self {
+        Self::start_with(Config::new(dir)).await
+    }
+
+    pub(crate) async fn start_with(config: Config) -> Self {
         let machine = Arc::new(SessionMachine);
-        let (handle, coordinator) = Coordinator::start(Config::new(dir), machine).await.unwrap();
+        let (handle, coordinator) = Coordinator::start(config, machine).await.unwrap();
         let store = store(&handle, 1);
         Self {
             handle,
