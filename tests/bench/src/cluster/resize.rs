@@ -22,8 +22,10 @@ const NOTE_BYTES: usize = 8_000;
 const SESSIONS: usize = 64;
 /// Nodes that come and go.
 const MORE: usize = 2;
-/// How long the steady state is watched.
+/// How long one window of the steady state is watched.
 const STEADY: Duration = Duration::from_secs(10);
+/// The calmest counts: the first ones still see the compaction behind the filling, which would flatter the ratio.
+const STEADY_WINDOWS: usize = 3;
 /// The cluster is asked this often whether it has settled.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// Longest that a change may take before it is given up.
@@ -48,23 +50,18 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         driver: aiex.connect(SESSIONS, Calls::PerWrite).await?,
         next: AtomicUsize::new(0),
     });
-    let end = Instant::now() + STEADY;
-    let steady = watch(&load, async || {
-        ensure!(Instant::now() >= end, "not long enough");
-        Ok(())
-    });
-    let steady = steady.await?;
+    let steady = steady_p99(&load).await?;
     for _ in 0..MORE {
         aiex.add_node().await?;
     }
     let grown = watch(&load, async || aiex.settled().await).await?;
     aiex.remove_nodes(MORE).await?;
     let shrunk = watch(&load, async || aiex.settled().await).await?;
-    let note = format!("steady p99 {:.1} ms", steady.p99.as_secs_f64() * 1e3);
     for (what, stage) in [("3 to 5 nodes", grown), ("5 to 3 nodes", shrunk)] {
         let seconds = Line::new(AREA, format!("{what}, 1 GB"), stage.took.as_secs_f64(), "s");
         report.add(seconds.goal(Goal::at_most(CHANGE_SECONDS)));
-        let ratio = stage.p99.as_secs_f64() / steady.p99.as_secs_f64();
+        let note = format!("{:.1?} against {steady:.1?}", stage.p99);
+        let ratio = stage.p99.as_secs_f64() / steady.as_secs_f64();
         let line = Line::new(AREA, format!("{what}, p99 against steady"), ratio, "×");
         report.add(line.goal(Goal::at_most(AGAINST_STEADY)).note(&note));
         let failed = Line::new(
@@ -76,6 +73,19 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         report.add(failed.goal(Goal::at_most(0.0)));
     }
     Ok(())
+}
+
+async fn steady_p99(load: &Arc<dyn Driver>) -> anyhow::Result<Duration> {
+    let mut calmest = Duration::MAX;
+    for _ in 0..STEADY_WINDOWS {
+        let end = Instant::now() + STEADY;
+        let window = watch(load, async || {
+            ensure!(Instant::now() >= end, "not long enough");
+            Ok(())
+        });
+        calmest = calmest.min(window.await?.p99);
+    }
+    Ok(calmest)
 }
 
 /// A text that no compression makes much smaller.
