@@ -1,6 +1,7 @@
 //! Makes a private function of an expression or of statements: what they read goes in, what is read later comes out.
 
 mod body;
+mod struct_patterns;
 
 use super::checked_rewrite::{Draft, Piece};
 use super::code_motion::{cut_capture, means_the_same};
@@ -77,16 +78,25 @@ pub(super) fn extract_function<'a>(
     draft.replace(range.0, range.1, call(name, &parameters, &results));
     let outer = file.indent(definition.start_byte());
     let mut pieces = vec![Piece::Text(format!("\n\n{outer}defp {name}"))];
-    pieces.extend(
-        listed("(", &parameters, ")")
-            .into_iter()
-            .filter(|_| !parameters.is_empty()),
-    );
+    pieces.extend(head(file, range, &parameters));
     pieces.push(Piece::Text(format!(" do\n{outer}  ")));
     pieces.extend(body::moved(file, &nodes, &format!("{outer}  "), &results));
     pieces.push(Piece::Text(format!("\n{outer}end")));
     draft.replace(after, after, pieces);
     Ok(draft)
+}
+
+/// `(%Cart{} = cart, count)`; nothing without parameters.
+fn head(file: &ParsedFile<'_>, range: (usize, usize), parameters: &[Crossing<'_>]) -> Vec<Piece> {
+    let mut pieces = Vec::new();
+    for parameter in parameters {
+        pieces.push(Piece::from(if pieces.is_empty() { "(" } else { ", " }));
+        let name = struct_patterns::needed(file, range, parameter.variable);
+        pieces.extend(name.map(|name| Piece::Text(format!("%{name}{{}} = "))));
+        pieces.push(parameter.piece());
+    }
+    pieces.extend((!parameters.is_empty()).then(|| Piece::from(")")));
+    pieces
 }
 
 /// `name(a, b)`, `x = name(a, b)` or `{x, y} = name(a, b)`.

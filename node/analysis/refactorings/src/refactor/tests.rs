@@ -14,6 +14,7 @@ mod reflection;
 mod rewrites;
 mod routes;
 mod splits;
+mod struct_updates;
 mod templates;
 
 use super::*;
