@@ -5,7 +5,7 @@ use super::evaluation_order::way;
 use super::parentheses::{OpenEnded, is_delimited, openness};
 use super::parsed_file::{ParsedFile, Rejection};
 use super::request::Selection;
-use super::unsafe_macro_arguments::none_reads;
+use super::unsafe_macro_arguments::{none_reads, reads_first};
 use aiex_syntax::{
     argument_nodes, arguments, call_name, do_block, left, named_children, operator, right, target,
 };
@@ -56,8 +56,18 @@ pub(super) fn to_pipe<'a>(
     let mut steps = Vec::new();
     let mut value = call;
     while let Some(first) = piped_argument(file, value) {
+        if reads_first(file, value, first) {
+            break;
+        }
         steps.push((value, first));
         value = first;
+    }
+    if steps.is_empty() && piped_argument(file, call).is_some() {
+        return Err(Rejection::new(
+            call.start_byte(),
+            "it is a macro that reads its first argument as code, which is no value to pipe",
+            "choose a call around it; the macro can be the beginning of a pipe",
+        ));
     }
     if steps.is_empty() {
         return Err(refuse(match operator(chosen, file.text) {

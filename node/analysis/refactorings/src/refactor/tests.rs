@@ -10,6 +10,7 @@ mod modules;
 mod moves;
 mod nested;
 mod one_file;
+mod query_pipes;
 mod reflection;
 mod rewrites;
 mod routes;

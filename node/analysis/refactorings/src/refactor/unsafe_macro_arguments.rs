@@ -6,7 +6,7 @@
 use super::parsed_file::{ParsedFile, Rejection};
 use super::rename_preconditions::is_imported_everywhere;
 use aiex_syntax::{
-    argument_nodes, arguments, call_name, operator, remote_name, right, target, walk,
+    argument_nodes, arguments, call_name, left, operator, remote_name, right, target, walk,
 };
 use tree_sitter::Node;
 
@@ -16,6 +16,16 @@ const EVALUATING: [&str; 4] = ["Bitwise", "Integer", "ExUnit.Assertions", "Kerne
 /// The query language of Ecto, where a file speaks of it.
 const OF_QUERIES: &str = " from dynamic distinct except except_all first group_by having intersect intersect_all join last limit lock \
 offset or_having or_where order_by preload prepend_order_by select select_merge union union_all update where windows with_cte ";
+
+/// Macros of Elixir whose first argument is a pattern or a name.
+const OF_PATTERNS: [&str; 6] = [
+    "assert_receive",
+    "assert_received",
+    "refute_receive",
+    "refute_received",
+    "destructure",
+    "var!",
+];
 
 /// What a call does with its arguments.
 pub(super) enum Treatment {
@@ -65,6 +75,35 @@ pub(super) fn treatment(file: &ParsedFile<'_>, call: Node<'_>, is_first: bool) -
     Treatment::Evaluates
 }
 
+/// Whether the first argument of a call is a binding or a pattern instead of a value: `from(o in Order, …)`.
+pub(super) fn reads_first(file: &ParsedFile<'_>, call: Node<'_>, first: Node<'_>) -> bool {
+    let Some(target) = target(call) else {
+        return false;
+    };
+    let named = right(target).unwrap_or(target);
+    let is_macro = file.macros.get(&named.start_byte()).copied();
+    if is_macro == Some(false) {
+        return false;
+    }
+    let name = file.slice(named);
+    let is_binding = operator(first, file.text) == "in";
+    let is_of_ecto = match remote_name(call, file.text) {
+        Some((module, _)) => module.ends_with("Query"),
+        // `use` may bring the import.
+        None => file.text.contains("Ecto.Query") || matches!(first.kind(), "alias" | "list"),
+    };
+    let is_query = matches!(name, "from" | "dynamic") && (is_of_ecto || is_binding);
+    let is_no_value = |node: Node<'_>| match operator(node, file.text) {
+        "^" | "when" | "<-" => true,
+        "in" => left(node).is_some_and(|name| is_unbound(file, name)),
+        _ => file.slice(node) == "_",
+    };
+    is_query
+        || OF_PATTERNS.contains(&name)
+        || is_binding && is_macro == Some(true)
+        || holds(file, first, is_no_value)
+}
+
 /// Refuses to write code in another way where a macro around it may look at how it is written.
 pub(super) fn none_reads(file: &ParsedFile<'_>, code: Node<'_>) -> Result<(), Rejection> {
     let (mut inner, mut above) = (code, code.parent());
@@ -111,23 +150,25 @@ fn defines(file: &ParsedFile<'_>, name: &str) -> bool {
 
 /// Whether the arguments hold what no function could be given.
 fn shows_code(file: &ParsedFile<'_>, call: Node<'_>) -> bool {
-    let Some(all) = arguments(call) else {
-        return false;
-    };
+    let is_code = |node: Node<'_>| operator(node, file.text) == "^" || is_unbound(file, node);
+    arguments(call).is_some_and(|all| holds(file, all, is_code))
+}
+
+/// Whether a node is a name that nothing binds, defines or imports everywhere.
+fn is_unbound(file: &ParsedFile<'_>, node: Node<'_>) -> bool {
+    let name = file.slice(node);
+    let occurrence = file.scopes.starting_at(node.start_byte());
+    node.kind() == "identifier"
+        && occurrence.is_some_and(|o| o.variable.is_none() && o.end == node.end_byte())
+        && !is_imported_everywhere(name)
+        && !defines(file, name)
+}
+
+/// Whether `fits` holds for a part of what a call is given.
+fn holds(file: &ParsedFile<'_>, given: Node<'_>, fits: impl Fn(Node<'_>) -> bool) -> bool {
     let mut found = false;
-    walk(all, |node| {
-        let is_unbound = || {
-            let name = file.slice(node);
-            let occurrence = file.scopes.starting_at(node.start_byte());
-            occurrence.is_some_and(|o| o.variable.is_none() && o.end == node.end_byte())
-                && !is_imported_everywhere(name)
-                && !defines(file, name)
-        };
-        found |= match node.kind() {
-            "unary_operator" => operator(node, file.text) == "^",
-            "identifier" => is_unbound(),
-            _ => false,
-        };
+    walk(given, |node| {
+        found |= fits(node);
         // Calls inside answer for their own arguments, blocks and functions for their patterns.
         let is_inner = arguments(node).is_some()
             || matches!(node.kind(), "anonymous_function" | "do_block")
