@@ -245,6 +245,12 @@ impl CodeGraph {
         })
     }
 
+    /// Returns the definition that a call of a file leads to.
+    pub fn callee(&self, file: &FileAnalysis, call: &Call) -> Option<&Chunk> {
+        let (place, _) = self.destination(file, call)?;
+        Some(place.of(&self.files))
+    }
+
     /// Returns true when a call or closing tag of a file leads to no definition of the project.
     pub fn leads_nowhere(&self, file: &FileAnalysis, call: &Call) -> bool {
         self.destination(file, call).is_none()

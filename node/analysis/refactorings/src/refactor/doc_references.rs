@@ -14,7 +14,7 @@ use tree_sitter::Node;
 /// Blanks before a line of a heredoc that make it code.
 const CODE_INDENT: usize = 6;
 
-/// Byte ranges of the name in the documentation and `describe` headings of one file.
+/// Byte ranges of the name in the documentation of one file.
 ///
 /// `alone` says that no other function of the module has this name, so that a call need not be counted.
 pub(super) fn mentions(
@@ -43,13 +43,6 @@ pub(super) fn mentions(
                 &mut out,
             );
             continue;
-        }
-        if call_name(node, text) == Some("describe")
-            && let Some(heading) = argument_nodes(node)
-                .into_iter()
-                .find(|n| n.kind() == "string")
-        {
-            out.extend(heading_mention(text, heading, subject));
         }
         pending.extend(named_children(node));
     }
@@ -117,26 +110,6 @@ pub(super) fn in_full(root: Node<'_>, text: &str, module: &str) -> Vec<Splice> {
         false
     });
     out
-}
-
-/// `describe "name/2"`, and nothing looser.
-fn heading_mention(
-    text: &str,
-    heading: Node<'_>,
-    subject: &FunctionGroup,
-) -> Option<(usize, usize)> {
-    let start = heading.start_byte() + 1;
-    let inner = text.get(start..heading.end_byte() - 1)?;
-    let (name, arity) = inner.split_once('/')?;
-    let accepted = arity.parse::<usize>().is_ok_and(|a| subject.accepts(a));
-    let full = format!("{}.{}", subject.module, subject.name);
-    let short = format!(".{}", subject.name);
-    let known =
-        name == subject.name || name == full || (name.ends_with(&short) && full.ends_with(name));
-    (accepted && known).then(|| {
-        let end = start + name.len();
-        (end - subject.name.len(), end)
-    })
 }
 
 /// The aliases that hold in the module around a byte.

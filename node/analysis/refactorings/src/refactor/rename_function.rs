@@ -2,10 +2,12 @@
 
 mod bare_atoms;
 mod called_by_convention;
+mod delegates;
 mod dynamic_calls;
 mod markdown;
 mod route_helpers;
 mod sigils;
+mod test_titles;
 
 use super::doc_references::mentions;
 use super::escaping_modules;
@@ -17,11 +19,12 @@ use crate::error::Error;
 use aiex_graph::{CodeGraph, Resolution, Target, accepts};
 use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::source_provider::SourceText;
-use aiex_syntax::{argument_nodes, call_name, keyword_value, parse_tree, slice};
+use aiex_syntax::{argument_nodes, call_name, keyword_value, parse_tree};
 use bare_atoms::Atom;
 use dynamic_calls::{Choice, choice};
 use sigils::SIGIL;
 use std::collections::{BTreeMap, BTreeSet};
+use test_titles::Titles;
 use tree_sitter::Node;
 
 /// Plans the rename of a function: definitions, specs, calls, captures, imports, delegates, documentation, doctests, tests.
@@ -155,7 +158,14 @@ impl Rename<'_> {
                 self.site(file, &text, subject, site)?;
             }
             let alone = markdown::is_alone(self.graph, subject);
-            for (start, end) in mentions(tree.root_node(), &text, file, subject, alone) {
+            let titles = Titles {
+                graph: self.graph,
+                file,
+                subject,
+            };
+            let mut names = mentions(tree.root_node(), &text, file, subject, alone);
+            names.extend(titles.find(tree.root_node(), &text));
+            for (start, end) in names {
                 self.splice(&file.path, start, end, self.new_name.to_owned());
             }
         }
@@ -249,41 +259,6 @@ impl Rename<'_> {
             self.splice(&file.path, start as usize, end as usize, new);
         }
         Ok(())
-    }
-
-    /// `defdelegate f(x), to: Subject`: its own name stays, `as:` follows the target.
-    fn delegate(
-        &mut self,
-        file: &FileAnalysis,
-        text: &str,
-        root: Node<'_>,
-        at: usize,
-        subject: &FunctionGroup,
-    ) {
-        let Some(definition) = enclosing_delegate(root, text, at) else {
-            return;
-        };
-        match keyword_value(definition, "as", text) {
-            Some(target) if slice(target, text).trim_start_matches(':') == subject.name => {
-                self.splice(
-                    &file.path,
-                    target.start_byte(),
-                    target.end_byte(),
-                    format!(":{}", self.new_name),
-                );
-            }
-            Some(_) => {}
-            None => {
-                if let Some(last) = argument_nodes(definition).into_iter().next_back() {
-                    self.splice(
-                        &file.path,
-                        last.end_byte(),
-                        last.end_byte(),
-                        format!(", as: :{}", self.new_name),
-                    );
-                }
-            }
-        }
     }
 
     fn site(
@@ -486,12 +461,4 @@ impl Rename<'_> {
             warnings: warnings.into_iter().collect(),
         })
     }
-}
-
-fn enclosing_delegate<'t>(root: Node<'t>, text: &str, at: usize) -> Option<Node<'t>> {
-    let mut node = root.descendant_for_byte_range(at, at + 1)?;
-    while call_name(node, text) != Some("defdelegate") {
-        node = node.parent()?;
-    }
-    Some(node)
 }

@@ -6,6 +6,7 @@ mod computed_names;
 mod conventions;
 mod expected_definitions;
 mod markdown_and_mix_tasks;
+mod marked_changes;
 mod modules;
 mod moves;
 mod nested;
@@ -17,6 +18,7 @@ mod routes;
 mod splits;
 mod struct_updates;
 mod templates;
+mod test_titles;
 
 use super::*;
 use crate::error::Error;
