@@ -5,6 +5,7 @@ use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_reading::analyze_file;
 use aiex_syntax::source_provider::SourceText;
+use std::collections::HashSet;
 use std::sync::Arc;
 
 /// Builds the graph of the changed project and compares the calls. `moved` gives the new module of a chunk that moves.
@@ -17,8 +18,9 @@ pub(super) fn same_calls(
     moved: impl Fn(&str) -> Option<String>,
 ) -> Result<Result<(), &'static str>, Error> {
     let mut files = Vec::new();
+    let edited: HashSet<&str> = plan.edits.iter().map(|edit| edit.path.as_str()).collect();
     for file in graph.files() {
-        if plan.edits.iter().all(|edit| edit.path != file.path) {
+        if !edited.contains(file.path.as_str()) {
             files.push(Arc::new(file.clone()));
         }
     }

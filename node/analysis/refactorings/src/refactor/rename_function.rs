@@ -4,6 +4,7 @@ mod bare_atoms;
 mod called_by_convention;
 mod delegates;
 mod dynamic_calls;
+mod family_index;
 mod markdown;
 mod route_helpers;
 mod sigils;
@@ -22,6 +23,7 @@ use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{argument_nodes, call_name, keyword_value, parse_tree};
 use bare_atoms::Atom;
 use dynamic_calls::{Choice, choice};
+use family_index::FamilyIndex;
 use sigils::SIGIL;
 use std::collections::{BTreeMap, BTreeSet};
 use test_titles::Titles;
@@ -70,16 +72,17 @@ pub(super) fn rename(
         });
     }
     let family = rename_preconditions::family(graph, info, file, chunk)?;
+    rename_preconditions::collisions(graph, &family, new_name)?;
+    let index = FamilyIndex::of(graph, &family);
     for subject in &family {
-        rename_preconditions::collisions(graph, subject, new_name)?;
         called_by_convention::refuse_asked(graph, sources, subject)?;
-        called_by_convention::refuse_overriding(graph, sources, subject, &family)?;
+        called_by_convention::refuse_overriding(graph, sources, subject, &index)?;
     }
     let mut rename = Rename {
         graph,
         new_name,
-        family: &family,
-        choice: choice(graph, &family),
+        choice: choice(graph, &family, &index),
+        index,
         edits: BTreeMap::new(),
         warnings: family
             .iter()
@@ -120,7 +123,7 @@ fn resolve(graph: &CodeGraph, reference: &str) -> Result<(String, String, u8), E
 struct Rename<'a> {
     graph: &'a CodeGraph,
     new_name: &'a str,
-    family: &'a [FunctionGroup],
+    index: FamilyIndex<'a>,
     choice: Choice,
     edits: BTreeMap<String, BTreeSet<Splice>>,
     warnings: BTreeSet<Warning>,
@@ -141,8 +144,9 @@ impl Rename<'_> {
         if !text.contains(&first.name) && !first.name.starts_with(SIGIL) {
             return Ok(());
         }
+        let family = self.index.known_to(file, &text);
         if file.is_template() {
-            return self.template(file, &text, family);
+            return self.template(file, &text, &family);
         }
         if file.has_error {
             return Err(Error::BrokenFile {
@@ -186,7 +190,7 @@ impl Rename<'_> {
         &mut self,
         file: &FileAnalysis,
         text: &str,
-        family: &[FunctionGroup],
+        family: &[&FunctionGroup],
     ) -> Result<(), Error> {
         for subject in family {
             self.calls(file, text, None, subject)?;
@@ -218,12 +222,12 @@ impl Rename<'_> {
         else {
             return Ok(());
         };
-        for edge in self.graph.callers_of_chunk(&chunk.id) {
+        for edge in self.index.calls(&file.path, subject) {
             let (start, end) = (
                 edge.call.name_start_byte as usize,
                 edge.call.name_end_byte as usize,
             );
-            if edge.path != file.path || !accepts(chunk, &edge.call.function, edge.call.arity) {
+            if !accepts(chunk, &edge.call.function, edge.call.arity) {
                 continue;
             }
             // Not written here: `use`, `raise`.
@@ -353,7 +357,7 @@ impl Rename<'_> {
         // A behaviour calls those who implement it.
         let declares = self.declares(file, start, subject);
         let around = enclosing_module(file, start);
-        if declares && self.family.iter().any(|it| around == Some(&it.module)) {
+        if declares && around.is_some_and(|module| self.index.has(module)) {
             self.splice(&file.path, start, end, self.new_name.to_owned());
             return Ok(());
         }
@@ -408,16 +412,13 @@ impl Rename<'_> {
     }
 
     /// Whether an atom stands in a module of the family, or in a file that calls one.
-    fn is_near(&self, atom: &Atom, family: &[FunctionGroup]) -> bool {
+    fn is_near(&self, atom: &Atom) -> bool {
         let Some(file) = self.graph.file(&atom.path) else {
             return false;
         };
         let around = enclosing_module(file, atom.start);
-        family.iter().any(|subject| {
-            let module = Some(subject.module.as_str());
-            let mut calls = file.calls.iter();
-            around == module || calls.any(|call| call.module.as_deref() == module)
-        })
+        let called = file.calls.iter().filter_map(|call| call.module.as_deref());
+        called.chain(around).any(|module| self.index.has(module))
     }
 
     fn plan(mut self, sources: &dyn SourceText, family: &[FunctionGroup]) -> Result<Plan, Error> {
@@ -437,7 +438,7 @@ impl Rename<'_> {
                         .first()
                         .map_or_else(String::new, FunctionGroup::reference)
                 );
-                let is_near = self.is_near(&atom, family);
+                let is_near = self.is_near(&atom);
                 warnings.insert(Warning {
                     weight: if is_near {
                         Weight::Code

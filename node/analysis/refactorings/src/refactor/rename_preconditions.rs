@@ -3,10 +3,11 @@
 use super::identifier::unfit;
 use super::name_occurrences::FunctionGroup;
 use crate::error::Error;
-use aiex_graph::{CodeGraph, Resolution, accepts};
+use aiex_graph::{CodeGraph, accepts};
 use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::names::is_reserved;
+use std::collections::HashMap;
 
 /// Longest function name the BEAM takes, in bytes.
 const MAX_NAME: usize = 255;
@@ -240,55 +241,57 @@ fn bound_elsewhere(
     Some((reason, format!("{}:{}", file.path, info.span.start_line)))
 }
 
-/// Refuses a name that would meet another function: in the module, in modules that import it, or imported into it.
+/// Refuses a name that would meet another function: in a module of the family, in modules that import one, or imported into one.
 pub(super) fn collisions(
     graph: &CodeGraph,
-    subject: &FunctionGroup,
+    family: &[FunctionGroup],
     new: &str,
 ) -> Result<(), Error> {
-    for arity in subject.arity.0..=subject.arity.1 {
-        if let Some(other) = graph.function(&subject.module, new, arity) {
-            let place = graph
-                .chunk(&other.id)
-                .map_or_else(String::new, |(chunk, file)| place(file, chunk));
-            return Err(Error::NameTaken {
-                module: subject.module.clone(),
-                name: new.to_owned(),
-                arity,
-                place,
-            });
+    for subject in family {
+        for arity in subject.arity.0..=subject.arity.1 {
+            if let Some(other) = graph.function(&subject.module, new, arity) {
+                let place = graph
+                    .chunk(&other.id)
+                    .map_or_else(String::new, |(chunk, file)| place(file, chunk));
+                return Err(Error::NameTaken {
+                    module: subject.module.clone(),
+                    name: new.to_owned(),
+                    arity,
+                    place,
+                });
+            }
         }
     }
+    let members: Members<'_> = family.iter().map(|it| (it.module.as_str(), it)).collect();
     for file in graph.files() {
         for call in file
             .calls
             .iter()
             .filter(|c| c.module.is_none() && c.function == new)
         {
-            let touched = call.from_module == subject.module
-                || imports(graph, &call.from_module, &subject.module);
-            if touched && subject.accepts(usize::from(call.arity)) {
+            let from = call.from_module.as_str();
+            let seen = std::iter::once(from).chain(imported(graph, from));
+            let mut seen = seen.filter_map(|module| members.get(module));
+            if let Some(subject) = seen.find(|it| it.accepts(usize::from(call.arity))) {
                 return Err(Error::RenameRefused {
                     reference: subject.reference(),
-                    reason: format!(
-                        "{} already calls another {new}/{}",
-                        call.from_module, call.arity
-                    ),
+                    reason: format!("{from} already calls another {new}/{}", call.arity),
                     place: format!("{}:{}", file.path, call.line),
                 });
             }
         }
     }
-    importers(graph, subject, new)
+    importers(graph, &members, new)
 }
 
-fn importers(graph: &CodeGraph, subject: &FunctionGroup, new: &str) -> Result<(), Error> {
-    for (info, file) in graph
-        .modules()
-        .filter(|(info, _)| imports(graph, &info.name, &subject.module))
-    {
-        for arity in subject.arity.0..=subject.arity.1 {
-            if graph.function(&info.name, new, arity).is_some() {
+/// A family by its modules.
+type Members<'f> = HashMap<&'f str, &'f FunctionGroup>;
+
+fn importers(graph: &CodeGraph, members: &Members<'_>, new: &str) -> Result<(), Error> {
+    for (info, file) in graph.modules() {
+        for subject in imported(graph, &info.name).filter_map(|module| members.get(module)) {
+            let mut arities = subject.arity.0..=subject.arity.1;
+            if let Some(arity) = arities.find(|it| graph.function(&info.name, new, *it).is_some()) {
                 return Err(Error::RenameRefused {
                     reference: subject.reference(),
                     reason: format!(
@@ -303,13 +306,14 @@ fn importers(graph: &CodeGraph, subject: &FunctionGroup, new: &str) -> Result<()
     Ok(())
 }
 
-fn imports(graph: &CodeGraph, module: &str, imported: &str) -> bool {
+/// The modules that a module imports, by itself or by `use`.
+fn imported<'g>(graph: &'g CodeGraph, module: &'g str) -> impl Iterator<Item = &'g str> {
     let own = graph.module(module).map(|(info, _)| &info.imports);
-    let mut all = own
+    let all = own
         .into_iter()
         .flatten()
         .chain(graph.brought_imports(module));
-    all.any(|import| import.module == imported)
+    all.map(|import| import.module.as_str())
 }
 
 /// Refuses when a macro may import the subject's module into others and they seem to call it.
@@ -330,12 +334,7 @@ pub(super) fn hidden_imports(
             if !subject.accepts(usize::from(call.arity)) || is_own || is_idle {
                 continue;
             }
-            let found = graph.edges().any(|edge| {
-                edge.path == file.path
-                    && edge.call.name_start_byte == call.name_start_byte
-                    && edge.resolution != Resolution::Use
-            });
-            if !found {
+            if graph.leads_nowhere(file, call) {
                 return Err(Error::RenameRefused {
                     reference: subject.reference(),
                     reason: format!(

@@ -5,6 +5,7 @@ mod code_motion;
 mod computed_names;
 mod conventions;
 mod expected_definitions;
+mod many_files;
 mod markdown_and_mix_tasks;
 mod marked_changes;
 mod modules;

@@ -5,6 +5,7 @@ use super::super::generated_functions::brought;
 use super::super::name_occurrences::FunctionGroup;
 use super::super::rename_preconditions::chunk_of;
 use super::super::{Warning, Weight, text_of};
+use super::family_index::FamilyIndex;
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Edge, Resolution};
 use aiex_reading::module_facts::{CallForm, Directive};
@@ -80,16 +81,15 @@ fn is_implied(edge: &Edge<'_>) -> bool {
 
 /// A second function that the same name leads to: `render(conn, :show)` may end in a page or in JSON.
 fn another(graph: &CodeGraph, edge: &Edge<'_>) -> Option<String> {
-    let other = graph.edges().find(|other| {
-        other.path == edge.path
-            && other.call.name_start_byte == edge.call.name_start_byte
-            && other.to_chunk != edge.to_chunk
-    })?;
-    let call = other.call;
-    Some(format!(
-        "{}.{}/{}",
-        other.to_module, call.function, call.arity
-    ))
+    let file = graph.file(edge.path)?;
+    let calls = file.calls.iter();
+    let mut same = calls.filter(|call| call.name_start_byte == edge.call.name_start_byte);
+    same.find_map(|call| {
+        let other = graph
+            .callee(file, call)
+            .filter(|it| it.id != edge.to_chunk)?;
+        Some(format!("{}.{}/{}", other.module, call.function, call.arity))
+    })
 }
 
 /// Refuses a function that `use` of a module of the project defines, too: that one would answer to the old name.
@@ -100,7 +100,7 @@ pub(super) fn refuse_overriding(
     graph: &CodeGraph,
     sources: &dyn SourceText,
     subject: &FunctionGroup,
-    family: &[FunctionGroup],
+    family: &FamilyIndex<'_>,
 ) -> Result<(), Error> {
     let Some((module, _)) = graph.module(&subject.module) else {
         return Ok(());
@@ -108,7 +108,7 @@ pub(super) fn refuse_overriding(
     let takes = |arity| subject.accepts(arity);
     match brought(graph, sources, module, &subject.name, takes)? {
         None => Ok(()),
-        Some(other) if family.iter().any(|member| member.module == other.by) => Ok(()),
+        Some(other) if family.has(&other.by) => Ok(()),
         Some(other) => Err(Error::RenameRefused {
             reference: subject.reference(),
             reason: format!(

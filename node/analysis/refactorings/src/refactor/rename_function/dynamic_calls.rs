@@ -1,6 +1,7 @@
 //! Calls of a module that is known only at run time.
 
 use super::super::name_occurrences::FunctionGroup;
+use super::family_index::FamilyIndex;
 use aiex_graph::CodeGraph;
 
 /// What a call of a module that is known only at run time chooses from.
@@ -14,7 +15,11 @@ pub(super) enum Choice {
     Divided,
 }
 
-pub(super) fn choice(graph: &CodeGraph, family: &[FunctionGroup]) -> Choice {
+pub(super) fn choice(
+    graph: &CodeGraph,
+    family: &[FunctionGroup],
+    index: &FamilyIndex<'_>,
+) -> Choice {
     let Some(first) = family.first() else {
         return Choice::Unknown;
     };
@@ -22,9 +27,9 @@ pub(super) fn choice(graph: &CodeGraph, family: &[FunctionGroup]) -> Choice {
         let mut arities = first.arity.0..=first.arity.1;
         arities.any(|arity| graph.function(module, &first.name, arity).is_some())
     };
-    let others = graph.modules().filter(|(module, _)| {
-        answers(&module.name) && family.iter().all(|member| member.module != module.name)
-    });
+    let others = graph
+        .modules()
+        .filter(|(module, _)| answers(&module.name) && !index.has(&module.name));
     match (family.len(), others.count()) {
         (2.., 0) => Choice::Renamed,
         (1, 1..) => Choice::Divided,

@@ -17,7 +17,8 @@ pub(super) fn follow(
 ) {
     markdown_references::follow(plan, sources, in_texts, |text| {
         let mut found = Vec::new();
-        for subject in family {
+        let is_named = family.first().is_some_and(|it| text.contains(&it.name));
+        for subject in family.iter().filter(|_| is_named) {
             let full = format!("{}.", subject.module);
             for (start, end) in qualified(text, subject, is_alone(graph, subject)) {
                 found.push(TextMention {
