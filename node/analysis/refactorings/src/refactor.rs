@@ -8,6 +8,7 @@ mod callee_at_position;
 mod checked_rewrite;
 mod code_motion;
 mod compile_order;
+mod component_declarations;
 mod doc_references;
 mod escaping_modules;
 mod evaluation_order;
@@ -40,6 +41,8 @@ mod rename_preconditions;
 mod rename_variable;
 mod request;
 mod split_module;
+mod template_files;
+mod template_needs;
 mod underscore_unused;
 mod unsafe_macro_arguments;
 mod unused_aliases;
@@ -226,6 +229,7 @@ fn planned(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> Re
 /// The one file a refactoring works on, and the bytes meant.
 struct Located<'a> {
     graph: &'a CodeGraph,
+    sources: &'a dyn SourceText,
     request: &'a Request,
     path: String,
     text: Cow<'a, str>,
@@ -255,6 +259,7 @@ impl<'a> Located<'a> {
         })?;
         Ok(Self {
             graph,
+            sources,
             request,
             path: known.path.clone(),
             text,
@@ -307,6 +312,7 @@ impl<'a> Located<'a> {
         });
         Ok(Self {
             graph,
+            sources,
             request,
             path,
             text,
@@ -336,8 +342,9 @@ impl<'a> Located<'a> {
         let splices = draft.finish().map_err(refused)?;
         let mut plan = Plan::new(format!("{what} at {target}"));
         if !splices.is_empty() {
-            plan.edits
-                .push(FileEdit::new(&self.path, &self.text, splices));
+            let edit = FileEdit::new(&self.path, &self.text, splices);
+            template_needs::check(self.graph, self.sources, phrase, &edit)?;
+            plan.edits.push(edit);
         }
         Ok(plan)
     }

@@ -23,8 +23,8 @@ struct RenderingModule {
 struct Embedding<'a> {
     file: usize,
     module: usize,
-    folder: &'a str,
-    pattern: &'a str,
+    /// From the project's root.
+    pattern: String,
     suffix: &'a str,
 }
 
@@ -66,11 +66,11 @@ fn embeddings(files: &[Arc<FileAnalysis>]) -> Vec<Embedding<'_>> {
                 && let Some((pattern, options)) = quoted(&chunk.name)
             {
                 let option = |key| Some(quoted(options.split_once(key)?.1)?.0);
+                let root = option("root:").unwrap_or_default();
                 found.push(Embedding {
                     file: at,
                     module,
-                    folder: option("root:").unwrap_or_else(|| folder(&file.path)),
-                    pattern,
+                    pattern: joined(&[folder(&file.path), root, pattern]),
                     suffix: option("suffix:").unwrap_or_default(),
                 });
             }
@@ -88,14 +88,22 @@ fn folder(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
+/// Parts of a path as one, without `.` and `..`.
+fn joined(parts: &[&str]) -> String {
+    let mut names = Vec::new();
+    for name in parts.iter().flat_map(|part| part.split('/')) {
+        match name {
+            "" | "." => {}
+            ".." => drop(names.pop()),
+            _ => names.push(name),
+        }
+    }
+    names.join("/")
+}
+
 fn embedded(embeddings: &[Embedding<'_>], path: &str) -> Option<RenderingModule> {
-    let found = embeddings.iter().find(|embedding| {
-        let below = path
-            .strip_prefix(embedding.folder)
-            .map(|rest| rest.trim_start_matches('/'));
-        let name = below.and_then(|below| below.strip_suffix(".heex"));
-        name.is_some_and(|name| fits(embedding.pattern.trim_start_matches("./"), name))
-    })?;
+    let name = path.strip_suffix(".heex")?;
+    let found = embeddings.iter().find(|it| fits(&it.pattern, name))?;
     Some(RenderingModule {
         file: found.file,
         module: found.module,

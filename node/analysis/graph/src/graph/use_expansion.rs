@@ -17,7 +17,7 @@ pub(super) struct Brought {
     pub(super) imports: Vec<Directive>,
     pub(super) aliases: Vec<Alias>,
     /// The modules that are used in turn.
-    uses: Vec<String>,
+    uses: Vec<Directive>,
 }
 
 impl CodeGraph {
@@ -68,7 +68,7 @@ impl CodeGraph {
                 match quoted.keyword.as_str() {
                     "import" => found.imports.push(directive.clone()),
                     "use" => {
-                        found.uses.push(directive.module.clone());
+                        found.uses.push(directive.clone());
                         self.quoted_by(&directive.module, &directive.options, depth, found);
                     }
                     _ => {}
@@ -100,6 +100,16 @@ impl CodeGraph {
     pub fn brought_uses(&self, used: &Directive) -> Vec<String> {
         let mut found = Brought::default();
         self.quoted_by(&used.module, &used.options, DEPTH_MAX, &mut found);
+        found.uses.into_iter().map(|it| it.module).collect()
+    }
+
+    /// Every `use` that holds in a module, with its options: those that it writes, and those that they bring.
+    pub fn uses_of(&self, module: &str) -> Vec<Directive> {
+        let mut found = Brought::default();
+        for used in self.module(module).iter().flat_map(|(info, _)| &info.uses) {
+            found.uses.push(used.clone());
+            self.quoted_by(&used.module, &used.options, DEPTH_MAX, &mut found);
+        }
         found.uses
     }
 
@@ -107,8 +117,8 @@ impl CodeGraph {
     pub fn brought_by(&self, used: &Directive) -> BTreeSet<String> {
         let mut found = Brought::default();
         self.quoted_by(&used.module, &used.options, DEPTH_MAX, &mut found);
-        let imports = found.imports.into_iter().map(|import| import.module);
-        found.uses.into_iter().chain(imports).collect()
+        let all = found.uses.into_iter().chain(found.imports);
+        all.map(|it| it.module).collect()
     }
 
     /// The full name of a module that a brought alias makes short.

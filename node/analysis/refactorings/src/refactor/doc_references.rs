@@ -160,6 +160,10 @@ impl Reader<'_> {
         if after.chars().next().is_some_and(name_goes_on) {
             return false;
         }
+        // `<.name>` and `</.name>` in an example of a component.
+        if before.ends_with("<.") || before.ends_with("</.") {
+            return self.inside && self.subject.accepts(1);
+        }
         let qualifier = self.qualifier(before);
         let known = match &qualifier {
             Some(module) => self.is_module(module),

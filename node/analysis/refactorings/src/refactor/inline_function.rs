@@ -4,6 +4,7 @@ mod call_sites;
 
 use super::checked_rewrite::{Draft, Piece};
 use super::code_motion::{Grade, Origin, Risk, may_swap, means_the_same, runs_later};
+use super::component_declarations::{self, IS_COMPONENT, declaration_above};
 use super::evaluation_order::is_sequence;
 use super::extract_variable::shown;
 use super::indentation::whole_lines;
@@ -46,6 +47,10 @@ pub(super) fn inline_function<'a>(
     let chunk = chosen(file, &analysis, place)?;
     let name = format!("{}/{}", chunk.name, chunk.arity.1);
     let about = |refusal: Rejection| refusal.about(&name);
+    if let Some(span) = declaration_above(&analysis, chunk) {
+        let (at, hint) = (span.start_byte as usize, component_declarations::HINT);
+        return Err(Rejection::new(at, format!("{name} {IS_COMPONENT}"), hint));
+    }
     let definition = definition(file, chunk).map_err(about)?;
     let template = template(file, definition).map_err(about)?;
     if let Some(at) = listed(file, &analysis, chunk) {

@@ -7,12 +7,14 @@ pub(super) use callers::{documented, redirected};
 
 use super::call_preservation::same_calls;
 use super::compile_order::deadlock;
+use super::component_declarations::refuse_parting;
 use super::indentation::whole_lines;
 use super::move_blockers::{atoms_left_behind, call_left_behind, companion, own_operator};
 use super::parsed_file::ParsedFile;
 use super::rename_preconditions::{family, is_imported_everywhere, place};
+use super::template_files::TemplateFiles;
 use super::unused_aliases;
-use super::{FileEdit, Plan, Splice, text_of};
+use super::{Plan, Splice, text_of};
 use crate::error::Error;
 use aiex_graph::{CodeGraph, Resolution, Target};
 use aiex_reading::module_facts::{CallForm, FileAnalysis, ModuleInfo};
@@ -92,13 +94,7 @@ pub(super) fn move_function(
         moved.chunk.module, moved.chunk.name, moved.chunk.arity.1, moved.to.0.name
     );
     let mut plan = Plan::new(title);
-    for (path, mut splices) in edits {
-        let text = text_of(sources, &path)?;
-        unused_aliases::remove(&path, &text, &mut splices);
-        splices.sort();
-        splices.dedup();
-        plan.edits.push(FileEdit::new(&path, &text, splices));
-    }
+    plan.edits = unused_aliases::tidied((graph, sources), &TemplateFiles::of(graph), edits)?;
     plan.warnings = atoms_left_behind(graph, sources, moved.chunk)?;
     let home = |chunk: &str| (chunk == moved.chunk.id).then(|| moved.to.0.name.clone());
     same_calls(graph, sources, &plan, home)?.map_err(|reason| moved.refuse(reason, 0))?;
@@ -182,6 +178,7 @@ impl Move<'_> {
         {
             return Err(self.refuse("it is no public function", 0));
         }
+        refuse_parting(WHAT, self.from.1, self.chunk)?;
         if self.chunk.spans.len() != 1 {
             return Err(self.refuse("its clauses stand apart", 0));
         }

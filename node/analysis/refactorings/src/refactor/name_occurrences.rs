@@ -1,5 +1,6 @@
 //! Places in a file's tree that name a function without calling it: definitions, specs, keyword lists, delegates, atoms.
 
+use super::component_declarations::DECLARATIONS;
 use super::doc_references::documentation;
 use super::module_references::ModuleReferences;
 use aiex_reading::module_facts::FileAnalysis;
@@ -107,7 +108,8 @@ impl Finder<'_> {
             "call" => self.call(node, out),
             "unary_operator" if operator(node, self.text) == "@" => self.attribute(node, out),
             "atom"
-                if slice(node, self.text).strip_prefix(':') == Some(self.subject.name.as_str()) =>
+                if slice(node, self.text).strip_prefix(':') == Some(self.subject.name.as_str())
+                    && !names_assign(node, self.text) =>
             {
                 out.push(Site::Atom {
                     start: node.start_byte(),
@@ -353,6 +355,13 @@ pub(super) fn enclosing_module(file: &FileAnalysis, byte: usize) -> Option<&str>
     around
         .min_by_key(|m| m.span.end_byte - m.span.start_byte)
         .map(|m| m.name.as_str())
+}
+
+/// Whether an atom is the name in `attr :name` or `slot :name`.
+fn names_assign(atom: Node<'_>, text: &str) -> bool {
+    let call = receiver(atom).filter(|call| argument_nodes(*call).first() == Some(&atom));
+    let name = call.and_then(|call| call_name(call, text));
+    name.is_some_and(|name| DECLARATIONS.contains(&name))
 }
 
 /// The call that gets the atom, also as the value of a keyword.

@@ -2,6 +2,7 @@
 
 mod bare_atoms;
 mod called_by_convention;
+mod components;
 mod delegates;
 mod dynamic_calls;
 mod family_index;
@@ -75,6 +76,7 @@ pub(super) fn rename(
     rename_preconditions::collisions(graph, &family, new_name)?;
     let index = FamilyIndex::of(graph, &family);
     for subject in &family {
+        components::refuse_imported(graph, subject, new_name)?;
         called_by_convention::refuse_asked(graph, sources, subject)?;
         called_by_convention::refuse_overriding(graph, sources, subject, &index)?;
     }
@@ -99,6 +101,7 @@ pub(super) fn rename(
         rename.warnings.extend(users);
     }
     let mut plan = rename.plan(sources, &family)?;
+    components::move_templates(&mut plan, (graph, sources), &family, new_name)?;
     markdown::follow(&mut plan, (graph, sources), &family, (new_name, in_texts));
     Ok(plan)
 }
@@ -113,10 +116,12 @@ fn resolve(graph: &CodeGraph, reference: &str) -> Result<(String, String, u8), E
         Ok(_) => Err(Error::BadReference {
             text: reference.to_owned(),
         }),
-        Err(unresolved) => Err(Error::UnknownFunction {
-            reference: reference.to_owned(),
-            candidates: unresolved.candidates,
-        }),
+        Err(unresolved) => {
+            components::template_named(graph, reference).ok_or(Error::UnknownFunction {
+                reference: reference.to_owned(),
+                candidates: unresolved.candidates,
+            })
+        }
     }
 }
 

@@ -7,6 +7,7 @@ mod templates;
 
 use super::markdown_references::{self, TextMention};
 use super::module_references::names_in;
+use super::template_files::embeds;
 use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::module_path::{self, check_name};
@@ -301,8 +302,7 @@ fn new_path(graph: &CodeGraph, path: &str, renames: &Renames) -> Option<String> 
         None => return None,
     };
     // Templates that are found from the file's folder would be lost.
-    let loses = moved.strip_suffix(leaf(&moved)) != path.strip_suffix(leaf(path))
-        && templates::embeds(file);
+    let loses = moved.strip_suffix(leaf(&moved)) != path.strip_suffix(leaf(path)) && embeds(file);
     (moved != path && !loses && graph.file(&moved).is_none()).then_some(moved)
 }
 

@@ -118,6 +118,8 @@ pub(super) fn family(
     let functions = graph.functions_of(&module.name);
     let shares = |other: &&&Chunk| {
         let is_other = other.id != chunk.id && other.name == chunk.name;
+        // A head without a body declares the attributes of a template.
+        let is_other = is_other && chunk.kind != ChunkKind::Template;
         is_other && other.arity.0 <= chunk.arity.1 && chunk.arity.0 <= other.arity.1
     };
     if let Some(other) = functions.iter().find(shares) {
@@ -364,5 +366,6 @@ pub(super) fn place(file: &FileAnalysis, chunk: &Chunk) -> String {
 
 /// Whether a chunk is a function that can be renamed at all.
 pub(super) fn is_function(chunk: &Chunk) -> bool {
-    matches!(&chunk.kind, ChunkKind::Function { function } if *function != FunctionKind::Defdelegate || !chunk.name.is_empty())
+    chunk.kind == ChunkKind::Template
+        || matches!(&chunk.kind, ChunkKind::Function { function } if *function != FunctionKind::Defdelegate || !chunk.name.is_empty())
 }

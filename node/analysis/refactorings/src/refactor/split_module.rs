@@ -6,11 +6,13 @@ mod required_directives;
 use super::call_preservation::same_calls;
 use super::code_motion::of_its_module;
 use super::compile_order::deadlock;
+use super::component_declarations::refuse_parting;
 use super::indentation::whole_lines;
 use super::move_blockers::{atoms_left_behind, call_left_behind, companion, own_operator};
 use super::move_function::{documented, redirected};
 use super::parsed_file::ParsedFile;
 use super::rename_preconditions::family;
+use super::template_files::TemplateFiles;
 use super::unused_aliases;
 use super::{FileEdit, Plan, Splice, Warning, Weight, text_of};
 use crate::error::Error;
@@ -29,6 +31,7 @@ struct Split<'a> {
     graph: &'a CodeGraph,
     module: &'a ModuleInfo,
     file: &'a FileAnalysis,
+    templates: TemplateFiles<'a>,
     /// The new module's name.
     new: &'a str,
     /// In the order of the source, private functions included.
@@ -60,7 +63,8 @@ pub(super) fn split_module(
     if let Some(reason) = deadlock(graph, sources, &split.moved, new)? {
         return Err(split.refuse(&reason, split.module.span.start_line));
     }
-    let needs = required_directives::of(&split, &file)?;
+    let in_templates = split.templates.short_names(sources, Some(split.file))?;
+    let needs = required_directives::of(&split, &file, &in_templates)?;
     let created = new_module::module(&split, &file, &needs)?;
     let mut edits = split.callers(sources)?;
     let mut gone: Vec<(usize, usize)> = split
@@ -83,13 +87,7 @@ pub(super) fn split_module(
     );
     own.extend(needs.changed.iter().cloned());
     let mut plan = Plan::new(format!("split {new} from {}", split.module.name));
-    for (path, mut splices) in edits {
-        let text = text_of(sources, &path)?;
-        unused_aliases::remove(&path, &text, &mut splices);
-        splices.sort();
-        splices.dedup();
-        plan.edits.push(FileEdit::new(&path, &text, splices));
-    }
+    plan.edits = unused_aliases::tidied((graph, sources), &split.templates, edits)?;
     plan.warnings.push(Warning {
         weight: Weight::Text,
         path: path.clone(),
@@ -152,6 +150,7 @@ impl<'a> Split<'a> {
             graph,
             module,
             file,
+            templates: TemplateFiles::of(graph),
             new,
             moved: Vec::new(),
         };
@@ -199,6 +198,7 @@ impl<'a> Split<'a> {
         if !matches!(function, FunctionKind::Def | FunctionKind::Defp) {
             return refuse("is no function but a macro or a delegate");
         }
+        refuse_parting(WHAT, self.file, chunk)?;
         if chunk.spans.len() != 1 {
             return refuse("has clauses that stand apart");
         }

@@ -2,6 +2,7 @@
 
 mod callee_at_position;
 mod code_motion;
+mod components;
 mod computed_names;
 mod conventions;
 mod expected_definitions;

@@ -1,12 +1,38 @@
 //! Aliases that a change leaves without a use: the compiler would warn of them.
 
-use super::Splice;
 use super::module_references::{ModuleReferences, Name, ReferenceKind, names_in};
 use super::parsed_file::ParsedFile;
-use std::collections::BTreeSet;
+use super::template_files::{ShortNames, TemplateFiles};
+use super::{FileEdit, Splice, text_of};
+use crate::error::Error;
+use aiex_graph::CodeGraph;
+use aiex_syntax::source_provider::SourceText;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The edits of splices by file, with the aliases removed that neither the file nor its templates use any more.
+pub(super) fn tidied(
+    (graph, sources): (&CodeGraph, &dyn SourceText),
+    templates: &TemplateFiles<'_>,
+    by_file: BTreeMap<String, Vec<Splice>>,
+) -> Result<Vec<FileEdit>, Error> {
+    let mut edits = Vec::with_capacity(by_file.len());
+    for (path, mut splices) in by_file {
+        let text = text_of(sources, &path)?;
+        let kept = templates.short_names(sources, graph.file(&path))?;
+        remove_except(&path, &text, &mut splices, &kept);
+        splices.sort();
+        splices.dedup();
+        edits.push(FileEdit::new(&path, &text, splices));
+    }
+    Ok(edits)
+}
 
 /// Adds to the splices of a file what removes the aliases whose last use they take away.
 pub fn remove(path: &str, text: &str, splices: &mut Vec<Splice>) {
+    remove_except(path, text, splices, &ShortNames::new());
+}
+
+fn remove_except(path: &str, text: &str, splices: &mut Vec<Splice>, kept: &ShortNames) {
     let Some(file) = ParsedFile::new(path, text) else {
         return;
     };
@@ -17,7 +43,7 @@ pub fn remove(path: &str, text: &str, splices: &mut Vec<Splice>) {
     };
     let written = |short: &str| {
         let first = |(_, name): (usize, &str)| name.split('.').next() == Some(short);
-        splices.iter().any(|it| names_in(&it.text).any(first))
+        kept.contains_key(short) || splices.iter().any(|it| names_in(&it.text).any(first))
     };
     let is_idle = |index: &usize| {
         let alias = &names.aliases[*index];

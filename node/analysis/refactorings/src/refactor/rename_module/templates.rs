@@ -6,11 +6,11 @@ use super::{Renames, WHAT, leaf, renamed};
 use crate::error::Error;
 use crate::refactor::module_references::{last, names_in, names_in_template};
 use crate::refactor::request::position;
+use crate::refactor::template_files::embeds;
 use crate::refactor::{Warning, Weight, text_of};
 use aiex_graph::{CodeGraph, module_aliases, resolve_alias};
 use aiex_reading::analyze_file;
 use aiex_reading::module_facts::{Alias, FileAnalysis, ModuleInfo};
-use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::names::underscore;
 use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::{Splice, apply};
@@ -99,13 +99,6 @@ fn aliases(
     let after = changed.modules.iter().find(|module| module.name == name);
     let after = after.map(|module| module_aliases(&changed, module));
     Ok((before, after.unwrap_or_default()))
-}
-
-/// Whether templates are found from where a file stands.
-pub(super) fn embeds(file: &FileAnalysis) -> bool {
-    let is_embedding =
-        |kind: &ChunkKind| matches!(kind, ChunkKind::Data { call } if call == "embed_templates");
-    file.chunks.iter().any(|chunk| is_embedding(&chunk.kind))
 }
 
 /// Where a template belongs afterwards, when it is found by the name of its module.

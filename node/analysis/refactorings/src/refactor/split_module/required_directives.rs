@@ -6,6 +6,7 @@ use crate::refactor::code_motion::sets_of;
 use crate::refactor::module_references::{AliasInForce, ModuleReferences, last};
 use crate::refactor::parsed_file::ParsedFile;
 use crate::refactor::rename_preconditions::is_imported_everywhere;
+use crate::refactor::template_files::ShortNames;
 use crate::refactor::unused_aliases::without;
 use aiex_graph::{Resolution, admits};
 use aiex_reading::module_facts::Directive;
@@ -28,11 +29,15 @@ pub(super) struct Needs {
     pub(super) changed: Vec<Splice>,
 }
 
-pub(super) fn of(split: &Split<'_>, file: &ParsedFile<'_>) -> Result<Needs, Error> {
+pub(super) fn of(
+    split: &Split<'_>,
+    file: &ParsedFile<'_>,
+    in_templates: &ShortNames,
+) -> Result<Needs, Error> {
     let mut needs = Needs::default();
     attributes(split, file, &mut needs)?;
     imports(split, file, &mut needs)?;
-    aliases(split, file, &mut needs);
+    aliases(split, file, in_templates, &mut needs);
     Ok(needs)
 }
 
@@ -253,7 +258,9 @@ fn only_source<'a>(split: &Split<'a>, name: &str, arity: u8) -> Option<&'a Direc
 
 /// Whether what stays in the module may need an import.
 fn still_used(split: &Split<'_>, import: &Directive) -> bool {
-    let calls = split.file.calls.iter().filter(|call| {
+    let templates = split.templates.of_module(&split.module.name).iter();
+    let files = templates.copied().chain([split.file]);
+    let calls = files.flat_map(|file| &file.calls).filter(|call| {
         call.module.is_none()
             && call.from_module == split.module.name
             && !split.moves(&call.from_chunk)
@@ -275,7 +282,7 @@ fn still_used(split: &Split<'_>, import: &Directive) -> bool {
 }
 
 /// Copies the aliases that the functions use, and removes those that only they used.
-fn aliases(split: &Split<'_>, file: &ParsedFile<'_>, needs: &mut Needs) {
+fn aliases(split: &Split<'_>, file: &ParsedFile<'_>, in_templates: &ShortNames, needs: &mut Needs) {
     let names = ModuleReferences::of(file.root(), file.text, split.file);
     let uses = |index: usize, moved: bool| {
         names
@@ -308,6 +315,7 @@ fn aliases(split: &Split<'_>, file: &ParsedFile<'_>, needs: &mut Needs) {
             is_outside(alias)
                 && !alias.quoted
                 && !alias.kept
+                && !in_templates.contains_key(&alias.short)
                 && uses(*index, true)
                 && !uses(*index, false)
         })
