@@ -22,6 +22,7 @@ pub use schemas::is_schema;
 pub use schemas::{Schema, SchemaField};
 pub use supervision::is_supervisor;
 pub use supervision::{Child, Supervision};
+pub use views::{ViewChoice, puts_view_for_later, view_choice};
 
 use crate::analyze::{Located, definitions};
 use crate::module_facts::{FileAnalysis, ModuleInfo};

@@ -3,12 +3,14 @@
 //! What cannot be proved to keep the meaning is refused, with the place and what to do about it.
 
 mod add_impl_and_spec;
+mod call_options;
 mod call_preservation;
 mod callee_at_position;
 mod checked_rewrite;
 mod code_motion;
 mod compile_order;
 mod component_declarations;
+mod controller_views;
 mod doc_references;
 mod escaping_modules;
 mod evaluation_order;
@@ -46,6 +48,7 @@ mod template_needs;
 mod underscore_unused;
 mod unsafe_macro_arguments;
 mod unused_aliases;
+mod view_callbacks;
 
 pub use aiex_contract::Refactoring;
 pub use aiex_syntax::splice::{Splice, apply};

@@ -1,12 +1,14 @@
 //! Elixir text to a concrete tree, and questions about its nodes. Not: what the nodes mean together (`analyze`).
 
 mod heex;
+mod heex_attributes;
 mod kinds;
 mod node;
 mod string;
 mod unterminated_string;
 
 pub use heex::{Tag, read_template};
+pub use heex_attributes::{TagAttribute, read_attributes};
 pub use kinds::{Kinds, kinds};
 pub use node::{
     alias_text, argument_nodes, arguments, call_name, do_block, keyword_pairs, keyword_value, left,

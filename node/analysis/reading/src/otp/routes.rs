@@ -134,9 +134,12 @@ impl Reader<'_> {
         let Some(depth) = depth.checked_sub(1) else {
             return;
         };
-        let Some(name) = call_name(node, self.text) else {
-            return;
-        };
+        let name = call_name(node, self.text).unwrap_or_default();
+        if matches!(name, "if" | "unless" | "for") || node.kind_id() == kinds().else_block {
+            for inner in statements(do_block(node).unwrap_or(node)) {
+                self.statement(inner, prefix, depth, out);
+            }
+        }
         let arguments = argument_nodes(node);
         match name {
             "scope" | "live_session" | "pipeline" | "resources" if do_block(node).is_some() => {

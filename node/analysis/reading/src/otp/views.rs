@@ -31,6 +31,66 @@ pub(super) fn is_controller(module: &ModuleInfo) -> bool {
     module.name.ends_with(CONTROLLER)
 }
 
+/// How a controller comes by its view for one format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ViewChoice {
+    /// Some `render` may ask the view that is named like the controller.
+    ByName,
+    /// A plug names the view for all actions, or `put_view` does before every `render`.
+    Written,
+    /// The controller does not call `render` itself.
+    NoRender,
+}
+
+/// Says how a controller chooses its view for a format; `None` asks about all formats.
+pub fn view_choice(
+    module: &ModuleInfo,
+    root: Node<'_>,
+    text: &str,
+    format: Option<&str>,
+) -> ViewChoice {
+    let views = Views::of(module, root, text);
+    let covers = |put: Node<'_>| {
+        let mut formats = views.named(put).into_iter().map(|view| view.format);
+        formats.any(|own| own.is_none() || own.as_deref() == format)
+    };
+    let span = module.span.start_byte as usize..module.span.end_byte as usize;
+    let (mut has_plug, mut renders) = (false, Vec::new());
+    walk(root, |node| {
+        match name(node, text).filter(|_| span.contains(&node.start_byte())) {
+            Some("plug") => {
+                let written = slice(node, text);
+                let always = written.contains(":put_view") && !written.contains(" when ");
+                has_plug |= always && put(node, text).is_some_and(covers);
+            }
+            Some("render") => {
+                let found = connection(node, text).and_then(|way| nearest(way, text));
+                renders.push(found.is_some_and(|(_, put)| covers(put)));
+            }
+            _ => {}
+        }
+        true
+    });
+    if !has_plug && renders.is_empty() {
+        ViewChoice::NoRender
+    } else if has_plug || renders.iter().all(|is_written| *is_written) {
+        ViewChoice::Written
+    } else {
+        ViewChoice::ByName
+    }
+}
+
+/// Says whether a module puts a view for a format and leaves the rendering to others, as a pipeline does.
+pub fn puts_view_for_later(
+    module: &ModuleInfo,
+    root: Node<'_>,
+    text: &str,
+    format: Option<&str>,
+) -> bool {
+    let views = Views::of(module, root, text);
+    views.open.iter().any(|view| view.answers(format))
+}
+
 /// The views of a module.
 pub(super) struct Views<'a> {
     module: &'a ModuleInfo,

@@ -1,10 +1,13 @@
 //! Renames a module in the whole project: its definition, everything that names it, its test, and their files.
 
+mod derived_names;
+mod generated_modules;
 mod mentions;
 mod mix_tasks;
 mod rewrite;
 mod templates;
 
+use super::controller_views::{self, CONTROLLER};
 use super::markdown_references::{self, TextMention};
 use super::module_references::names_in;
 use super::template_files::embeds;
@@ -22,9 +25,6 @@ use std::collections::BTreeMap;
 const WHAT: &str = "rename the module";
 /// The name space of what `mix name` runs.
 const TASKS: &str = "Mix.Tasks.";
-const CONTROLLER: &str = "Controller";
-/// How the names of its views end.
-const VIEWS: [&str; 3] = ["HTML", "JSON", "View"];
 
 /// Old and new full names of everything that changes its name.
 pub(super) type Renames = BTreeMap<String, String>;
@@ -43,18 +43,8 @@ pub(super) fn rename_module(
 ) -> Result<Plan, Error> {
     let old = resolve(graph, target)?;
     check_name(new)?;
-    if let Some((_, file)) = graph.module(&old)
-        && old.starts_with(TASKS)
-        && !new.starts_with(TASKS)
-    {
-        return Err(Error::Refused {
-            what: WHAT,
-            reason: "`mix` finds its tasks by this name".to_owned(),
-            place: format!("{}:1", file.path),
-            hint: "choose a name below Mix.Tasks; the command changes with it",
-        });
-    }
-    let renames = renames(graph, &old, new)?;
+    mix_tasks::check(graph, &old, new)?;
+    let renames = renames(graph, sources, &old, new)?;
     let commands = RenamedTask::all(&renames);
     let mut plan = Plan::new(format!("rename {old} to {new}"));
     if let Some((module, file)) = graph.module(&old) {
@@ -62,7 +52,8 @@ pub(super) fn rename_module(
         let told = told.map(|it| it.announced(&file.path, module.span.start_line));
         plan.warnings.extend(told);
     }
-    plan.warnings.extend(found_by_its_controller(graph, &old));
+    let mut kept = derived_names::keep(graph, sources, &renames)?;
+    plan.warnings.append(&mut kept.warnings);
     for file in graph.files() {
         let text = text_of(sources, &file.path)?;
         let mut moved_to = if file.is_template() {
@@ -83,10 +74,13 @@ pub(super) fn rename_module(
         let named = |name: &String| text.contains(super::module_references::last(name));
         let joins = text.contains("Module.concat(") || text.contains("Module.safe_concat(");
         let is_run = commands.iter().any(|command| command.stands_in(&text));
-        if moved_to.is_none() && !is_run && !joins && !renames.keys().any(named) {
+        let options = kept.splices.remove(&file.path).unwrap_or_default();
+        let is_named = is_run || joins || renames.keys().any(named);
+        if moved_to.is_none() && !is_named && options.is_empty() {
             continue;
         }
         let (mut splices, warnings) = written(graph, sources, file, &renames, in_texts)?;
+        splices.extend(options);
         plan.warnings.extend(warnings);
         for command in &commands {
             let followed = command.follow(&file.path, &text, in_texts);
@@ -160,11 +154,20 @@ fn resolve(graph: &CodeGraph, target: &str) -> Result<String, Error> {
 }
 
 /// The module and the views of a controller, what is written inside them, and the modules that test them.
-fn renames(graph: &CodeGraph, old: &str, new: &str) -> Result<Renames, Error> {
+fn renames(
+    graph: &CodeGraph,
+    sources: &dyn SourceText,
+    old: &str,
+    new: &str,
+) -> Result<Renames, Error> {
     let mut renames = views(graph, old, new)?;
     renames.insert(old.to_owned(), new.to_owned());
     for (old, new) in renames.clone() {
         renames.extend(belongings(graph, &old, &new));
+    }
+    for (old, new) in renames.clone() {
+        let generated = generated_modules::below(graph, sources, &old)?.into_iter();
+        renames.extend(generated.map(|it| (format!("{old}.{it}"), format!("{new}.{it}"))));
     }
     for name in renames.values() {
         if let Some((_, file)) = graph.module(name).filter(|_| !renames.contains_key(name)) {
@@ -180,35 +183,29 @@ fn renames(graph: &CodeGraph, old: &str, new: &str) -> Result<Renames, Error> {
 
 /// The views that Phoenix finds by the name of a controller.
 fn views(graph: &CodeGraph, old: &str, new: &str) -> Result<Renames, Error> {
-    let Some(stem) = old.strip_suffix(CONTROLLER) else {
+    let Some(stem) = controller_views::stem(graph, old) else {
         return Ok(Renames::new());
     };
-    let views = VIEWS.iter().filter_map(|kind| {
-        let (module, file) = graph.module(&format!("{stem}{kind}"))?;
-        Some((kind, module, file))
-    });
+    let views = controller_views::endings(graph, old)
+        .into_iter()
+        .filter_map(|ending| {
+            let (module, file) = graph.module(&format!("{stem}{}", ending.suffix))?;
+            Some((ending.suffix, module, file))
+        });
     let renamed = views.map(|(kind, view, file)| {
-        let stem = new.strip_suffix(CONTROLLER).ok_or_else(|| Error::Refused {
-            what: WHAT,
-            reason: format!("Phoenix finds {} by the name of its controller", view.name),
-            place: format!("{}:{}", file.path, view.span.start_line),
-            hint: "choose a name that ends with Controller",
-        })?;
+        let whole = (stem == old).then_some(new);
+        let stem = new
+            .strip_suffix(CONTROLLER)
+            .or(whole)
+            .ok_or_else(|| Error::Refused {
+                what: WHAT,
+                reason: format!("Phoenix finds {} by the name of its controller", view.name),
+                place: format!("{}:{}", file.path, view.span.start_line),
+                hint: "choose a name that ends with Controller",
+            })?;
         Ok((view.name.clone(), format!("{stem}{kind}")))
     });
     renamed.collect()
-}
-
-/// The controller that finds the view by its own name, unless it names another one.
-fn found_by_its_controller(graph: &CodeGraph, view: &str) -> Option<Warning> {
-    let stem = VIEWS.iter().find_map(|kind| view.strip_suffix(kind))?;
-    let (controller, file) = graph.module(&format!("{stem}{CONTROLLER}"))?;
-    Some(Warning {
-        weight: Weight::Code,
-        path: file.path.clone(),
-        line: controller.span.start_line,
-        message: format!("Phoenix finds {view} by the name of this controller"),
-    })
 }
 
 /// What is written inside a module, and the module that tests it.
@@ -234,7 +231,9 @@ fn belongings(graph: &CodeGraph, old: &str, new: &str) -> Renames {
         .module(&test)
         .is_some_and(|(_, file)| file.path.ends_with("_test.exs"))
     {
-        renames.insert(test, format!("{new}Test"));
+        let new_test = format!("{new}Test");
+        renames.extend(belongings(graph, &test, &new_test));
+        renames.insert(test, new_test);
     }
     renames
 }
@@ -245,6 +244,8 @@ fn independent(graph: &CodeGraph, old: &str, renames: &Renames) -> Vec<Warning> 
     let modules = graph
         .modules()
         .filter(|(info, _)| info.name.starts_with(&below) && !renames.contains_key(&info.name));
+    // Ecto knows a migration by its file.
+    let modules = modules.filter(|(_, file)| !file.path.contains("/migrations/"));
     let warnings = modules.map(|(info, file)| Warning {
         weight: Weight::Chance,
         path: file.path.clone(),

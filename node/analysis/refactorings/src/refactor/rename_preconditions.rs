@@ -2,6 +2,7 @@
 
 use super::identifier::unfit;
 use super::name_occurrences::FunctionGroup;
+use super::view_callbacks;
 use crate::error::Error;
 use aiex_graph::{CodeGraph, accepts};
 use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
@@ -115,14 +116,7 @@ pub(super) fn family(
     {
         return refuse("operators and the compiler's own functions keep their names".to_owned());
     }
-    let functions = graph.functions_of(&module.name);
-    let shares = |other: &&&Chunk| {
-        let is_other = other.id != chunk.id && other.name == chunk.name;
-        // A head without a body declares the attributes of a template.
-        let is_other = is_other && chunk.kind != ChunkKind::Template;
-        is_other && other.arity.0 <= chunk.arity.1 && chunk.arity.0 <= other.arity.1
-    };
-    if let Some(other) = functions.iter().find(shares) {
+    if let Some(other) = sharing_an_arity(graph, chunk) {
         let other = format!("{}/{}", other.name, other.arity.1);
         return refuse(format!("{other} takes calls with as many arguments, too"));
     }
@@ -152,12 +146,29 @@ pub(super) fn family(
     if is_among(&OF_MIX_PROJECTS) && module.uses.iter().any(|it| it.module == "Mix.Project") {
         return refuse("Mix calls it by this name".to_owned());
     }
+    if let Some((reason, asked_at)) = view_callbacks::reason(graph, &subject) {
+        return Err(Error::RenameRefused {
+            reference: subject.reference(),
+            reason,
+            place: asked_at.unwrap_or_else(|| place(file, chunk)),
+        });
+    }
     let known = is_among(&KNOWN_CALLBACKS);
     let outside = !module.uses.is_empty() || !module.behaviours.is_empty();
     if chunk.implements.is_some() || (known && outside) {
         return refuse("it implements a callback of a behaviour outside the project".to_owned());
     }
     Ok(vec![subject])
+}
+
+/// Another function of the name that takes calls with as many arguments.
+fn sharing_an_arity<'g>(graph: &'g CodeGraph, chunk: &Chunk) -> Option<&'g Chunk> {
+    // Beside a template, a head without a body declares its attributes.
+    let is_written = chunk.kind != ChunkKind::Template;
+    graph.functions_of(&chunk.module).into_iter().find(|other| {
+        let is_other = is_written && other.id != chunk.id && other.name == chunk.name;
+        is_other && other.arity.0 <= chunk.arity.1 && chunk.arity.0 <= other.arity.1
+    })
 }
 
 /// The behaviour of the project whose callback this function implements.

@@ -15,12 +15,15 @@ mod nested;
 mod one_file;
 mod query_pipes;
 mod reflection;
+mod repos;
 mod rewrites;
 mod routes;
+mod schemas;
 mod splits;
 mod struct_updates;
 mod templates;
 mod test_titles;
+mod views;
 
 use super::*;
 use crate::error::Error;

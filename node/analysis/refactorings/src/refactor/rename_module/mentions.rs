@@ -35,7 +35,10 @@ pub(super) fn follow(
         if is_code || rewrite.names.spells(start) {
             continue;
         }
-        if in_texts || is_example(rewrite.text, start) {
+        // `mix ecto.migrate -r Shop.Repo`, as an alias of Mix runs it.
+        let before = &rewrite.text[..start];
+        let is_repo = before.ends_with(" -r ") || before.ends_with(" --repo ");
+        if in_texts || is_repo || is_example(rewrite.text, start) {
             splices.push(Splice::new(start, start + name.len(), new));
         } else {
             // A text that says `Elixir.` is most likely made a module.

@@ -1,10 +1,28 @@
 //! The command that the module of a Mix task gives: `Mix.Tasks.Shop.Import` is run as `mix shop.import`.
 
-use super::{Renames, TASKS};
+use super::{Renames, TASKS, WHAT};
+use crate::error::Error;
 use crate::refactor::markdown_references::TextMention;
 use crate::refactor::{Warning, Weight};
+use aiex_graph::CodeGraph;
 use aiex_syntax::names::underscore;
 use aiex_syntax::splice::Splice;
+
+/// Refuses a name under which `mix` would not find a task.
+pub(super) fn check(graph: &CodeGraph, old: &str, new: &str) -> Result<(), Error> {
+    if let Some((_, file)) = graph.module(old)
+        && old.starts_with(TASKS)
+        && !new.starts_with(TASKS)
+    {
+        return Err(Error::Refused {
+            what: WHAT,
+            reason: "`mix` finds its tasks by this name".to_owned(),
+            place: format!("{}:1", file.path),
+            hint: "choose a name below Mix.Tasks; the command changes with it",
+        });
+    }
+    Ok(())
+}
 
 /// A command before and after.
 pub(super) struct RenamedTask {

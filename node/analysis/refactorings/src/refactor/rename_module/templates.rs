@@ -107,7 +107,13 @@ pub(super) fn new_path(
     template: &FileAnalysis,
     renames: &Renames,
 ) -> Result<Option<String>, Error> {
-    let Some((module, file)) = owner(graph, template).filter(|(_, file)| !embeds(file)) else {
+    // The one template of a LiveView is found by name, whatever else the module embeds.
+    let is_render = template.chunks.iter().any(|it| it.name == "render");
+    let is_by_name = |(module, file): &(&ModuleInfo, &FileAnalysis)| {
+        let stem = format!("{}.", underscore(last(&module.name)));
+        !embeds(file) || is_render && leaf(&template.path).starts_with(&stem)
+    };
+    let Some((module, file)) = owner(graph, template).filter(is_by_name) else {
         return Ok(None);
     };
     let Some(new) = renames.get(&module.name) else {
@@ -142,6 +148,11 @@ pub(super) fn new_path(
             )
         }
     };
+    if moved != path && graph.file(&moved).is_some() {
+        let reason =
+            format!("this template is found by the name of its module, and {moved} exists");
+        return Err(refuse(&reason, path.to_owned()));
+    }
     Ok((moved != path).then_some(moved))
 }
 

@@ -23,3 +23,19 @@ fn a_callback_is_renamed_in_every_implementation() {
         &files,
     );
 }
+
+#[test]
+fn a_module_is_renamed_in_every_caller() {
+    let caller = |at: usize| {
+        let text = format!("defmodule P{at} do\n  def all, do: «Shop→Store».Cart.all({at})\nend\n");
+        (format!("lib/p{at}.ex"), text)
+    };
+    let callers: Vec<(String, String)> = (0..FILES).map(caller).collect();
+    let mut files: Vec<(&str, &str)> = callers.iter().map(|(p, t)| (&**p, &**t)).collect();
+    files.push(("lib/cart.ex", "defmodule «Shop→Store».Cart do\nend\n"));
+    check(
+        Refactoring::RenameModule,
+        ("Shop.Cart", "Store.Cart"),
+        &files,
+    );
+}

@@ -249,7 +249,7 @@ fn a_file_that_is_opened_by_its_path_stays() {
 }
 
 #[test]
-fn the_controller_of_a_renamed_view_is_a_place_to_look_at() {
+fn only_a_view_with_a_controller_is_bound_to_its_name() {
     let before = sources(&[
         (
             "lib/item_controller.ex",
@@ -264,15 +264,8 @@ fn the_controller_of_a_renamed_view_is_a_place_to_look_at() {
             "defmodule W.OtherJSON do\n  def show(_), do: %{}\nend\n",
         ),
     ]);
-    for (view, message) in [
-        (
-            "W.ItemJSON",
-            Some("Phoenix finds W.ItemJSON by the name of this controller"),
-        ),
-        ("W.OtherJSON", None),
-    ] {
-        let (_, plan) = moved(&before, view, "W.Thing", false).unwrap();
-        let found = plan.warnings.first();
-        assert_eq!(found.map(|it| it.message.as_str()), message, "{plan:?}");
-    }
+    let error = moved(&before, "W.ItemJSON", "W.Thing", false).expect_err("its controller");
+    assert!(error.to_string().contains("W.ItemController"), "{error}");
+    let (_, plan) = moved(&before, "W.OtherJSON", "W.Thing", false).expect("no controller");
+    assert_eq!(plan.warnings, []);
 }

@@ -101,3 +101,13 @@ fn graph_of_broken(body: &str) -> CodeGraph {
         "{body}\ndefmodule Broken do\n  def f(, do: 1\nend\n"
     )))
 }
+
+#[test]
+fn modules_inside_the_test_of_a_renamed_module_go_along() {
+    let test = "defmodule «Cart→Basket»Test do\n  defmodule Fake do\n  end\n  def f, do: {Fake, «Cart→Basket»Test.Fake}\nend\n";
+    let files = [
+        ("lib/a.ex", "defmodule «Cart→Basket» do\nend\n"),
+        ("test/a_test.exs", test),
+    ];
+    marked_changes::check(Refactoring::RenameModule, ("Cart", "Basket"), &files);
+}
