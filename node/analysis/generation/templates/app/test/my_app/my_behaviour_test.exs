@@ -18,7 +18,7 @@ defmodule MyApp.MyBehaviourTest do
     end
 
     test "raises when there is no implementation" do
-      assert_raise FunctionClauseError, fn -> MyBehaviour.run("no module", 1) end
+      assert_raise UndefinedFunctionError, fn -> MyBehaviour.run(:none, 1) end
     end
   end
 end
