@@ -40,6 +40,8 @@ pub enum Operator {
     Statement,
     /// Another number, truth value or text.
     Constant,
+    /// Takes a field out of the list that a changeset casts or requires.
+    Field,
 }
 
 /// One change of one file.

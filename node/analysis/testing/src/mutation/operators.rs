@@ -30,7 +30,7 @@ const OPERATORS: [(&str, &str, Operator); 18] = [
 ];
 
 /// Functions with an opposite of the same arguments.
-const OPPOSITES: [(&str, &str); 11] = [
+const OPPOSITES: [(&str, &str); 13] = [
     ("div", "rem"),
     ("min", "max"),
     ("hd", "tl"),
@@ -42,7 +42,12 @@ const OPPOSITES: [(&str, &str); 11] = [
     ("List.first", "List.last"),
     ("String.upcase", "String.downcase"),
     ("String.starts_with?", "String.ends_with?"),
+    ("Repo.get", "Repo.get!"),
+    ("Repo.get_by", "Repo.get_by!"),
 ];
+
+/// Functions of a changeset that take a list of fields.
+const WITH_FIELDS: [&str; 2] = ["cast", "validate_required"];
 
 /// Texts in these calls are for people: no test should depend on them.
 const TOLD: [&str; 4] = ["raise", "reraise", "throw", "exit"];
@@ -184,6 +189,11 @@ fn call<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) -> bo
         let opposite = format!("!({})", slice(condition, text));
         add(Mutation::replace(Operator::Branch, condition, opposite));
     }
+    let of_changeset = remote.filter(|(module, _)| module.ends_with("Changeset"));
+    let function = local.or(of_changeset.map(|(_, name)| name));
+    if function.is_some_and(|name| WITH_FIELDS.contains(&name)) {
+        fields(node, text, add);
+    }
     let name = match (local, remote) {
         (Some(name), _) => name.to_owned(),
         (None, Some((module, name))) => format!("{module}.{name}"),
@@ -200,6 +210,28 @@ fn call<'t>(node: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) -> bo
         add(Mutation::replace(Operator::Call, called, opposite));
     }
     true
+}
+
+/// Each atom of a list of fields, in turn.
+fn fields<'t>(call: Node<'t>, text: &str, add: &mut dyn FnMut(Mutation<'t>)) {
+    let mut lists = argument_nodes(call).into_iter();
+    let list = lists.rfind(|it| it.kind() == "list");
+    let fields = list.map(named_children).unwrap_or_default();
+    if fields.len() < 2 || fields.iter().any(|it| !slice(*it, text).starts_with(':')) {
+        return;
+    }
+    for (at, field) in fields.iter().enumerate() {
+        // with the comma after it, or before the last
+        let (start, end) = match fields.get(at + 1) {
+            Some(next) => (field.start_byte(), next.start_byte()),
+            None => (fields[at - 1].end_byte(), field.end_byte()),
+        };
+        add(Mutation {
+            start,
+            end,
+            ..Mutation::removal(Operator::Field, *field)
+        });
+    }
 }
 
 /// One of several clauses of `case`, `cond`, `receive`, `with … else` or `fn`.

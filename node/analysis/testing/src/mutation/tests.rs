@@ -145,3 +145,20 @@ fn the_first_mutants_speak_for_every_function_and_operator() {
         ]
     );
 }
+
+#[test]
+fn operators_of_ecto() {
+    use Operator::*;
+    check(
+        "def f(c), do: validate_required(c, [:a, :b])",
+        &[
+            (Field, "def f(c), do: validate_required(c, [:b])"),
+            (Field, "def f(c), do: validate_required(c, [:a])"),
+        ],
+    );
+    check("def f(c), do: Map.take(c, [:a, :b])", &[]);
+    check(
+        "def f(id), do: Repo.get!(A, id)",
+        &[(Call, "def f(id), do: Repo.get(A, id)")],
+    );
+}
