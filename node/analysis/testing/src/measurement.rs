@@ -4,6 +4,7 @@
 //! understands what it prints. Nothing is run here.
 
 mod parse_output;
+mod requests;
 mod script;
 mod test_review;
 
@@ -23,6 +24,8 @@ use std::collections::BTreeMap;
 pub const MUTANTS_MAX: usize = 400;
 /// Most test files of one module that are run.
 const TEST_FILES_MAX: usize = 20;
+/// Calls that a request counts as: to the router, then to the action.
+const REQUEST_DISTANCE: u8 = 2;
 
 /// A file whose functions are measured.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -221,7 +224,7 @@ impl Measurement {
     }
 }
 
-/// Finds the test files of the module's own application that run its functions, nearest first.
+/// Finds the test files of the module's own application that run its functions, by calls or by requests, nearest first.
 pub fn test_files(graph: &CodeGraph, module: &str) -> Vec<String> {
     let Some((_, file)) = graph.module(module) else {
         return Vec::new();
@@ -234,6 +237,17 @@ pub fn test_files(graph: &CodeGraph, module: &str) -> Vec<String> {
                 let distance = found.entry(reach.path).or_insert(reach.distance);
                 *distance = reach.distance.min(*distance);
             }
+        }
+    }
+    // Its own tests may reach it through a behaviour, which no call shows.
+    let mirrored = graph.module(&format!("{module}Test"));
+    let mirrored = mirrored.map(|(_, file)| file.path.as_str());
+    for path in requests::request_tests(graph, module)
+        .into_iter()
+        .chain(mirrored)
+    {
+        if application(path) == own {
+            found.entry(path).or_insert(REQUEST_DISTANCE);
         }
     }
     let mut paths: Vec<(u8, &str)> = found

@@ -1,5 +1,6 @@
 //! The tests of one file, judged one by one beside all others.
 
+use super::requests::is_named_after;
 use super::{Fate, Measurement, MeasurementRequest, application, test_files};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::ChunkKind;
@@ -53,12 +54,15 @@ impl MeasurementRequest {
     }
 }
 
-/// The files that tests call most, each with the modules called there.
+/// The files that tests are named after or call most, each with the modules meant there. Fixtures are not what is tested.
 fn subjects<'g>(graph: &'g CodeGraph, path: &str) -> Vec<(&'g str, BTreeSet<&'g str>)> {
     let Some(file) = graph.file(path) else {
         return Vec::new();
     };
     let own = application(path);
+    let is_subject = |path: &str| {
+        path.ends_with(".ex") && application(path) == own && !path[own.len()..].starts_with("test/")
+    };
     let mut called: BTreeMap<&str, (usize, BTreeSet<&str>)> = BTreeMap::new();
     let edges = file
         .chunks
@@ -69,10 +73,19 @@ fn subjects<'g>(graph: &'g CodeGraph, path: &str) -> Vec<(&'g str, BTreeSet<&'g 
             continue;
         };
         let is_function = matches!(chunk.kind, ChunkKind::Function { .. });
-        if is_function && at.path.ends_with(".ex") && application(&at.path) == own {
+        if is_function && is_subject(&at.path) {
             let (calls, modules) = called.entry(&at.path).or_default();
             *calls += 1;
             modules.insert(edge.to_module);
+        }
+    }
+    // The tests of a controller or a LiveView call none of its functions.
+    for (info, at) in graph.modules().filter(|(_, at)| is_subject(&at.path)) {
+        let mut tests = file.modules.iter();
+        if tests.any(|test| is_named_after(&test.name, &info.name)) {
+            let (calls, modules) = called.entry(&at.path).or_default();
+            *calls = usize::MAX;
+            modules.insert(&info.name);
         }
     }
     let mut called: Vec<_> = called.into_iter().collect();

@@ -79,3 +79,61 @@ fn what_was_printed_is_joined_with_what_was_asked() {
                 .is_some_and(|reason| reason.contains("cut short"))
     );
 }
+
+const WEB: [(&str, &str); 8] = [
+    (
+        "lib/orders.ex",
+        "defmodule Orders do\n  def list, do: []\nend\n",
+    ),
+    (
+        "lib/order_controller.ex",
+        "defmodule OrderController do\n  use Web, :controller\n  def index(_, _), do: Orders.list()\nend\n",
+    ),
+    (
+        "lib/cart_live/index.ex",
+        "defmodule CartLive.Index do\n  use Web, :live_view\n  def mount(_, _, s), do: s\nend\n",
+    ),
+    (
+        "lib/badge.ex",
+        "defmodule Badge do\n  use Phoenix.Component\n  def badge(a), do: a\nend\n",
+    ),
+    (
+        "test/support/conn_case.ex",
+        "defmodule ConnCase do\n  using do\n    quote do\n      import Phoenix.ConnTest\n    end\n  end\n  def row, do: 1\nend\n",
+    ),
+    (
+        "test/order_controller_test.exs",
+        "defmodule OrderControllerTest do\n  use ConnCase\n  test \"x\", do: get(ConnCase.row(), \"/\")\nend\n",
+    ),
+    (
+        "test/cart_live_test.exs",
+        "defmodule CartLiveTest do\n  use ConnCase\nend\n",
+    ),
+    (
+        "test/other_test.exs",
+        "defmodule OtherTest do\n  use ExUnit.Case\nend\n",
+    ),
+];
+
+#[test]
+fn tests_reach_modules_by_requests() {
+    let files = WEB.map(|(path, text)| std::sync::Arc::new(analyze_file(path, text)));
+    let graph = CodeGraph::build(&files);
+    let (controller, live) = (WEB[5].0, WEB[6].0);
+    assert_eq!(test_files(&graph, "OrderController"), [controller]);
+    assert_eq!(test_files(&graph, "Orders"), [controller]);
+    assert_eq!(test_files(&graph, "CartLive.Index"), [live]);
+    assert_eq!(test_files(&graph, "Badge"), [live, controller]);
+    let mirrored = [
+        analyze_file("lib/other.ex", "defmodule Other do\n  def f, do: 1\nend\n"),
+        analyze_file(WEB[7].0, WEB[7].1),
+    ];
+    let mirrored = CodeGraph::build(&mirrored.map(std::sync::Arc::new));
+    assert_eq!(test_files(&mirrored, "Other"), [WEB[7].0]);
+    let sources = BTreeMap::from(WEB.map(|(path, text)| (path.to_owned(), text.to_owned())));
+    for (test, tested) in [(controller, WEB[1].0), (live, WEB[2].0)] {
+        let wanted = MeasurementRequest::of_tests(&graph, &sources, test, 0).expect("subjects");
+        let subjects: Vec<&str> = wanted.subjects.iter().map(|it| it.path.as_str()).collect();
+        assert_eq!(subjects, [tested], "and no fixture");
+    }
+}
