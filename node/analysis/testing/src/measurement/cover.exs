@@ -1,6 +1,7 @@
 # Counts which lines run, with what ships with Erlang.
 defmodule Aiex.Cover do
   @moduledoc false
+  @compile {:no_warn_undefined, :cover}
 
   def start do
     # Newer versions of Mix hide what the project does not name.
@@ -10,7 +11,7 @@ defmodule Aiex.Cover do
 
   # By its file: what Mix has just compiled is loaded from memory.
   def instrument(module) do
-    case :code.where_is_file('#{module}.beam') do
+    case :code.where_is_file(~c"#{module}.beam") do
       :non_existing -> false
       file -> match?({:ok, _}, :cover.compile_beam(file))
     end

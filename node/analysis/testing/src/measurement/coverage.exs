@@ -1,6 +1,7 @@
 # Which lines and functions each test reaches.
 defmodule Aiex.Coverage do
   @moduledoc false
+  @compile {:no_warn_undefined, :cover}
   import Aiex.Suite
   import Aiex.Wanted
 
@@ -17,7 +18,7 @@ defmodule Aiex.Coverage do
     compiled = Enum.filter(modules, &instrument/1)
     if compiled == [], do: throw({:stopped, "no module can be measured: it was compiled without debug_info"})
     all = compiled |> lines() |> Map.keys()
-    Process.put(:lines, all |> Enum.map(&elem(&1, 2)) |> Enum.uniq() |> Enum.sort())
+    Process.put(:lines, all |> Enum.map(&place/1) |> Enum.uniq() |> Enum.sort())
 
     at_start = at_start(compiled)
 
@@ -52,7 +53,7 @@ defmodule Aiex.Coverage do
   defp say_hit(unit, hit) do
     name = to_string(unit.name)
     Process.put(:judged, Process.get(:judged, []) ++ [name])
-    say(measure: "test", name: name, hit: places(Process.get(:lines), Enum.map(hit, &elem(&1, 2))))
+    say(measure: "test", name: name, hit: places(Process.get(:lines), Enum.map(hit, &place/1)))
   end
 
   # Which of the judged tests these are, by their places in the order in which they were told.
@@ -91,6 +92,9 @@ defmodule Aiex.Coverage do
       instrument(module)
       :lost
   end
+
+  # Files have the same numbers of lines.
+  defp place({subject, _function, line}), do: {subject, line}
 
   defp functions(lines), do: lines |> Enum.map(&{elem(&1, 0), elem(&1, 1)}) |> Enum.uniq()
 
@@ -136,7 +140,7 @@ defmodule Aiex.Coverage do
 
   defp say_before(reached, at_start) do
     lines = for {unit, hit, _} <- reached, unit.name == nil or Map.has_key?(unit, :old), line <- hit, do: line
-    say(measure: "before", hit: places(Process.get(:lines), Enum.map(lines ++ at_start, &elem(&1, 2))))
+    say(measure: "before", hit: places(Process.get(:lines), Enum.map(lines ++ at_start, &place/1)))
   end
 
   # One letter for each function: reached in whole, in part, not at all, or without a line of its own.

@@ -13,7 +13,9 @@ defmodule Aiex.Exchange do
   # functions: {module, name, smallest arity, largest arity} in order; the first has the number 1. Gives the binaries of
   # the plain modules, too.
   def open(path, source, functions) do
-    :persistent_term.put(__MODULE__, :atomics.new(1, []))
+    # Each file has its own switch: the numbers of its functions are those of other files, too.
+    switch = String.to_atom("Aiex.Exchange " <> Integer.to_string(:erlang.unique_integer([:positive])))
+    :persistent_term.put(switch, :atomics.new(1, []))
     quoted = source |> Code.string_to_quoted!(file: Path.expand(path)) |> observed()
     binaries = Code.compile_quoted(quoted, Path.expand(path))
 
@@ -33,10 +35,10 @@ defmodule Aiex.Exchange do
 
     opened =
       for {module, %{forms: forms}} <- modules,
-          do: {module, load(module, Enum.flat_map(forms, &asking(&1, module, numbers)))}
+          do: {module, load(module, Enum.flat_map(forms, &asking(&1, module, numbers, switch)))}
 
     for {module, binary} <- opened, not is_binary(binary), do: throw({:no_binary, module})
-    {:ok, binaries, %{modules: modules, functions: List.to_tuple(functions), opened: opened}}
+    {:ok, binaries, %{modules: modules, functions: List.to_tuple(functions), opened: opened, switch: switch}}
   rescue
     _ -> :error
   catch
@@ -74,8 +76,8 @@ defmodule Aiex.Exchange do
     functions.(exchange.modules[module].forms) == functions.(forms(@stand_in, binary))
   end
 
-  def start(number), do: :atomics.put(:persistent_term.get(__MODULE__), 1, number)
-  def stop, do: start(0)
+  def start(exchange, number), do: :atomics.put(:persistent_term.get(exchange.switch), 1, number)
+  def stop(exchange), do: start(exchange, 0)
 
   # Every module tells its environment, attributes and macros at its end.
   defp observed(quoted) do
@@ -113,12 +115,12 @@ defmodule Aiex.Exchange do
   defp load(module, forms) do
     with {:ok, ^module, binary} <- :compile.forms(forms, @options),
          :code.purge(module),
-         {:module, ^module} <- :code.load_binary(module, 'exchange', binary),
+         {:module, ^module} <- :code.load_binary(module, ~c"exchange", binary),
          do: binary
   end
 
   # f(A) -> case atomics:get(…, 1) of Number -> 'StandIn':f(A); _ -> 'f original'(A) end
-  defp asking({:function, at, name, arity, clauses} = form, module, numbers) do
+  defp asking({:function, at, name, arity, clauses} = form, module, numbers, switch) do
     case numbers do
       %{{^module, ^name, ^arity} => number} ->
         original = :"#{name} original"
@@ -128,7 +130,7 @@ defmodule Aiex.Exchange do
           {:call, at, {:remote, at, {:atom, at, module}, {:atom, at, name}}, arguments}
         end
 
-        asked = remote.(:atomics, :get, [remote.(:persistent_term, :get, [{:atom, at, __MODULE__}]), {:integer, at, 1}])
+        asked = remote.(:atomics, :get, [remote.(:persistent_term, :get, [{:atom, at, switch}]), {:integer, at, 1}])
 
         answers = [
           {:clause, at, [{:integer, at, number}], [], [remote.(@stand_in, name, variables)]},
@@ -145,7 +147,7 @@ defmodule Aiex.Exchange do
     end
   end
 
-  defp asking(form, _module, _numbers), do: [form]
+  defp asking(form, _module, _numbers, _switch), do: [form]
 
   defp body(text, module, original) do
     {:__block__, _, parts} = Code.string_to_quoted!("nil\n" <> text)

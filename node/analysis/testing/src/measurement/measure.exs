@@ -48,7 +48,7 @@ defmodule Aiex.Measure do
   end
 
   defp load_files do
-    case aside(fn -> Kernel.ParallelCompiler.require(files()) end) do
+    case aside(fn -> Kernel.ParallelCompiler.require(files(), return_diagnostics: true) end) do
       {:ok, modules, _warnings} -> test_modules(modules)
       {:error, [{file, _, message} | _], _} -> throw({:stopped, "#{Path.relative_to_cwd(file)}: #{message}"})
       {:error, [%{file: file, message: message} | _], _} -> throw({:stopped, "#{file}: #{message}"})

@@ -49,7 +49,7 @@ defmodule Aiex.Mutants do
     named =
       for {module, name, low, high, _} <- functions, do: {Module.concat([module]), String.to_atom(name), low, high}
 
-    opened = if Process.get(:whole), do: :error, else: aside(fn -> Aiex.Exchange.open(path, source, named) end)
+    opened = if Process.get(:whole), do: :error, else: unwarned(fn -> Aiex.Exchange.open(path, source, named) end)
 
     with {:ok, binaries, exchange} <- opened,
          particular = red_units(units, []),
@@ -112,7 +112,7 @@ defmodule Aiex.Mutants do
     {particular, others} = Enum.split_with(units, &(&1 in original.particular))
 
     fate =
-      if others == [], do: [end: "survived"], else: face(original, fn -> Aiex.Exchange.start(function + 1) end, others)
+      if others == [], do: [end: "survived"], else: face(original, fn -> Aiex.Exchange.start(original.exchange, function + 1) end, others)
 
     if particular != [] and fate == [end: "survived"], do: whole.(particular), else: fate
   end
@@ -130,7 +130,7 @@ defmodule Aiex.Mutants do
       end)
     end
 
-    compile = fn text -> aside(fn -> Aiex.Exchange.compile(exchange, function + 1, text) end) end
+    compile = fn text -> unwarned(fn -> Aiex.Exchange.compile(exchange, function + 1, text) end) end
     key = {:unchanged, original.subject, function}
 
     unchanged =
@@ -224,7 +224,7 @@ defmodule Aiex.Mutants do
     restore_environment()
     File.write!(path, source)
 
-    aside(fn ->
+    unwarned(fn ->
       try do
         {:ok, Code.compile_string(source, Path.expand(path))}
       rescue
@@ -235,6 +235,8 @@ defmodule Aiex.Mutants do
     end)
   end
 
+  defp unwarned(work), do: aside(fn -> Aiex.Diagnostics.discard(work) end)
+
   defp same?(binaries, original) do
     code = fn all -> for {module, binary} <- all, do: {module, :beam_lib.md5(binary)} end
     Enum.sort(code.(binaries)) == Enum.sort(code.(original))
@@ -242,7 +244,7 @@ defmodule Aiex.Mutants do
 
   defp restore(%{path: path, source: source, exchange: exchange} = original) do
     restore_environment()
-    if exchange, do: Aiex.Exchange.stop()
+    if exchange, do: Aiex.Exchange.stop(exchange)
 
     if File.read!(path) != source do
       File.write!(path, source)
@@ -255,7 +257,7 @@ defmodule Aiex.Mutants do
   defp load(binaries) do
     for {module, binary} <- binaries do
       :code.purge(module)
-      {:module, _} = :code.load_binary(module, 'nofile', binary)
+      {:module, _} = :code.load_binary(module, ~c"nofile", binary)
     end
   end
 end

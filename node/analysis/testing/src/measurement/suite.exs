@@ -140,7 +140,12 @@ defmodule Aiex.Suite do
   # Processes that ran replaced code may have taken the application with them.
   def start do
     started = List.keymember?(Application.started_applications(), app(), 0)
-    unless started, do: aside(fn -> Application.ensure_all_started(app()) end)
+
+    unless started do
+      aside(fn -> Application.ensure_all_started(app()) end)
+      Aiex.Sandboxes.restore()
+    end
+
     true
   end
 
