@@ -3,6 +3,8 @@
 
 #[path = "mix/created.rs"]
 mod created;
+#[path = "mix/database.rs"]
+mod database;
 #[path = "mix/project.rs"]
 mod project;
 
@@ -51,9 +53,7 @@ fn generated_tests_are_tried_filtered_formatted_and_pass() {
     let (graph, sources) = project.graph(&["lib/shop/basket.ex", "lib/shop/use.ex"]);
     let proposal = test_gen::propose(&graph, &sources, "Shop.Basket").expect("a proposal");
 
-    project.write("test/probe_test.exs", &test_gen::probe_script(&proposal));
-    let (_, output) = project.run(&["test", "test/probe_test.exs"]);
-    project.remove("test/probe_test.exs");
+    let output = project.script(&test_gen::probe_script(&proposal));
     let observations = test_gen::read_observations(&output);
     let of_search = observations.iter().filter(|it| it.call.is_some()).count();
     assert_eq!(
@@ -194,6 +194,7 @@ fn recorded_values_of_any_shape_are_formatted() {
         skipped: Vec::new(),
         marks: Default::default(),
         written: Default::default(),
+        database: None,
     };
     let mut observations = Vec::new();
     for at in 0..400 {
@@ -254,8 +255,7 @@ fn a_renamed_function_still_compiles_and_passes() {
         !renamed.contains("Shop.Basket.count") && renamed.contains("describe \"item_count/1\""),
         "{renamed}"
     );
-    let output = project.mix(&["test", "--warnings-as-errors", "test/shop/basket_test.exs"]);
-    assert!(output.contains("1 doctest, 1 test, 0 failures"), "{output}");
+    assert_eq!(project.passed(&["test/shop/basket_test.exs"]), 2);
 }
 
 const WEB: &str = r#"defmodule Shop.Web do
@@ -379,6 +379,5 @@ fn templates_follow_and_split_modules_compile() {
             .contains("require Logger")
     );
     project.check_formatted("lib/shop/journal.ex");
-    let output = project.mix(&["test", "--warnings-as-errors"]);
-    assert!(output.contains("0 failures"), "{output}");
+    assert_ne!(project.passed(&[]), 0);
 }

@@ -68,6 +68,14 @@ impl MeasuredFile {
         })
     }
 
+    /// Keeps the functions that are named as module and `name/arity`.
+    fn only(mut self, wanted: &[(String, String)]) -> Self {
+        let is_wanted =
+            |it: &MeasuredFunction| wanted.contains(&(it.module.clone(), it.signature()));
+        self.functions.retain(is_wanted);
+        self
+    }
+
     fn position(&self, mutant: &Mutant) -> Option<usize> {
         let is_own = |function: &MeasuredFunction| {
             function.module == mutant.module && function.signature() == mutant.function

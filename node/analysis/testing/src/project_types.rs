@@ -49,6 +49,15 @@ pub(crate) fn specs(info: &ModuleInfo, texts: &[String]) -> Vec<Spec> {
         .collect()
 }
 
+/// Gives the full name of a module as it is written in another one.
+pub(crate) fn full_name(info: &ModuleInfo, written: &str) -> String {
+    let scope = TypeScope {
+        module: &info.name,
+        aliases: &aliases(info),
+    };
+    scope.expand(written)
+}
+
 fn aliases(info: &ModuleInfo) -> Vec<(String, String)> {
     info.aliases
         .iter()

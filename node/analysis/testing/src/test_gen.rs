@@ -9,12 +9,16 @@ mod candidate_arguments;
 mod discovered_calls;
 mod effects;
 mod existing_calls;
+mod fixture_functions;
 mod imported_file;
 mod probe;
 mod probe_results;
 mod properties_from_names;
 mod propose;
+mod recorded_scenarios;
 mod render;
+mod sandbox_case;
+mod scenarios;
 mod score;
 mod seed_values;
 mod test_file_header;
@@ -22,6 +26,8 @@ mod testable;
 mod trial_filter;
 mod update_recorded_values;
 
+pub use candidate_arguments::ParameterHint;
+pub use fixture_functions::FixtureCall;
 pub use imported_file::written;
 pub use probe::probe_script;
 pub use probe_results::{
@@ -29,6 +35,7 @@ pub use probe_results::{
 };
 pub use propose::propose;
 pub use render::render;
+pub use scenarios::{DatabaseFunction, DatabasePlan, Scenario};
 pub use score::{Score, Share, judge, trim};
 pub use trial_filter::{Dropped, Filtered, TestResult, filter};
 pub use update_recorded_values::{Comparison, Recorded, Today, compare, recorded, trial, updates};
@@ -103,6 +110,11 @@ pub enum TestBody {
     Matches { call: String, pattern: String },
     /// `assert_raise exception, fn -> call end`.
     Raises { call: String, exception: String },
+    /// Rows, a call and assertions, as the probe wrote them, with the `alias` and `import` lines that they need.
+    Scenario {
+        body: String,
+        directives: Vec<String>,
+    },
     /// Names for long arguments, then the assertion that uses them.
     Bound {
         values: Vec<(String, String)>,
@@ -210,6 +222,9 @@ pub struct TestProposal {
     /// The file that the tests come from, when somebody else wrote it.
     #[serde(default)]
     pub written: Option<String>,
+    /// What is called inside the sandbox of `template`.
+    #[serde(default)]
+    pub database: Option<DatabasePlan>,
 }
 
 impl ProposedTest {
@@ -223,6 +238,18 @@ impl ProposedTest {
 }
 
 impl TestProposal {
+    /// Whether a probe run has anything to try.
+    pub fn needs_probe(&self) -> bool {
+        !self.calls.is_empty() || !self.searched.is_empty() || self.database.is_some()
+    }
+
+    /// `name/arity` of the functions whose values are recorded.
+    pub(crate) fn recorded_functions(&self) -> impl Iterator<Item = &String> {
+        let stored = self.database.iter().flat_map(|plan| &plan.functions);
+        let searched = self.searched.iter().map(|it| &it.function);
+        stored.map(|it| &it.function).chain(searched)
+    }
+
     /// Last part of the module name, used inside the tests.
     pub(crate) fn short_name(&self) -> &str {
         self.module.rsplit('.').next().unwrap_or(&self.module)

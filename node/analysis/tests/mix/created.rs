@@ -110,8 +110,7 @@ fn the_templates_are_mix_projects_that_pass_as_they_are() {
     project::mix_in(&umbrella, &["format", "--check-formatted"]);
     project::mix_in(&app, &["format", "--check-formatted"]);
     project::mix_in(&app, &["compile", "--warnings-as-errors"]);
-    let tested = project::mix_in(&app, &["test", "--warnings-as-errors"]);
-    assert!(tested.contains("11 tests, 0 failures"), "{tested}");
+    assert_eq!(project::passed_in(&app, &[]), 15);
 }
 
 #[test]
@@ -147,10 +146,9 @@ fn projects_compile_are_formatted_and_pass() {
         Some("../.."),
     );
     let alone = create_project(place.path(), "my_shop", ProjectShape::Supervised, None);
-    for project in [umbrella, alone] {
+    for (project, tests) in [(umbrella, 4), (alone, 2)] {
         project::mix_in(&project, &["format", "--check-formatted"]);
-        let output = project::mix_in(&project, &["test", "--warnings-as-errors"]);
-        assert!(output.contains("1 doctest, 1 test, 0 failures"), "{output}");
+        assert_eq!(project::passed_in(&project, &[]), tests);
     }
 }
 

@@ -39,6 +39,25 @@ impl Project {
         fs::remove_file(self.root.path().join(path)).expect("removed");
     }
 
+    pub(crate) fn has(&self, path: &str) -> bool {
+        self.root.path().join(path).exists()
+    }
+
+    /// Runs a probing or measuring file, which must draw no warning itself, and gives what it prints.
+    pub(crate) fn script(&self, text: &str) -> String {
+        const PATH: &str = "test/script_test.exs";
+        self.write(PATH, text);
+        let output = self.mix(&["test", PATH]);
+        self.remove(PATH);
+        assert!(!output.contains(PATH), "{output}");
+        output
+    }
+
+    /// See [`passed_in`].
+    pub(crate) fn passed(&self, arguments: &[&str]) -> usize {
+        passed_in(self.root.path(), arguments)
+    }
+
     /// Analyses files of the project as they stand now.
     pub(crate) fn graph(&self, paths: &[&str]) -> (CodeGraph, BTreeMap<String, String>) {
         let sources: BTreeMap<String, String> = paths
@@ -54,12 +73,7 @@ impl Project {
 
     /// Runs one test file with a seed; one result per test.
     pub(crate) fn results(&self, path: &str, run: usize, seed: u32) -> Vec<TestResult> {
-        self.write(
-            "test/test_helper.exs",
-            &format!("{REPORT}\nExUnit.start(formatters: [Report])\n"),
-        );
-        let (_, output) = self.run(&["test", "--seed", &seed.to_string(), path]);
-        self.write("test/test_helper.exs", "ExUnit.start()\n");
+        let (_, output) = reported(self.root.path(), &["--seed", &seed.to_string(), path]);
         let run = u32::try_from(run).expect("few runs");
         let lines = output
             .lines()
@@ -118,8 +132,25 @@ pub(crate) fn mix_in(directory: &Path, arguments: &[&str]) -> String {
     output
 }
 
+/// Runs tests that must all pass without a warning, and counts them. ExUnit's own summary differs by version.
+pub(crate) fn passed_in(directory: &Path, arguments: &[&str]) -> usize {
+    let (ok, output) = reported(directory, &[&["--warnings-as-errors"], arguments].concat());
+    assert!(ok, "mix test {arguments:?} failed:\n{output}");
+    output.matches("RESULT ok ").count()
+}
+
+/// Runs `mix test` with a line for each test.
+fn reported(directory: &Path, arguments: &[&str]) -> (bool, String) {
+    let start = ["-e", REPORT, "-S", "mix", "test", "--formatter", "Report"];
+    output_of("elixir", directory, &[&start, arguments].concat())
+}
+
 fn run_in(directory: &Path, arguments: &[&str]) -> (bool, String) {
-    let output = Command::new("mix")
+    output_of("mix", directory, arguments)
+}
+
+fn output_of(program: &str, directory: &Path, arguments: &[&str]) -> (bool, String) {
+    let output = Command::new(program)
         .args(arguments)
         .current_dir(directory)
         .env("MIX_HOME", directory.join(".mix"))

@@ -2,9 +2,11 @@
 
 use super::{MUTANTS_MAX, MeasuredFile, MeasuredFunction, application, test_files};
 use crate::mutation::{Mutant, mutants, spread};
+use crate::test_gen::TestProposal;
 use aiex_graph::CodeGraph;
 use aiex_syntax::literal::quote;
 use aiex_syntax::source_provider::SourceText;
+use std::collections::BTreeSet;
 
 /// Written for Elixir 1.14 and later, with nothing but what ships with it.
 const SCRIPT: &str = concat!(
@@ -28,6 +30,9 @@ const SCRIPT: &str = concat!(
     "\n",
     include_str!("measure.exs"),
 );
+
+/// Time to find out what tests with a database reach. Each runs three times before the first mutant, and they are slow.
+const DATABASE_COVERAGE_MS: u64 = 60_000;
 
 /// What one run is to find out.
 #[derive(Debug, Clone, Default)]
@@ -64,6 +69,43 @@ impl MeasurementRequest {
             files: test_files(graph, module),
             ..Self::default()
         })
+    }
+
+    /// What proposed tests are measured by: their module, and the functions of schemas that its scenarios run.
+    pub fn of_proposal(
+        graph: &CodeGraph,
+        sources: &dyn SourceText,
+        proposal: &TestProposal,
+        mutants_max: usize,
+    ) -> Option<Self> {
+        let mut wanted = Self::of_module(graph, sources, &proposal.module, mutants_max)?;
+        let Some(plan) = &proposal.database else {
+            return Some(wanted);
+        };
+        wanted.coverage_ms = Some(DATABASE_COVERAGE_MS);
+        let own = application(&proposal.path);
+        let schemas: BTreeSet<&String> = plan.changesets.iter().map(|(it, _)| it).collect();
+        let schemas = schemas.into_iter();
+        for more in schemas.filter_map(|it| Self::of_module(graph, sources, it, MUTANTS_MAX)) {
+            for subject in more.subjects {
+                let is_new = wanted.subjects.iter().all(|it| it.path != subject.path);
+                if !is_new || application(&subject.path) != own {
+                    continue;
+                }
+                let subject = subject.only(&plan.changesets);
+                let inside = more
+                    .mutants
+                    .iter()
+                    .filter(|it| subject.position(it).is_some());
+                wanted.mutants.extend(inside.cloned());
+                let files = more.files.iter().filter(|it| !wanted.files.contains(it));
+                wanted.files.extend(files.cloned().collect::<Vec<_>>());
+                wanted.subjects.push(subject);
+            }
+        }
+        wanted.mutants = spread(wanted.mutants);
+        wanted.mutants.truncate(mutants_max.min(MUTANTS_MAX));
+        Some(wanted)
     }
 
     /// Many files of one application with a sample of their mutants, and all its tests. `None` without functions to run.

@@ -1,6 +1,7 @@
 //! Inputs for a function: from its spec, its clauses' patterns and guards, the names of its parameters.
 
-use crate::project_types::{ProjectTypes, specs};
+use crate::project_types::{ProjectTypes, full_name, specs};
+use aiex_graph::CodeGraph;
 use aiex_reading::clause::{Clause, Parameter, clauses};
 use aiex_reading::module_facts::ModuleInfo;
 use aiex_syntax::chunk::Chunk;
@@ -9,6 +10,7 @@ use aiex_syntax::names::underscore;
 use aiex_syntax::typespec::{
     Emptiness, Samples, Spec, Type, TypeScope, by_parameter_name, combine,
 };
+use serde::{Deserialize, Serialize};
 
 /// Words that cannot be variables, and names the generated code uses itself.
 const TAKEN: [&str; 15] = [
@@ -27,6 +29,26 @@ pub(super) struct Inputs {
     pub(super) columns: Vec<Vec<Literal>>,
     /// The spec of this arity.
     pub(super) spec: Option<Spec>,
+}
+
+/// What the code says of a parameter, for the probe to choose arguments by.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ParameterHint {
+    pub name: String,
+    /// The struct that a clause matches or the spec names.
+    pub structure: Option<String>,
+    /// Source of values that may fit.
+    pub values: Vec<String>,
+}
+
+impl ParameterHint {
+    /// One that takes this value only.
+    pub(super) fn value(source: String) -> Self {
+        Self {
+            values: vec![source],
+            ..Self::default()
+        }
+    }
 }
 
 /// Looks at one function at one arity.
@@ -53,6 +75,70 @@ impl Signature {
             spec,
             clauses: clauses(chunk, text),
         }
+    }
+
+    /// Looks at a function at the arity that is given.
+    pub(super) fn of_arity(info: &ModuleInfo, chunk: &Chunk, text: &str, arity: u8) -> Self {
+        let mut specs = specs(info, &chunk.specs).into_iter();
+        Self {
+            arity,
+            spec: specs
+                .find(|it| it.name == chunk.name && it.arguments.len() == usize::from(arity)),
+            clauses: clauses(chunk, text),
+        }
+    }
+
+    /// The atoms that its clauses take as their first argument.
+    pub(super) fn atoms(&self) -> Vec<String> {
+        let first = self.clauses.iter().filter_map(|it| it.parameters.first());
+        let values = first.filter_map(|it| it.literal.as_ref());
+        let atoms = values.filter(|it| matches!(it, Literal::Atom(_)));
+        atoms.map(ToString::to_string).collect()
+    }
+
+    /// Gives the name and the struct of each parameter.
+    pub(super) fn hints(&self, info: &ModuleInfo) -> Vec<ParameterHint> {
+        let hint = |at: usize| {
+            let all = self.clauses.iter();
+            let own = all.filter_map(|clause| given(clause, self.arity).get(at).copied());
+            let written = own.clone().filter_map(|it| it.structure.as_deref());
+            let mut matched = written.map(|it| full_name(info, it.trim_start_matches('%')));
+            let declared = self
+                .spec
+                .as_ref()
+                .and_then(|spec| match spec.arguments.get(at)? {
+                    Type::Struct(name, _) => Some(name.clone()),
+                    _ => None,
+                });
+            ParameterHint {
+                name: own
+                    .clone()
+                    .find_map(|it| it.name.clone())
+                    .unwrap_or_default(),
+                structure: matched
+                    .find(|it| it.starts_with(char::is_uppercase))
+                    .or(declared),
+                values: Vec::new(),
+            }
+        };
+        (0..usize::from(self.arity)).map(hint).collect()
+    }
+
+    /// The same with the values that a function without effects would get, for parameters that take no struct.
+    pub(super) fn hints_with_values(
+        self,
+        info: &ModuleInfo,
+        graph: &CodeGraph,
+    ) -> Vec<ParameterHint> {
+        let mut hints = self.hints(info);
+        let inputs = self.inputs(info, &ProjectTypes { graph });
+        for ((hint, name), column) in hints.iter_mut().zip(inputs.names).zip(inputs.columns) {
+            hint.name = name;
+            if hint.structure.is_none() {
+                hint.values = column.iter().map(ToString::to_string).collect();
+            }
+        }
+        hints
     }
 
     /// Makes names and rows of values.

@@ -110,21 +110,31 @@ defmodule Aiex.Probe do
 
   defp fields_of({outcome, text, deliberate}, _source), do: [outcome: outcome, text: text, deliberate: deliberate]
 
-  defp later(number, work) do
+  def later(number, work) do
     case System.get_env("AIEX_CLOCK") do
       nil ->
         work.()
 
       clock ->
-        File.write!(clock, <<number * @ahead_s::signed-native-64>>)
+        set(clock, number * @ahead_s)
         result = work.()
-        File.write!(clock, <<0::64>>)
+        set(clock, 0)
         result
     end
   end
 
+  # Lets time pass at once, where the clock can be moved.
+  def pause(seconds) do
+    with clock when clock != nil and seconds > 0 <- System.get_env("AIEX_CLOCK"),
+         <<ahead_s::signed-native-64>> <- File.read!(clock),
+         do: set(clock, ahead_s + seconds)
+  end
+
+  # In place: other processes read the clock meanwhile.
+  defp set(clock, ahead_s), do: File.write!(clock, <<ahead_s::signed-native-64>>, [:read])
+
   # What the module does not have from its author: a path that is there, a folder of this machine, its day or version.
-  defp is_of_here?(text) do
+  def is_of_here?(text) do
     own = <module>.module_info(:compile)[:source] |> List.to_string() |> File.read()
     known = with {:ok, source} <- own, do: source, else: (_ -> "")
     here = [System.user_home(), System.tmp_dir(), File.cwd!(), Date.to_iso8601(Date.utc_today()), System.version()]
@@ -201,12 +211,12 @@ defmodule Aiex.Probe do
   defp lazy?(value), do: is_function(value, 2) and Function.info(value, :module) == {:module, Stream}
 
   def read(source) do
-    {value, _} = Code.eval_string("require <module>\n" <> source)
+    {value, _} = Aiex.Diagnostics.discard(fn -> Code.eval_string("require <module>\n" <> source) end)
     value
   end
 
   def readable?(text, value) do
-    {again, _} = Code.eval_string(text)
+    {again, _} = Aiex.Diagnostics.discard(fn -> Code.eval_string(text) end)
     again === value
   rescue
     _ -> false
@@ -254,5 +264,5 @@ defmodule Aiex.Probe do
   def stuck?, do: :persistent_term.get({__MODULE__, :stuck}, false)
 
   # Doctests are compiled in another process than calls are made in.
-  defp printed_bytes, do: :persistent_term.get(__MODULE__, 0)
+  def printed_bytes, do: :persistent_term.get(__MODULE__, 0)
 end

@@ -1,12 +1,14 @@
 //! The probe: a test file that tries every candidate call, looks for more, and prints what happened, one JSON object per
 //! line.
 
-use super::{CandidateCall, Expect, Purpose, Searched, TestBody, TestProposal};
+use super::{CandidateCall, Expect, Purpose, Searched, TestBody, TestProposal, scenarios};
 use aiex_syntax::literal::{Literal, quote};
 
 /// Written for Elixir 1.14 and later, with nothing but what ships with it.
 const SCRIPT: &str = concat!(
     include_str!("../measurement/json.exs"),
+    "\n",
+    include_str!("../measurement/diagnostics.exs"),
     "\n",
     include_str!("probe.exs"),
     "\n",
@@ -14,13 +16,16 @@ const SCRIPT: &str = concat!(
     "\n",
     include_str!("search.exs"),
     "\n",
-    include_str!("probe_test.exs"),
+    include_str!("../measurement/sandboxes.exs"),
 );
+/// What runs it, after all modules.
+const TEST: &str = include_str!("probe_test.exs");
 
 /// Gives the source of the probe file. It always passes; what counts is what it prints (see [`super::read_observations`]).
 ///
 /// Each call runs several times in a process of its own with a time limit of one second and a heap limit. The search takes six
-/// seconds at most.
+/// seconds at most. Functions that use the database are called inside tests of the project's case template only, for
+/// twenty seconds, or a minute on a slow machine; no other call reaches a repo.
 pub fn probe_script(proposal: &TestProposal) -> String {
     let (mut doctests, mut rows, mut calls) = (Vec::new(), Vec::new(), Vec::new());
     for call in &proposal.calls {
@@ -39,7 +44,7 @@ pub fn probe_script(proposal: &TestProposal) -> String {
         }
     }
     let words = proposal.words.iter().map(|word| quote(word));
-    SCRIPT
+    let script = SCRIPT
         .replace("<module>", &proposal.module)
         .replace("<doctests>", &listed(doctests))
         .replace("<rows>", &listed(rows))
@@ -48,7 +53,8 @@ pub fn probe_script(proposal: &TestProposal) -> String {
             "<searches>",
             &listed(proposal.searched.iter().map(searched)),
         )
-        .replace("<words>", &listed(words))
+        .replace("<words>", &listed(words));
+    format!("{script}\n{}\n{TEST}", scenarios::script(proposal))
 }
 
 fn listed(items: impl IntoIterator<Item = String>) -> String {

@@ -2,6 +2,7 @@
 
 use super::discovered_calls::found;
 use super::render::body;
+use super::scenarios::{Scenario, add_found};
 use super::{
     CandidateCall, Expect, MAX_TRIED_PER_FUNCTION, ProposedTest, Purpose, Skipped, TestBody,
     TestProposal,
@@ -53,6 +54,9 @@ pub struct Observation {
     /// How many values were taken of those that the call gives, where it gives them one by one.
     #[serde(default)]
     pub taken: Option<u8>,
+    /// What was found for a function that uses the database.
+    #[serde(default)]
+    pub scenario: Option<Scenario>,
 }
 
 /// An argument as it is written.
@@ -74,12 +78,24 @@ enum ProbeLine {
         rows: String,
     },
     One(Observation),
+    Scenario {
+        #[serde(rename = "aiex_probe")]
+        id: String,
+        #[serde(flatten)]
+        scenario: Scenario,
+    },
 }
 
 impl ProbeLine {
     fn observations(self) -> Vec<Observation> {
         let (id, rows) = match self {
             Self::One(one) => return vec![one],
+            Self::Scenario { id, scenario } => {
+                return vec![Observation {
+                    scenario: Some(scenario),
+                    ..Observation::new(&id, CallOutcome::Value)
+                }];
+            }
             Self::Rows { id, rows } => (id, rows),
         };
         let outcome = |letter| match letter {
@@ -111,6 +127,7 @@ impl Observation {
             bound: false,
             call: None,
             taken: None,
+            scenario: None,
         }
     }
 }
@@ -166,6 +183,11 @@ pub fn with_observations(mut proposal: TestProposal, observations: &[Observation
     let of_search = observations.iter().filter_map(|it| found(&proposal, it));
     let of_search: Vec<ProposedTest> = of_search.collect();
     proposal.tests.extend(of_search);
+    let scenarios = observations.iter();
+    add_found(
+        &mut proposal,
+        scenarios.filter_map(|it| Some((it.id.as_str(), it.scenario.as_ref()?))),
+    );
     let bound = observations.iter().filter(|it| it.bound);
     for function in bound.filter_map(|it| Some(it.id.split_once(" call ")?.0)) {
         let is_told = proposal.skipped.iter().any(|it| it.function == function);
@@ -312,8 +334,8 @@ fn wrapped(assertions: Vec<Vec<String>>) -> Vec<Vec<String>> {
 /// Puts the tests in the order of the functions, keeps some of each, and makes names unique.
 fn order(proposal: &mut TestProposal) {
     let mut functions: Vec<String> = Vec::new();
-    let searched = proposal.searched.iter().map(|it| &it.function);
-    for function in searched.chain(proposal.tests.iter().map(|it| &it.function)) {
+    let recorded = proposal.recorded_functions();
+    for function in recorded.chain(proposal.tests.iter().map(|it| &it.function)) {
         if !functions.contains(function) {
             functions.push(function.clone());
         }

@@ -5,6 +5,7 @@ use super::effects::{CallSafety, judge};
 use super::existing_calls::Finder;
 use super::properties_from_names::{Relation, relations};
 use super::render::body;
+use super::scenarios::ScenarioPlanner;
 use super::seed_values::Vocabulary;
 use super::testable::{is_process_callback, is_testable};
 use super::update_recorded_values::code_mark;
@@ -25,7 +26,8 @@ use aiex_syntax::typespec::{Generators, Randomness, assertions};
 
 /// Proposes tests for the public functions of a module.
 ///
-/// Functions that change the world, wait, or are callbacks of a behaviour get none; `skipped` says why.
+/// Functions that change the world, wait, or are callbacks of a behaviour get none; `skipped` says why. Those that use the
+/// database get tests with the project's case template and fixtures, where it has a template that checks a sandbox out.
 ///
 /// # Errors
 /// [`Error::UnknownModule`], [`Error::MissingSource`], [`Error::NothingToTest`] for protocols, implementations and modules
@@ -70,6 +72,7 @@ pub fn propose(
         public: &public,
         finder: Finder::new(graph, sources),
         vocabulary,
+        scenarios: ScenarioPlanner::new(graph, sources, (info, &file.path), &public),
         randomness: randomness(sources, application(&file.path)),
         proposal: test_file_header::empty(graph, module, file),
     };
@@ -79,8 +82,9 @@ pub fn propose(
     }
     let mut proposal = proposer.proposal;
     proposal.words = texts(&proposer.vocabulary.words);
-    let searched = proposal.searched.iter().map(|it| &it.function);
-    let marks = searched.filter_map(|it| Some((it.clone(), code_mark(graph, module, it)?)));
+    proposer.scenarios.finish(&mut proposal);
+    let marks = proposal.recorded_functions();
+    let marks = marks.filter_map(|it| Some((it.clone(), code_mark(graph, module, it)?)));
     proposal.marks = marks.collect();
     Ok(proposal)
 }
@@ -102,6 +106,7 @@ struct Proposer<'a> {
     public: &'a [&'a Chunk],
     finder: Finder<'a>,
     vocabulary: Vocabulary,
+    scenarios: ScenarioPlanner<'a>,
     randomness: Randomness,
     proposal: TestProposal,
 }
@@ -118,6 +123,15 @@ impl Proposer<'_> {
         let verdict = judge(self.graph, &chunk.id);
         if let CallSafety::Refused(reason) = verdict {
             self.skip(function, reason);
+            return;
+        }
+        if let CallSafety::Database(used) = &verdict {
+            if let Some(reason) = self.scenarios.add(chunk, self.text, used) {
+                self.skip(function, reason);
+            }
+            return;
+        }
+        if self.scenarios.add_if_it_takes_a_row(chunk, self.text) {
             return;
         }
         self.doctest(chunk, &function);
@@ -140,6 +154,7 @@ impl Proposer<'_> {
 
     fn module_doctest(&mut self) {
         if let Doc::Text(doc) = &self.info.doc
+            && !self.scenarios.uses_database()
             && !doctest::examples(doc).is_empty()
         {
             let import = self.needs_import(doc);
@@ -272,7 +287,8 @@ impl Proposer<'_> {
 
     fn is_calm(&self, name: &str, arity: u8) -> bool {
         let chunk = self.graph.function(&self.info.name, name, arity);
-        chunk.is_some_and(|chunk| !matches!(judge(self.graph, &chunk.id), CallSafety::Refused(_)))
+        let verdict = chunk.map(|chunk| judge(self.graph, &chunk.id));
+        matches!(verdict, Some(CallSafety::Calm | CallSafety::Unstable(_)))
     }
 
     fn spec(&mut self, chunk: &Chunk, function: &str, inputs: &Inputs) {

@@ -3,7 +3,7 @@
 use super::update_recorded_values::{MARKED, RECORDED};
 use super::{Origin, ProposedTest, RANDOM_INPUTS, TestBody, TestProposal, imported_file};
 use aiex_syntax::literal::{LINE_WIDTH, Literal, fits, layout, opens_in_place, quote};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Column of a test's body inside `describe`.
 pub(super) const BODY: usize = 6;
@@ -24,9 +24,8 @@ pub fn render(proposal: &TestProposal, keep: &[String]) -> String {
     let mut parts = Vec::new();
     let described = describes(proposal, &kept);
     let uses_alias = proposal.module.contains('.') && !described.is_empty();
-    if uses_alias {
-        parts.push(format!("  alias {}\n", proposal.module));
-    }
+    let own = uses_alias.then(|| format!("alias {}", proposal.module));
+    parts.extend(directives(own, &kept));
     parts.extend(doctests(proposal, &kept));
     parts.extend(described);
     let body = parts.join("\n");
@@ -39,6 +38,22 @@ pub fn render(proposal: &TestProposal, keep: &[String]) -> String {
         "defmodule {} do\n  use {}\n{properties}\n{body}end\n",
         proposal.test_module, proposal.template
     )
+}
+
+/// The imports that the tests need, then their aliases.
+fn directives(own: Option<String>, kept: &[&ProposedTest]) -> Vec<String> {
+    let mut all: BTreeSet<&String> = own.iter().collect();
+    for test in kept {
+        if let TestBody::Scenario { directives, .. } = &test.plan {
+            all.extend(directives);
+        }
+    }
+    let group = |keyword: &str| {
+        let own = all.iter().filter(|line| line.starts_with(keyword));
+        own.map(|line| format!("  {line}\n")).collect::<String>()
+    };
+    let groups = ["import", "alias"].map(group).into_iter();
+    groups.filter(|lines| !lines.is_empty()).collect()
 }
 
 const fn is_stream(test: &ProposedTest) -> bool {
@@ -184,6 +199,7 @@ pub(super) fn body(plan: &TestBody) -> Option<String> {
         TestBody::Doctest { .. } | TestBody::Doctests | TestBody::Written { .. } => {
             Some(String::new())
         }
+        TestBody::Scenario { body, .. } => Some(body.clone()),
         TestBody::Equal { call, expected } => equal(call, &Literal::parse(expected)?, BODY),
         TestBody::Matches { call, pattern } => {
             let line = format!("assert {pattern} = {call}");

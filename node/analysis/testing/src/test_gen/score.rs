@@ -108,7 +108,9 @@ pub fn judge(
         .map(|test| (test, Gain::of(test, &proposal.module, measured)))
         .collect();
     tests.sort_by_key(|(test, _)| test.origin);
-    let kept = needed(tests);
+    let (scenarios, others) = tests.into_iter().partition(|(test, _)| is_scenario(test));
+    let mut kept = needed(others);
+    kept.extend(needed_by_function(scenarios));
     let mut filtered = Filtered {
         kept: Vec::new(),
         dropped: passed.dropped.clone(),
@@ -183,11 +185,24 @@ fn needed(tests: Vec<(&ProposedTest, Gain)>) -> Vec<(&ProposedTest, Gain)> {
             .enumerate()
             .filter(|(other, _)| *other != place)
             .fold(Gain::default(), |all, (_, (_, gain))| all.join(gain));
-        if kept[place].0.origin != Origin::Doctest && kept[place].1.is_within(&others) {
+        let (test, gain) = &kept[place];
+        let stays = test.origin == Origin::Doctest || (place == 0 && is_scenario(test));
+        if !stays && gain.is_within(&others) {
             kept.remove(place);
         }
     }
     kept
+}
+
+/// Fixtures run the module, too: beside the tests of all other functions, no test of `create_order/1` would add anything.
+/// So each function's scenarios are judged among themselves, and its first, the plain success, stays.
+fn needed_by_function(tests: Vec<(&ProposedTest, Gain)>) -> Vec<(&ProposedTest, Gain)> {
+    let functions = tests.chunk_by(|(one, _), (other, _)| one.function == other.function);
+    functions.flat_map(|own| needed(own.to_vec())).collect()
+}
+
+const fn is_scenario(test: &ProposedTest) -> bool {
+    matches!(test.plan, TestBody::Scenario { .. })
 }
 
 fn score(kept: &[(&ProposedTest, Gain)], measured: &Measurement) -> Score {
@@ -244,7 +259,8 @@ fn strength_of(plan: &TestBody) -> usize {
         TestBody::Bound { assertion, .. } => strength_of(assertion),
         TestBody::Written { strength } => usize::from(*strength),
         TestBody::Doctest { .. } | TestBody::Doctests | TestBody::Equal { .. } => 100,
-        TestBody::Raises { .. } => 80,
+        TestBody::Scenario { body, .. } if body.contains(" == ") => 100,
+        TestBody::Raises { .. } | TestBody::Scenario { .. } => 80,
         TestBody::Matches { .. } => 60,
         TestBody::Loop { assertions, .. } | TestBody::Property { assertions, .. } => {
             let names_value = |any: &Vec<String>| any.len() == 1 && any[0].contains(" == ");

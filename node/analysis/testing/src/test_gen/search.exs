@@ -5,6 +5,7 @@
 # An argument is a value and how it is written: `nil` for what `inspect` writes, a text, or a call as a list.
 defmodule Aiex.Search do
   @moduledoc false
+  @compile {:no_warn_undefined, :cover}
   alias Aiex.Probe
 
   @module <module>
@@ -456,7 +457,7 @@ defmodule Aiex.Search do
 
   defp pool(words) do
     common =
-      ~w|1.5 [1,2] %{"a"=>1} {:ok,1} 'text' <<255>> 1..3 ~r/a+/ MapSet.new([1,2])| ++
+      ~w|1.5 [1,2] %{"a"=>1} {:ok,1} ~c"text" <<255>> 1..3 ~r/a+/ MapSet.new([1,2])| ++
         ~w|~D[2024-02-29] ~T[23:59:59] ~N[2024-02-29T23:59:59] ~U[2024-02-29T23:59:59Z]|
 
     functions = ["&Function.identity/1", "&is_binary/1", "&is_nil/1", "&{&1, &2}", "&Kernel.==/2", "&{&1, &2, &3}"]

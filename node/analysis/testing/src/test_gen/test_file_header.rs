@@ -1,6 +1,7 @@
 //! Where the test file goes and how it begins: mirrored path, the neighbours' case template.
 
 use super::TestProposal;
+use super::sandbox_case::is_sandbox_case;
 use aiex_graph::CodeGraph;
 use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::names::underscore;
@@ -32,6 +33,7 @@ pub(super) fn empty(graph: &CodeGraph, module: &str, file: &FileAnalysis) -> Tes
         skipped: Vec::new(),
         marks: BTreeMap::new(),
         written: None,
+        database: None,
     }
 }
 
@@ -60,7 +62,8 @@ fn mirrored(module: &str, file: &FileAnalysis) -> String {
     format!("{application}test/{below}")
 }
 
-/// The template most test files of the same directory use, if it is the project's own.
+/// The template most test files of the same directory use, if it is the project's own. One that checks a sandbox out is
+/// for modules that use the database only.
 fn template(graph: &CodeGraph, path: &str) -> String {
     let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
     let mut counts: BTreeMap<(String, String), usize> = BTreeMap::new();
@@ -83,7 +86,10 @@ fn template(graph: &CodeGraph, path: &str) -> String {
     let most = counts.into_iter().max_by_key(|(_, count)| *count);
     match most {
         Some(((module, options), count))
-            if files >= 2 && count * 2 > files && module != "ExUnit.Case" =>
+            if files >= 2
+                && count * 2 > files
+                && module != "ExUnit.Case"
+                && !is_sandbox_case(graph, &module) =>
         {
             let plain = !options.is_empty() && !options.contains('\n') && options.len() < 60;
             if plain {

@@ -3,6 +3,11 @@
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
 
 pub(super) fn is_testable(chunk: &Chunk) -> bool {
+    is_callable(chunk) && chunk.doc != Doc::Hidden
+}
+
+/// Whether a test can call it by its name.
+pub(super) fn is_callable(chunk: &Chunk) -> bool {
     let callable = matches!(
         chunk.kind,
         ChunkKind::Function {
@@ -10,7 +15,6 @@ pub(super) fn is_testable(chunk: &Chunk) -> bool {
         }
     );
     callable
-        && chunk.doc != Doc::Hidden
         && chunk
             .name
             .starts_with(|c: char| c == '_' || c.is_alphabetic())

@@ -1,5 +1,6 @@
 //! Proposals without Mix; what Mix says of them is in `tests/mix.rs`.
 
+mod database;
 mod recorded_values;
 mod written_files;
 

@@ -5,8 +5,12 @@
 //! that a changed value can be told apart: the function was changed, which its author knows, or something it calls.
 
 use super::discovered_calls::said;
+use super::effects::{CallSafety, judge};
+use super::recorded_scenarios::Surroundings;
 use super::render::{BODY, body};
-use super::{CallOutcome, CandidateCall, Observation, Purpose, TestBody, TestProposal};
+use super::{
+    CallOutcome, CandidateCall, DatabasePlan, Observation, Purpose, TestBody, TestProposal,
+};
 use aiex_graph::CodeGraph;
 use aiex_graph::module_path::application;
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
@@ -42,6 +46,10 @@ pub struct Recorded {
     name_at: Range<usize>,
     assertion_at: Range<usize>,
     mark: Option<Mark>,
+    /// It is all that its test does.
+    is_alone: bool,
+    /// Of a call that needs rows or the database.
+    surroundings: Option<Surroundings>,
 }
 
 /// The mark of a `describe`.
@@ -84,8 +92,7 @@ impl Comparison {
 
 /// Gives the mark of a function's code, that of the private functions it uses included; white space and comments do not count.
 pub(super) fn code_mark(graph: &CodeGraph, module: &str, function: &str) -> Option<String> {
-    let (name, arity) = function.rsplit_once('/')?;
-    let start = graph.function(module, name, arity.parse().ok()?)?;
+    let start = function_named(graph, module, function)?;
     let mut seen = HashSet::from([start.id.as_str()]);
     let mut open = vec![start];
     let mut hashes = Vec::new();
@@ -123,13 +130,34 @@ pub fn recorded(graph: &CodeGraph, sources: &dyn SourceText, module: &str) -> Ve
     let mut found = Vec::new();
     for file in tests {
         if let Some(text) = sources.text(&file.path).filter(|it| it.contains(RECORDED)) {
-            found.extend(in_file(&file.path, &text, module));
+            let sandboxed = Surroundings::of_file(graph, file);
+            found.extend(in_file(&file.path, &text, module, sandboxed.as_ref()));
+        }
+    }
+    for recorded in &mut found {
+        if recorded.is_alone && !uses_database(graph, module, &recorded.function) {
+            recorded.surroundings = None;
         }
     }
     found
 }
 
-fn in_file(path: &str, text: &str, module: &str) -> Vec<Recorded> {
+fn uses_database(graph: &CodeGraph, module: &str, function: &str) -> bool {
+    let chunk = function_named(graph, module, function);
+    chunk.is_some_and(|it| matches!(judge(graph, &it.id), CallSafety::Database(_)))
+}
+
+fn function_named<'g>(graph: &'g CodeGraph, module: &str, function: &str) -> Option<&'g Chunk> {
+    let (name, arity) = function.rsplit_once('/')?;
+    graph.function(module, name, arity.parse().ok()?)
+}
+
+fn in_file(
+    path: &str,
+    text: &str,
+    module: &str,
+    sandboxed: Option<&Surroundings>,
+) -> Vec<Recorded> {
     let tree = parse(text);
     let mut found = Vec::new();
     if tree.has_error() {
@@ -148,14 +176,27 @@ fn in_file(path: &str, text: &str, module: &str) -> Vec<Recorded> {
         if call_name(node, text) != Some("describe") {
             return true;
         }
-        let all = in_describe(path, node, text).unwrap_or_default();
-        found.extend(all.into_iter().filter(|it| is_own(&it.call)));
+        let all = in_describe(path, node, text, sandboxed).unwrap_or_default();
+        found.extend(all.into_iter().filter(|it| match &it.surroundings {
+            Some(before) if !it.is_alone => {
+                let name = it.function.split('/').next().unwrap_or_default();
+                let source = format!("{}{}", before.source, it.call);
+                let mut words = source.split([' ', '\n', '(']);
+                words.any(|word| is_own(word) && word.ends_with(name))
+            }
+            _ => is_own(&it.call),
+        }));
         false
     });
     found
 }
 
-fn in_describe(path: &str, describe: Node<'_>, text: &str) -> Option<Vec<Recorded>> {
+fn in_describe(
+    path: &str,
+    describe: Node<'_>,
+    text: &str,
+    sandboxed: Option<&Surroundings>,
+) -> Option<Vec<Recorded>> {
     let function = string_value(*argument_nodes(describe).first()?, text)?;
     let (mut mark, mut is_recorded) = (None, false);
     let mut found = Vec::new();
@@ -170,34 +211,44 @@ fn in_describe(path: &str, describe: Node<'_>, text: &str) -> Option<Vec<Recorde
             });
         } else if source == RECORDED {
             is_recorded = true;
-        } else if statement.kind_id() == kinds().call
-            && std::mem::take(&mut is_recorded)
-            && let Some(test) = test(statement, text)
-        {
-            found.push(Recorded {
+        } else if statement.kind_id() == kinds().call && std::mem::take(&mut is_recorded) {
+            let values = in_test(statement, text, sandboxed).into_iter();
+            found.extend(values.map(|test| Recorded {
                 path: path.to_owned(),
                 function: function.clone(),
                 mark: mark.clone(),
                 ..test
-            });
+            }));
         }
     }
     Some(found)
 }
 
-/// Reads `test "…" do assert CALL == VALUE end`; `None` for any other.
-fn test(node: Node<'_>, text: &str) -> Option<Recorded> {
-    let name = *argument_nodes(node).first()?;
-    let statements = named_children(do_block(node)?);
-    let [assertion] = statements.as_slice() else {
-        return None;
-    };
-    let arguments = argument_nodes(*assertion);
+/// Reads `test "…" do assert CALL == VALUE end`, and every such assertion of a longer test that has a sandbox.
+fn in_test(test: Node<'_>, text: &str, sandboxed: Option<&Surroundings>) -> Vec<Recorded> {
+    let statements = do_block(test).map(named_children).unwrap_or_default();
+    let is_alone = statements.len() == 1;
+    if !is_alone && sandboxed.is_none() {
+        return Vec::new();
+    }
+    let values = statements.iter().enumerate().filter_map(|(at, statement)| {
+        Some(Recorded {
+            is_alone,
+            surroundings: sandboxed.map(|file| file.after(&statements[..at], text)),
+            ..equality(test, *statement, text)?
+        })
+    });
+    values.collect()
+}
+
+fn equality(test: Node<'_>, assertion: Node<'_>, text: &str) -> Option<Recorded> {
+    let name = *argument_nodes(test).first()?;
+    let arguments = argument_nodes(assertion);
     let [comparison] = arguments.as_slice() else {
         return None;
     };
     let is_equality = operator(*comparison, text) == "==";
-    (call_name(*assertion, text) == Some("assert") && is_equality).then_some(())?;
+    (call_name(assertion, text) == Some("assert") && is_equality).then_some(())?;
     Some(Recorded {
         path: String::new(),
         line: assertion.start_position().row as u32 + 1,
@@ -208,6 +259,8 @@ fn test(node: Node<'_>, text: &str) -> Option<Recorded> {
         name_at: name.byte_range(),
         assertion_at: assertion.byte_range(),
         mark: None,
+        is_alone: true,
+        surroundings: None,
     })
 }
 
@@ -217,9 +270,15 @@ pub fn trial(module: &str, path: &str, recorded: &[Recorded]) -> TestProposal {
         true => format!("alias {module}, warn: false\n"),
         false => String::new(),
     };
+    let sandboxed = recorded.iter().enumerate().filter_map(|(number, it)| {
+        let source = format!("{}{}", it.surroundings.as_ref()?.source, it.call);
+        Some((number.to_string(), source))
+    });
+    let case = recorded.iter().find_map(|it| it.surroundings.as_ref());
     let calls = recorded
         .iter()
         .enumerate()
+        .filter(|(_, it)| it.surroundings.is_none())
         .map(|(number, it)| CandidateCall {
             id: number.to_string(),
             function: it.function.clone(),
@@ -230,7 +289,7 @@ pub fn trial(module: &str, path: &str, recorded: &[Recorded]) -> TestProposal {
         module: module.to_owned(),
         path: path.to_owned(),
         test_module: format!("{module}RecordedTest"),
-        template: "ExUnit.Case".to_owned(),
+        template: case.map_or("ExUnit.Case", |it| &it.template).to_owned(),
         tests: Vec::new(),
         calls: calls.collect(),
         searched: Vec::new(),
@@ -238,6 +297,10 @@ pub fn trial(module: &str, path: &str, recorded: &[Recorded]) -> TestProposal {
         skipped: Vec::new(),
         marks: BTreeMap::new(),
         written: None,
+        database: case.map(|_| DatabasePlan {
+            recorded: sandboxed.collect(),
+            ..DatabasePlan::default()
+        }),
     }
 }
 
@@ -333,7 +396,7 @@ pub fn updates(compared: &[Comparison], all: bool) -> BTreeMap<String, Vec<Splic
 
 impl Comparison {
     /// The test with the value of today, and a name that says it.
-    fn rewritten(&self) -> Option<[Splice; 2]> {
+    fn rewritten(&self) -> Option<Vec<Splice>> {
         let (recorded, value) = (&self.recorded, self.value.as_ref()?);
         let plan = TestBody::Equal {
             call: recorded.call.clone(),
@@ -344,18 +407,15 @@ impl Comparison {
             body(&plan).unwrap_or_else(|| format!("assert {} == {value}", recorded.call));
         let assertion = assertion.replace('\n', &format!("\n{:BODY$}", ""));
         let (old, new) = (said(&recorded.value.to_string()), said(&self.gives));
-        let name = match recorded.name.strip_prefix(&old) {
-            Some(rest) => format!("{new}{rest}"),
-            None => recorded.name.clone(),
-        };
         let (name_at, assertion_at) = (&recorded.name_at, &recorded.assertion_at);
-        Some([
-            Splice::new(
-                name_at.start,
-                name_at.end,
-                aiex_syntax::literal::quote(&name),
-            ),
-            Splice::new(assertion_at.start, assertion_at.end, assertion),
-        ])
+        let mut splices = vec![Splice::new(assertion_at.start, assertion_at.end, assertion)];
+        // The name tells what the call gives, not what a field holds.
+        let called = recorded.function.split('/').next().unwrap_or_default();
+        let is_named = recorded.is_alone || recorded.call.contains(&format!(".{called}("));
+        if let Some(rest) = recorded.name.strip_prefix(&old).filter(|_| is_named) {
+            let name = aiex_syntax::literal::quote(&format!("{new}{rest}"));
+            splices.push(Splice::new(name_at.start, name_at.end, name));
+        }
+        Some(splices)
     }
 }
