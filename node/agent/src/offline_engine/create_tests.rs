@@ -59,7 +59,7 @@ pub(super) fn run(
         propose(index.graph(), &IndexedSources(index), &module).map_err(|error| {
             EngineRefusal::new(error.to_string(), "name a module with public functions")
         })?;
-    if !(proposal.calls.is_empty() && proposal.searched.is_empty()) {
+    if proposal.needs_probe() {
         let probed = report_of(&replay.call("run_tests", || probe(&proposal))?)?;
         proposal = with_observations(proposal, &read_observations(&probed.printed));
     }
@@ -211,11 +211,11 @@ fn try_all(proposal: &TestProposal) -> ToolRequest {
     }
 }
 
-/// What the passing tests are measured by: mutants of the module, beside the tests that are there already.
+/// What the passing tests are measured by: mutants of the module and of the changesets it runs, beside the tests that
+/// are there already.
 fn wanted(index: &ProjectIndex, proposal: &TestProposal, passed: &Filtered) -> MeasurementRequest {
     let sources = IndexedSources(index);
-    let module =
-        MeasurementRequest::of_module(index.graph(), &sources, &proposal.module, MUTANTS_MAX);
+    let module = MeasurementRequest::of_proposal(index.graph(), &sources, proposal, MUTANTS_MAX);
     MeasurementRequest {
         candidates: Some(render(proposal, &passed.kept)),
         budget_ms: MEASURING_BUDGET_MS,
