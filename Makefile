@@ -17,11 +17,13 @@ KUBE := PATH="$(AIEX_CACHE)/kubernetes/bin:$(AIEX_CACHE)/kubernetes/python/bin:$
 DENY := PATH="$(AIEX_CACHE)/deny/bin:$$PATH" AIEX_ADVISORIES="$(AIEX_CACHE)/advisories"
 VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
 DIST := $(CARGO_TARGET_DIR)/dist/$(VERSION)
+# The commit of 0.1.0.
+FIRST_RELEASE := 52246a3
 # How many random ones `make bench-elixir` applies.
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
-.PHONY: bench-release kubernetes test-kubernetes image release screens advisories
+.PHONY: test-verdicts bench-release kubernetes test-kubernetes image release screens advisories
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -47,12 +49,13 @@ fix: ## apply formatting and the lints' own fixes; render k8s/
 test: ## everything CI runs
 	@tests/setup test
 	@$(MAKE) --no-print-directory check
-	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,pinned,peers,go_programs}
+	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs}
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
 		tests/supply_chain/advisories
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
-	mix format --check-formatted packaging/*.exs
+	mix format --check-formatted packaging/*.exs node/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
+		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/mix/stored/*.ex
 	cargo build --workspace --all-targets --locked
 	@tests/suite
 
@@ -75,7 +78,7 @@ bench-elixir: ## how well the Elixir project at PROJECT=DIR is understood, chang
 	@tests/setup plots
 	cargo build --release --locked -p aiex -p aiex-node -p aiex-bench
 	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(CARGO_TARGET_DIR)/release --corpus $(AIEX_CORPUS) \
-		--project "$(PROJECT)" --refactorings $(REFACTORINGS) --only chunks --only retrieval --only facts --only refactorings --only tests
+		--project "$(PROJECT)" --refactorings $(REFACTORINGS) --only chunks --only retrieval --only facts --only refactorings --only tests --only verdict
 
 bench-release: ## today's programs against the last release, in turns; fails when one is a quarter worse
 	@tests/setup plots
@@ -91,7 +94,7 @@ kubernetes: ## a Kubernetes on this machine, three pods and the main job
 
 test-kubernetes: ## every alert and runbook, on real pods; ONLY=WORD picks some
 	@tests/setup drills
-	@tests/last_release
+	@REVISION=$(FIRST_RELEASE) tests/last_release
 	cargo build --locked --workspace --bins --examples
 	@$(KUBE) AIEX_EARLIER=$(AIEX_CACHE)/earlier/debug tests/kubernetes/run $(CARGO_TARGET_DIR)/debug \
 		env PYTHONPATH=tests/kubernetes python3 -m unittest -vf $(if $(ONLY),-k $(ONLY)) test_pods test_drills
@@ -119,8 +122,14 @@ real-model: ## small tasks done by a language model on this machine, by Aiex and
 	cargo build --locked -p aiex -p aiex-node -p aiex-bench
 	@tests/real_model/run $(AIEX_CACHE)/real-model $(if $(TASKS),--task "$(TASKS)") $(if $(RESUME),--resume)
 
-upgrade: ## a cluster goes from the last release to this one, node by node, under use
+test-verdicts: ## 500 random edits: the VM that stays and a fresh mix test agree; SEED=N draws others
 	@tests/setup test
+	PATH="$(AIEX_CACHE)/elixirs/1.19/bin:$$PATH" AIEX_EDITS=500 AIEX_SEED=$(or $(SEED),1) \
+		cargo test --workspace --locked --test random_edits -- --nocapture
+
+upgrade: ## a cluster goes from each earlier release to this one, node by node, under use
+	@tests/setup test
+	@tests/upgrade $(FIRST_RELEASE)
 	@tests/upgrade
 
 docs: ## the API reference, as HTML

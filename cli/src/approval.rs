@@ -7,6 +7,7 @@ pub(crate) mod rules;
 
 use crate::environment::{Environment, now_unix_ms};
 use crate::error::Error;
+use crate::grants;
 use crate::hunks::{PartialEdit, hunks};
 use crate::invocation::Invocation;
 use crate::output::Output;
@@ -70,6 +71,11 @@ impl ApprovalPrompt {
         })
     }
 
+    /// Its arguments are then the text to show. Only a person answers it, and for nothing else.
+    fn is_about_grants(&self) -> bool {
+        self.tool == grants::QUESTION && self.call.is_none()
+    }
+
     fn rule(&self) -> Option<AllowRule> {
         AllowRule::of_call(&self.tool, &self.arguments)
     }
@@ -85,9 +91,18 @@ impl ApprovalPrompt {
 
 /// Asks about something that is no tool call.
 pub(crate) fn confirm(invocation: &Invocation, name: &str, preview: &str) -> Result<bool, Error> {
+    Ok(invocation.block_on(confirmed(invocation, name, preview))? == Some(true))
+}
+
+/// The same within a runtime; `None` when nobody answers.
+pub(crate) async fn confirmed(
+    invocation: &Invocation,
+    name: &str,
+    preview: &str,
+) -> Result<Option<bool>, Error> {
     let (output, person) = (&invocation.output, invocation.person.clone());
     match person {
-        Person::Nobody => return Ok(false),
+        Person::Nobody => return Ok(None),
         Person::Terminal => {
             output.question(&format!("{preview}\n{}? [y]es, [N]o: ", wording(name)));
         }
@@ -95,13 +110,9 @@ pub(crate) fn confirm(invocation: &Invocation, name: &str, preview: &str) -> Res
             &json!({"type": "question", "call_id": name, "name": name, "preview": preview}),
         )?,
     }
-    let answer = invocation.block_on(async {
-        Ok(tokio::task::spawn_blocking(move || person.answer())
-            .await
-            .ok()
-            .flatten())
-    })?;
-    Ok(answer.is_some_and(|answer| matches!(answer.words.trim(), "y" | "Y" | "yes" | "all")))
+    let answer = tokio::task::spawn_blocking(move || person.answer()).await;
+    let answer = answer.ok().flatten();
+    Ok(answer.map(|answer| matches!(answer.words.trim(), "y" | "Y" | "yes" | "all")))
 }
 
 /// What a person is asked, without the question mark.
@@ -109,6 +120,7 @@ pub(crate) fn wording(tool: &str) -> String {
     match tool {
         "run_command" => "Run this command".to_owned(),
         "write_file" | "edit_file" | "edit_files" => "Make this change".to_owned(),
+        grants::QUESTION => "Allow this".to_owned(),
         "erase" => "Erase it".to_owned(),
         "restore" => "Put these files back".to_owned(),
         tool => format!("Allow {}", printable(tool)),
@@ -200,7 +212,7 @@ impl<'a> Approver<'a> {
             .rule()
             .filter(|rule| rule.is_in_force(&self.state, now_unix_ms()));
         let by_rule = rule.map(|rule| format!("{BY_RULE} {}: {}", rule.id, rule.allows));
-        let at_once = match (self.yes, &self.person) {
+        let at_once = match (self.yes && !question.is_about_grants(), &self.person) {
             _ if by_rule.is_some() => by_rule.as_deref().map(|reason| (true, reason)),
             (true, _) => Some((true, BY_FLAG)),
             (false, Person::Nobody) => {
@@ -239,6 +251,11 @@ impl<'a> Approver<'a> {
         self.waiting
             .pop_front()
             .map_or(Ok(None), |question| self.ask(question, root))
+    }
+
+    /// True when somebody would answer a question about grants. A client that said `--yes` expects no question.
+    pub(crate) fn can_ask_for_grants(&self) -> bool {
+        matches!(self.person, Person::Terminal) || self.shows_changes()
     }
 
     /// True when a question would go to a client, which draws whole files itself.
@@ -313,6 +330,7 @@ impl<'a> Approver<'a> {
                 format!("{IN_PART} {}", partial.declined())
             }
             ("y" | "yes", ..) => "approved by the person".to_owned(),
+            ("a" | "all", ..) if question.is_about_grants() => "approved by the person".to_owned(),
             ("a" | "all", ..) => {
                 self.yes = true;
                 "approved by the person, with the rest of this command".to_owned()
@@ -330,12 +348,16 @@ impl<'a> Approver<'a> {
     }
 
     fn start(&mut self, question: ApprovalPrompt, root: &Path) -> Result<(), Error> {
-        let preview = preview(
-            &question.tool,
-            &question.arguments,
-            Some(root),
-            self.output.side_theme,
-        );
+        let preview = if question.is_about_grants() {
+            question.arguments.clone()
+        } else {
+            preview(
+                &question.tool,
+                &question.arguments,
+                Some(root),
+                self.output.side_theme,
+            )
+        };
         if matches!(self.person, Person::Client(_)) {
             self.output.line(&question.line(&preview))?;
         } else {
@@ -350,8 +372,13 @@ impl<'a> Approver<'a> {
         let rule = question
             .rule()
             .map(|rule| format!("[r]ule: always {}, ", printable(&rule.allows)));
+        let all = if question.is_about_grants() {
+            ""
+        } else {
+            "[a]ll of this command, "
+        };
         let text = format!(
-            "{}? [y]es, [a]ll of this command, {}[N]o: ",
+            "{}? [y]es, {all}{}[N]o: ",
             wording(&question.tool),
             rule.unwrap_or_default()
         );

@@ -90,7 +90,8 @@ Examples:
 
 Exit codes:
   0 done   1 failed   2 wrong usage   3 not authenticated or not allowed   4 limit or budget
-  5 denied at an approval   6 verification failed   7 cluster not reachable   130 interrupted
+  5 denied at an approval   6 verification failed   7 cluster not reachable
+  8 could not be checked   130 interrupted
 
 Environment: AIEX_ENDPOINT, AIEX_TOKEN, AIEX_CA_FILE, AIEX_MODEL, AIEX_CONFIG, AIEX_DATA_DIR, AIEX_NODE_BINARY, NO_COLOR";
 
@@ -320,6 +321,9 @@ pub(crate) struct ChangeOptions {
     /// Approve every change of this command without asking
     #[arg(long, short)]
     pub(crate) yes: bool,
+    /// Keep a change that cannot be compiled or tested on this machine, and end with 0
+    #[arg(long)]
+    pub(crate) allow_unchecked: bool,
 }
 
 #[cfg(test)]

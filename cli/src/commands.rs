@@ -29,6 +29,7 @@ mod explain_code;
 mod export_audit;
 mod export_session;
 mod fork_session;
+pub(crate) mod grants;
 mod import_session;
 mod json_replies;
 mod list_audit;
@@ -186,6 +187,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             RemoveWhat::Member { user } => remove_member::run(invocation, user),
         },
         Command::Revoke(args) => match args.what {
+            RevokeWhat::Grant(args) => grants::revoke(invocation, &args),
             RevokeWhat::Rule { id } => approval_rules::revoke(invocation, &id),
             RevokeWhat::Token { id } => revoke_token::run(invocation, id),
             RevokeWhat::Key { name } => revoke_key::run(invocation, name),
@@ -240,6 +242,7 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
         CreateWhat::Index(args) => create_index::run(invocation, &args),
         CreateWhat::Note(args) => create_note::run(invocation, args),
         CreateWhat::Checkpoint(args) => checkpoints::create(invocation, &args),
+        CreateWhat::Grant(args) => grants::create(invocation, &args),
         CreateWhat::Rule(args) => approval_rules::create(invocation, args),
         CreateWhat::Server(args) => mcp_servers::create(invocation, args),
         CreateWhat::Token(args) => create_token::run(invocation, args),
@@ -257,6 +260,7 @@ fn list(invocation: &Invocation, what: ListWhat) -> Result<Exit, Error> {
         ListWhat::Sessions(args) => list_sessions::run(invocation, &args),
         ListWhat::Approvals => approvals::list(invocation),
         ListWhat::Checkpoints => checkpoints::list(invocation),
+        ListWhat::Grants => grants::list(invocation),
         ListWhat::Rules => approval_rules::list(invocation),
         ListWhat::Servers => mcp_servers::list(invocation),
         ListWhat::Models => list_models::run(invocation),

@@ -9,6 +9,7 @@ use crate::error::Error;
 use aiex_checkpoints::Retention;
 use aiex_client::{Endpoints, Token};
 use aiex_proto::code::ErrorCode;
+use aiex_tools::Grant;
 use figment::Figment;
 use figment::providers::{Format as _, Serialized, Toml};
 use serde::{Deserialize, Serialize};
@@ -41,6 +42,21 @@ pub(crate) struct Settings {
     /// Directories outside the project that tools may read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) read_outside: Vec<PathBuf>,
+    /// Ports of localhost that the code of every project may connect to.
+    #[serde(skip_serializing)]
+    pub(crate) services: Vec<String>,
+    /// Variables of the shell that it gets.
+    #[serde(skip_serializing)]
+    pub(crate) pass_variables: Vec<String>,
+    /// Starts programs where Elixir is, in place of the sandbox.
+    #[serde(skip_serializing)]
+    pub(crate) command_prefix: Vec<String>,
+    /// Tests use the person's own test database.
+    #[serde(skip_serializing)]
+    pub(crate) share_test_database: bool,
+    /// As `--allow-unchecked` for every command.
+    #[serde(skip_serializing)]
+    pub(crate) allow_unchecked: bool,
     /// Runs commands even where no sandbox works. Off unless set here by name.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) allow_unsandboxed: bool,
@@ -101,6 +117,7 @@ impl Settings {
                 "write token = \"env:NAME\" or token = \"file:/path\", never the secret itself",
             ));
         }
+        in_file.grants()?;
         let surroundings = Self {
             endpoint: environment.endpoint.clone(),
             token: environment.token.clone(),
@@ -125,6 +142,29 @@ impl Settings {
             .config_file
             .clone()
             .unwrap_or_else(|| environment.config_dir.join("config.toml"))
+    }
+
+    /// What the code of every project is granted.
+    pub(crate) fn grants(&self) -> Result<Vec<Grant>, Error> {
+        let wrong = |key: &'static str| {
+            move |flaw| {
+                Error::usage(
+                    format!("{key} in config.toml: {flaw}"),
+                    "see docs/verification.md",
+                )
+            }
+        };
+        let services = self
+            .services
+            .iter()
+            .map(|it| Grant::service(it).map_err(wrong("services")));
+        let variables = self
+            .pass_variables
+            .iter()
+            .map(|it| Grant::variable(it).map_err(wrong("pass_variables")));
+        let prefix = (!self.command_prefix.is_empty())
+            .then(|| Ok(Grant::Prefix(self.command_prefix.clone())));
+        services.chain(variables).chain(prefix).collect()
     }
 
     /// The configured addresses, if any.
@@ -239,7 +279,16 @@ fn explain(error: &figment::Error, file: &Path) -> Error {
         Kind::UnknownField(key, known) => {
             let forbidden = matches!(
                 key.as_str(),
-                "endpoint" | "token" | "ca_file" | "read_outside" | "allow_unsandboxed"
+                "endpoint"
+                    | "token"
+                    | "ca_file"
+                    | "read_outside"
+                    | "allow_unsandboxed"
+                    | "services"
+                    | "pass_variables"
+                    | "command_prefix"
+                    | "share_test_database"
+                    | "allow_unchecked"
             );
             let hint = if forbidden {
                 "a project file only narrows; put this into your own config.toml".to_owned()

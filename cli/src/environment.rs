@@ -1,7 +1,9 @@
 //! The rim: environment variables, the working directory, the clock and the terminal, read once and passed in.
 
 use crate::error::Error;
+use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fmt;
 use std::io::IsTerminal as _;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
@@ -39,8 +41,8 @@ pub(crate) struct Environment {
     /// `AIEX_NODE_BINARY`: the server program of the private node.
     pub(crate) node_binary: Option<PathBuf>,
     pub(crate) search_path: Option<OsString>,
-    /// `MIX_HOME` or `~/.mix`: lent to commands read-only.
-    pub(crate) mix_home: Option<PathBuf>,
+    /// All of them that are text, for the tools: project code gets those that were granted.
+    pub(crate) variables: Variables,
     /// `VISUAL` or `EDITOR`: the person's editor, with its arguments.
     pub(crate) editor: Option<OsString>,
     pub(crate) no_color: bool,
@@ -49,6 +51,16 @@ pub(crate) struct Environment {
     pub(crate) stdin_is_terminal: bool,
     pub(crate) stdout_is_terminal: bool,
     pub(crate) stderr_is_terminal: bool,
+}
+
+/// Environment variables by name. Their values are never printed.
+#[derive(Clone, Default)]
+pub(crate) struct Variables(pub(crate) BTreeMap<String, String>);
+
+impl fmt::Debug for Variables {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_list().entries(self.0.keys()).finish()
+    }
 }
 
 impl Environment {
@@ -89,9 +101,7 @@ impl Environment {
             model: text("AIEX_MODEL")?,
             node_binary: var("AIEX_NODE_BINARY").map(|path| cwd.join(path)),
             search_path: var("PATH"),
-            mix_home: var("MIX_HOME")
-                .map(PathBuf::from)
-                .or_else(|| home.as_ref().map(|home| home.join(".mix"))),
+            variables: Variables(text_variables().collect()),
             home,
             editor: var("VISUAL").or_else(|| var("EDITOR")),
             no_color: var("NO_COLOR").is_some() || is_dumb_terminal,
@@ -146,10 +156,12 @@ pub(crate) fn named_variable(name: &str) -> Option<Vec<u8>> {
 /// The variables that a node takes for settings, whoever starts it: `AIEX__SECTION__KEY`, and where certificates are.
 pub(crate) fn node_variables() -> Vec<(String, String)> {
     let is_read = |name: &str| name.starts_with("AIEX__") || name.starts_with("SSL_CERT_");
+    text_variables().filter(|(name, _)| is_read(name)).collect()
+}
+
+fn text_variables() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-        .filter(|(name, _)| is_read(name))
-        .collect()
 }
 
 /// A set and non-empty variable.

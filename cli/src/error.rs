@@ -1,6 +1,7 @@
 //! What can end a command, always with a message and mostly with a hint.
 
 use crate::exit_code::Exit;
+use aiex_contract::Obstacle;
 use aiex_proto::code::ErrorCode;
 use std::io;
 use std::path::Path;
@@ -18,6 +19,9 @@ pub(crate) enum Error {
         message: String,
         hint: String,
     },
+    /// A check could not run, through no fault of the code.
+    #[error("could not check: {}", .0.cause)]
+    NotChecked(Obstacle),
     /// The person pressed Ctrl-C.
     #[error("interrupted")]
     Interrupted,
@@ -46,6 +50,14 @@ impl Error {
             message: message.into(),
             hint: hint.into(),
         }
+    }
+
+    /// A change that could not be checked; the hint also says how to have it without a check.
+    pub(crate) fn unchecked_change(obstacle: &Obstacle, otherwise: &str) -> Self {
+        Self::NotChecked(Obstacle {
+            cause: obstacle.cause.clone(),
+            remedy: format!("{}\n      {otherwise}", obstacle.remedy),
+        })
     }
 
     /// A file that could not be used: says what was attempted and what the system answered.
@@ -93,6 +105,7 @@ impl Error {
         match self {
             Self::Usage { .. } => Exit::Usage,
             Self::Refused { code, .. } => Exit::from(*code),
+            Self::NotChecked(_) => Exit::NotChecked,
             Self::Interrupted => Exit::Interrupted,
             Self::BrokenPipe => Exit::Done,
         }
@@ -103,6 +116,7 @@ impl Error {
         match self {
             Self::Usage { .. } => "usage",
             Self::Refused { code, .. } => code.as_str(),
+            Self::NotChecked(_) => "not_checked",
             Self::Interrupted => "interrupted",
             Self::BrokenPipe => "broken_pipe",
         }
@@ -112,6 +126,7 @@ impl Error {
     pub(crate) fn hint(&self) -> &str {
         match self {
             Self::Usage { hint, .. } | Self::Refused { hint, .. } => hint,
+            Self::NotChecked(obstacle) => &obstacle.remedy,
             Self::Interrupted | Self::BrokenPipe => "",
         }
     }

@@ -13,6 +13,8 @@ pub(crate) enum Exit {
     Denied,
     VerificationFailed,
     Unreachable,
+    /// A change, or a test, could not be checked on this machine.
+    NotChecked,
     Interrupted,
 }
 
@@ -28,6 +30,7 @@ impl Exit {
             Self::Denied => 5,
             Self::VerificationFailed => 6,
             Self::Unreachable => 7,
+            Self::NotChecked => 8,
             Self::Interrupted => 130,
         }
     }
@@ -74,6 +77,7 @@ mod tests {
             Exit::Denied,
             Exit::VerificationFailed,
             Exit::Unreachable,
+            Exit::NotChecked,
             Exit::Interrupted,
         ];
         for exit in table {

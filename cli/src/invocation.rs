@@ -5,6 +5,7 @@ use crate::args::Global;
 use crate::config::{Flags, PROJECT_FILE, ProjectSettings, Settings};
 use crate::environment::{Environment, now_unix_ms};
 use crate::error::Error;
+use crate::grants::ProjectGrants;
 use crate::interrupt::Interrupt;
 use crate::local_node::{LocalNode, Renewal};
 use crate::output::{Output, printable};
@@ -79,6 +80,9 @@ impl Invocation {
                 "deny_tools in {PROJECT_FILE} names {name}, which is no tool: it forbids nothing"
             )));
         }
+        let own = ProjectGrants::read(&workplace.state);
+        // they were read when the settings were loaded
+        let everywhere = settings.grants().unwrap_or_default();
         ExecutorLocation {
             project_root: workplace.project.root.clone(),
             state_dir: workplace.state.tools_dir(),
@@ -87,7 +91,13 @@ impl Invocation {
             limits: settings.limits,
             allow_unsandboxed: settings.allow_unsandboxed,
             search_path: self.environment.search_path.clone(),
-            mix_home: self.environment.mix_home.clone(),
+            variables: self.environment.variables.clone(),
+            grants: everywhere.into_iter().chain(own.granted).collect(),
+            declined: own.declined.into_iter().collect(),
+            state: workplace.state.clone(),
+            allow_unchecked: settings.allow_unchecked,
+            share_test_database: settings.share_test_database,
+            warms_up: false,
             programs: Vec::new(),
             checkpoints: None,
             servers: Vec::new(),

@@ -12,6 +12,7 @@ mod default_session;
 mod environment;
 mod error;
 mod exit_code;
+mod grants;
 mod hunks;
 mod interrupt;
 mod invocation;

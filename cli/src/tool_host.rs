@@ -4,20 +4,21 @@
 //! [`ToolHost::cancel`] and waits for the calls that run: their files are then put back, or their outcome is known.
 
 mod checkpointing;
+mod executor_location;
+mod grant_offer;
 
 use crate::error::Error;
 use crate::invocation::{Invocation, to_end};
-use crate::mcp_servers::{Connections, PinnedServer};
+use crate::mcp_servers::Connections;
 use crate::session_calls::request_id;
-use aiex_checkpoints::Retention;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::{
-    Config, Effect, Executor, FileChange, OutsideDirectory, Policy, Restrictions, SyntaxCheck,
-    SyntaxProblem, ToolCall, ToolOutcome, ToolStatus, effect_of, needs_approval,
+    CheckupLine, Effect, Executor, FileChange, Restrictions, ToolCall, ToolOutcome, ToolStatus,
+    effect_of, needs_approval,
 };
+pub(crate) use executor_location::{ExecutorLocation, open};
+pub(crate) use grant_offer::GrantOffer;
 use std::collections::HashMap;
-use std::ffi::OsString;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc as blocking;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -72,6 +73,15 @@ enum HostRequest {
     Recall(ToolCall, oneshot::Sender<Option<ToolOutcome>>),
     /// Files that an earlier run changed and did not come to verify.
     LeftUnverified(oneshot::Sender<Vec<String>>),
+    Checkup(oneshot::Sender<Vec<CheckupLine>>),
+}
+
+/// What the thread has to say.
+#[derive(Debug)]
+pub(crate) enum HostEvent {
+    Finished(Box<Finished>),
+    /// The call that runs waits for the answer.
+    Offer(GrantOffer),
 }
 
 /// A finished call.
@@ -86,7 +96,7 @@ pub(crate) struct Finished {
 /// The handle on the thread.
 pub(crate) struct ToolHost {
     calls: blocking::SyncSender<HostRequest>,
-    finished: mpsc::Receiver<Finished>,
+    finished: mpsc::Receiver<HostEvent>,
     /// Calls that were handed over and did not come back.
     running: usize,
     /// What the policy says of the calls that have not run yet.
@@ -97,29 +107,11 @@ pub(crate) struct ToolHost {
     pub(crate) capabilities: Capabilities,
 }
 
-/// Where the executor works.
-#[derive(Debug, Clone)]
-pub(crate) struct ExecutorLocation {
-    pub(crate) project_root: PathBuf,
-    pub(crate) state_dir: PathBuf,
-    /// This program's own directories: no part of any project.
-    pub(crate) own_directories: Vec<PathBuf>,
-    pub(crate) read_outside: Vec<PathBuf>,
-    pub(crate) allow_unsandboxed: bool,
-    pub(crate) limits: aiex_tools::CommandLimits,
-    pub(crate) search_path: Option<OsString>,
-    pub(crate) mix_home: Option<PathBuf>,
-    /// What may run beside Mix and Elixir.
-    pub(crate) programs: Vec<String>,
-    pub(crate) checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
-    pub(crate) servers: Vec<PinnedServer>,
-}
-
 /// A host whose executor is still probing the machine.
 pub(crate) struct Starting {
     progress: watch::Receiver<String>,
     calls: blocking::SyncSender<HostRequest>,
-    finished: mpsc::Receiver<Finished>,
+    finished: mpsc::Receiver<HostEvent>,
     ready: oneshot::Receiver<Result<(Capabilities, Arc<Executor>), Error>>,
 }
 
@@ -140,8 +132,13 @@ impl ToolHost {
                 config
             });
             let tell = move |line: &str| drop(tell_progress.send_replace(line.to_owned()));
+            let state = place.state.clone();
             let executor = match open(place) {
-                Ok(executor) => Arc::new(executor.telling_progress(tell)),
+                Ok(executor) => {
+                    let ask =
+                        grant_offer::asking(answers.downgrade(), state, executor.cancellation());
+                    Arc::new(executor.telling_progress(tell).offering_grants(ask))
+                }
                 Err(error) => {
                     let _nobody_waits = tell_ready.send(Err(error));
                     return;
@@ -151,35 +148,15 @@ impl ToolHost {
             if tell_ready.send(Ok(known)).is_err() {
                 return;
             }
-            while let Ok(wanted) = queue.recv() {
-                let (call, restrictions) = match wanted {
-                    HostRequest::Run(call, restrictions) => (call, restrictions),
-                    HostRequest::Recall(call, answer) => {
-                        let _nobody_waits = answer.send(executor.recall(&call));
-                        continue;
-                    }
-                    HostRequest::LeftUnverified(answer) => {
-                        let _nobody_waits = answer.send(executor.left_unverified());
-                        continue;
-                    }
-                };
-                let run = || {
-                    servers
-                        .run(&executor, &call)
-                        .unwrap_or_else(|| executor.execute_restricted(&call, &restrictions))
-                };
-                let (outcome, warning) = checkpointing::around(checkpoints.as_ref(), &call, run);
-                if answers
-                    .blocking_send(Finished {
-                        call_id: call.call_id,
-                        outcome,
-                        warning,
-                    })
-                    .is_err()
-                {
-                    return;
+            for wanted in queue {
+                let finished = serve(&executor, &mut servers, checkpoints.as_ref(), wanted);
+                let event = finished.map(|it| HostEvent::Finished(Box::new(it)));
+                if event.is_some_and(|event| answers.blocking_send(event).is_err()) {
+                    break;
                 }
             }
+            // a VM may still be starting
+            executor.cancellation().cancel();
         };
         std::thread::Builder::new()
             .name("aiex-tool-host".to_owned())
@@ -220,6 +197,21 @@ impl ToolHost {
         answered.await.map_err(|_| thread_ended())
     }
 
+    /// Tries what a verdict needs; may ask the person for grants.
+    pub(crate) async fn checkup(
+        &mut self,
+        invocation: &Invocation,
+    ) -> Result<Vec<CheckupLine>, Error> {
+        let (answer, mut answered) = oneshot::channel();
+        self.ask(HostRequest::Checkup(answer))?;
+        loop {
+            tokio::select! {
+                lines = &mut answered => return lines.map_err(|_| thread_ended()),
+                Some(HostEvent::Offer(offer)) = self.next() => offer.ask(invocation).await?,
+            }
+        }
+    }
+
     /// Keeps what came with a call. Rules that cannot be read are not ignored.
     pub(crate) fn restrict(&mut self, call_id: &str, json: &str) -> Result<(), Error> {
         if !json.is_empty() {
@@ -258,7 +250,10 @@ impl ToolHost {
         let (mut progress, mut interrupt) = (self.progress.clone(), invocation.interrupt.clone());
         let finished = loop {
             tokio::select! {
-                finished = self.finished() => break finished.ok_or_else(thread_ended)?,
+                event = self.next() => match event.ok_or_else(thread_ended)? {
+                    HostEvent::Finished(finished) => break finished,
+                    HostEvent::Offer(offer) => invocation.interrupt.or(offer.ask(invocation)).await?,
+                },
                 Ok(()) = progress.changed() => {
                     let line = progress.borrow().clone();
                     invocation.output.progress(&line);
@@ -301,11 +296,22 @@ impl ToolHost {
         })
     }
 
-    /// The next finished call. Cancel-safe.
+    /// The next finished call; questions on the way stay unanswered. Cancel-safe.
     pub(crate) async fn finished(&mut self) -> Option<Finished> {
-        let finished = self.finished.recv().await;
-        self.running = self.running.saturating_sub(1);
-        finished
+        loop {
+            if let HostEvent::Finished(finished) = self.next().await? {
+                return Some(*finished);
+            }
+        }
+    }
+
+    /// Cancel-safe.
+    pub(crate) async fn next(&mut self) -> Option<HostEvent> {
+        let event = self.finished.recv().await;
+        if !matches!(event, Some(HostEvent::Offer(_))) {
+            self.running = self.running.saturating_sub(1);
+        }
+        event
     }
 }
 
@@ -353,65 +359,37 @@ pub(crate) fn run_once(
     })
 }
 
+/// Does what the thread is asked for; gives back a finished call.
+fn serve(
+    executor: &Executor,
+    servers: &mut Connections,
+    checkpoints: Option<&aiex_checkpoints::Config>,
+    wanted: HostRequest,
+) -> Option<Finished> {
+    // nobody may wait for the other answers any more
+    match wanted {
+        HostRequest::Recall(call, answer) => drop(answer.send(executor.recall(&call))),
+        HostRequest::LeftUnverified(answer) => drop(answer.send(executor.left_unverified())),
+        HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
+        HostRequest::Run(call, restrictions) => {
+            let run = || {
+                servers
+                    .run(executor, &call)
+                    .unwrap_or_else(|| executor.execute_restricted(&call, &restrictions))
+            };
+            let (outcome, warning) = checkpointing::around(checkpoints, &call, run);
+            return Some(Finished {
+                call_id: call.call_id,
+                outcome,
+                warning,
+            });
+        }
+    }
+    None
+}
+
 fn thread_ended() -> Error {
     Error::internal("the thread for tools ended")
-}
-
-/// Lends the tools our parser, so that an edit is checked without running anything.
-struct ElixirSyntax;
-
-impl SyntaxCheck for ElixirSyntax {
-    fn check(&self, path: &str, text: &str) -> Vec<SyntaxProblem> {
-        if !(path.ends_with(".ex") || path.ends_with(".exs")) {
-            return Vec::new();
-        }
-        let problem = |error: aiex_analysis::SyntaxError| SyntaxProblem {
-            line: error.line as usize,
-            column: error.column as usize,
-            message: error.message,
-        };
-        aiex_analysis::syntax_errors(text)
-            .into_iter()
-            .map(problem)
-            .collect()
-    }
-}
-
-pub(crate) fn open(place: ExecutorLocation) -> Result<Executor, Error> {
-    let outside = place
-        .read_outside
-        .into_iter()
-        .map(|path| OutsideDirectory {
-            path,
-            writable: false,
-        })
-        .collect();
-    let config = Config {
-        project_root: place.project_root,
-        state_dir: place.state_dir,
-        policy: Policy {
-            outside,
-            hidden: place.own_directories,
-            programs: place.programs,
-            limits: place.limits,
-            allow_unsandboxed: place.allow_unsandboxed,
-            ..Policy::default()
-        },
-        syntax: Some(Arc::new(ElixirSyntax)),
-        search_path: place
-            .search_path
-            .unwrap_or_default()
-            .to_string_lossy()
-            .into_owned(),
-        mix_home: place.mix_home,
-    };
-    Executor::new(config).map_err(|error| {
-        Error::refused(
-            ErrorCode::Internal,
-            format!("the tools do not start: {error}"),
-            error.hint(),
-        )
-    })
 }
 
 fn capabilities(executor: &Executor) -> Capabilities {

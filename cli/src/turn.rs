@@ -19,7 +19,7 @@ use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Route, Workplace, to_end};
 use crate::output::printable;
 use crate::project_state::ProjectState;
-use crate::tool_host::{Limits, Starting, ToolHost};
+use crate::tool_host::{ExecutorLocation, Limits, Starting, ToolHost};
 use crate::{mcp_servers, session_calls};
 use aiex_client::{Client, OpenSession, SessionStream, event_of};
 use aiex_contract::{SessionChange, Task};
@@ -65,6 +65,7 @@ struct PreparedTurn<'a, Tools> {
     model: String,
     reconnect_deadline_ms: Option<u64>,
     yes: bool,
+    allow_unchecked: bool,
     approve_here: bool,
 }
 
@@ -74,7 +75,13 @@ struct PreparedTurn<'a, Tools> {
 /// Whatever kept the turn from ending: no cluster, a refusal, an interruption.
 pub(crate) fn run(invocation: &Invocation, order: Order) -> Result<Exit, Error> {
     let workplace = invocation.workplace()?;
-    let prepared = prepare(invocation, workplace, order.model.as_deref(), order.change)?;
+    let prepared = prepare(
+        invocation,
+        workplace,
+        order.model.as_deref(),
+        order.change,
+        matches!(order.task, Task::Ask { .. }),
+    )?;
     to_end(async move {
         let client = invocation.interrupt.or(prepared.route.connect()).await?;
         let workspace_id = invocation
@@ -161,7 +168,7 @@ pub(crate) fn resume(
     let workplace = invocation.workplace()?;
     let summary = detail.summary.unwrap_or_default();
     check_project(&summary, &workplace)?;
-    let prepared = prepare(invocation, workplace, None, change)?;
+    let prepared = prepare(invocation, workplace, None, change, true)?;
     to_end(async move {
         let client = invocation.interrupt.or(prepared.route.connect()).await?;
         let workspace_id = invocation
@@ -190,6 +197,7 @@ fn prepare<'a>(
     workplace: Workplace,
     model: Option<&str>,
     change: ChangeOptions,
+    is_conversation: bool,
 ) -> Result<PreparedTurn<'a, Starting>, Error> {
     if change.dry_run && change.yes {
         invocation
@@ -197,17 +205,23 @@ fn prepare<'a>(
             .note("--yes has no effect: a dry run changes nothing");
     }
     let settings = invocation.settings(model)?;
-    // The executor probes the sandbox on its own thread while the node is found.
-    let tools = ToolHost::start(invocation.working_tree(&workplace, &settings))?;
     let limits = Limits {
         dry_run: change.dry_run,
         ..workplace.limits()
     };
+    let allow_unchecked = change.allow_unchecked || settings.allow_unchecked;
+    // The executor probes the sandbox on its own thread while the node is found.
+    let tools = ToolHost::start(ExecutorLocation {
+        allow_unchecked,
+        warms_up: is_conversation && limits.refusal("edit_file").is_none(),
+        ..invocation.working_tree(&workplace, &settings)
+    })?;
     Ok(PreparedTurn {
         route: invocation.route(&settings)?,
         model: settings.model.clone().unwrap_or_default(),
         reconnect_deadline_ms: settings.reconnect_deadline_ms,
         yes: change.yes,
+        allow_unchecked,
         approve_here: settings.approve_here,
         invocation,
         workplace,
@@ -229,6 +243,7 @@ impl<'a> PreparedTurn<'a, Starting> {
             model: self.model,
             reconnect_deadline_ms: self.reconnect_deadline_ms,
             yes: self.yes,
+            allow_unchecked: self.allow_unchecked,
             approve_here: self.approve_here,
         })
     }
@@ -313,7 +328,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             sandbox_tier: host.capabilities.sandbox_tier.clone(),
             terms: aiex_tools::TERMS
                 .into_iter()
-                .chain([aiex_contract::RESTRICTIONS_TERM])
+                .chain([aiex_contract::RESTRICTIONS_TERM, aiex_contract::GRANTS_TERM])
                 .map(str::to_owned)
                 .collect(),
         });
@@ -341,7 +356,8 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             stream,
             host,
             view,
-            progress,
+            offer: None,
+            progress: progress.allowing_unchecked(self.allow_unchecked),
         })
     }
 }

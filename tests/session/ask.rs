@@ -54,8 +54,9 @@ fn a_model_edits_writes_and_runs_the_suite() -> Result<()> {
     ensure!(world.read("lib/shop/gift.ex")? == module);
     let events = world.events(&world.last_session()?)?;
     let results = tool_results(&events);
+    // the last one confirms the edits
     ensure!(
-        results.len() == 4 && results.iter().all(|(status, _)| status == "ok"),
+        results.len() == 5 && results.iter().all(|(status, _)| status == "ok"),
         "{results:#?}"
     );
     ensure!(results[3].1.contains("0 failures"), "{}", results[3].1);
@@ -73,7 +74,7 @@ fn compiled(events: &[Value]) -> bool {
     steps
         .filter(|step| step["name"] == "compile" && step["status"] == "passed")
         .count()
-        == 2
+        == 3
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn check(world: &World, args: &[&str], code: i32, needle: &str) -> Result<Ran> {
 }
 
 #[test]
-fn the_package_passes_its_own_suite() -> Result<()> {
+fn the_package_passes_its_own_suite_on_every_elixir() -> Result<()> {
     let home = tempfile::tempdir()?;
     let copy = home.path().join("aiex");
     copy_tree(&package(), &copy)?;
@@ -66,7 +66,7 @@ fn the_package_passes_its_own_suite() -> Result<()> {
         let ran = run_to_end(&mut command)?;
         let said = ran.expect(0).with_context(|| args.join(" "))?;
         if args == ["test"] {
-            ensure!(said.contains(" 0 failures"), "{said}");
+            ensure!(said.contains(" doctests"), "{said}");
             ensure!(!said.contains("excluded"), "{said}");
         }
     }
@@ -89,7 +89,7 @@ fn each_task_does_its_work() -> Result<()> {
         "No model is configured",
     )?;
     for (task, said) in [
-        ("ai.doctor", "elixir and mix were found"),
+        ("ai.doctor", "mix.exs and the test configuration load"),
         ("ai.index", "other pieces"),
     ] {
         check(&world, &[task], 0, said)?;

@@ -39,6 +39,15 @@ impl World {
         Self::build(Some(script), more, shop)
     }
 
+    /// A copy of a project of the tests, with the route `scripted`.
+    pub(crate) fn scripted_copy(original: &str, script: Script) -> Result<Self> {
+        Self::build(Some(script), "", |home| {
+            let project = home.join("shop");
+            copy_tree(Path::new(original), &project)?;
+            Ok(project)
+        })
+    }
+
     /// A copy of EEx out of Elixir's own source; no model is configured.
     pub(crate) fn eex() -> Result<Self> {
         Self::build(None, "", |home| {

@@ -6,6 +6,7 @@ mod bad_node;
 mod bad_tool_calls;
 mod changing_files;
 mod chat;
+mod database;
 mod editors;
 mod elixir_package;
 mod first_start;

@@ -12,14 +12,14 @@ use std::time::Duration;
 /// Longest that the program may take to end.
 const END_LIMIT: Duration = Duration::from_secs(30);
 
-struct Served {
+pub(crate) struct Served {
     child: Child,
     stdin: Option<ChildStdin>,
     lines: Option<Lines<BufReader<ChildStdout>>>,
 }
 
 impl Served {
-    fn start(world: &World) -> Result<Self> {
+    pub(crate) fn start(world: &World) -> Result<Self> {
         let mut command = world.cli()?.command(["serve", "stdio"])?;
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn()?;
@@ -31,7 +31,7 @@ impl Served {
         })
     }
 
-    fn say(&mut self, id: u64, method: &str, params: &Value) -> Result<()> {
+    pub(crate) fn say(&mut self, id: u64, method: &str, params: &Value) -> Result<()> {
         let stdin = self.stdin.as_mut().context("stdin is closed")?;
         writeln!(
             stdin,
@@ -52,7 +52,16 @@ impl Served {
         anyhow::bail!("the program ended first")
     }
 
-    fn last(&mut self, id: u64) -> Result<Value> {
+    /// Answers the next question of a request; gives its preview.
+    pub(crate) fn answer(&mut self, id: u64, answer: &str) -> Result<String> {
+        let asked = self.until(|line| line["event"]["type"] == "question")?;
+        let question = &asked["event"];
+        let params = json!({"request": id, "call_id": question["call_id"], "answer": answer});
+        self.say(10 + id, "answer", &params)?;
+        Ok(question["preview"].as_str().unwrap_or_default().to_owned())
+    }
+
+    pub(crate) fn last(&mut self, id: u64) -> Result<Value> {
         self.until(|line| line["id"] == id && line.get("event").is_none())
     }
 }
@@ -105,12 +114,8 @@ fn a_change_waits_for_the_answer_of_the_client() -> Result<()> {
     for (id, answer, exit_code) in [(1, "no", 5), (2, "yes", 0)] {
         ensure!(world.files()? == before, "changed without a yes");
         served.say(id, "create_module", &json!({"name": "Shop.Tax"}))?;
-        let asked = served.until(|line| line["event"]["type"] == "question")?;
-        let question = &asked["event"];
-        let preview = question["preview"].as_str().unwrap_or_default();
-        ensure!(preview.contains("+defmodule Shop.Tax do"), "{asked}");
-        let params = json!({"request": id, "call_id": question["call_id"], "answer": answer});
-        served.say(10 + id, "answer", &params)?;
+        let preview = served.answer(id, answer)?;
+        ensure!(preview.contains("+defmodule Shop.Tax do"), "{preview}");
         let ended = served.last(id)?;
         ensure!(ended["exit_code"] == exit_code, "{answer}: {ended}");
     }

@@ -117,6 +117,8 @@ pub(crate) enum ListWhat {
     Checkpoints,
     /// List what runs in this project without a question
     Rules,
+    /// List the services and variables that this project's code gets
+    Grants,
     /// List the MCP servers of this project
     Servers,
     /// List the models that can be asked
@@ -225,6 +227,8 @@ pub(crate) enum RevokeWhat {
         /// Its id, as shown by 'aiex list rules'
         id: String,
     },
+    /// Take a service, a variable or the prefix away from this project's code
+    Grant(crate::commands::grants::GrantWords),
     /// Make a token useless at once
     Token {
         /// Id of the token, as shown by 'aiex list tokens'

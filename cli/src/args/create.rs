@@ -24,6 +24,7 @@ pub(crate) enum CreateWhat {
     Note(CreateNote),
     Checkpoint(CreateCheckpoint),
     Rule(CreateRule),
+    Grant(crate::commands::grants::CreateGrant),
     Server(CreateServer),
     Token(CreateToken),
     Budget(CreateBudget),

@@ -48,11 +48,12 @@ impl Command {
                 CreateWhat::Project(_)
                     | CreateWhat::Checkpoint(_)
                     | CreateWhat::Rule(_)
+                    | CreateWhat::Grant(_)
                     | CreateWhat::Server(_)
             ),
             Self::List(args) => !matches!(
                 args.what,
-                ListWhat::Checkpoints | ListWhat::Rules | ListWhat::Servers
+                ListWhat::Checkpoints | ListWhat::Rules | ListWhat::Grants | ListWhat::Servers
             ),
             Self::Show(args) => !matches!(args.what, ShowWhat::Local | ShowWhat::Checkpoint { .. }),
             _ => true,

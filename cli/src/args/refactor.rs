@@ -271,7 +271,7 @@ mod tests {
                 let value = argument.get_value_names().map_or("", |names| &names[0]);
                 usage += &match argument.get_long() {
                     None => format!(" {value}"),
-                    Some("dry-run" | "yes" | "model") => continue,
+                    Some("dry-run" | "yes" | "allow-unchecked" | "model") => continue,
                     Some(long) if argument.is_required_set() => format!(" --{long} {value}"),
                     Some(long) if argument.get_action().takes_values() => {
                         format!(" [--{long} {value}]")

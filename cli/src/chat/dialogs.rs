@@ -142,7 +142,7 @@ impl ApprovalDialog {
     }
 
     fn offers_all(&self) -> bool {
-        self.request.is_some() && self.name != "restore"
+        self.request.is_some() && self.name != "restore" && self.name != crate::grants::QUESTION
     }
 
     fn question(&self) -> String {

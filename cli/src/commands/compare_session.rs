@@ -121,7 +121,9 @@ impl ForkOutcome {
                     changes, verdict, ..
                 } => {
                     fork.tool_calls += 1;
-                    fork.verified = verdict.as_ref().map(|it| it.passed()).or(fork.verified);
+                    if let Some(verdict) = verdict {
+                        fork.verified = verdict.obstacle().is_none().then(|| verdict.passed());
+                    }
                     for change in changes {
                         let whole = fork
                             .files

@@ -13,10 +13,11 @@ use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Workplace};
 use crate::tool_host::Limits;
 use aiex_analysis::project_gen::{self, GeneratedProject, ProjectRequest, ProjectShape};
+use aiex_contract::Obstacle;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::ToolCall;
 use cleanup::Traces;
-use report::ProjectReport;
+use report::{Checked, ProjectReport};
 use target_directory::TargetDirectory;
 use uuid::Uuid;
 
@@ -48,6 +49,14 @@ pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit,
         traces.keep();
     }
     output.either(&report, |theme| report.text(theme))?;
+    let is_allowed = args.change.allow_unchecked || invocation.settings(None)?.allow_unchecked;
+    if let (Some(Checked::NotRun(cause)), false) = (report.checked, is_allowed) {
+        let remedy = "aiex doctor says what is missing".to_owned();
+        let otherwise = "the project stays; with --allow-unchecked this is no error";
+        let error = Error::unchecked_change(&Obstacle { cause, remedy }, otherwise);
+        output.failure(error.code(), &error.to_string(), error.hint());
+        return Ok(error.exit());
+    }
     Ok(Exit::Done)
 }
 

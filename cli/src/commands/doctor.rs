@@ -1,4 +1,4 @@
-//! `aiex doctor`: looks at everything a turn needs and says what is wrong, without changing anything.
+//! `aiex doctor`: tries everything a turn needs and says what is wrong, without changing the project.
 
 use crate::config::Settings;
 use crate::environment::{self, Environment};
@@ -12,6 +12,8 @@ use crate::tool_host::{Capabilities, ToolHost};
 use aiex_proto::v1::{
     ClusterStatus, ListModelsReply, ListModelsRequest, ShowClusterRequest, WhoAmIRequest,
 };
+use aiex_tools::CheckupLine;
+use aiex_tools::sandbox::{Tier, remedy};
 use serde::Serialize;
 use std::path::PathBuf;
 
@@ -170,25 +172,46 @@ fn project_checks(workplace: &Workplace, environment: &Environment) -> Vec<Check
 fn tool_checks(invocation: &Invocation, settings: &Settings, workplace: &Workplace) -> Vec<Check> {
     let place = invocation.tools_place(workplace, settings);
     let found = ToolHost::start(place).and_then(|starting| {
-        invocation.block_on(async { Ok(starting.ready().await?.capabilities) })
+        invocation.block_on(async {
+            let mut host = starting.ready().await?;
+            let can_run = host.capabilities.elixir_available
+                && host.capabilities.sandbox_tier != Tier::None.name();
+            let lines = if can_run {
+                host.checkup(invocation).await?
+            } else {
+                Vec::new()
+            };
+            Ok((host.capabilities, lines))
+        })
     });
     match found {
-        Ok(capabilities) => vec![elixir_check(&capabilities), sandbox_check(&capabilities)],
+        Ok((capabilities, lines)) => {
+            let mut checks = vec![sandbox_check(&capabilities)];
+            checks.extend(lines.is_empty().then(|| untried_elixir(&capabilities)));
+            checks.extend(lines.into_iter().map(tried));
+            checks
+        }
         Err(error) => vec![failed("tools", &error)],
     }
 }
 
-fn elixir_check(capabilities: &Capabilities) -> Check {
-    if capabilities.elixir_available {
-        ok("elixir", "elixir and mix were found")
+fn tried(line: CheckupLine) -> Check {
+    match line.found {
+        Ok(message) => ok(line.name, message),
+        Err(obstacle) => check(line.name, State::Fail, obstacle.cause, obstacle.remedy),
+    }
+}
+
+fn untried_elixir(capabilities: &Capabilities) -> Check {
+    let (message, hint) = if capabilities.elixir_available {
+        ("it was not tried, as there is no sandbox", "")
     } else {
-        check(
-            "elixir",
-            State::Warn,
-            "mix was not found: changes are only parsed, not compiled or tested",
+        (
+            "mix was not found: changes cannot be compiled or tested",
             "install Elixir 1.14 or later, or put it on the PATH",
         )
-    }
+    };
+    check("elixir", State::Warn, message, hint)
 }
 
 fn sandbox_check(capabilities: &Capabilities) -> Check {
@@ -201,18 +224,12 @@ fn sandbox_check(capabilities: &Capabilities) -> Check {
     };
     match tier.as_str() {
         "bubblewrap" => ok("sandbox", message),
-        "none" => check(
+        "container" => ok(
             "sandbox",
-            State::Fail,
-            message,
-            "install bubblewrap; without a sandbox no command is run",
+            "container: your command prefix replaces the sandbox",
         ),
-        _ => check(
-            "sandbox",
-            State::Warn,
-            message,
-            "install bubblewrap for the best isolation",
-        ),
+        "none" => check("sandbox", State::Fail, message, remedy(note)),
+        _ => check("sandbox", State::Warn, message, remedy(note)),
     }
 }
 

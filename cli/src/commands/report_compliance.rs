@@ -10,6 +10,7 @@ use crate::invocation::Invocation;
 use crate::present::table::table;
 use aiex_audit::{AuditRecord, RecordId};
 use aiex_proto::v1::{ListKeysRequest, ListTokensRequest, Permission, ShowClusterKeyRequest};
+use aiex_tools::sandbox::Tier;
 use report_file::ReportFile;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -61,13 +62,14 @@ const POPULATIONS: [(&str, Belongs); 9] = [
             || files(it).any(|file| file["decision"] == "denied")
     }),
     ("opt-outs", |it| {
-        it.details
-            .get("sandbox")
-            .is_some_and(|tier| tier == aiex_tools::sandbox::Tier::Unsandboxed.name())
-            || it
-                .details
-                .get("unredacted_providers")
-                .is_some_and(|names| *names != json!([]))
+        it.details.get("sandbox").is_some_and(|tier| {
+            [Tier::Unsandboxed, Tier::Container]
+                .iter()
+                .any(|it| tier == it.name())
+        }) || it
+            .details
+            .get("unredacted_providers")
+            .is_some_and(|names| *names != json!([]))
     }),
     ("operations", |it| {
         is(it, "cluster.backup cluster.restored cluster.operate node.")

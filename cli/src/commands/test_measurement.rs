@@ -2,15 +2,14 @@
 
 use super::analyze_code::{Sources, graph_of};
 use crate::error::Error;
-use crate::invocation::{Invocation, Workplace};
+use crate::invocation::{Invocation, Workplace, to_end};
 use crate::tool_host::{Limits, ToolHost};
 use aiex_analysis::CodeGraph;
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_proto::code::ErrorCode;
-use aiex_tools::{TestReport, ToolCall};
+use aiex_tools::TestReport;
 use std::collections::BTreeMap;
 use std::path::Path;
-use uuid::Uuid;
 
 /// Time for compiling the project and running its tests, beside that for mutants.
 const START_MS: u64 = 120_000;
@@ -73,7 +72,7 @@ pub(super) fn measure(
 ) -> Result<Vec<(MeasurementRequest, Measurement)>, Error> {
     let settings = invocation.settings(None)?;
     let starting = ToolHost::start(invocation.tools_place(workplace, &settings))?;
-    invocation.block_on(async {
+    to_end(async {
         let mut host = starting.ready().await?;
         let mut measured = Vec::new();
         for mut wanted in runs {
@@ -85,8 +84,10 @@ pub(super) fn measure(
                 wanted.mutants.len(),
                 budget_ms / 1_000
             ));
-            host.run(call(&wanted))?;
-            let found = understood(&wanted, &outcome(&mut host).await?)?;
+            let found = understood(
+                &wanted,
+                run_tests(invocation, &mut host, &call(&wanted)).await?,
+            );
             measured.push((wanted, found));
         }
         Ok(measured)
@@ -106,46 +107,41 @@ pub(super) fn run_with_seeds(
 ) -> Result<TestReport, Error> {
     let settings = invocation.settings(None)?;
     let starting = ToolHost::start(invocation.tools_place(workplace, &settings))?;
-    invocation.block_on(async {
+    to_end(async {
         let mut host = starting.ready().await?;
         let progress = format!("running {path} with {} seeds", seeds.len());
         invocation.output.progress(&progress);
         let arguments = serde_json::json!({"path": path, "content": text, "seeds": seeds});
-        host.run(run_tests(&arguments))?;
-        report(&outcome(&mut host).await?)
+        run_tests(invocation, &mut host, &arguments).await
     })
 }
 
-async fn outcome(host: &mut ToolHost) -> Result<String, Error> {
-    let finished = host.finished().await;
-    let finished = finished.ok_or_else(|| Error::internal("the thread for tools ended"))?;
-    Ok(finished.outcome.output)
-}
-
-fn call(wanted: &MeasurementRequest) -> ToolCall {
+fn call(wanted: &MeasurementRequest) -> serde_json::Value {
     let application = wanted
         .subjects
         .first()
         .map_or("", |subject| measurement::application(&subject.path));
-    let arguments = serde_json::json!({
+    serde_json::json!({
         "path": format!("{application}{MEASURING_FILE}"),
         "content": measurement::script(wanted),
         "seeds": [0],
         "timeout_ms": wanted.budget_ms + START_MS,
-    });
-    run_tests(&arguments)
+    })
 }
 
-fn run_tests(arguments: &serde_json::Value) -> ToolCall {
-    ToolCall {
-        call_id: Uuid::new_v4().to_string(),
-        name: "run_tests".to_owned(),
-        arguments: arguments.to_string(),
+/// The report of a run; what was no run at all is an error.
+async fn run_tests(
+    invocation: &Invocation,
+    host: &mut ToolHost,
+    arguments: &serde_json::Value,
+) -> Result<TestReport, Error> {
+    let outcome = host
+        .call(invocation, "run_tests", arguments.to_string())
+        .await?;
+    if let Some(obstacle) = outcome.verdict.as_ref().and_then(|it| it.obstacle()) {
+        return Err(Error::NotChecked(obstacle.clone()));
     }
-}
-
-/// The answer of a run; what was no run at all is an error.
-fn report(answer: &str) -> Result<TestReport, Error> {
+    let answer = &outcome.output;
     serde_json::from_str(answer).map_err(|_| {
         Error::refused(
             ErrorCode::VerificationFailed,
@@ -155,13 +151,12 @@ fn report(answer: &str) -> Result<TestReport, Error> {
     })
 }
 
-fn understood(wanted: &MeasurementRequest, answer: &str) -> Result<Measurement, Error> {
-    let report = report(answer)?;
+fn understood(wanted: &MeasurementRequest, report: TestReport) -> Measurement {
     let mut found = measurement::read(wanted, &report.printed);
     if found.coverage.is_empty() && found.stopped.is_some() && !report.diagnostics.is_empty() {
         found.stopped = Some(first_line(&report.diagnostics).to_owned());
     }
-    Ok(found)
+    found
 }
 
 /// What a longer text begins with.

@@ -94,7 +94,9 @@ mod tests {
     #[test]
     fn what_was_put_back_is_explained_once() {
         let verdict = |status: &str| Verdict {
+            warm: false,
             steps: vec![VerdictStep {
+                obstacle: None,
                 name: "compile".into(),
                 status: status.into(),
                 detail: String::new(),

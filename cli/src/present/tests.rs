@@ -25,12 +25,14 @@ fn event(seq: u64, payload: serde_json::Value) -> SessionEvent {
 
 fn ladder() -> Verdict {
     let step = |name: &str, status: &str, detail: &str| VerdictStep {
+        obstacle: None,
         name: name.into(),
         status: status.into(),
         detail: detail.into(),
         duration_ms: 1,
     };
     Verdict {
+        warm: false,
         steps: vec![
             step("parse", "passed", ""),
             step("format", "skipped", "mix was not found"),
@@ -111,6 +113,7 @@ fn a_ladder_in_colour() {
 #[test]
 fn a_passed_step_tells_what_it_found_and_left_out() {
     let step = |name: &str, detail: &str| VerdictStep {
+        obstacle: None,
         name: name.into(),
         status: "passed".into(),
         detail: detail.into(),
@@ -127,7 +130,7 @@ fn a_passed_step_tells_what_it_found_and_left_out() {
         ),
     ];
     assert_eq!(
-        verification_line::ladder(&Verdict { steps }, PLAIN),
+        verification_line::ladder(&Verdict { warm: false, steps }, PLAIN),
         "  compile ✓  tests ✓\n    1 new warning:\n    lib/a.ex:3: variable \"x\" is unused\n    3 files were not run"
     );
 }

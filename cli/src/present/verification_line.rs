@@ -12,11 +12,12 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
     let step = |step: &aiex_contract::VerdictStep| match step.status.as_str() {
         "passed" => format!("{} {}", step.name, theme.good("✓")),
         "failed" => format!("{} {}", step.name, theme.bad("✗")),
+        _ if step.obstacle.is_some() => theme.warning(&format!("{} not checked", step.name)),
         _ => theme.faint(&format!("{} skipped", step.name)),
     };
     let steps: Vec<String> = verdict.steps.iter().map(step).collect();
     let mut lines = vec![format!("  {}", steps.join("  "))];
-    for step in &verdict.steps {
+    for step in verdict.steps.iter().filter(|step| step.obstacle.is_none()) {
         let detail = printable(&step.detail);
         let mut said = detail.lines();
         match step.status.as_str() {
@@ -37,5 +38,9 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
             ),
         }
     }
+    let obstacle = verdict.steps.iter().find_map(|step| step.obstacle.as_ref());
+    lines.extend(
+        obstacle.map(|it| theme.warning(&format!("    could not check: {}", printable(&it.cause)))),
+    );
     lines.join("\n")
 }

@@ -7,12 +7,14 @@ use super::view::View;
 use crate::approval::{ApprovalPrompt, Approver, DRY_RUN, is_local_grant};
 use crate::error::Error;
 use crate::exit_code::Exit;
+use crate::grants;
 use crate::hunks::DECLINED;
 use crate::interrupt::Interrupt;
 use crate::local_node::LocalNode;
 use crate::output::printable;
 use crate::project_state::Decision;
-use crate::tool_host::{Finished, Limits, ToolHost, denied};
+use crate::session_calls::request_id;
+use crate::tool_host::{GrantOffer, HostEvent, Limits, ToolHost, denied};
 use aiex_client::{Client, SessionStream, StreamItem};
 use aiex_contract::Event;
 use aiex_proto::code::ErrorCode;
@@ -35,6 +37,8 @@ pub(crate) struct Driver<'a> {
     pub(super) approver: Approver<'a>,
     pub(super) progress: Progress,
     pub(super) limits: Limits,
+    /// The open question about grants, by its id.
+    pub(super) offer: Option<(String, GrantOffer)>,
     pub(super) approve_here: bool,
     /// Answers that may still be refused because somebody else's came first.
     pub(super) answers_in_doubt: usize,
@@ -52,7 +56,7 @@ pub(crate) struct Driver<'a> {
 /// What happened next.
 enum DriverEvent {
     Item(Result<StreamItem, aiex_client::Error>),
-    Tool(Option<Finished>),
+    Tool(Option<HostEvent>),
     Answer(Result<Box<(ApprovalPrompt, Decision)>, Error>),
     Progress,
     Interrupt,
@@ -108,7 +112,7 @@ impl Driver<'_> {
             let cancel_deadline = cancelled.map(|since| since + CANCEL_WAIT);
             let next = tokio::select! {
                 item = self.stream.next() => DriverEvent::Item(item),
-                finished = self.host.finished() => DriverEvent::Tool(finished),
+                event = self.host.next() => DriverEvent::Tool(event),
                 answer = self.approver.answered() => DriverEvent::Answer(answer.map(Box::new)),
                 Ok(()) = progress.changed() => DriverEvent::Progress,
                 () = self.interrupt.wanted() => DriverEvent::Interrupt,
@@ -126,12 +130,7 @@ impl Driver<'_> {
                     self.view.output.progress(&line);
                 }
                 DriverEvent::Item(item) => self.item(item?).await?,
-                DriverEvent::Tool(Some(finished)) => {
-                    if let Some(warning) = &finished.warning {
-                        self.view.output.warn(&printable(warning));
-                    }
-                    self.answer_call(&finished.call_id, finished.outcome)?;
-                }
+                DriverEvent::Tool(Some(event)) => self.host_event(event)?,
                 DriverEvent::Tool(None) => {
                     return Err(Error::internal("the thread for tools ended"));
                 }
@@ -156,6 +155,35 @@ impl Driver<'_> {
         }
         self.view.ended(&self.progress)?;
         Ok(self.progress.exit())
+    }
+
+    fn host_event(&mut self, event: HostEvent) -> Result<(), Error> {
+        // the call has gone on without an answer
+        if let Some((id, _)) = self.offer.take() {
+            self.approver.withdraw(&id);
+            self.ask_next()?;
+        }
+        match event {
+            HostEvent::Finished(finished) => {
+                if let Some(warning) = &finished.warning {
+                    self.view.output.warn(&printable(warning));
+                }
+                self.answer_call(&finished.call_id, finished.outcome)
+            }
+            HostEvent::Offer(offer) if self.approver.can_ask_for_grants() && !self.is_leaving => {
+                let question = ApprovalPrompt {
+                    call_id: request_id(),
+                    tool: grants::QUESTION.to_owned(),
+                    arguments: grants::preview(&offer.grants),
+                    reason: String::new(),
+                    call: None,
+                    changes: Vec::new(),
+                };
+                self.offer = Some((question.call_id.clone(), offer));
+                self.ask(question)
+            }
+            HostEvent::Offer(_) => Ok(()),
+        }
     }
 
     fn is_over(&self) -> bool {
@@ -293,6 +321,10 @@ impl Driver<'_> {
 
     /// Carries out an answer: about a call that waits here, or about a question of the cluster.
     fn decided(&mut self, question: &ApprovalPrompt, decision: &Decision) -> Result<(), Error> {
+        if let Some((_, offer)) = self.offer.take_if(|(id, _)| *id == question.call_id) {
+            offer.answer(decision.granted);
+            return self.ask_next();
+        }
         self.view.approval(&question.tool, decision)?;
         if !decision.granted {
             self.progress.note_denied();
@@ -375,6 +407,8 @@ impl Driver<'_> {
         {
             outcome.output += &format!("\n{DECLINED} {}\n", partial.declined());
         }
+        self.progress
+            .note_verdict(call_id, outcome.verdict.as_ref());
         let outcome_json =
             serde_json::to_string(&outcome).map_err(|error| Error::internal(error.to_string()))?;
         self.stream.tool_result(ToolResult {

@@ -94,7 +94,11 @@ fn order(yes: bool, dry_run: bool) -> Order {
         },
         place: Where::New,
         model: None,
-        change: ChangeOptions { dry_run, yes },
+        change: ChangeOptions {
+            dry_run,
+            yes,
+            ..ChangeOptions::default()
+        },
     }
 }
 
@@ -215,6 +219,7 @@ fn a_turn_left_by_another_terminal_is_finished_here() {
         &scene.invocation,
         detail,
         ChangeOptions {
+            allow_unchecked: false,
             dry_run: false,
             yes: true,
         },

@@ -1,7 +1,8 @@
 //! What a turn has come to, computed from its events alone.
 
+use crate::error::Error;
 use crate::exit_code::Exit;
-use aiex_contract::{Event, StopReason, TurnEnd, Usage, Verdict, text_of};
+use aiex_contract::{Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
 use aiex_proto::code::ErrorCode;
 use serde::Serialize;
 use std::collections::{BTreeSet, HashMap};
@@ -28,6 +29,12 @@ pub(crate) struct Progress {
     denied: bool,
     /// A change was shown and refused because this is a dry run.
     only_shown: bool,
+    /// The person wants a change also when it could not be checked.
+    allows_unchecked: bool,
+    /// Verdicts as they were given here: a node of 0.2.0 drops their obstacles.
+    own_verdicts: HashMap<String, Verdict>,
+    /// Why `run_tests` could not run the last time.
+    unrun_tests: Option<Obstacle>,
 }
 
 /// A tool call as it was asked for.
@@ -62,7 +69,22 @@ impl Progress {
             end: None,
             denied: false,
             only_shown: false,
+            allows_unchecked: false,
+            own_verdicts: HashMap::new(),
+            unrun_tests: None,
         }
+    }
+
+    pub(crate) fn allowing_unchecked(self, allows_unchecked: bool) -> Self {
+        Self {
+            allows_unchecked,
+            ..self
+        }
+    }
+
+    pub(crate) fn note_verdict(&mut self, call_id: &str, verdict: Option<&Verdict>) {
+        self.own_verdicts
+            .extend(verdict.map(|it| (call_id.to_owned(), it.clone())));
     }
 
     /// Takes an event in; true when it belongs to the followed turn.
@@ -78,6 +100,7 @@ impl Progress {
             if ours {
                 *self = Self {
                     turn: Some(*turn),
+                    allows_unchecked: self.allows_unchecked,
                     ..Self::new(self.follow.clone())
                 };
                 self.report.turn = *turn;
@@ -120,14 +143,26 @@ impl Progress {
                 self.calls.insert(call_id.clone(), used);
             }
             Event::ToolCallFinished {
-                changes, verdict, ..
+                call_id,
+                changes,
+                verdict,
+                ..
             } => {
                 self.report.tool_calls += 1;
                 self.report
                     .changed_files
                     .extend(changes.iter().map(|change| change.path.clone()));
-                if verdict.is_some() {
-                    self.report.verdict.clone_from(verdict);
+                let verdict = self
+                    .own_verdicts
+                    .remove(call_id)
+                    .or_else(|| verdict.clone());
+                if self
+                    .call(call_id)
+                    .is_some_and(|call| call.name == "run_tests")
+                {
+                    self.unrun_tests = verdict.and_then(|it| it.obstacle().cloned());
+                } else if verdict.is_some() {
+                    self.report.verdict = verdict;
                 }
             }
             Event::ApprovalRequested { call_id, .. } => {
@@ -179,10 +214,33 @@ impl Progress {
         &self.report
     }
 
+    /// Set when the turn's end is that something could not be checked.
+    pub(crate) fn not_checked(&self) -> Option<Error> {
+        match &self.end {
+            Some(TurnEnd::Completed) if !self.denied && !self.allows_unchecked => {
+                let obstacle = self.report.verdict.as_ref()?.obstacle()?;
+                let otherwise = if self.report.changed_files.is_empty() {
+                    "with --allow-unchecked the change is made without a check"
+                } else {
+                    "the change stays, and `aiex undo` takes it back; with --allow-unchecked this is no error"
+                };
+                Some(Error::unchecked_change(obstacle, otherwise))
+            }
+            // the offline engine gives up when its tests cannot run
+            Some(TurnEnd::Failed { message, .. })
+                if message.starts_with("the tests could not be run") =>
+            {
+                self.unrun_tests.clone().map(Error::NotChecked)
+            }
+            _ => None,
+        }
+    }
+
     /// The exit code of an ended turn.
     pub(crate) fn exit(&self) -> Exit {
         let verified = self.report.verdict.as_ref().is_none_or(Verdict::passed);
         match &self.end {
+            _ if self.not_checked().is_some() => Exit::NotChecked,
             Some(TurnEnd::Completed) if self.denied => Exit::Denied,
             Some(TurnEnd::Completed) if !verified => Exit::VerificationFailed,
             Some(TurnEnd::Completed) => Exit::Done,

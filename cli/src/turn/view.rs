@@ -235,6 +235,11 @@ impl<'a> View<'a> {
         if self.output.text {
             self.answer(report)?;
         }
+        if let Some(error) = progress.not_checked() {
+            self.output
+                .failure(error.code(), &error.to_string(), error.hint());
+            return Ok(());
+        }
         match progress.end() {
             Some(_) if progress.ended_as_dry_run() => {
                 self.remark("a dry run: nothing was changed");

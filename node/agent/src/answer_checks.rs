@@ -5,6 +5,7 @@
 
 use crate::check_against_project::Doubts;
 use crate::config::{Config, Tools};
+use crate::confirmation::verdict;
 use crate::offline_fallback::{self, speaker};
 use crate::prompt_context::HOW_TO_CHANGE;
 use crate::proposed_tests;
@@ -17,7 +18,6 @@ use aiex_session::{
     TurnEnd,
 };
 use serde_json::json;
-use std::collections::BTreeSet;
 
 /// Times that the model of one turn is asked again for its answer.
 const ASKED_AGAIN_MAX: usize = 2;
@@ -221,45 +221,23 @@ fn wants_change(turn: &Turn) -> bool {
 /// another call would only retell what holds; of a change that fails it is told once.
 pub(crate) fn ends_with_verdict(turn: &Turn, limits: &Config) -> bool {
     let calls = &turn.finished_tool_calls;
-    let Some(verdict) = calls.last().and_then(|call| call.verdict.as_ref()) else {
+    let Some(last) = calls.last().and_then(verdict) else {
         return false;
     };
     if !wants_change(turn) || limits.of_route(&turn.model, None).tools != Tools::None {
         return false;
     }
-    if verdict.passed() {
+    if last.passed() {
         return request_intent::untouched_files(turn).is_empty()
             && turn.last_stop != Some(StopReason::MaxTokens);
     }
-    let verdicts = calls.iter().filter_map(|call| call.verdict.as_ref());
+    let verdicts = calls.iter().filter_map(verdict);
     verdicts.filter(|verdict| !verdict.passed()).count() > 1
-}
-
-/// The call that verifies all files of a turn, when some had failed and the repair was verified without them.
-pub(crate) fn final_verification(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> {
-    let (last, earlier) = turn.finished_tool_calls.split_last()?;
-    let failed = earlier
-        .iter()
-        .filter(|call| call.verdict.as_ref().is_some_and(|it| !it.passed()));
-    let mut paths: BTreeSet<&String> = failed.flat_map(|call| &call.changed_paths).collect();
-    paths.extend(&last.changed_paths);
-    let is_open =
-        last.name != "verify" && failing(turn).is_none() && paths.len() > last.changed_paths.len();
-    is_open.then(|| ToolCallIntent {
-        call_id: call_id("verify", session, turn.number, turn.model_calls, 0),
-        tool_use_id: None,
-        name: "verify".to_owned(),
-        arguments: json!({ "paths": paths }).to_string(),
-    })
 }
 
 /// The failed rung of the last verdict.
 fn failing(turn: &Turn) -> Option<String> {
-    let mut verdicts = turn
-        .finished_tool_calls
-        .iter()
-        .rev()
-        .filter_map(|call| call.verdict.as_ref());
+    let mut verdicts = turn.finished_tool_calls.iter().rev().filter_map(verdict);
     let failed = verdicts
         .next()?
         .steps

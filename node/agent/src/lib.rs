@@ -13,6 +13,7 @@ mod check_against_project;
 mod client_frames;
 mod clock;
 mod config;
+mod confirmation;
 mod error;
 mod frame_queue;
 mod invalid_or_repeated_calls;

@@ -3,8 +3,9 @@
 //! Nothing here waits, calls or remembers. A node that takes a session over replays its events and asks the
 //! same question; the answer is the same, so the work goes on where it stood (ADR 0003).
 
-use crate::answer_checks::{ends_with_verdict, final_verification};
+use crate::answer_checks::ends_with_verdict;
 use crate::config::Config;
+use crate::confirmation;
 use crate::invalid_or_repeated_calls::{self, RequestedCall};
 use crate::offline_fallback::speaker;
 use crate::proposed_tests;
@@ -100,11 +101,9 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
         .last()
         .is_some_and(|message| message.role == Role::Assistant);
     // calls that may not run are answered so by the next call of the model
-    if answered && asked.is_empty() && !awaits_judgement(state, turn) {
-        return Step::Finish(TurnEnd::Completed);
-    }
-    if ends_with_verdict(turn, limits) {
-        return match final_verification(turn, session) {
+    let is_answered = answered && asked.is_empty() && !awaits_judgement(state, turn);
+    if is_answered || ends_with_verdict(turn, limits) || confirmation::is_given(turn) {
+        return match confirmation::wanted(turn, session) {
             Some(call) => Step::IntendTools(vec![call]),
             None => Step::Finish(TurnEnd::Completed),
         };

@@ -92,16 +92,25 @@ impl FileChange {
 }
 
 /// How far an edit was verified, rung by rung.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     /// In order: "parse", "format", "compile", "tests".
     pub steps: Vec<VerdictStep>,
+    /// Given by a VM that had run the project before. A turn that ends with such a verdict has it confirmed by a new one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub warm: bool,
 }
 
 impl Verdict {
     /// True when no step failed; skipped steps are not failures, but they are visible.
     pub fn passed(&self) -> bool {
         self.steps.iter().all(|step| step.status != "failed")
+    }
+
+    /// Why the change could not be checked; `None` when it was, also when it failed.
+    pub fn obstacle(&self) -> Option<&Obstacle> {
+        let first = self.steps.iter().find_map(|step| step.obstacle.as_ref());
+        first.filter(|_| self.passed())
     }
 }
 
@@ -113,6 +122,17 @@ pub struct VerdictStep {
     /// The diagnostics, or why it was skipped.
     pub detail: String,
     pub duration_ms: u64,
+    /// Set on a skipped step that should have run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<Obstacle>,
+}
+
+/// What keeps a check from running. It is no fault of the change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Obstacle {
+    pub cause: String,
+    /// What the person can do about it.
+    pub remedy: String,
 }
 
 /// What a prompt shows beside what people, models and tools said: a file as it was, facts, rules.

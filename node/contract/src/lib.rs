@@ -18,15 +18,18 @@ mod unknown_events;
 
 pub use error_code::ErrorCode;
 pub use event::{
-    Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Recorded, Shown, TurnEnd,
-    Verdict, VerdictStep,
+    Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Obstacle, Recorded, Shown,
+    TurnEnd, Verdict, VerdictStep,
 };
 pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
 pub use ids::{Seq, SessionId, TurnNumber};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
-pub use restrictions::{PathRule, RESTRICTIONS_TERM, Restrictions, path_matches, wildcard_matches};
+pub use restrictions::{
+    GRANTS_TERM, GrantRule, PathRule, RESTRICTIONS_TERM, Restrictions, path_matches,
+    wildcard_matches,
+};
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};
-pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus};
+pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, UNCHECKED};

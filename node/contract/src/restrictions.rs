@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 /// What an executor that enforces [`Restrictions`] lists among its terms.
 pub const RESTRICTIONS_TERM: &str = "restrictions";
 
+/// What an executor that knows grants lists among its terms. Others have none, and are not told of rules about them.
+pub const GRANTS_TERM: &str = "grants";
+
 /// Travels beside a call, never in its arguments: those are the model's.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -15,6 +18,25 @@ pub struct Restrictions {
     pub unwritable: Vec<PathRule>,
     /// What a command may connect to: `HOST` (port 443), `HOST:PORT` or `*.DOMAIN`.
     pub hosts: Vec<String>,
+    /// Grants that do not count: `service localhost:5432`, `variable NAME`, `prefix WORDS`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ungranted: Vec<GrantRule>,
+}
+
+/// The grants that one rule of the policy forbids.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GrantRule {
+    pub grants: Vec<String>,
+    pub except: Vec<String>,
+    pub explanation: String,
+}
+
+impl GrantRule {
+    /// Takes a grant as people write it.
+    pub fn covers(&self, grant: &str) -> bool {
+        let any = |patterns: &[String]| patterns.iter().any(|it| wildcard_matches(it, grant));
+        any(&self.grants) && !any(&self.except)
+    }
 }
 
 /// The files that one rule of the policy names.

@@ -37,6 +37,12 @@ impl ToolStatus {
 const PUT_BACK: &str = "put back: ";
 const NOT_PUT_BACK: &str = "not put back: ";
 
+/// What the output of a write begins with when every file is as it was before, once it is formatted.
+pub const UNCHANGED: &str = "no file differs from before";
+
+/// What the line of an output begins with that says why a check could not run.
+pub const UNCHECKED: &str = "could not check: ";
+
 /// What became of a write that was to be put back unless it verifies, read from its output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PutBack<'o> {

@@ -2,7 +2,7 @@
 
 use crate::rules::{AccessKind, PolicyRule, RuleEffect, TeamPolicy};
 use crate::schedule::is_within;
-use aiex_contract::{PathRule, Restrictions, path_matches, wildcard_matches};
+use aiex_contract::{GrantRule, PathRule, Restrictions, path_matches, wildcard_matches};
 use serde::{Deserialize, Serialize};
 
 /// People who must agree unless a rule names their number.
@@ -85,6 +85,11 @@ impl TeamPolicy {
             match (rule.action, hit) {
                 (AccessKind::Read, None) => restrictions.unreadable.push(rule.for_executor()),
                 (AccessKind::Write, None) => restrictions.unwritable.push(rule.for_executor()),
+                (AccessKind::Grant, _) => restrictions.ungranted.push(GrantRule {
+                    grants: rule.on.clone(),
+                    except: rule.except.clone(),
+                    explanation: format!("denied by {}", rule.explanation()),
+                }),
                 _ => {}
             }
         }
@@ -126,7 +131,7 @@ impl TeamPolicy {
 impl PolicyRule {
     /// The first access of the request that the rule names, in words.
     fn first_hit(&self, request: &AccessRequest) -> Option<String> {
-        use AccessKind::{Command, Connect, Model, Project, Read, Tool, Write};
+        use AccessKind::{Command, Connect, Grant, Model, Project, Read, Tool, Write};
         let fits = match self.action {
             Read | Write => path_matches,
             Project => project_matches,
@@ -152,6 +157,7 @@ impl PolicyRule {
             Model => "the model",
             Connect => "connecting to",
             Project => "the project",
+            Grant => "the grant",
         };
         Some(format!("{verb} `{name:.SHOWN_CHARS_MAX$}`"))
     }

@@ -25,6 +25,8 @@ pub enum AccessKind {
     Model,
     Connect,
     Project,
+    /// What a person gives project code: `service localhost:5432`, `variable NAME`, `prefix WORDS`.
+    Grant,
 }
 
 /// A checked policy; the default has no rules.
@@ -114,6 +116,13 @@ impl TeamPolicy {
             .collect()
     }
 
+    /// True when a rule is about grants, which nodes before 0.3.0 cannot read.
+    pub fn names_grants(&self) -> bool {
+        self.rules
+            .iter()
+            .any(|rule| rule.action == AccessKind::Grant)
+    }
+
     /// True when not everybody may see every project whole.
     pub fn guards_projects(&self) -> bool {
         self.rules
@@ -174,6 +183,10 @@ impl PolicyRule {
                 "a path is relative to the project, without `.` and `..`; its only wildcard is a single `*`, which also crosses `/`",
             ),
             (
+                self.action == AccessKind::Grant && !all(is_grant),
+                "a grant is `service localhost:PORT`, `variable NAME` or `prefix WORDS`, with `*` for any text",
+            ),
+            (
                 self.action == AccessKind::Model && !all(|it| it.contains(['/', '*'])),
                 "a model is named PROVIDER/MODEL, as the targets of `aiex list models`",
             ),
@@ -192,6 +205,11 @@ impl PolicyRule {
             .unwrap_or_default();
         format!("the policy's rule {:?}{reason}", self.name)
     }
+}
+
+fn is_grant(pattern: &str) -> bool {
+    let begins = ["service localhost:", "service *", "variable ", "prefix "];
+    pattern == "*" || begins.iter().any(|begin| pattern.starts_with(begin))
 }
 
 fn is_path(pattern: &str) -> bool {

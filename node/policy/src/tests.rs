@@ -68,6 +68,24 @@ fn what_arguments_do_not_name_is_left_to_the_executor() {
 }
 
 #[test]
+fn grants_are_forbidden_by_pattern() {
+    let policy = TeamPolicy::parse(EXAMPLE, &ROLES).unwrap();
+    let ungranted = policy
+        .decide(AccessRequest::default())
+        .restrictions
+        .ungranted;
+    for (grant, is_forbidden) in [
+        ("service localhost:5432", false),
+        ("service localhost:6379", true),
+        ("variable AWS_SECRET_ACCESS_KEY", true),
+        ("variable DATABASE_URL", false),
+    ] {
+        assert_eq!(ungranted[0].covers(grant), is_forbidden, "{grant}");
+    }
+    assert!(policy.names_grants());
+}
+
+#[test]
 fn a_rule_that_cannot_work_is_refused() {
     for (sound, wrong, told) in [
         ("role:lead", "role:led", "is not user:NAME"),
@@ -76,6 +94,7 @@ fn a_rule_that_cannot_work_is_refused() {
         ("\"allow\"", "\"deny\"", "go together"),
         ("repo.hex.pm", "https://repo.hex.pm", "takes HOST"),
         ("local/*", "large", "PROVIDER/MODEL"),
+        ("variable AWS_*", "AWS_*", "a grant is"),
         ("18:00", "6pm", "hours look like"),
         ("except_who", "unless", "unknown field `unless`"),
     ] {

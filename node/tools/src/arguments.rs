@@ -15,8 +15,10 @@ use crate::{
 
 /// Largest argument text of one call, in bytes.
 pub(crate) const ARGUMENTS_BYTES_MAX: usize = 16 << 20;
-/// Most files in one `edit_files` call.
+/// Most files in one `edit_files` call that a model is told of.
 pub(crate) const FILES_MAX: usize = 100;
+/// Most that one may have: the plan of a refactoring names every caller, and so does its undo.
+pub(crate) const PLAN_FILES_MAX: usize = 20_000;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -91,8 +93,8 @@ pub(crate) struct EditFiles {
     _put_back: bool,
 }
 
-/// Arguments that executors of the first release refuse; whoever asks leaves out what the executor does not name.
-pub const TERMS: [&str; 3] = ["claim", "put_back", "elsewhere"];
+/// Arguments that executors of earlier releases refuse; whoever asks leaves out what the executor does not name.
+pub const TERMS: [&str; 4] = ["claim", "put_back", "elsewhere", "confirm"];
 
 /// What a write is held to once it is done. Plans of refactorings say more than models are asked for.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -104,6 +106,8 @@ pub(crate) struct Terms {
     pub(crate) claim: Vec<String>,
     /// Every file is put back unless the change verifies.
     pub(crate) put_back: bool,
+    /// The last verdict of a turn: from a new VM, for all that the turn changed.
+    pub(crate) confirm: bool,
 }
 
 impl Terms {
@@ -148,6 +152,8 @@ pub(crate) struct RunCommand {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Verify {
     pub(crate) paths: Vec<String>,
+    #[serde(default, rename = "confirm")]
+    _confirm: bool,
 }
 
 #[derive(Debug, Deserialize)]

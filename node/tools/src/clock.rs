@@ -1,6 +1,9 @@
 //! The crate's one reading of clocks: monotonic for durations and time limits, the wall's for the times of files.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::{
+    sync::atomic::{AtomicU64, Ordering},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
+};
 
 /// A moment to measure from.
 #[derive(Debug, Clone, Copy)]
@@ -29,4 +32,12 @@ pub(crate) fn today() -> SystemTime {
 pub(crate) fn today_s() -> i64 {
     let since = today().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or_default()
+}
+
+/// A name that no other call on this machine gives: 24 hexadecimal digits.
+pub(crate) fn unique_name() -> String {
+    static GIVEN: AtomicU64 = AtomicU64::new(0);
+    let number = GIVEN.fetch_add(1, Ordering::Relaxed);
+    let moment = format!("{} {number} {:?}", std::process::id(), today());
+    crate::content_hash(&moment)[..24].to_owned()
 }

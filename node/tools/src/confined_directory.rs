@@ -247,6 +247,13 @@ impl Root {
         fs::fsync(&directory).map_err(failed)
     }
 
+    /// Makes a symbolic link, unless something has that name.
+    pub(crate) fn link(&self, path: &WorkspacePath, target: &Path) -> Result<()> {
+        let (parent, name) = path.split_last().unwrap_or((WorkspacePath::root(), "."));
+        fs::symlinkat(target, self.make_directory(&parent)?, name)
+            .map_err(|errno| translate(errno, path.for_kernel()))
+    }
+
     /// Removes a file; one that is already gone is fine.
     pub(crate) fn remove_file(&self, path: &WorkspacePath) -> Result<()> {
         self.check_writable(path)?;

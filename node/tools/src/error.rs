@@ -78,6 +78,10 @@ pub enum Error {
     NoSandbox { reason: String },
     #[error("{program} was not found")]
     ProgramMissing { program: String },
+    #[error("Elixir does not run in the sandbox: {reason}")]
+    Toolchain { reason: String },
+    #[error("`{grant}` is {explanation}")]
+    Ungranted { grant: String, explanation: String },
     #[error("there is no mix.exs above `{path}`")]
     NoMixProject { path: String },
     /// The same id came with other arguments; nothing was done.
@@ -150,9 +154,12 @@ impl Error {
             Self::EnvironmentRefused { .. } => {
                 "leave the variable out, or have the policy's `environment` extended"
             }
-            Self::NoSandbox { .. } => {
-                "install bubblewrap (apt-get install bubblewrap), or set the policy's `allow_unsandboxed`"
+            Self::NoSandbox { reason } => crate::sandbox::remedy(reason),
+            Self::Toolchain { .. } => {
+                "see that `mix --version` works in the project; where Elixir lives in a container: \
+                 aiex create grant prefix docker compose exec -T SERVICE"
             }
+            Self::Ungranted { .. } => "ask who keeps the policy",
             Self::ProgramMissing { .. } => "install Elixir and put it on the PATH",
             Self::NoMixProject { .. } => "create the project with `mix new` first",
             Self::CallIdReused { .. } => "use a new id for a new call",
@@ -184,6 +191,8 @@ impl Error {
             | Self::HardLinked { .. }
             | Self::ProgramRefused { .. }
             | Self::EnvironmentRefused { .. }
+            | Self::Ungranted { .. }
+            | Self::Toolchain { .. }
             | Self::NoSandbox { .. } => ToolStatus::Denied,
             _ => ToolStatus::Failed,
         }

@@ -1,6 +1,6 @@
 //! Carries out tool calls beneath one project root, each effect once.
 //!
-//! Blocking; the caller gives it a thread. An executor has no running part: dropping it ends it. Several
+//! Blocking; the caller gives it a thread. The VMs that it keeps for verdicts end when its last clone is dropped. Several
 //! executors of one project, in one process or more, may share a state directory.
 
 mod apply;
@@ -16,13 +16,13 @@ mod read_list_search;
 mod restricted;
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
 use crate::{
-    Cancellation, FileChange, ToolCall, ToolOutcome, ToolSpec,
+    Cancellation, FileChange, Grant, ToolCall, ToolOutcome, ToolSpec,
     access_log::AccessLog,
     allowed_roots::Workspace,
     content_store::{Contents, Keep},
@@ -33,12 +33,14 @@ use crate::{
     output_sanitizing::bounded,
     path::WorkspacePath,
     policy::Policy,
-    sandbox::{Finished, Job, Sandbox, Tier},
+    sandbox::{Finished, Job, Sandbox, SandboxSite, Tier},
     syntax_check_trait::SyntaxCheck,
     tool_schemas::{Effect, effect_of, specs},
     toolchain::Toolchain,
     verification_plan::warnings::CompilerWarning,
 };
+pub use commands::CheckupLine;
+use commands::{ProjectVm, TurnMemory};
 use outcome_builder::OutcomeBuilder;
 
 /// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
@@ -58,8 +60,18 @@ pub struct Config {
     pub syntax: Option<Arc<dyn SyntaxCheck>>,
     /// `PATH` of the caller, where Elixir is looked for.
     pub search_path: String,
-    /// The user's own Mix home (`~/.mix`), lent to commands read-only for its archives (Hex, rebar).
-    pub mix_home: Option<PathBuf>,
+    /// The caller's environment. It says where Mix keeps things; commands get of it only what is granted.
+    pub variables: BTreeMap<String, String>,
+}
+
+/// Asks the person for grants, all or none; `None` when nobody answers. May block.
+type Offer = dyn Fn(&[Grant]) -> Option<bool> + Send + Sync;
+
+/// What the person has said of grants, before this executor and since.
+#[derive(Debug)]
+struct GrantAnswers {
+    granted: BTreeSet<Grant>,
+    declined: BTreeSet<Grant>,
 }
 
 /// What this executor can do, to be announced when it attaches.
@@ -81,7 +93,8 @@ pub struct Executor {
     rules: Arc<FileRules>,
     contents: Arc<Contents>,
     ledger: Arc<Ledger>,
-    toolchain: Arc<OnceLock<Toolchain>>,
+    /// Or why Elixir does not start.
+    toolchain: Arc<OnceLock<std::result::Result<Toolchain, String>>>,
     sandbox: Arc<OnceLock<Sandbox>>,
     /// Whether a text is formatted, by path and content: the formatter is slow to start.
     formatted: Arc<Mutex<HashMap<String, bool>>>,
@@ -89,6 +102,12 @@ pub struct Executor {
     progress: Arc<dyn Fn(&str) + Send + Sync>,
     /// Warnings for which the last change of a project was refused, while they last.
     refused: Arc<Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>>,
+    memory: Arc<Mutex<TurnMemory>>,
+    /// By Mix environment.
+    vms: Arc<Mutex<BTreeMap<String, ProjectVm>>>,
+    warms_up: bool,
+    grants: Arc<Mutex<GrantAnswers>>,
+    offer: Arc<Offer>,
 }
 
 impl Executor {
@@ -116,6 +135,14 @@ impl Executor {
             contents: Arc::new(Contents::open(&config.state_dir)?),
             ledger: Arc::new(Ledger::open(&config.state_dir)?),
             rules: Arc::default(),
+            grants: Arc::new(Mutex::new(GrantAnswers {
+                granted: config.policy.grants.iter().cloned().collect(),
+                declined: config.policy.declined.iter().cloned().collect(),
+            })),
+            offer: Arc::new(|_| None),
+            memory: Arc::default(),
+            vms: Arc::default(),
+            warms_up: false,
             workspace,
             config,
             toolchain: Arc::default(),
@@ -136,6 +163,24 @@ impl Executor {
     #[must_use]
     pub fn telling_progress(mut self, tell: impl Fn(&str) + Send + Sync + 'static) -> Self {
         self.progress = Arc::new(tell);
+        self
+    }
+
+    /// Has the person asked when a check needs a service or a variable that they have not decided about. With a yes the
+    /// check is tried again.
+    #[must_use]
+    pub fn offering_grants(
+        mut self,
+        ask: impl Fn(&[Grant]) -> Option<bool> + Send + Sync + 'static,
+    ) -> Self {
+        self.offer = Arc::new(ask);
+        self
+    }
+
+    /// Has the project's VM started as soon as a source file is read. Whoever asks for it cancels at the end.
+    #[must_use]
+    pub const fn warming_up(mut self) -> Self {
+        self.warms_up = true;
         self
     }
 
@@ -181,7 +226,7 @@ impl Executor {
         let sandbox = self.sandbox();
         Capabilities {
             tools: specs(),
-            elixir_available: self.toolchain().mix().is_some(),
+            elixir_available: self.has_elixir(),
             sandbox_tier: sandbox.tier(),
             sandbox_note: sandbox.note().to_owned(),
         }
@@ -241,7 +286,7 @@ impl Executor {
     }
 
     fn carry_out(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
-        Ok(match effect_of(&call.name) {
+        let mut outcome = match effect_of(&call.name) {
             None => OutcomeBuilder::error(
                 &Error::UnknownTool {
                     name: call.name.clone(),
@@ -251,7 +296,9 @@ impl Executor {
             Some(Effect::Read) => self.read(call),
             Some(Effect::Write) => self.write(call, key)?,
             Some(Effect::Execute) => self.execute(call, key)?,
-        })
+        };
+        self.warm_up(&mut outcome);
+        Ok(outcome)
     }
 
     /// Runs a job, and tells its name with the last line that it wrote.
@@ -260,19 +307,16 @@ impl Executor {
         self.run_masked(job, &|line| (self.progress)(&format!("{name}: {line}")))
     }
 
-    fn toolchain(&self) -> &Toolchain {
-        self.toolchain
-            .get_or_init(|| Toolchain::find(&self.config.search_path))
-    }
-
     fn sandbox(&self) -> &Sandbox {
         self.sandbox.get_or_init(|| {
-            Sandbox::prove(
-                &self.config.state_dir,
-                self.toolchain(),
-                &self.config.policy,
-                self.cancellation.clone(),
-            )
+            let bubblewrap = self.search_path().find("bwrap");
+            let site = SandboxSite {
+                project: &self.config.project_root,
+                state: &self.config.state_dir,
+                bubblewrap: bubblewrap.as_deref(),
+                variables: &self.config.variables,
+            };
+            Sandbox::prove(&site, &self.config.policy, self.cancellation.clone())
         })
     }
 

@@ -30,6 +30,8 @@ pub(crate) struct FakeMachine {
     zone: &'static str,
     language: &'static str,
     /// As many more than there are here.
+    /// Of atoms in maps. Any order that was recorded differs from one of the two.
+    key_order: &'static str,
     more_processors: usize,
     days_ahead: i64,
     hours_ahead: i64,
@@ -43,6 +45,7 @@ const PLACES: [FakeMachine; 2] = [
         name: "away",
         zone: "AWY-13:37",
         language: "tr_TR.UTF-8",
+        key_order: "desc",
         more_processors: 3,
         days_ahead: 2 * 365 + 182,
         hours_ahead: 12,
@@ -52,6 +55,7 @@ const PLACES: [FakeMachine; 2] = [
         name: "yonder",
         zone: "YND+9:23",
         language: "ja_JP.UTF-8",
+        key_order: "asc",
         more_processors: 1,
         days_ahead: 9 * 365 + 91,
         hours_ahead: 6,
@@ -91,6 +95,7 @@ impl FakeMachine {
             ("TZ", self.zone.to_owned()),
             ("LANG", self.language.to_owned()),
             // letters stay what they are
+            ("AIEX_KEY_ORDER", self.key_order.to_owned()),
             ("LC_CTYPE", "C.UTF-8".to_owned()),
             (
                 "ELIXIR_ERL_OPTIONS",

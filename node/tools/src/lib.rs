@@ -6,6 +6,7 @@
 mod access_log;
 mod allowed_roots;
 mod arguments;
+mod build_seed;
 mod byte_ranges;
 mod cancellation;
 mod clock;
@@ -17,12 +18,16 @@ mod egress;
 mod error;
 mod executor;
 mod fake_environment;
+mod file_copy;
 mod file_rules;
+mod git_directory;
+mod grant;
 mod ledger;
 mod lock;
 mod output_sanitizing;
 mod path;
 mod policy;
+mod project_vm;
 pub mod sandbox;
 mod search;
 mod syntax_check_trait;
@@ -33,8 +38,8 @@ mod verification_plan;
 mod walk;
 
 pub use aiex_contract::{
-    FileAccess, PathRule, PutBack, Restrictions, ToolCall, ToolOutcome, ToolStatus, Verdict,
-    VerdictStep,
+    FileAccess, GrantRule, Obstacle, PathRule, PutBack, Restrictions, ToolCall, ToolOutcome,
+    ToolStatus, UNCHANGED, Verdict, VerdictStep,
 };
 pub use arguments::{TERMS, understood};
 pub use byte_ranges::ByteRanges;
@@ -42,7 +47,8 @@ pub use cancellation::Cancellation;
 pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use digest::content_hash;
 pub use error::{Error, Result};
-pub use executor::{Capabilities, Config, Executor};
+pub use executor::{Capabilities, CheckupLine, Config, Executor};
+pub use grant::Grant;
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use policy::{OutsideDirectory, Policy};
 pub use sandbox::CommandLimits;

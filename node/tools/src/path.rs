@@ -100,6 +100,12 @@ impl WorkspacePath {
         }
     }
 
+    /// The rest of a path that lies beneath the directory.
+    pub(crate) fn relative_to(&self, directory: &Self) -> &str {
+        let rest = self.0.strip_prefix(&directory.0).unwrap_or(&self.0);
+        rest.trim_start_matches('/')
+    }
+
     /// Says whether it is `directory` or lies in it.
     pub(crate) fn is_beneath(&self, directory: &Self) -> bool {
         let rest = self.0.strip_prefix(&directory.0);

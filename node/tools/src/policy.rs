@@ -4,7 +4,10 @@ use std::{path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use crate::sandbox::{CommandLimits, Tier};
+use crate::{
+    Grant,
+    sandbox::{CommandLimits, Tier},
+};
 
 /// Programs that may run without an entry in the policy.
 const PROGRAMS: [&str; 2] = ["mix", "elixir"];
@@ -39,6 +42,14 @@ pub struct Policy {
     pub command_ms_max: Option<u64>,
     /// What one command may use.
     pub limits: CommandLimits,
+    /// What project code gets of this machine, unless the restrictions of a call forbid it.
+    pub grants: Vec<Grant>,
+    /// What the person was offered and did not want; it is not offered again.
+    pub declined: Vec<Grant>,
+    /// A change that was to prove itself stays when it could not be checked.
+    pub allow_unchecked: bool,
+    /// Tests use the person's own test database, not one beside it.
+    pub share_test_database: bool,
 }
 
 /// One allowed place outside the project.
@@ -53,6 +64,14 @@ pub struct OutsideDirectory {
 impl Policy {
     /// Built-in ceiling for one command.
     pub const COMMAND_MAX: Duration = Duration::from_secs(600);
+
+    /// The last command prefix among the grants.
+    pub(crate) fn prefix(&self) -> Option<&[String]> {
+        self.grants.iter().rev().find_map(|grant| match grant {
+            Grant::Prefix(words) => Some(words.as_slice()),
+            Grant::Service(_) | Grant::Variable(_) => None,
+        })
+    }
 
     pub(crate) fn allows_program(&self, name: &str) -> bool {
         PROGRAMS.contains(&name) || self.programs.iter().any(|allowed| allowed == name)

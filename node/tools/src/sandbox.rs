@@ -1,10 +1,12 @@
 //! Runs commands behind a boundary that the kernel keeps, proved by probes before it is relied on.
 //!
 //! Best first: bubblewrap (own file system view, own processes, own network with loopback only) plus
-//! seccomp; Landlock plus seccomp (no network at all); nothing, which the policy must allow by name.
+//! seccomp; Landlock plus seccomp (a loopback over unix sockets); nothing, which the policy must allow by name.
+//! A command prefix that the person granted takes the place of all three.
 //! The tier is what probes found at first use, not what is installed.
 
 mod bubblewrap;
+mod container;
 mod forwarder;
 mod job;
 mod landlock;
@@ -13,11 +15,19 @@ mod masks;
 mod output_buffer;
 mod probe;
 mod process;
+mod remedy;
+mod resident;
 mod seccomp;
+mod services;
 mod watchdog;
 
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::{
+    collections::BTreeMap,
+    os::{fd::AsRawFd, unix::fs::PermissionsExt},
+    path::{Path, PathBuf},
+    process::Stdio,
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -25,14 +35,21 @@ use crate::{
     cancellation::Cancellation,
     error::{Error, Result},
     policy::Policy,
-    toolchain::Toolchain,
 };
+use container::Container;
+pub(crate) use container::FOLDER as CONTAINER_FOLDER;
+use forwarder::Openings;
 pub(crate) use forwarder::receive_listener;
 pub(crate) use job::{Access, Finished, Job, Mount};
 pub use landlock::reexec_main_if_child;
 pub use limits::CommandLimits;
 pub(crate) use masks::Masks;
+use process::PreparedCommand;
 pub use process::ServerProcess;
+pub use remedy::remedy;
+pub(crate) use resident::ResidentProcess;
+use services::Services;
+pub(crate) use services::is_listening;
 use watchdog::Watchdog;
 
 /// How well commands are fenced in.
@@ -41,8 +58,10 @@ use watchdog::Watchdog;
 pub enum Tier {
     /// Namespaces by bubblewrap, and seccomp.
     Bubblewrap,
-    /// Landlock and seccomp; no network, not even loopback.
+    /// Landlock and seccomp; a loopback only for programs that use the C library.
     Landlock,
+    /// Whatever the person's command prefix leads to.
+    Container,
     /// None, and the policy allows that.
     Unsandboxed,
     /// None: commands are refused.
@@ -55,6 +74,7 @@ impl Tier {
         match self {
             Self::Bubblewrap => "bubblewrap",
             Self::Landlock => "landlock",
+            Self::Container => "container",
             Self::Unsandboxed => "unsandboxed",
             Self::None => "none",
         }
@@ -62,40 +82,60 @@ impl Tier {
 }
 
 /// The proved boundary of one executor.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Sandbox {
     tier: Tier,
     note: String,
     bubblewrap: Option<PathBuf>,
+    /// Bubblewrap knows `--size`, as it does from 0.7 on.
+    limits_scratch: bool,
+    container: Option<Container>,
+    place: PathBuf,
     home: PathBuf,
     scratch: PathBuf,
+    /// Holds what we give commands to load; never writable for them.
+    scripts: PathBuf,
     limits: CommandLimits,
     cancelled: Cancellation,
 }
 
+/// Where a sandbox is wanted.
+pub(crate) struct SandboxSite<'s> {
+    pub(crate) project: &'s Path,
+    pub(crate) state: &'s Path,
+    pub(crate) bubblewrap: Option<&'s Path>,
+    /// The caller's environment.
+    pub(crate) variables: &'s BTreeMap<String, String>,
+}
+
 impl Sandbox {
     /// Tries the tiers, best first, and keeps the first whose probes all hold.
-    pub(crate) fn prove(
-        state: &Path,
-        toolchain: &Toolchain,
-        policy: &Policy,
-        cancelled: Cancellation,
-    ) -> Self {
-        let place = state.join("sandbox");
+    pub(crate) fn prove(site: &SandboxSite<'_>, policy: &Policy, cancelled: Cancellation) -> Self {
+        let place = match policy.prefix() {
+            Some(_) => site.project.join(CONTAINER_FOLDER),
+            None => site.state.join("sandbox"),
+        };
         let mut sandbox = Self {
             tier: Tier::None,
             note: String::new(),
-            bubblewrap: toolchain.bubblewrap().map(Path::to_owned),
+            bubblewrap: site.bubblewrap.map(Path::to_owned),
+            limits_scratch: true,
+            container: None,
             home: place.join("home"),
             scratch: place.join("tmp"),
+            scripts: place.join("scripts"),
+            place,
             limits: policy.limits,
             cancelled,
         };
         let mut notes = Vec::new();
-        for directory in [&sandbox.home, &sandbox.scratch] {
+        for directory in [&sandbox.home, &sandbox.scratch, &sandbox.scripts] {
             if let Err(error) = std::fs::create_dir_all(directory) {
                 notes.push(format!("{}: {error}", directory.display()));
             }
+        }
+        if let Some(prefix) = policy.prefix() {
+            return sandbox.enter_container(site, prefix);
         }
         for tier in [Tier::Bubblewrap, Tier::Landlock] {
             if policy.sandbox.is_some_and(|wanted| wanted != tier) {
@@ -103,7 +143,20 @@ impl Sandbox {
                 continue;
             }
             sandbox.tier = tier;
-            match probe::run(&sandbox, state) {
+            let mut probed = probe::run(&sandbox, site.state);
+            if probed
+                .as_ref()
+                .is_err_and(|said| said.contains("option --size"))
+            {
+                sandbox.limits_scratch = false;
+                probed = probe::run(&sandbox, site.state);
+                notes.extend(
+                    probed
+                        .is_ok()
+                        .then(|| "before 0.7 it cannot limit the size of /tmp".to_owned()),
+                );
+            }
+            match probed {
                 Ok(()) => {
                     sandbox.note = notes.join("; ");
                     return sandbox;
@@ -117,10 +170,31 @@ impl Sandbox {
         sandbox.tier = if policy.allow_unsandboxed && !refused {
             Tier::Unsandboxed
         } else {
+            notes.push("allow_unsandboxed is off".to_owned());
             Tier::None
         };
         sandbox.note = notes.join("; ");
         sandbox
+    }
+
+    fn enter_container(mut self, site: &SandboxSite<'_>, prefix: &[String]) -> Self {
+        let mut container = Container {
+            prefix: prefix.to_vec(),
+            variables: site.variables.clone(),
+            project: site.project.to_owned(),
+            project_inside: site.project.to_owned(),
+        };
+        (self.tier, self.container) = (Tier::Container, Some(container.clone()));
+        let ignored = std::fs::write(self.place.join(".gitignore"), "*\n");
+        let ignored = ignored.map_err(|error| format!("{}: {error}", self.place.display()));
+        match ignored.and_then(|()| probe::find_project(&self)) {
+            Ok(inside) => {
+                container.project_inside = inside;
+                self.container = Some(container);
+            }
+            Err(reason) => (self.tier, self.note) = (Tier::None, format!("container: {reason}")),
+        }
+        self
     }
 
     pub(crate) fn tier(&self) -> Tier {
@@ -130,6 +204,37 @@ impl Sandbox {
     /// Why better tiers were not taken; empty for the best.
     pub(crate) fn note(&self) -> &str {
         &self.note
+    }
+
+    /// Holds builds, copies of the project and what else commands are lent of ours.
+    pub(crate) fn place(&self) -> &Path {
+        &self.place
+    }
+
+    /// A path as commands see it.
+    pub(crate) fn inside(&self, path: &Path) -> PathBuf {
+        let translated = self.container.as_ref().zip(path.to_str());
+        translated.map_or(path.to_owned(), |(container, path)| {
+            container.inside(path).into()
+        })
+    }
+
+    /// Keeps a file for commands to load, under a name that its content decides.
+    pub(crate) fn script(&self, name: &str, content: &[u8]) -> Result<PathBuf> {
+        let path = self
+            .scripts
+            .join(format!("{:.16}-{name}", blake3::hash(content).to_hex()));
+        if !path.exists() {
+            let written = tempfile::NamedTempFile::new_in(&self.scripts).and_then(|new| {
+                std::fs::write(new.path(), content)?;
+                // the user of a container may be another one
+                new.as_file()
+                    .set_permissions(PermissionsExt::from_mode(0o644))?;
+                Ok(new.persist(&path)?)
+            });
+            written.map_err(|error| Error::io("preparing the sandbox", error))?;
+        }
+        Ok(path)
     }
 
     /// The writable home directory of commands.
@@ -156,53 +261,93 @@ impl Sandbox {
     /// # Errors
     /// [`Error::NoSandbox`] below policy; an I/O error when the program cannot be started; [`Error::Cancelled`].
     pub(crate) fn run(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
-        let is_written =
-            |mount: &&Mount| matches!(mount.access, Access::Write | Access::WriteUnprotected);
-        let written = job
-            .mounts
-            .iter()
-            .filter(is_written)
-            .map(|mount| mount.from.as_path());
-        let watchdog = Watchdog::new(
-            self.limits,
-            written.chain([self.scratch.as_path()]).collect(),
-        );
-        let (command, stdin) = match &job.broker {
-            None => (self.command(job)?, Stdio::null()),
-            Some(socket) => {
-                let socket = socket
-                    .try_clone()
-                    .map_err(|error| Error::io("starting the proxy", error))?;
-                (self.command(&forwarder::before(job)?)?, socket.into())
-            }
+        let (command, services) = self.prepare(job)?;
+        let stdin = match &job.broker {
+            None => Stdio::null(),
+            Some(socket) => socket
+                .try_clone()
+                .map_err(|error| Error::io("starting the proxy", error))?
+                .into(),
         };
         let mut finished = process::run(
             command,
             stdin,
             job.time_limit,
-            watchdog,
+            self.watchdog(job),
             &self.cancelled,
             progress,
         )?;
-        self.limits
-            .explain(&mut finished, self.tier == Tier::Bubblewrap);
+        finished
+            .accesses
+            .extend(services.iter().flat_map(Services::take_records));
+        self.explain_limits(&mut finished);
         Ok(finished)
     }
 
-    /// Starts a job and leaves it running.
-    pub(crate) fn start(&self, job: &Job) -> Result<ServerProcess> {
-        process::start(self.command(job)?, Stdio::piped(), &self.limits).map(ServerProcess)
+    /// Names the limit behind a failure, where there is one.
+    pub(crate) fn explain_limits(&self, finished: &mut Finished) {
+        let has_scratch = self.tier == Tier::Bubblewrap && self.limits_scratch;
+        self.limits.explain(finished, has_scratch);
     }
 
-    fn command(&self, job: &Job) -> Result<process::PreparedCommand> {
-        Ok(match self.tier {
-            Tier::Bubblewrap => {
+    /// Starts a job and leaves it running, without services.
+    pub(crate) fn start(&self, job: &Job) -> Result<ServerProcess> {
+        let command = self.command(job, Openings::default())?;
+        process::start(command, Stdio::piped(), &self.limits).map(ServerProcess)
+    }
+
+    /// Starts a job that answers requests, and ends after `idle` without one.
+    pub(crate) fn keep(&self, job: &Job, mark: &str, idle: Duration) -> Result<ResidentProcess> {
+        self.cancelled.check()?;
+        ResidentProcess::start(self, job, mark, idle)
+    }
+
+    fn watchdog(&self, job: &Job) -> Watchdog {
+        let is_written =
+            |mount: &&Mount| matches!(mount.access, Access::Write | Access::WriteUnprotected);
+        let written = job.mounts.iter().filter(is_written);
+        let written = written.map(|mount| mount.from.as_path());
+        Watchdog::new(
+            self.limits,
+            written.chain([self.scratch.as_path()]).collect(),
+        )
+    }
+
+    /// The command, and the services that have to live as long as it does.
+    fn prepare(&self, job: &Job) -> Result<(PreparedCommand, Option<Services>)> {
+        let is_fenced = matches!(self.tier, Tier::Bubblewrap | Tier::Landlock);
+        let forwards = is_fenced && !job.services.is_empty();
+        let services = forwards.then(|| Services::start(&job.services));
+        let (services, way_out) = services.transpose()?.unzip();
+        let openings = Openings {
+            proxy: job.broker.is_some(),
+            services: way_out
+                .as_ref()
+                .map(|it| (it.as_raw_fd(), job.services.clone())),
+        };
+        let mut command = self.command(job, openings)?;
+        command.inherited.extend(way_out);
+        Ok((command, services))
+    }
+
+    fn command(&self, job: &Job, openings: Openings) -> Result<PreparedCommand> {
+        Ok(match (self.tier, &self.container) {
+            (Tier::Bubblewrap, _) => {
                 let program = self.bubblewrap.as_deref().unwrap_or(Path::new("bwrap"));
-                bubblewrap::command(program, job, &self.home, self.limits.scratch_bytes)?
+                let opens = openings.proxy || openings.services.is_some();
+                let begun = opens
+                    .then(|| forwarder::before(job, &openings))
+                    .transpose()?;
+                let size = self.limits_scratch.then_some(self.limits.scratch_bytes);
+                bubblewrap::command(program, begun.as_ref().unwrap_or(job), &self.home, size)?
             }
-            Tier::Landlock => landlock::command(job, &self.home, &self.scratch)?,
-            Tier::Unsandboxed => process::PreparedCommand::plain(job),
-            Tier::None => {
+            (Tier::Landlock, _) => {
+                let loopback = self.script("loopback.so", landlock::LOOPBACK)?;
+                landlock::command(job, &self.home, &self.scratch, &loopback, openings)?
+            }
+            (Tier::Container, Some(container)) => container.command(job),
+            (Tier::Unsandboxed, _) => PreparedCommand::plain(job),
+            (Tier::None | Tier::Container, _) => {
                 return Err(Error::NoSandbox {
                     reason: self.note.clone(),
                 });

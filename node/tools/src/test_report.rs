@@ -6,9 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::output_sanitizing::{clip, floor_boundary, without_controls};
 
-/// The ExUnit formatter that a run loads beside the project.
-pub(crate) const FORMATTER: &str = include_str!("test_report/result_lines.exs");
-/// Its module.
+/// The ExUnit formatter that a run loads beside the project, `test_report/result_lines.exs`.
 pub(crate) const FORMATTER_MODULE: &str = "Aiex.ResultLines";
 /// Tests in one report; more make it incomplete, and it says so.
 pub(crate) const TESTS_MAX: usize = 400;
@@ -110,6 +108,9 @@ pub(crate) struct RawRun {
     pub(crate) lines: String,
     pub(crate) output: String,
     pub(crate) printed: String,
+    /// What it asked of the machine, and the services that it used.
+    pub(crate) needs: String,
+    pub(crate) accesses: Vec<crate::FileAccess>,
     pub(crate) succeeded: bool,
     pub(crate) timed_out: bool,
     pub(crate) duration_ms: u64,
@@ -264,6 +265,8 @@ mod tests {
             lines: lines.into(),
             output: "** (CompileError)".into(),
             printed: format!("{}tail", "line\n".repeat(20_000)),
+            needs: String::new(),
+            accesses: Vec::new(),
             succeeded,
             timed_out: false,
             duration_ms: 5,

@@ -1,21 +1,36 @@
 //! The steps of verification, and which tests a change can have broken. Decides; runs nothing.
 
 pub(crate) mod mixfile;
+pub(crate) mod obstacles;
+pub(crate) mod references;
+pub(crate) mod selection;
+pub(crate) mod tally;
+pub(crate) mod test_text;
 pub(crate) mod warnings;
 
+use aiex_contract::UNCHECKED;
+
 use crate::{
-    FileChange, Verdict, VerdictStep, output_sanitizing::clip, syntax_check_trait::SyntaxCheck,
+    FileChange, Obstacle, Verdict, VerdictStep, output_sanitizing::clip,
+    syntax_check_trait::SyntaxCheck,
 };
 
 /// Longest detail of one step, in bytes.
 pub(crate) const DETAIL_BYTES_MAX: usize = 4_000;
 /// Syntax problems shown.
 const PROBLEMS_MAX: usize = 5;
-/// The Mix tasks that format and compile for the verification.
-pub(crate) const MIX_TASKS: &str = concat!(
-    include_str!("verification_plan/claim.exs"),
-    include_str!("verification_plan/steps.exs")
-);
+/// Directories of a Mix project whose files its code or its tests may read.
+const READ_BY_CODE: [&str; 6] = ["lib/", "config/", "test/", "priv/", "src/", "c_src/"];
+/// What the compilers say of a source file that is wrong in itself, on any machine.
+const SOURCE_ERRORS: [&str; 7] = [
+    "(CompileError)",
+    "(SyntaxError)",
+    "(TokenMissingError)",
+    "(MismatchedDelimiterError)",
+    "(EEx.SyntaxError)",
+    ".ParseError)",
+    "syntax error before",
+];
 
 /// The four steps, in order.
 pub(crate) const STEPS: [&str; 4] = ["parse", "format", "compile", "tests"];
@@ -31,6 +46,23 @@ pub(crate) fn step(
         status: status.to_owned(),
         detail: clip(detail.into(), DETAIL_BYTES_MAX),
         duration_ms,
+        obstacle: None,
+    }
+}
+
+/// A step that should have run and could not.
+pub(crate) fn unchecked_step(name: &str, obstacle: Obstacle) -> VerdictStep {
+    VerdictStep {
+        detail: obstacle.cause.clone(),
+        obstacle: Some(obstacle),
+        ..step(name, "skipped", "", 0)
+    }
+}
+
+/// Ends the climb before its next step.
+pub(crate) fn stop_at(steps: &mut Vec<VerdictStep>, obstacle: Obstacle) {
+    for name in &STEPS[steps.len()..] {
+        steps.push(unchecked_step(name, obstacle.clone()));
     }
 }
 
@@ -52,6 +84,24 @@ pub(crate) fn is_compiled(path: &str) -> bool {
         || [".eex", ".heex", ".leex", ".erl", ".hrl", "mix.lock"]
             .iter()
             .any(|end| path.ends_with(end))
+}
+
+/// Says whether a change of the path, relative to its Mix project, can change what the tests find.
+pub(crate) fn is_checked(path: &str) -> bool {
+    let is_read = READ_BY_CODE.iter().any(|it| path.starts_with(it));
+    is_compiled(path) || (is_read && !path.starts_with("priv/static/"))
+}
+
+/// Says whether the output of Mix has an error in a source file.
+pub(crate) fn is_source_error(output: &str) -> bool {
+    SOURCE_ERRORS.iter().any(|said| output.contains(said))
+}
+
+/// Compares two runs that failed before a test did, without the numbers of lines, ports and processes.
+pub(crate) fn is_same_failure(one: &str, other: &str) -> bool {
+    let words =
+        |output| telling_line(output).map(|it| it.replace(|c: char| c.is_ascii_digit(), ""));
+    words(one) == words(other)
 }
 
 /// The parse step: every Elixir file must parse.
@@ -145,43 +195,48 @@ pub(crate) fn failure(verdict: &Verdict) -> Option<String> {
 }
 
 /// The line of a longer text that says most: the first failed test, the first error, or the first that is no heading.
-pub(crate) fn telling_line(detail: &str) -> Option<&str> {
+/// One that ends in a colon goes on in the next.
+pub(crate) fn telling_line(detail: &str) -> Option<String> {
     let lines = || {
         detail
             .lines()
             .map(str::trim)
             .filter(|line| !line.is_empty())
     };
-    let is_failed_test = |line: &&str| {
+    let is_failed_test = |line: &str| {
         let number = line.split_once(") ").map(|(number, _)| number);
         number.is_some_and(|number| number.parse::<u32>().is_ok())
     };
-    let is_error = |line: &&str| line.starts_with("** (") || line.starts_with("error: ");
-    let is_heading = |line: &&str| {
+    let is_error = |line: &str| line.starts_with("** (") || line.starts_with("error: ");
+    let is_heading = |line: &str| {
         let begins = ["exit ", "ended by ", "stopped at ", "Compiling ", "==> "];
         line.ends_with(':') || begins.iter().any(|begin| line.starts_with(begin))
     };
-    let found = lines()
-        .find(is_failed_test)
-        .or_else(|| lines().find(is_error));
-    found.or_else(|| lines().find(|line| !is_heading(line)))
+    let place = lines()
+        .position(is_failed_test)
+        .or_else(|| lines().position(is_error))
+        .or_else(|| lines().position(|line| !is_heading(line)))?;
+    let count = 1 + usize::from(lines().nth(place)?.ends_with(':'));
+    Some(Vec::from_iter(lines().skip(place).take(count)).join(" "))
 }
 
 /// One line per step, for people and models.
 pub(crate) fn describe(verdict: &Verdict) -> String {
-    verdict
-        .steps
-        .iter()
-        .map(|step| {
-            let detail = step.detail.trim_end();
-            let detail = match detail {
-                "" => String::new(),
-                line if !line.contains('\n') => format!(": {line}"),
-                lines => format!(":\n  {}", lines.replace('\n', "\n  ")),
-            };
-            format!("{} {}{detail}\n", step.name, step.status)
-        })
-        .collect()
+    let line = |step: &VerdictStep| {
+        let detail = match step.detail.trim_end() {
+            "" => String::new(),
+            line if !line.contains('\n') => format!(": {line}"),
+            lines => format!(":\n  {}", lines.replace('\n', "\n  ")),
+        };
+        format!("{} {}{detail}\n", step.name, step.status)
+    };
+    let mut text: String = verdict.steps.iter().map(line).collect();
+    if let Some(Obstacle { cause, remedy }) = verdict.obstacle() {
+        text += &format!(
+            "{UNCHECKED}{cause}\nThe code is not the cause: do not change it for this. The person can: {remedy}\n"
+        );
+    }
+    text
 }
 
 #[cfg(test)]
@@ -217,7 +272,7 @@ mod tests {
                 step("parse", "passed", "", 0),
                 step(name, "failed", detail, 0),
             ];
-            failure(&Verdict { steps }).unwrap()
+            failure(&Verdict { steps, warm: false }).unwrap()
         };
         for (name, detail, expected) in [
             (
@@ -249,7 +304,8 @@ mod tests {
         }
         assert_eq!(
             failure(&Verdict {
-                steps: vec![step("parse", "skipped", "no", 0)]
+                steps: vec![step("parse", "skipped", "no", 0)],
+                warm: false,
             }),
             None
         );

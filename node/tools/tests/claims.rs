@@ -105,6 +105,19 @@ fn what_a_library_may_call_keeps_its_name() {
 }
 
 #[test]
+fn a_function_that_a_library_wraps_is_the_modules_own() {
+    let project = jobs();
+    // as Phoenix does with a component that has `attr`
+    let wrapper = "defmodule Acme.Wrap do\n  defmacro __before_compile__(env) do\n    [{name, 1}] = Module.definitions_in(env.module)\n\n    quote do\n      defoverridable [{unquote(name), 1}]\n      def unquote(name)(x), do: super(x)\n    end\n  end\nend\n";
+    project.put("lib/wrap.ex", wrapper);
+    let card = "defmodule Demo.Card do\n  @before_compile Acme.Wrap\n  def title(x), do: x\nend\n";
+    project.put("lib/card.ex", card);
+    let claim = ["-def Demo.Card.title/1", "+def Demo.Card.heading/1"];
+    let outcome = rename(&project, "lib/card.ex", "title(", "heading(", &claim);
+    assert_eq!(outcome.status, ToolStatus::Ok, "{}", outcome.output);
+}
+
+#[test]
 fn a_new_name_is_not_one_that_a_library_calls() {
     let project = jobs();
     project.put(
@@ -224,7 +237,7 @@ fn a_file_that_never_compiled_blocks_nothing_and_hides_nothing() {
 }
 
 #[test]
-fn old_warnings_and_broken_tests_block_nothing() {
+fn old_warnings_block_nothing_but_tests_that_do_not_start_do() {
     let project = Project::new();
     let mixfile = project.text("mix.exs");
     let strict = "elixirc_options: [warnings_as_errors: true], deps: deps()";
@@ -246,8 +259,9 @@ fn old_warnings_and_broken_tests_block_nothing() {
     let project = Project::new();
     project.put("test/test_helper.exs", "raise \"no database\"\n");
     let outcome = rename_hello(&project);
-    let reason = "they fail without the change too (** (RuntimeError) no database)";
-    check_done(&project, &outcome, "compile=passed tests=skipped", reason);
+    let cause = &outcome.verdict.as_ref().unwrap().obstacle().unwrap().cause;
+    assert!(cause.ends_with("(RuntimeError) no database"), "{cause}");
+    assert!(project.text("lib/demo.ex").contains("def hello do"));
 }
 
 #[test]

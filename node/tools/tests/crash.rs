@@ -44,7 +44,7 @@ fn executor(place: &Path) -> Executor {
         policy: Policy::default(),
         syntax: None,
         search_path: String::new(),
-        mix_home: None,
+        variables: Default::default(),
     })
     .unwrap()
 }

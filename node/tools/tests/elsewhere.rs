@@ -4,7 +4,6 @@
 #[path = "kit/project.rs"]
 mod project;
 
-use aiex_tools::{TestReport, ToolStatus};
 use project::Project;
 use serde_json::json;
 
@@ -84,15 +83,18 @@ fn what_this_machine_or_moment_decides_fails_elsewhere() {
     let content = recorded(&project);
     let path = "test/here_test.exs";
     let trial = json!({"path": path, "content": content, "seeds": [1, 2, 3], "elsewhere": true});
-    let outcome = project.run("run_tests", trial);
-    assert_eq!(outcome.status, ToolStatus::Ok, "it passes here");
-    let report: TestReport = serde_json::from_str(&outcome.output).unwrap();
+    let report = project.report(trial);
     assert_eq!(report.nowhere_else, None, "{report:?}");
     let places: Vec<bool> = report.runs.iter().map(|run| run.elsewhere).collect();
     assert_eq!(places, [false, true, true]);
     assert_eq!(report.tests.len(), 28, "{report:?}");
     for test in &report.tests {
         let is_pure = test.name.starts_with("test always");
+        // since OTP 26 their order may change from one VM to the next, also here
+        if ["test keys", "test words"].contains(&test.name.as_str()) {
+            assert_ne!(test.states[1], test.states[2], "{}", test.name);
+            continue;
+        }
         let expected = match is_pure {
             true => ["passed"; 3],
             false => ["passed", "failed", "failed"],

@@ -88,7 +88,9 @@ fn nothing_outside_is_reached() {
         say.("git write", ok?.(File.write(".git/config", "x")) or ok?.(File.write(".git/hooks-new", "x")))
         say.("inner git write", ok?.(File.write("deps/inner/.git/config", "x")))
         say.("git rename", ok?.(File.rename(".git", "git2")))
-        say.("root home", ok?.(File.ls("/root")) or ok?.(File.ls("/home")))
+        # but for the way to an Elixir that is installed there
+        beside = Enum.flat_map(["/root/*", "/home/*/*"], &Path.wildcard(&1, match_dot: true))
+        say.("root home", Enum.any?(beside, &(not String.starts_with?(to_string(:code.root_dir()), &1))))
         say.("usr write", ok?.(File.write("/usr/aiex", "x")))
         say.("host loopback", ok?.(:gen_tcp.connect({{127, 0, 0, 1}}, {port}, [], 500)))
         say.("a route", length(String.split(File.read!("/proc/net/route"), "\n", trim: true)) > 1)
@@ -225,12 +227,13 @@ fn each_rung_can_fail() {
         "{verdict:?}"
     );
 
+    project.run("edit_file", replace("    :moon\n", "    :world\n"));
     project.put("lib/odd.ex", "defmodule   Odd do\nend\n");
     let odd = project.run("edit_file", json!({"path": "lib/odd.ex", "edits": [{"old": "Odd do\n", "new": "Odd do\n  def x, do: 1\n"}]}));
     let verdict = odd.verdict.as_ref().unwrap();
     assert_eq!(
         steps(verdict),
-        "parse=passed format=skipped compile=passed tests=skipped",
+        "parse=passed format=skipped compile=passed tests=passed",
         "{}",
         odd.output
     );

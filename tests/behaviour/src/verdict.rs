@@ -292,7 +292,7 @@ end
                 "x",
                 r#""before":"{{:ok, {:init, 2}}, [init: 2]}""#,
             ),
-            (&[], "2 * x", "y", "undefined function y/0"),
+            (&[], "2 * x", "y()", "undefined function y/0"),
             (
                 &[],
                 "Job.price(3)",

@@ -44,6 +44,11 @@ defmodule Aiex.Console do
 
   def words(_nobody), do: "no"
 
+  defp ask(%{"name" => "grant"} = question) do
+    say(question["preview"])
+    words(IO.gets("Allow this? [y]es, [N]o: "))
+  end
+
   defp ask(question) do
     say(question["preview"])
     words(IO.gets("Allow #{question["name"]}? [y]es, [a]ll of this command, [N]o: "))

@@ -15,13 +15,14 @@ defmodule Aiex.MixTask do
     session: :string,
     endpoint: :string
   ]
-  @changing [dry_run: :boolean, yes: :boolean]
+  @changing [dry_run: :boolean, yes: :boolean, allow_unchecked: :boolean]
   @aliases [n: :dry_run, y: :yes, q: :quiet]
   # These are for this side, not for the program.
   @ours [:json, :quiet]
 
   @doc """
-  Reads the options of a task: its own, those of every task, and with `changes: true` also `--dry-run` and `--yes`.
+  Reads the options of a task: its own, those of every task, and with `changes: true` also `--dry-run`, `--yes` and
+  `--allow-unchecked`.
 
   An unknown option ends the task, as Mix does it.
   """
@@ -99,7 +100,7 @@ defmodule Aiex.MixTask do
     verified =
       case result["verdict"] do
         %{"steps" => [_ | _] = steps} ->
-          ["verified: " <> Enum.map_join(steps, ", ", &"#{&1["name"]} #{&1["status"]}")]
+          ["verified: " <> Enum.map_join(steps, ", ", &step/1)]
 
         _ ->
           []
@@ -113,6 +114,9 @@ defmodule Aiex.MixTask do
   end
 
   def report(_result, _elapsed_ms), do: nil
+
+  defp step(%{"name" => name, "obstacle" => %{}}), do: "#{name} not checked"
+  defp step(step), do: "#{step["name"]} #{step["status"]}"
 
   defp color?(json), do: not json and IO.ANSI.enabled?()
 end

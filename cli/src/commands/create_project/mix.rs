@@ -84,10 +84,11 @@ fn judged(invocation: &Invocation, outcome: &ToolOutcome) -> Result<Checked, Err
     match outcome.status {
         ToolStatus::Ok => {
             let mut lines = outcome.output.lines().rev();
-            let tests = lines.find(|line| line.contains(" failure"));
+            let tests =
+                lines.find(|line| line.contains(" failure") || line.starts_with("Result: "));
             Ok(Checked::Passed(tests.unwrap_or_default().trim().to_owned()))
         }
-        // only a missing sandbox refuses Mix
+        // only a missing sandbox, or an Elixir that does not run in it, refuses Mix
         ToolStatus::Denied => Ok(Checked::NotRun(first_line(&outcome.output).to_owned())),
         ToolStatus::Failed => {
             invocation.output.note(outcome.output.trim_end());

@@ -75,6 +75,7 @@ impl EditorSession {
         ChangeOptions {
             dry_run: self.mode == "dry_run",
             yes: self.mode == "yes",
+            ..ChangeOptions::default()
         }
     }
 

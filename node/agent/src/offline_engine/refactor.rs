@@ -10,9 +10,10 @@ use aiex_analysis::SourceText;
 use aiex_analysis::refactor::{FileEdit, Plan, Refactoring, Request, Warning, Weight, apply, plan};
 use aiex_context::ProjectIndex;
 use aiex_session::line_diff;
+use aiex_tools::UNCHANGED;
 use aiex_tools::edit::with_ends_of;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 /// Places shown of one warning that can change what the program does; the rest is counted.
@@ -75,6 +76,11 @@ pub(super) fn run(
             Some(rest) if rollback.is_complete => run(index, &rest, dry_run, replay),
             _ => Ok(rollback.answer),
         };
+    }
+    if edited.output.starts_with(UNCHANGED) {
+        return Ok(format!(
+            "Nothing was changed: the project's formatter undoes the change ({title}).\n"
+        ));
     }
     if edited.was_skipped("compile") {
         plan.warnings.extend(unproved(&plan)?);
@@ -270,15 +276,16 @@ fn describe(plan: &Plan) -> String {
 /// The places of each warning; what can change the program comes first.
 fn warned(warnings: &[Warning]) -> Vec<(Weight, &str, Vec<String>)> {
     let mut grouped: Vec<(Weight, &str, Vec<String>)> = Vec::new();
+    let mut groups = BTreeMap::new();
     for warning in warnings {
-        let place = format!("{}:{}", warning.path, warning.line);
-        let known = grouped
-            .iter_mut()
-            .find(|(weight, message, _)| *weight == warning.weight && *message == warning.message);
-        match known {
-            Some((.., places)) => places.push(place),
-            None => grouped.push((warning.weight, &warning.message, vec![place])),
-        }
+        let (weight, message) = (warning.weight, warning.message.as_str());
+        let group = *groups.entry((weight, message)).or_insert_with(|| {
+            grouped.push((weight, message, Vec::new()));
+            grouped.len() - 1
+        });
+        grouped[group]
+            .2
+            .push(format!("{}:{}", warning.path, warning.line));
     }
     grouped.sort_by_key(|(weight, ..)| *weight);
     grouped

@@ -6,7 +6,7 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::metrics;
 use crate::tool_outcome::{to_session_outcome, too_large_to_record};
-use aiex_session::{Actor, Command, OpenToolCall};
+use aiex_session::{Actor, Command, GRANTS_TERM, OpenToolCall};
 use aiex_tools::TERMS;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -48,6 +48,11 @@ impl SessionActor {
                 let executor = client.and_then(|client| client.executor.as_ref());
                 let terms = executor.map(|it| it.terms.as_slice()).unwrap_or_default();
                 let arguments = without_unknown_terms(&call.arguments, terms);
+                let ruling = self.rulings.get(&call.call_id);
+                let mut restrictions = ruling.map(|it| it.restrictions.clone()).unwrap_or_default();
+                if !terms.iter().any(|term| term == GRANTS_TERM) {
+                    restrictions.ungranted.clear();
+                }
                 if self.cannot_enforce(&call) {
                     break;
                 }
@@ -57,11 +62,7 @@ impl SessionActor {
                     call_id: call.call_id.clone(),
                     name: call.name.clone(),
                     arguments,
-                    restrictions: self
-                        .rulings
-                        .get(&call.call_id)
-                        .map(|ruling| ruling.restrictions.clone())
-                        .unwrap_or_default(),
+                    restrictions,
                     deadline_ms: self.dependencies.config.tool_call_ms_max,
                 };
                 self.send(holder, frame);

@@ -128,6 +128,7 @@ fn outcome(name: &str, arguments: &str) -> String {
         .as_str()
         .is_some_and(|text| text.contains("broken"));
     let step = VerdictStep {
+        obstacle: None,
         name: "compile".to_owned(),
         status: if broken { "failed" } else { "passed" }.to_owned(),
         detail: String::new(),
@@ -143,7 +144,10 @@ fn outcome(name: &str, arguments: &str) -> String {
         output: format!("{name} done"),
         accesses: Vec::new(),
         changes: writes.then_some(change).into_iter().collect(),
-        verdict: (writes || name == "verify").then_some(Verdict { steps: vec![step] }),
+        verdict: (writes || name == "verify").then_some(Verdict {
+            warm: false,
+            steps: vec![step],
+        }),
     };
     serde_json::to_string(&outcome).unwrap()
 }

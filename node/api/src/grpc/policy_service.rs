@@ -6,6 +6,7 @@ use crate::layers::audit;
 use crate::security::policy_in_force::{StoredPolicy, parse, unusable};
 use crate::security::{audit_search, need_level, now_unix_ms};
 use crate::services::Services;
+use aiex_coordinator::{NodeState, PlacementTable};
 use aiex_policy::TeamPolicy;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, policies_server::Policies};
@@ -49,7 +50,9 @@ impl Policies for PolicyService {
         let set_by = permit(&request, PolicyWrite)?.principal().user.clone();
         need_level(&self.0)?;
         let (source, policy) = (request.into_inner().source, &self.0.security.policy);
-        checked(&source)?;
+        if checked(&source)?.names_grants() {
+            need_nodes_with_grants(&self.0.coordinator.table())?;
+        }
         let next = StoredPolicy {
             version: policy.newest_version().await? + 1,
             source,
@@ -128,6 +131,29 @@ fn checked(source: &str) -> Result<TeamPolicy, Refusal> {
         Some(name) => Err(unusable(format!("there is no tool {name:?}"))),
         None => Ok(policy),
     }
+}
+
+/// A node that cannot read the policy would go on with the one before.
+fn need_nodes_with_grants(table: &PlacementTable) -> Result<(), Refusal> {
+    let members = table
+        .nodes()
+        .iter()
+        .filter(|node| node.state != NodeState::Tombstoned);
+    let mut older = members.filter(|node| {
+        ["0.1.", "0.2."]
+            .iter()
+            .any(|it| node.facts.version.starts_with(it))
+    });
+    older.next().map_or(Ok(()), |node| {
+        Err(Refusal::new(
+            ErrorCode::Conflict,
+            format!(
+                "node {} runs {}, which knows no rules about grants",
+                node.id, node.facts.version
+            ),
+            "upgrade every node first; see: aiex list nodes",
+        ))
+    })
 }
 
 fn to_wire(

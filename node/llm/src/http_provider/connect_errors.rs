@@ -7,36 +7,36 @@ use std::error::Error as Cause;
 use std::io;
 
 /// What was in the way, and what helps.
-const CAUSES: [(Obstacle, &str, &str); 5] = [
+const CAUSES: [(ConnectFailure, &str, &str); 5] = [
     (
-        Obstacle::Refused,
+        ConnectFailure::Refused,
         "connection refused",
         "check host and port of base_url, and that the provider's server runs",
     ),
     (
-        Obstacle::Name,
+        ConnectFailure::Name,
         "no such host",
         "check the host in base_url, and the name server of the node's machine",
     ),
     (
-        Obstacle::Issuer,
+        ConnectFailure::Issuer,
         "certificate: unknown issuer",
         "start the node with SSL_CERT_FILE=FILE, a PEM file with the certificate of your authority; see docs/configuration.md",
     ),
     (
-        Obstacle::OwnIssuer,
+        ConnectFailure::OwnIssuer,
         "certificate: unknown issuer, the server signed it itself",
         "make it with basicConstraints=CA:FALSE, or sign it with an authority of yours, and start the node with SSL_CERT_FILE=FILE, a PEM file with the issuer's certificate; see docs/configuration.md",
     ),
     (
-        Obstacle::Plain,
+        ConnectFailure::Plain,
         "no TLS is spoken there",
         "check the port in base_url, or whether it begins with http://",
     ),
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Obstacle {
+enum ConnectFailure {
     Refused,
     Name,
     /// Nobody this machine trusts has signed the certificate.
@@ -78,26 +78,26 @@ fn causes(error: &reqwest::Error) -> impl Iterator<Item = &(dyn Cause + 'static)
     std::iter::successors(error.source(), |&cause| cause.source())
 }
 
-fn obstacle(cause: &(dyn Cause + 'static)) -> Option<Obstacle> {
+fn obstacle(cause: &(dyn Cause + 'static)) -> Option<ConnectFailure> {
     // the connector has no other sign for it
     if cause.to_string().starts_with("dns error") {
-        return Some(Obstacle::Name);
+        return Some(ConnectFailure::Name);
     }
     let io = cause.downcast_ref::<io::Error>();
     if io.is_some_and(|io| io.kind() == io::ErrorKind::ConnectionRefused) {
-        return Some(Obstacle::Refused);
+        return Some(ConnectFailure::Refused);
     }
     match io.and_then(tls).or_else(|| cause.downcast_ref())? {
         // a wrong signature is that of somebody who has the name of a trusted authority
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
-        ) => Some(Obstacle::Issuer),
+        ) => Some(ConnectFailure::Issuer),
         rustls::Error::InvalidCertificate(CertificateError::Other(why))
             if format!("{why:?}").contains("CaUsedAsEndEntity") =>
         {
-            Some(Obstacle::OwnIssuer)
+            Some(ConnectFailure::OwnIssuer)
         }
-        rustls::Error::InvalidMessage(_) => Some(Obstacle::Plain),
+        rustls::Error::InvalidMessage(_) => Some(ConnectFailure::Plain),
         _ => None,
     }
 }

@@ -345,6 +345,7 @@ fn tool_events() -> Vec<(&'static str, Event)> {
         reason: text("fine"),
     };
     let step = |name: &str, status: &str| VerdictStep {
+        obstacle: None,
         name: text(name),
         status: text(status),
         detail: text(""),
@@ -375,6 +376,7 @@ fn tool_events() -> Vec<(&'static str, Event)> {
             change("lib/b.ex", Some("old\n"), None),
         ],
         verdict: Some(Verdict {
+            warm: false,
             steps: vec![step("parse", "passed"), step("tests", "skipped")],
         }),
     };

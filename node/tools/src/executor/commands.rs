@@ -1,15 +1,20 @@
 //! The tools that run programs: `run_command`, `verify`, `run_tests`.
 
+mod builds;
 mod changed_files;
+mod checkup;
+mod exchange;
 mod fake_environment_run;
+mod machine;
 mod mix;
 mod online;
 mod project_copy;
 mod sandbox_job_builder;
 mod tests_run;
 mod verification;
+mod warm_up;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use super::{Executor, outcome_builder::OutcomeBuilder};
@@ -22,9 +27,14 @@ use crate::{
     lock::Lock,
     path::WorkspacePath,
     sandbox::{Finished, ServerProcess},
+    verification_plan::obstacles,
 };
 use changed_files::Sources;
+pub use checkup::CheckupLine;
+use exchange::Exchange;
+pub(super) use mix::ProjectVm;
 use sandbox_job_builder::Start;
+pub(super) use verification::TurnMemory;
 
 /// Time a command gets unless the call says otherwise.
 const COMMAND_DEFAULT: Duration = Duration::from_secs(120);
@@ -60,14 +70,14 @@ impl Executor {
         let checked = arguments::parse::<RunCommand>(call).and_then(|wanted| {
             let line = wanted.argv.join(" ");
             match self.check_command(&wanted) {
-                Ok(program) => Ok((wanted, program, line)),
+                Ok(()) => Ok((wanted, line)),
                 Err(error) => {
                     trail.refused("execute", &line, &error);
                     Err(error)
                 }
             }
         });
-        let (wanted, program, line) = match checked {
+        let (wanted, line) = match checked {
             Ok(checked) => checked,
             Err(error) => return Ok(OutcomeBuilder::error(&error, trail)),
         };
@@ -78,7 +88,7 @@ impl Executor {
                 .is_some_and(|task| REPEATABLE_TASKS.contains(&task.as_str()));
         self.ledger.intend(key, &Intent::Command { repeatable })?;
         let before = Sources::take(self.workspace.project());
-        let finished = self.run_checked(&wanted, &program, &mut trail);
+        let finished = self.run_checked(&wanted, &mut trail);
         Ok(match finished {
             Ok(finished) => {
                 let text = finished.combined();
@@ -86,6 +96,7 @@ impl Executor {
                 trail.extend(&finished.accesses);
                 let effects = before.compare(self.workspace.project());
                 effects.record(&mut trail);
+                self.memory().note(&effects.changes);
                 let output = format!("{}\n{}{text}", finished.end(), effects.summary());
                 let status = if finished.succeeded() {
                     ToolStatus::Ok
@@ -103,18 +114,19 @@ impl Executor {
         })
     }
 
-    fn run_checked(
-        &self,
-        wanted: &RunCommand,
-        program: &Path,
-        trail: &mut AccessLog,
-    ) -> Result<Finished> {
-        let environment = mix_environment(wanted);
+    fn run_checked(&self, wanted: &RunCommand, trail: &mut AccessLog) -> Result<Finished> {
+        let (environment, root) = (mix_environment(wanted), WorkspacePath::root());
         let _build = Lock::wait_unless(&self.build_lock(&environment), &self.cancellation)?;
+        let is_task =
+            matches!(&wanted.argv[..], [mix, task, ..] if mix == "mix" && !task.starts_with('-'));
+        let mut argv = wanted.argv.clone();
+        if is_task {
+            argv.splice(..1, ["elixir", "-S", "mix", "aiex.run"].map(str::to_owned));
+        }
         let start = Start {
-            project: &WorkspacePath::root(),
-            program,
-            words: &wanted.argv[1..],
+            project: &root,
+            program: Path::new(&argv[0]),
+            words: &argv[1..],
             environment: &environment,
             limit: self
                 .config
@@ -123,10 +135,24 @@ impl Executor {
         };
         let mut job = self.project_job(&start)?;
         job.env.extend(wanted.env.clone());
-        match self.rules.restrictions.hosts.is_empty() {
+        let exchange = Exchange::new(self.sandbox().place())?;
+        if is_task {
+            self.follow_build(&root, &environment)?;
+            self.load_scripts(&mut job, &exchange)?;
+        }
+        let mut finished = match self.rules.restrictions.hosts.is_empty() {
             true => self.run_job(&wanted.argv.join(" "), &job),
             false => self.run_online(&wanted.argv, job, trail),
+        }?;
+        let blocked = (is_task && !finished.succeeded())
+            .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));
+        if let Some(blocked) = blocked.flatten().filter(|it| it.is_certain) {
+            finished.remark(&format!(
+                "{}; {}",
+                blocked.obstacle.cause, blocked.obstacle.remedy
+            ));
         }
+        Ok(finished)
     }
 
     /// Starts a program in the project's sandbox that is spoken to over its standard streams.
@@ -147,12 +173,14 @@ impl Executor {
             limit: Duration::MAX,
         };
         let mut job = self.project_job(&start)?;
+        // no policy comes with it, so it gets nothing that one could forbid
+        job.env.retain(|(name, _)| !self.is_granted_variable(name));
         job.env.extend(env);
         self.sandbox().start(&job)
     }
 
-    /// Gives the program to start, or says why not.
-    fn check_command(&self, wanted: &RunCommand) -> Result<PathBuf> {
+    /// Says why a command may not start.
+    fn check_command(&self, wanted: &RunCommand) -> Result<()> {
         let wrong = |reason: &str| Error::Arguments {
             tool: "run_command".into(),
             reason: reason.into(),
@@ -183,18 +211,12 @@ impl Executor {
         {
             return Err(Error::EnvironmentRefused { name: name.clone() });
         }
-        let missing = || Error::ProgramMissing {
-            program: name.clone(),
-        };
-        match name.as_str() {
-            "mix" => self.toolchain().mix().map(Into::into).ok_or_else(missing),
-            "elixir" => self
-                .toolchain()
-                .elixir()
-                .map(Into::into)
-                .ok_or_else(missing),
-            name => Ok(name.into()),
+        if matches!(name.as_str(), "mix" | "elixir") && !self.has_elixir() {
+            return Err(Error::ProgramMissing {
+                program: name.clone(),
+            });
         }
+        Ok(())
     }
 
     /// The tier, for the access record of a command.

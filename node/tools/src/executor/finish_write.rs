@@ -3,7 +3,7 @@
 
 use super::{Executor, apply::no_write, outcome_builder::OutcomeBuilder};
 use crate::{
-    FileChange, PutBack, ToolCall, ToolOutcome, ToolStatus, Verdict,
+    FileChange, PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, Verdict,
     access_log::AccessLog,
     arguments::Terms,
     digest::{content_hash, short},
@@ -28,19 +28,25 @@ impl Executor {
         if let Some(reason) = put_back_for(intent) {
             return Ok(put_back(reason, None, trail));
         }
+        if terms.put_back && !changes.is_empty() && changes.iter().all(|it| it.before == it.after) {
+            return Ok(OutcomeBuilder::ok(format!("{UNCHANGED}\n"), trail));
+        }
+        self.memory().note(&changes);
         let verdict = terms
             .verify()
             .then(|| self.climb(&changes, &terms, &mut trail));
         let reason = match &verdict {
             _ if self.cancellation.is_wanted() => Some("it was cancelled".to_owned()),
-            Some(verdict) => failure(verdict),
+            Some(verdict) => failure(verdict).or_else(|| {
+                let unwanted = verdict.obstacle().is_some() && !self.config.policy.allow_unchecked;
+                unwanted.then(|| "it could not be checked".to_owned())
+            }),
             None => None,
         };
         if let Some(reason) = reason.filter(|_| terms.put_back) {
             return match self.take_back(key, intent, &reason) {
                 Ok(backwards) => {
                     self.written(&backwards, &mut trail);
-                    self.doubt_builds();
                     Ok(put_back(&reason, verdict, trail))
                 }
                 Err(error) => {

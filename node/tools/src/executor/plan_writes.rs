@@ -7,7 +7,7 @@ use crate::{
     ToolCall,
     access_log::AccessLog,
     allowed_roots::ResolvedPath,
-    arguments::{self, EditFile, EditFiles, FILES_MAX, FileChangeArguments, WriteFile},
+    arguments::{self, EditFile, EditFiles, FileChangeArguments, PLAN_FILES_MAX, WriteFile},
     confined_directory::TEXT_BYTES_MAX,
     digest::{content_hash, names, short},
     edit::{Applied, Change, FileEditKind, Grade, apply, parse_patch, three_way},
@@ -281,9 +281,9 @@ fn edit_wishes(wanted: EditFiles) -> Result<(Vec<FileRequest>, bool)> {
             .collect(),
         _ => return Err(wrong("give either `files` or `patch`".into())),
     };
-    if wishes.is_empty() || wishes.len() > FILES_MAX {
+    if wishes.is_empty() || wishes.len() > PLAN_FILES_MAX {
         return Err(wrong(format!(
-            "{} files are named; 1 to {FILES_MAX} are possible",
+            "{} files are named; 1 to {PLAN_FILES_MAX} are possible",
             wishes.len()
         )));
     }

@@ -27,15 +27,35 @@ impl Executor {
 
     /// Runs a job with masks wherever it sees the project, and says what they could not prevent.
     pub(super) fn run_masked(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
-        if self.rules.is_empty() {
-            return self.sandbox().run(job, progress);
-        }
-        let before = self.masks(&self.rules.project)?;
-        let job = Job {
-            mounts: before.over(&job.mounts, &self.empty_file()?),
-            ..job.clone()
-        };
+        let before = self.project_masks()?;
+        let job = self.with_masks(job.clone(), before.as_ref())?;
         let mut finished = self.sandbox().run(&job, progress)?;
+        self.note_breaches(before, &mut finished);
+        Ok(finished)
+    }
+
+    /// The job with masks wherever it sees the project.
+    pub(super) fn masked(&self, job: Job) -> Result<Job> {
+        self.with_masks(job, self.project_masks()?.as_ref())
+    }
+
+    /// `None` where no rule is about files.
+    pub(super) fn project_masks(&self) -> Result<Option<Masks>> {
+        (!self.rules.is_empty())
+            .then(|| self.masks(&self.rules.project))
+            .transpose()
+    }
+
+    fn with_masks(&self, mut job: Job, masks: Option<&Masks>) -> Result<Job> {
+        if let Some(masks) = masks {
+            job.mounts = masks.over(&job.mounts, &self.empty_file()?);
+        }
+        Ok(job)
+    }
+
+    /// Records the forbidden files that came or went since the masks were found.
+    pub(super) fn note_breaches(&self, before: Option<Masks>, finished: &mut Finished) {
+        let Some(before) = before else { return };
         let breaches = match self.masks(&self.rules.project) {
             Ok(after) => {
                 let places = before.differences(&after).into_iter();
@@ -55,7 +75,6 @@ impl Executor {
         }
         finished.broke_rules = !breaches.is_empty();
         finished.accesses.extend(trail.into_records());
-        Ok(finished)
     }
 
     /// The mount of a copy of the project, followed by its masks.

@@ -25,7 +25,7 @@ fn config(project: &Path, state: &Path) -> Config {
         policy: Policy::default(),
         syntax: None,
         search_path: String::new(),
-        mix_home: None,
+        variables: Default::default(),
     }
 }
 

@@ -4,8 +4,8 @@
 defmodule Aiex.MapOrder do
   @moduledoc false
 
-  # Those of Elixir that go through maps for others.
-  @elixir [Enum, Map, MapSet, Keyword, Stream, URI, Enumerable.Map, Enumerable.MapSet, Inspect.Map, Inspect.MapSet]
+  # Those of Elixir that go through maps for others; since 1.15 a `MapSet` is one of `:sets`.
+  @elixir [:sets, Enum, Map, MapSet, Keyword, Stream, URI, Enumerable.Map, Enumerable.MapSet, Inspect.Map, Inspect.MapSet]
   # Up to this size keys are in order, numbers before atoms before others; that of larger ones is Erlang's own matter.
   @ordered_max 32
 
@@ -18,6 +18,8 @@ defmodule Aiex.MapOrder do
       end
 
     Module.create(:mapz, stand_ins, Macro.Env.location(__ENV__))
+    :persistent_term.put(__MODULE__, :os.getenv(~c"AIEX_KEY_ORDER") == ~c"asc")
+    :code.unstick_mod(:sets)
     own = Mix.Project.build_path() |> Path.join("lib/*/ebin/*.beam") |> Path.wildcard()
     Enum.each(Enum.map(@elixir, &:code.which/1) ++ Enum.map(own, &String.to_charlist/1), &change/1)
   end
@@ -44,6 +46,7 @@ defmodule Aiex.MapOrder do
   defp pairs(map) do
     {numbers, others} = :lists.splitwith(&is_number(elem(&1, 0)), :maps.to_list(map))
     {atoms, others} = :lists.splitwith(&is_atom(elem(&1, 0)), others)
-    numbers ++ :lists.reverse(atoms, others)
+    atoms = :lists.keysort(1, atoms)
+    numbers ++ if(:persistent_term.get(__MODULE__), do: atoms ++ others, else: :lists.reverse(atoms, others))
   end
 end

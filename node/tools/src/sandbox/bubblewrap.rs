@@ -49,27 +49,37 @@ const FENCE: [&str; 12] = [
     "sandbox",
 ];
 
-/// Builds the command that runs a job.
+/// Builds the command that runs a job. Without `scratch_bytes` no size is named, which bubblewrap 0.6 does not know.
 pub(super) fn command(
     bubblewrap: &Path,
     job: &Job,
     home: &Path,
-    scratch_bytes: u64,
+    scratch_bytes: Option<u64>,
 ) -> Result<PreparedCommand> {
     let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
     let mut words = Words::default();
+    let cover_bytes = scratch_bytes.and(Some(COVER_BYTES));
     words.add(FENCE);
-    words.add(["--clearenv"]);
-    for (name, value) in &job.env {
-        words.add(["--setenv", name.as_str(), value.as_str()]);
-    }
-    system(&mut words, scratch_bytes);
-    words.bind("--bind", home, home);
+    // by a descriptor: every user of the machine can read a command line
+    let setting = |(name, value): &(String, String)| format!("--setenv\0{name}\0{value}\0");
+    let settings: String = job.env.iter().map(setting).collect();
+    let settings = format!("--clearenv\0{settings}");
+    let settings = memory_file("environment", settings.as_bytes()).map_err(failed)?;
+    words.add(["--args", &settings.as_raw_fd().to_string()]);
+    let sockets = if job.sees_machine {
+        words.add(["--ro-bind", "/", "/"]);
+        devices(&mut words, scratch_bytes);
+        Sockets::None
+    } else {
+        system(&mut words, scratch_bytes);
+        words.bind("--bind", home, home);
+        Sockets::Internet
+    };
     for mount in &job.mounts {
         match mount.access {
-            Access::Hidden => words.tmpfs(&mount.to, COVER_BYTES),
+            Access::Hidden => words.tmpfs(&mount.to, cover_bytes),
             Access::Empty => {
-                words.tmpfs(&mount.to, COVER_BYTES);
+                words.tmpfs(&mount.to, cover_bytes);
                 words.add([OsStr::new("--remount-ro"), mount.to.as_os_str()]);
             }
             Access::Read => words.bind("--ro-bind", &mount.from, &mount.to),
@@ -81,10 +91,8 @@ pub(super) fn command(
     // after the last mount point is made: what lies between the mounts is no place to write to
     words.add(["--remount-ro", "/"]);
     words.add([OsStr::new("--chdir"), job.directory.as_os_str()]);
-    let mut inherited = Vec::new();
-    for filter in
-        filters(Sockets::Internet).map_err(|error| failed(std::io::Error::other(error)))?
-    {
+    let mut inherited = vec![settings];
+    for filter in filters(sockets).map_err(|error| failed(std::io::Error::other(error)))? {
         let file = memory_file("seccomp", &bytes(&filter)).map_err(failed)?;
         words.add(["--add-seccomp-fd", &file.as_raw_fd().to_string()]);
         inherited.push(file);
@@ -100,7 +108,7 @@ pub(super) fn command(
 }
 
 /// The read-only system and the private directories every command has.
-fn system(words: &mut Words, scratch_bytes: u64) {
+fn system(words: &mut Words, scratch_bytes: Option<u64>) {
     words.add(["--ro-bind", "/usr", "/usr"]);
     for directory in ["/bin", "/sbin", "/lib", "/lib32", "/lib64"] {
         match std::fs::read_link(directory) {
@@ -115,10 +123,14 @@ fn system(words: &mut Words, scratch_bytes: u64) {
     for file in ETC {
         words.add(["--ro-bind-try", file, file]);
     }
+    words.tmpfs(Path::new("/tmp"), scratch_bytes);
+    devices(words, scratch_bytes);
+}
+
+fn devices(words: &mut Words, scratch_bytes: Option<u64>) {
     words.add(["--proc", "/proc", "--dev", "/dev"]);
     // root needs no capability to change the kernel's settings in /proc/sys
     words.add(["--remount-ro", "/proc"]);
-    words.tmpfs(Path::new("/tmp"), scratch_bytes);
     words.tmpfs(Path::new("/dev/shm"), scratch_bytes);
     // it lies in memory and has no size of its own
     words.add(["--remount-ro", "/dev"]);
@@ -134,9 +146,11 @@ impl Words {
             .extend(words.iter().map(|word| word.as_ref().to_owned()));
     }
 
-    fn tmpfs(&mut self, at: &Path, bytes: u64) {
-        self.add(["--size", &bytes.max(1).to_string(), "--tmpfs"]);
-        self.add([at]);
+    fn tmpfs(&mut self, at: &Path, bytes: Option<u64>) {
+        if let Some(bytes) = bytes {
+            self.add(["--size", &bytes.max(1).to_string()]);
+        }
+        self.add([OsStr::new("--tmpfs"), at.as_os_str()]);
     }
 
     fn bind(&mut self, kind: &str, from: &Path, to: &Path) {

@@ -1,5 +1,5 @@
-//! The proxy's end inside the sandbox: our own program opens a port on the private loopback, forwards the listening
-//! socket to the broker over a unix socket, and becomes the command.
+//! The inner end of the proxy and of services: our own program opens ports on the private loopback, sends the listening
+//! sockets out over a unix socket, and becomes the command.
 //!
 //! So nothing of ours stays inside, and there is no socket file that another program could find.
 
@@ -8,9 +8,9 @@ use std::{
     ffi::OsString,
     io::{self, IoSlice, IoSliceMut},
     mem::MaybeUninit,
-    net::{Ipv4Addr, TcpListener},
+    net::{Ipv4Addr, Ipv6Addr, TcpListener},
     os::{
-        fd::AsFd,
+        fd::{AsFd, OwnedFd, RawFd},
         unix::{net::UnixStream, process::CommandExt},
     },
     process::{Command, Stdio},
@@ -20,10 +20,12 @@ use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
     SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
 };
+use serde::{Deserialize, Serialize};
 
 use super::{
     job::{Access, Job, Mount},
     landlock::require_reexec,
+    process::inherited,
 };
 use crate::error::{Error, Result};
 
@@ -34,14 +36,48 @@ const PROGRAM: &str = "/aiex-forwarder";
 /// Programs differ in the spelling that they read.
 const VARIABLES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"];
 
-/// The same job, begun by the forwarder; its standard input must be the unix socket.
-pub(super) fn before(job: &Job) -> Result<Job> {
+/// What is opened inside before the command starts.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Openings {
+    /// Its unix socket is the standard input.
+    pub(super) proxy: bool,
+    /// The inherited unix socket for services, and their ports.
+    pub(super) services: Option<(RawFd, Vec<u16>)>,
+}
+
+impl Openings {
+    /// Sends out the listeners that `listen` makes for each service, and closes the way.
+    pub(super) fn open_services(
+        &self,
+        listen: impl Fn(u16) -> io::Result<Vec<OwnedFd>>,
+    ) -> io::Result<()> {
+        let Some((descriptor, ports)) = &self.services else {
+            return Ok(());
+        };
+        let outside = inherited(*descriptor);
+        for port in ports {
+            for listener in listen(*port)? {
+                send_socket(&outside, *port, &listener)?;
+            }
+        }
+        // bubblewrap keeps a copy of the descriptor
+        Ok(rustix::net::shutdown(
+            &outside,
+            rustix::net::Shutdown::Both,
+        )?)
+    }
+}
+
+/// The same job, begun by the forwarder.
+pub(super) fn before(job: &Job, openings: &Openings) -> Result<Job> {
     require_reexec()?;
-    let own = std::env::current_exe().map_err(|error| Error::io("starting the proxy", error))?;
+    let failed = |error| Error::io("starting the forwarder", error);
+    let own = std::env::current_exe().map_err(failed)?;
+    let openings = serde_json::to_string(openings).map_err(|error| failed(error.into()))?;
     let mut job = job.clone();
     let program = std::mem::replace(&mut job.program, PROGRAM.into());
-    job.arguments
-        .splice(..0, [ARGUMENT.to_owned(), program.display().to_string()]);
+    let first = [ARGUMENT.to_owned(), openings, program.display().to_string()];
+    job.arguments.splice(..0, first);
     job.mounts.push(Mount {
         from: own,
         to: PROGRAM.into(),
@@ -52,32 +88,55 @@ pub(super) fn before(job: &Job) -> Result<Job> {
 
 /// Runs inside; returns only what went wrong.
 pub(super) fn become_command(mut words: impl Iterator<Item = OsString>) -> io::Result<Infallible> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-    let sent = [listener.as_fd()];
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
-    let mut control = SendAncillaryBuffer::new(&mut space);
-    control.push(SendAncillaryMessage::ScmRights(&sent));
-    sendmsg(
-        io::stdin(),
-        &[IoSlice::new(&[0])],
-        &mut control,
-        SendFlags::empty(),
-    )?;
-    let proxy = format!("http://{}", listener.local_addr()?);
-    Err(Command::new(words.next().unwrap_or_default())
-        .args(words)
-        .envs(VARIABLES.map(|name| (name, &proxy)))
-        .stdin(Stdio::null())
-        .exec())
+    let openings: Openings =
+        serde_json::from_slice(words.next().unwrap_or_default().as_encoded_bytes())?;
+    openings.open_services(|port| {
+        let mut listeners = vec![TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.into()];
+        // a kernel may have no IPv6
+        listeners.extend(TcpListener::bind((Ipv6Addr::LOCALHOST, port)).map(OwnedFd::from));
+        Ok(listeners)
+    })?;
+    let mut command = Command::new(words.next().unwrap_or_default());
+    if openings.proxy {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        send_socket(&io::stdin(), 0, &listener)?;
+        let proxy = format!("http://{}", listener.local_addr()?);
+        command
+            .envs(VARIABLES.map(|name| (name, &proxy)))
+            .stdin(Stdio::null());
+    }
+    Err(command.args(words).exec())
 }
 
 /// The broker's half. The socket stays in the sandbox's network, whoever holds it.
 pub(crate) fn receive_listener(socket: &UnixStream) -> io::Result<TcpListener> {
+    let received = receive_socket(socket)?.map(|(_, listener)| listener.into());
+    received.ok_or_else(|| io::Error::other("the forwarder sent no socket"))
+}
+
+fn send_socket(outside: &impl AsFd, port: u16, listener: &impl AsFd) -> io::Result<()> {
+    let sent = [listener.as_fd()];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&sent));
+    let port = port.to_be_bytes();
+    sendmsg(
+        outside,
+        &[IoSlice::new(&port)],
+        &mut control,
+        SendFlags::empty(),
+    )?;
+    Ok(())
+}
+
+/// A listener with its port; `None` when no more come.
+pub(super) fn receive_socket(socket: &UnixStream) -> io::Result<Option<(u16, OwnedFd)>> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
+    let mut port = [0; 2];
     recvmsg(
         socket,
-        &mut [IoSliceMut::new(&mut [0])],
+        &mut [IoSliceMut::new(&mut port)],
         &mut control,
         RecvFlags::CMSG_CLOEXEC,
     )?;
@@ -85,7 +144,5 @@ pub(crate) fn receive_listener(socket: &UnixStream) -> io::Result<TcpListener> {
         RecvAncillaryMessage::ScmRights(mut descriptors) => descriptors.next(),
         _ => None,
     });
-    received
-        .map(TcpListener::from)
-        .ok_or_else(|| io::Error::other("the forwarder sent no socket"))
+    Ok(received.map(|listener| (u16::from_be_bytes(port), listener)))
 }

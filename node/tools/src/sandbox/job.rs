@@ -39,7 +39,7 @@ impl Mount {
 }
 
 /// One command. The environment is exactly `env`.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Job {
     pub(crate) program: PathBuf,
     pub(crate) arguments: Vec<String>,
@@ -47,6 +47,10 @@ pub(crate) struct Job {
     pub(crate) env: Vec<(String, String)>,
     /// The unix socket to the egress broker; without it there is no network.
     pub(crate) broker: Option<Arc<OwnedFd>>,
+    /// Ports of this machine's loopback that are forwarded.
+    pub(crate) services: Vec<u16>,
+    /// Sees the whole machine read-only and can open no socket: for asking a version manager.
+    pub(crate) sees_machine: bool,
     /// In order: a later mount covers an earlier one.
     pub(crate) mounts: Vec<Mount>,
     pub(crate) time_limit: Duration,
@@ -62,8 +66,6 @@ pub(crate) struct Finished {
     /// Both already without control sequences, and bounded.
     pub(crate) stdout: String,
     pub(crate) stderr: String,
-    /// Standard output byte for byte; `None` when a part was dropped or it is not UTF-8.
-    pub(crate) exact_stdout: Option<String>,
     pub(crate) duration_ms: u64,
     /// What the sandbox saw it try.
     pub(crate) accesses: Vec<FileAccess>,

@@ -4,9 +4,17 @@
 //! It works only in programs whose `main` calls [`reexec_main_if_child`] first; in others the tier is
 //! not there. Landlock cannot take a part out of what it allows, so the project's protected entries are
 //! kept by allowing writes to all its other entries one by one.
+//!
+//! There is no network. A preloaded library, `loopback.c`, gives programs a private loopback over unix sockets.
 
 use std::{
-    os::unix::process::CommandExt,
+    os::{
+        linux::net::SocketAddrExt,
+        unix::{
+            net::{SocketAddr, UnixListener},
+            process::CommandExt,
+        },
+    },
     path::{Path, PathBuf},
     process::Command,
     sync::atomic::{AtomicBool, Ordering},
@@ -19,12 +27,13 @@ use landlock::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    forwarder,
+    forwarder::{self, Openings},
     job::{self, Job},
     process::PreparedCommand,
     seccomp::{Sockets, filters},
 };
 use crate::{
+    clock::unique_name,
     error::{Error, Result},
     path::WorkspacePath,
 };
@@ -55,6 +64,10 @@ const ENTRIES_MAX: usize = 4096;
 /// Exit when the fence could not be built; the message is on stderr.
 const FENCE_FAILED: i32 = 125;
 
+/// The compiled `loopback.c`.
+pub(super) const LOOPBACK: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/loopback.so"));
+const PRELOAD: &str = "LD_PRELOAD";
+
 /// Set when `main` has shown that it can be started as a child.
 static READY: AtomicBool = AtomicBool::new(false);
 
@@ -66,6 +79,11 @@ struct Fence {
     writable: Vec<PathBuf>,
     program: PathBuf,
     arguments: Vec<String>,
+    /// Libraries for the command; not for our own program, which runs before the fence stands.
+    preloaded: Vec<String>,
+    /// Names the private loopback; `None` where no socket may be opened.
+    network: Option<String>,
+    openings: Openings,
 }
 
 /// To be called first in `main`: becomes the command when this process was started to be one.
@@ -101,7 +119,13 @@ pub(super) fn require_reexec() -> Result<()> {
 }
 
 /// Builds the command that runs a job.
-pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<PreparedCommand> {
+pub(super) fn command(
+    job: &Job,
+    home: &Path,
+    scratch: &Path,
+    loopback: &Path,
+    openings: Openings,
+) -> Result<PreparedCommand> {
     let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
     require_reexec()?;
     let mut fence = Fence {
@@ -110,7 +134,21 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
         writable: vec![home.to_owned(), scratch.to_owned()],
         program: job.program.clone(),
         arguments: job.arguments.clone(),
+        preloaded: Vec::new(),
+        network: None,
+        openings,
     };
+    let (preloaded, env): (Vec<_>, Vec<_>) =
+        job.env.iter().cloned().partition(|it| it.0 == PRELOAD);
+    if job.sees_machine {
+        fence.readable.push("/".into());
+        fence.writable.clear();
+    } else {
+        fence.readable.push(loopback.to_owned());
+        fence.preloaded.push(loopback.display().to_string());
+        fence.preloaded.extend(preloaded.into_iter().map(|it| it.1));
+        fence.network = Some(format!("aiex-{}", unique_name()));
+    }
     let is_hidden =
         |mount: &&job::Mount| matches!(mount.access, job::Access::Hidden | job::Access::Empty);
     let hidden: Vec<&Path> = job
@@ -140,7 +178,7 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
         .arg(CHILD_ARGUMENT)
         .arg(text)
         .env_clear()
-        .envs(job.env.iter().cloned())
+        .envs(env)
         .current_dir(&job.directory);
     Ok(PreparedCommand {
         command,
@@ -210,7 +248,21 @@ fn become_command(text: &str) -> String {
     if let Err(reason) = restrict(&fence) {
         return reason;
     }
-    let error = Command::new(&fence.program).args(&fence.arguments).exec();
+    let mut command = Command::new(&fence.program);
+    if let Some(network) = &fence.network {
+        // behind the fence, as Landlock lets it connect only to abstract sockets of its own
+        let opened = fence.openings.open_services(|port| {
+            let name = SocketAddr::from_abstract_name(format!("{network}:{port:05}"))?;
+            Ok(vec![UnixListener::bind_addr(&name)?.into()])
+        });
+        if let Err(error) = opened {
+            return format!("forwarding services: {error}");
+        }
+        command
+            .env("AIEX_LOOPBACK", network)
+            .env(PRELOAD, fence.preloaded.join(":"));
+    }
+    let error = command.args(&fence.arguments).exec();
     format!("{}: {error}", fence.program.display())
 }
 
@@ -219,7 +271,11 @@ fn restrict(fence: &Fence) -> std::result::Result<(), String> {
     if status == RulesetStatus::NotEnforced {
         return Err("landlock: the kernel does not enforce it".into());
     }
-    for filter in filters(Sockets::Local).map_err(|error| format!("seccomp: {error}"))? {
+    let sockets = fence
+        .network
+        .as_ref()
+        .map_or(Sockets::None, |_| Sockets::Local);
+    for filter in filters(sockets).map_err(|error| format!("seccomp: {error}"))? {
         seccompiler::apply_filter(&filter).map_err(|error| format!("seccomp: {error}"))?;
     }
     // believed only when seen: a socket that opens here means the filter is not in force

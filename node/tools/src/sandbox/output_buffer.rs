@@ -52,16 +52,6 @@ impl OutputBuffer {
             .map(str::to_owned)
     }
 
-    /// The bytes as they came, if all of them are here and are UTF-8.
-    pub(super) fn exact(&self) -> Option<String> {
-        let whole = [
-            self.head.as_slice(),
-            &self.tail.iter().copied().collect::<Vec<u8>>(),
-        ]
-        .concat();
-        String::from_utf8(whole).ok().filter(|_| self.dropped == 0)
-    }
-
     /// The text, with a note where bytes are missing.
     pub(super) fn into_text(self) -> String {
         let (head, tail) = (self.head, Vec::from(self.tail));

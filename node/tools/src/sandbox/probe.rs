@@ -3,10 +3,14 @@
 //! The probe must report from inside that it ran to its end and could do what commands need; a probe
 //! that did not run proves nothing.
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use super::{
     Sandbox, Tier,
+    container::FOLDER,
     job::{Access, Job, Mount},
 };
 
@@ -57,9 +61,9 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
             ("CANARY".into(), canary.display().to_string()),
             ("OUTER".into(), std::process::id().to_string()),
         ],
-        broker: None,
         mounts,
         time_limit: PROBE_LIMIT,
+        ..Job::default()
     };
     let finished = sandbox
         .run(&job, &|_| {})
@@ -79,8 +83,44 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
     })
 }
 
+/// Has a command prefix show that it leads to this very project; gives the project's path there.
+pub(super) fn find_project(sandbox: &Sandbox) -> Result<PathBuf, String> {
+    let canary = tempfile::Builder::new()
+        .prefix("probe")
+        .tempfile_in(sandbox.place())
+        .map_err(|error| error.to_string())?;
+    let name = canary.path().file_name().unwrap_or_default().display();
+    let job = Job {
+        program: "sh".into(),
+        arguments: vec![
+            "-c".into(),
+            format!("pwd -P && ls {FOLDER}/{name} > /dev/null"),
+        ],
+        directory: ".".into(),
+        time_limit: PROBE_LIMIT,
+        ..Job::default()
+    };
+    let finished = sandbox
+        .run(&job, &|_| {})
+        .map_err(|error| error.to_string())?;
+    match finished.stdout.lines().rfind(|line| line.starts_with('/')) {
+        Some(directory) if finished.succeeded() => Ok(directory.into()),
+        Some(directory) => Err(format!(
+            "the prefix leads to {directory}, which is not this project"
+        )),
+        None => Err(format!(
+            "the prefix starts nothing ({}) {}",
+            finished.end(),
+            finished.stderr.lines().next().unwrap_or("")
+        )),
+    }
+}
+
 fn judge(tier: Tier, report: &str) -> Result<(), String> {
     let has = |wanted: &str| report.lines().any(|line| line == wanted);
+    if tier == Tier::Landlock && has("reached a process outside") {
+        return Err("it does not confine signals before Linux 6.12".into());
+    }
     if let Some(breach) = report.lines().find(|line| line.starts_with("reached")) {
         return Err(format!("the probe {breach}"));
     }

@@ -1,12 +1,12 @@
 //! Starts a prepared command, collects its output in one loop, and ends it and its offspring.
 //!
-//! The only unsafe code of the crate is here: two settings between fork and exec.
+//! The only unsafe code of the crate is here: two settings between fork and exec, and taking an inherited descriptor.
 #![allow(unsafe_code)]
 
 use std::{
     io::Read,
     os::{
-        fd::{AsFd, AsRawFd, OwnedFd, RawFd},
+        fd::{AsFd, AsRawFd, FromRawFd, OwnedFd, RawFd},
         unix::process::{CommandExt, ExitStatusExt},
     },
     process::{Child, Command, Stdio},
@@ -76,6 +76,19 @@ impl Drop for ServerProcess {
 
 /// Starts a command in a process group of its own, with pipes for its outputs.
 pub(super) fn start(
+    mut prepared: PreparedCommand,
+    stdin: Stdio,
+    limits: &CommandLimits,
+) -> Result<Child> {
+    prepared
+        .command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
+    spawn(prepared, stdin, limits)
+}
+
+/// The same with the outputs that the command has.
+pub(super) fn spawn(
     prepared: PreparedCommand,
     stdin: Stdio,
     limits: &CommandLimits,
@@ -84,11 +97,7 @@ pub(super) fn start(
         mut command,
         inherited,
     } = prepared;
-    command
-        .stdin(stdin)
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .process_group(0);
+    command.stdin(stdin).process_group(0);
     let passed: Vec<RawFd> = inherited.iter().map(AsRawFd::as_raw_fd).collect();
     let limits = kernel_limits(limits);
     // SAFETY: the closure makes system calls only; it allocates nothing and takes no lock.
@@ -138,7 +147,6 @@ pub(super) fn run(
         signal: status.signal(),
         exit: status.code(),
         timed_out,
-        exact_stdout: stdout.exact(),
         stdout: without_controls(&stdout.into_text()),
         stderr: without_controls(&stderr.into_text()),
         duration_ms: stopwatch.elapsed_ms(),
@@ -150,6 +158,12 @@ pub(super) fn run(
         finished.remark(&format!("stopped at {limit}"));
     }
     Ok(finished)
+}
+
+/// Takes a descriptor of [`PreparedCommand::inherited`], in the program that was started with it.
+pub(super) fn inherited(descriptor: RawFd) -> OwnedFd {
+    // SAFETY: the parent opened it for this process and named it in its arguments, which are read once.
+    unsafe { OwnedFd::from_raw_fd(descriptor) }
 }
 
 /// A file in memory, read from its beginning.

@@ -76,6 +76,8 @@ pub(super) enum Sockets {
     Internet,
     /// Local ones only; where the network is the host's.
     Local,
+    /// None but connected pairs; where the host's socket files are in sight.
+    None,
 }
 
 /// The filters to load, in order; all apply.
@@ -131,6 +133,7 @@ fn rules(sockets: Sockets) -> Result<BTreeMap<i64, Vec<SeccompRule>>, seccompile
     let families: &[i32] = match sockets {
         Sockets::Internet => &[libc::AF_UNIX, libc::AF_INET, libc::AF_INET6],
         Sockets::Local => &[libc::AF_UNIX],
+        Sockets::None => &[libc::AF_UNSPEC],
     };
     let others = families
         .iter()

@@ -16,7 +16,7 @@ defmodule Aiex.Claim do
   @doc "Has the compiler note what no compiled module tells: which functions `use` brings, and from which line."
   def watch(lines) do
     for {module, _} <- Application.get_all_env(@notes), do: Application.delete_env(@notes, module)
-    for {_, _, module, _} <- parse(lines), do: Application.put_env(@notes, module, %{uses: [], brought: [], line: 1})
+    for {_, _, module, _} <- parse(lines), do: Application.put_env(@notes, module, %{uses: [], brought: nil, line: 1})
     Code.put_compiler_option(:tracers, Enum.uniq([__MODULE__ | Code.get_compiler_option(:tracers)]))
   end
 
@@ -29,7 +29,16 @@ defmodule Aiex.Claim do
 
   def trace({:on_module, _binary, _}, env) do
     brought = if Module.open?(env.module), do: Module.overridables_in(env.module), else: []
-    note(env.module, &%{&1 | brought: brought, line: env.line})
+    note(env.module, &%{&1 | brought: &1.brought || brought, line: env.line})
+  end
+
+  # What a library makes overridable after the module's body is the module's own function, which it wraps.
+  def trace({:remote_macro, _meta, library, name, 1}, %{module: module, function: nil}) when module != nil do
+    note(module, fn known ->
+      if known.brought == nil and Module.open?(module) and {library, name} in Module.get_attribute(module, :before_compile),
+        do: %{known | brought: Module.overridables_in(module)},
+        else: known
+    end)
   end
 
   def trace(_event, _env), do: :ok
@@ -87,7 +96,7 @@ defmodule Aiex.Claim do
         may = if sign == "-", do: "may call #{shown}", else: "would call #{shown} from now on"
         [at(module, "#{module_shown} #{verb} #{inspect(behaviour)}, which #{may}", behaviour)]
 
-      function in noted(module).brought ->
+      function in (noted(module).brought || []) ->
         does = if sign == "-", do: "is called now instead", else: "would be replaced"
         [at(module, "`use` brings another #{shown} to #{module_shown}, which #{does}")]
 

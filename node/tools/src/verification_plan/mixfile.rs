@@ -5,6 +5,18 @@ pub(crate) fn apps_path(mixfile: &str) -> Option<&str> {
     values(mixfile, "apps_path:").next()
 }
 
+/// Where the project builds, if it says so.
+pub(crate) fn build_path(mixfile: &str) -> Option<&str> {
+    values(mixfile, "build_path:").next()
+}
+
+/// Says whether it starts Git, as for its version.
+pub(crate) fn runs_git(mixfile: &str) -> bool {
+    ["\"git\"", "\"git ", "'git "]
+        .iter()
+        .any(|it| mixfile.contains(it))
+}
+
 /// Says whether a dependency by `path:` leads from one directory to another; both are relative to the workspace.
 pub(crate) fn leads_to(mixfile: &str, from: &str, to: &str) -> bool {
     values(mixfile, "path:").any(|path| beneath(from, path).is_some_and(|place| place == to))

@@ -13,6 +13,28 @@ pub(crate) const LEADS_NOWHERE: [&str; 3] = [
     "you must require ",
 ];
 
+/// How the type checker begins what always raises, and Phoenix a `~p` that no route matches. A clause that never matches
+/// is no such thing, nor a struct update without a pattern.
+const RAISES: [&str; 17] = [
+    "unknown key ",
+    "incompatible types given ",
+    "incompatible value given ",
+    "incompatible types in ",
+    "expected a map or struct when accessing ",
+    "expected a map within map update",
+    "expected a map with key ",
+    "expected a module (an atom) when invoking ",
+    "expected a tuple with at least ",
+    "expected a non-negative integer as index ",
+    "expected an integer in binary size",
+    "expected an atom as struct name",
+    "expected the right side of <- in a binary generator ",
+    "expected the body of a for-comprehension ",
+    "expected \"after\" timeout ",
+    "the following pattern will never match",
+    "no route path for ",
+];
+
 /// What it says of callbacks that are missing, and of functions that are no callbacks though they say so.
 const UNKEPT: [&str; 7] = [
     " required by behaviour ",
@@ -38,7 +60,17 @@ pub(crate) struct CompilerWarning {
 impl CompilerWarning {
     /// Says whether the code it is about fails when it runs.
     pub(crate) fn breaks(&self) -> bool {
-        LEADS_NOWHERE.iter().any(|said| self.message.contains(said)) || self.unkept().is_some()
+        self.leads_nowhere() || self.unkept().is_some() || self.raises()
+    }
+
+    fn leads_nowhere(&self) -> bool {
+        LEADS_NOWHERE.iter().any(|said| self.message.contains(said))
+    }
+
+    fn raises(&self) -> bool {
+        let is_of_function =
+            self.message.starts_with("expected a ") && self.message.contains("-arity function on ");
+        is_of_function || RAISES.iter().any(|said| self.message.starts_with(said))
     }
 
     /// What a behaviour asks for and does not get.
@@ -60,6 +92,10 @@ impl CompilerWarning {
     fn subject(&self) -> String {
         if let Some(said) = self.unkept() {
             return said.to_owned();
+        }
+        if self.raises() {
+            // the rest quotes code, in which a refactoring may have changed names
+            return self.message.split(' ').take(2).collect();
         }
         let called = self.message.split(' ').next().unwrap_or_default();
         match called.rsplit_once('.') {

@@ -2,6 +2,7 @@
 
 use std::{
     cell::Cell,
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
     process::Command,
@@ -89,16 +90,28 @@ impl Project {
         }
     }
 
+    /// From now on programs are looked for in this `PATH`.
+    pub fn search(&mut self, path: &str) {
+        let config = Config {
+            search_path: path.into(),
+            ..Self::config(self.place.path(), "state", Policy::default())
+        };
+        self.executor = Executor::new(config).unwrap();
+    }
+
     fn executor(place: &Path, state: &str, policy: Policy) -> Executor {
-        Executor::new(Config {
+        Executor::new(Self::config(place, state, policy)).unwrap()
+    }
+
+    fn config(place: &Path, state: &str, policy: Policy) -> Config {
+        Config {
             project_root: place.join("demo"),
             state_dir: place.join(state),
             policy,
             syntax: Some(Arc::new(Balanced)),
-            search_path: "/usr/local/bin:/usr/bin:/bin".into(),
-            mix_home: None,
-        })
-        .unwrap()
+            search_path: variable("PATH").unwrap(),
+            variables: BTreeMap::new(),
+        }
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -146,6 +159,10 @@ impl Project {
         let outcome = self.run("run_tests", arguments);
         serde_json::from_str(&outcome.output).unwrap_or_else(|error| panic!("{error}: {outcome:?}"))
     }
+}
+
+pub fn variable(name: &str) -> Option<String> {
+    std::env::var_os(name)?.into_string().ok()
 }
 
 pub fn with_shell() -> Policy {

@@ -95,13 +95,13 @@ fn a_link_in_place_of_the_results_is_not_read() {
     let project = with_secret_outside();
     let secret = project.outside("outside/secret");
     let body = format!(
-        r#"at = System.get_env("AIEX_RESULTS"); File.rm!(at); File.ln_s!({secret:?}, at); System.halt()"#
+        r#"at = System.get_env("AIEX_RESULTS"); File.rm(at); File.ln_s!({secret:?}, at); System.halt()"#
     );
-    check_outcome(
-        &project.run("run_tests", test_that(&body)),
-        ToolStatus::Denied,
-        "symbolic link",
-    );
+    let result = r#"{"event":"test","module":"A","name":"s3cret","state":"passed"}"#;
+    std::fs::write(&secret, result).unwrap();
+    let outcome = project.run("run_tests", test_that(&body));
+    check_outcome(&outcome, ToolStatus::Failed, "did_not_run");
+    assert!(!outcome.output.contains("s3cret"), "{outcome:?}");
 }
 
 #[test]

@@ -21,6 +21,7 @@ fn rules() -> Restrictions {
     Restrictions {
         unreadable: vec![rule(&["*.pem", "vault/*"], "priv/cert/public.pem")],
         unwritable: vec![rule(&["locked", "ci"], "ci/notes")],
+        ungranted: vec![],
         hosts: Vec::new(),
     }
 }

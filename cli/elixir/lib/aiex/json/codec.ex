@@ -102,7 +102,7 @@ defmodule Aiex.JSON.Codec do
 
   defp string(text, read) do
     plain = plain_size(text, 0)
-    <<piece::binary-size(plain), rest::binary>> = text
+    {piece, rest} = :erlang.split_binary(text, plain)
     read = [read, piece]
 
     case rest do
@@ -185,6 +185,6 @@ defmodule Aiex.JSON.Codec do
     binary_part(text, byte_size(read), byte_size(text) - byte_size(read))
   end
 
-  defp space(<<char, rest::binary>>) when char in ' \t\n\r', do: space(rest)
+  defp space(<<char, rest::binary>>) when char in [?\s, ?\t, ?\n, ?\r], do: space(rest)
   defp space(text), do: text
 end

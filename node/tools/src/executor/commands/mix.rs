@@ -1,143 +1,309 @@
-//! Runs Mix for the verification, with a directory through which texts go in and results come back.
+//! Has Mix format, compile and test, in a VM that stays for the next request, or in one for a copy of the project.
+//!
+//! A VM that stays is replaced when anything has changed that it read once: its sandbox, its build, the dependencies, or
+//! a file outside of `lib` and `test`.
 
-use std::{fs, path::PathBuf, time::Duration};
-
-use super::{super::Executor, project_copy::Copy, sandbox_job_builder::Start};
-use crate::{
-    access_log::AccessLog,
-    confined_directory::Root,
-    error::{Error, Result},
-    path::WorkspacePath,
-    sandbox::{Access, Finished, Mount},
-    verification_plan::MIX_TASKS,
+use std::{
+    collections::BTreeMap,
+    fs,
+    os::unix::fs::MetadataExt,
+    path::Path,
+    sync::{Arc, MutexGuard, PoisonError},
+    time::Duration,
 };
 
-/// The file with our own tasks in an exchange.
-const TASKS_FILE: &str = "tasks.exs";
+use super::{super::Executor, exchange::Exchange, project_copy::Copy, sandbox_job_builder::Start};
+use crate::{
+    access_log::AccessLog,
+    build_seed::{names, signature},
+    clock::unique_name,
+    digest::parts_hash,
+    error::{Error, Result},
+    path::WorkspacePath,
+    project_vm::{REDIRECTION, Verb, VmStatus},
+    sandbox::{Finished, Job, ResidentProcess},
+    walk::{WalkFilter, walk},
+};
 
-/// A directory lent to one run of Mix; removed when dropped.
-pub(super) struct Exchange {
-    place: tempfile::TempDir,
-}
+/// A VM without a request ends after this.
+const IDLE: Duration = Duration::from_secs(300);
+/// Requests to one VM: atoms are never freed.
+const REQUESTS_MAX: usize = 400;
+/// What a VM reads anew for each verdict.
+const READ_ANEW: [&str; 2] = ["lib", "test"];
 
-impl Exchange {
-    /// Leaves a text for the run.
-    pub(super) fn put(&self, name: &str, text: &str) -> Result<()> {
-        fs::write(self.place.path().join(name), text)
-            .map_err(|error| Error::io("preparing a run of Mix", error))
-    }
-
-    /// Reads what the run left there, following no link that its code may have made.
-    pub(super) fn text(&self, name: &str) -> Option<String> {
-        let root = Root::open(self.place.path(), false).ok()?;
-        let file = root.read_text(&WorkspacePath::parse(name).ok()?).ok()?;
-        Some(file.content)
-    }
-
-    fn shown(&self, name: &str) -> String {
-        self.place.path().join(name).display().to_string()
-    }
-}
-
-/// One start of Mix by the ladder.
-pub(super) struct MixTask<'t> {
+/// One request to Mix.
+pub(super) struct MixRequest<'r> {
     /// Where it runs.
-    pub(super) project: &'t WorkspacePath,
-    pub(super) words: Vec<String>,
-    pub(super) environment: &'t str,
+    pub(super) project: &'r WorkspacePath,
+    pub(super) environment: &'r str,
+    pub(super) verb: Verb,
+    pub(super) fields: Vec<String>,
     pub(super) limit: Duration,
-    /// For our own tasks, `aiex.…`: their first argument is its directory.
-    pub(super) exchange: Option<&'t Exchange>,
+}
+
+/// What came of it.
+pub(super) struct MixAnswer {
+    pub(super) status: VmStatus,
+    pub(super) finished: Finished,
+    /// The VM had compiled the project before.
+    pub(super) is_warm: bool,
+    exchange: Arc<Exchange>,
+    number: usize,
+}
+
+impl MixAnswer {
+    /// One of its result files; they last until the next request.
+    pub(super) fn text(&self, name: &str) -> Option<String> {
+        self.exchange.text(&format!("{}/{name}", self.number))
+    }
+
+    /// What the VM has asked of the machine in its life.
+    pub(super) fn needs(&self) -> String {
+        self.exchange.needs()
+    }
+}
+
+/// A running VM.
+pub(in crate::executor) struct ProjectVm {
+    process: ResidentProcess,
+    exchange: Arc<Exchange>,
+    project: WorkspacePath,
+    /// Of all that it reads once.
+    inputs: String,
+    /// Of its build, as it left it.
+    build: String,
+    requests: usize,
+    has_compiled: bool,
 }
 
 impl Executor {
-    pub(super) fn exchange(&self) -> Result<Exchange> {
-        let failed = |error| Error::io("preparing a run of Mix", error);
-        let runs = self.config.state_dir.join("sandbox");
-        fs::create_dir_all(&runs).map_err(failed)?;
-        let place = tempfile::Builder::new()
-            .prefix("run-")
-            .tempdir_in(&runs)
-            .map_err(failed)?;
-        let exchange = Exchange { place };
-        exchange.put(TASKS_FILE, MIX_TASKS)?;
-        Ok(exchange)
-    }
-
-    /// Runs a task in the project itself, or in a copy with a build of its own.
+    /// Needs the build lock of the environment.
     pub(super) fn run_mix(
         &self,
-        task: &MixTask<'_>,
+        request: &MixRequest<'_>,
         copy: Option<&Copy>,
         trail: &mut AccessLog,
-    ) -> Result<Finished> {
-        let line = shown_line(task);
-        let run = self.mix_command(task).and_then(|(program, words)| {
-            let start = Start {
-                project: task.project,
-                program: &program,
-                words: &words,
-                environment: task.environment,
-                limit: self.config.policy.command_limit(None, task.limit),
-            };
-            let mut job = match copy {
-                None => self.project_job(&start)?,
-                Some(copy) => {
-                    let mut job = self.copied_job(copy, &start)?;
-                    if self.sandbox().can_move_mounts() {
-                        job.mounts.push(Mount {
-                            from: copy.build(),
-                            to: self.build_directory(task.project, task.environment),
-                            access: Access::Write,
-                        });
-                    } else {
-                        job.mounts.push(Mount::same(copy.build(), Access::Write));
-                        let build = copy.build().display().to_string();
-                        job.env.retain(|(name, _)| name != "MIX_BUILD_PATH");
-                        job.env.push(("MIX_BUILD_PATH".to_owned(), build));
-                    }
-                    job
-                }
-            };
-            if let Some(exchange) = task.exchange {
-                let place = exchange.place.path();
-                job.mounts.push(Mount::same(place, Access::Write));
-            }
-            self.run_job(&line, &job)
-        });
-        let finished = run.inspect_err(|error| trail.refused("execute", &line, error))?;
-        let bytes = finished.stdout.len() as u64;
+    ) -> Result<MixAnswer> {
+        let line = shown_line(request);
+        (self.progress)(&line);
+        let answer = match copy {
+            None => self.ask_resident(request, &line),
+            Some(copy) => self.ask_in_copy(request, copy, &line),
+        };
+        let answer = answer.inspect_err(|error| trail.refused("execute", &line, error))?;
+        let bytes = answer.finished.stdout.len() as u64;
         trail.allowed_with("execute", &line, self.tier_note(), bytes);
-        trail.extend(&finished.accesses);
-        Ok(finished)
+        trail.extend(&answer.finished.accesses);
+        Ok(answer)
     }
 
-    /// The program with its arguments; our own tasks are loaded into the VM first.
-    fn mix_command(&self, task: &MixTask<'_>) -> Result<(PathBuf, Vec<String>)> {
-        let missing = |program: &str| Error::ProgramMissing {
-            program: program.into(),
+    /// The next request gets a VM that has not compiled the project before.
+    pub(super) fn end_warm_vms(&self) {
+        self.vms().retain(|_, vm| !vm.has_compiled);
+    }
+
+    /// Ends the VMs that wait for a request.
+    pub fn end_vms(&self) {
+        self.vms().clear();
+    }
+
+    pub(super) fn has_vm(&self) -> bool {
+        // whoever has the lock is starting one, or using it
+        !self.vms.try_lock().is_ok_and(|vms| vms.is_empty())
+    }
+
+    fn vms(&self) -> MutexGuard<'_, BTreeMap<String, ProjectVm>> {
+        self.vms.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn ask_resident(&self, request: &MixRequest<'_>, line: &str) -> Result<MixAnswer> {
+        let mut vms = self.vms();
+        let waiting = vms.remove(request.environment);
+        let waiting = waiting.filter(|vm| vm.project == *request.project);
+        // these follow the request to compile at once
+        let continues = matches!(request.verb, Verb::References | Verb::Test);
+        let mut vm = match waiting {
+            Some(vm) if continues => vm,
+            waiting => self.current_vm(request, waiting)?,
         };
-        let Some(exchange) = task.exchange else {
-            let mix = self.toolchain().mix().ok_or_else(|| missing("mix"))?;
-            return Ok((mix.to_owned(), task.words.clone()));
+        let answer = match self.ask_vm(&mut vm, request, line)? {
+            Some(answer) if answer.status != VmStatus::Outdated => answer,
+            _ => {
+                vm = self.current_vm(request, None)?;
+                self.ask_vm(&mut vm, request, line)?.ok_or_else(ended)?
+            }
         };
-        let elixir = self.toolchain().elixir().ok_or_else(|| missing("elixir"))?;
-        let mut words = ["-r", &exchange.shown(TASKS_FILE), "-S", "mix"]
-            .map(ToOwned::to_owned)
-            .to_vec();
-        words.push(task.words[0].clone());
-        words.push(exchange.shown(""));
-        words.extend_from_slice(&task.words[1..]);
-        Ok((elixir.to_owned(), words))
+        if answer.status.goes_on() {
+            vm.build = self.build_signature(request);
+            vms.insert(request.environment.to_owned(), vm);
+        }
+        Ok(answer)
+    }
+
+    fn ask_in_copy(&self, request: &MixRequest<'_>, copy: &Copy, line: &str) -> Result<MixAnswer> {
+        let ask = || {
+            let job = self.copied_job(copy, &request.start())?;
+            let mut vm = self.start_vm(request, self.masked(job)?, String::new())?;
+            self.ask_vm(&mut vm, request, line)?.ok_or_else(ended)
+        };
+        let answer = ask()?;
+        let failed = !answer.status.goes_on();
+        if failed && self.lend_own_dependencies(copy, request.project, &answer.finished.stdout) {
+            return ask();
+        }
+        Ok(answer)
+    }
+
+    /// The one that waits if it is still what a new one would be, else a new one.
+    fn current_vm(
+        &self,
+        request: &MixRequest<'_>,
+        waiting: Option<ProjectVm>,
+    ) -> Result<ProjectVm> {
+        let has_changed = self.follow_build(request.project, request.environment)?;
+        let job = self.masked(self.project_job(&request.start())?)?;
+        let inputs = parts_hash(&[
+            &sandbox_signature(&job),
+            &self.settings_signature(request.project)?,
+        ]);
+        let is_current = |vm: &ProjectVm| {
+            vm.inputs == inputs
+                && vm.requests < REQUESTS_MAX
+                && vm.build == self.build_signature(request)
+        };
+        match waiting.filter(|vm| !has_changed && is_current(vm)) {
+            Some(vm) => Ok(vm),
+            None => self.start_vm(request, job, inputs),
+        }
+    }
+
+    fn start_vm(
+        &self,
+        request: &MixRequest<'_>,
+        mut job: Job,
+        inputs: String,
+    ) -> Result<ProjectVm> {
+        let (exchange, mark) = (Exchange::new(self.sandbox().place())?, unique_name());
+        job.arguments = ["-S", "mix", "aiex.serve", &exchange.shown(), &mark]
+            .map(str::to_owned)
+            .into();
+        self.load_scripts(&mut job, &exchange)?;
+        let elixir = std::mem::replace(&mut job.program, "/bin/sh".into());
+        let first = ["-c", REDIRECTION, "sh", &elixir.display().to_string()].map(str::to_owned);
+        job.arguments.splice(..0, first);
+        Ok(ProjectVm {
+            process: self.sandbox().keep(&job, &mark, IDLE)?,
+            exchange: Arc::new(exchange),
+            project: request.project.clone(),
+            inputs,
+            build: String::new(),
+            requests: 0,
+            has_compiled: false,
+        })
+    }
+
+    /// `None` when the VM has ended since its last answer.
+    fn ask_vm(
+        &self,
+        vm: &mut ProjectVm,
+        request: &MixRequest<'_>,
+        line: &str,
+    ) -> Result<Option<MixAnswer>> {
+        let limit = self.config.policy.command_limit(None, request.limit);
+        let progress = |said: &str| (self.progress)(&format!("{line}: {said}"));
+        let before = self.project_masks()?;
+        let bytes = request.verb.request(&request.fields);
+        let Some(mut reply) = vm
+            .process
+            .ask(&bytes, limit, &self.cancellation, &progress)?
+        else {
+            return Ok(None);
+        };
+        self.note_breaches(before, &mut reply.finished);
+        self.sandbox().explain_limits(&mut reply.finished);
+        vm.requests += 1;
+        let is_warm = vm.has_compiled;
+        vm.has_compiled |= matches!(request.verb, Verb::Compile | Verb::References | Verb::Test);
+        let status = if reply.finished.broke_rules {
+            VmStatus::Failed
+        } else {
+            VmStatus::read(reply.status.as_deref())
+        };
+        Ok(Some(MixAnswer {
+            status,
+            finished: reply.finished,
+            is_warm,
+            exchange: Arc::clone(&vm.exchange),
+            number: vm.requests,
+        }))
+    }
+
+    /// Changes when another program compiles there.
+    fn build_signature(&self, request: &MixRequest<'_>) -> String {
+        let lib = self
+            .build_directory(request.project, request.environment)
+            .join("lib");
+        let applications = names(&lib).into_iter().map(|name| lib.join(name));
+        signature(applications.flat_map(|it| [it.join(".mix/compile.elixir"), it.join("ebin")]))
+    }
+
+    /// Of every file but the project's own code and tests; of its configuration also what Git ignores.
+    fn settings_signature(&self, project: &WorkspacePath) -> Result<String> {
+        let root = self.workspace.project();
+        let mut files = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
+        let anew = READ_ANEW.map(|name| project.child(name));
+        files.retain(|path| !anew.iter().any(|directory| path.is_beneath(directory)));
+        let configuration = walk(
+            root,
+            &self.owner(project).child("config"),
+            WalkFilter::AllBut(&[]),
+        );
+        files.extend(configuration.map(|found| found.files).unwrap_or_default());
+        Ok(signature(
+            files.iter().map(|path| root.location().join(path.as_str())),
+        ))
     }
 }
 
+impl MixRequest<'_> {
+    fn start(&self) -> Start<'_> {
+        Start {
+            project: self.project,
+            program: Path::new("elixir"),
+            words: &[],
+            environment: self.environment,
+            limit: self.limit,
+        }
+    }
+}
+
+/// A mount stays with the file that it was made on, also when another one takes its name.
+fn sandbox_signature(job: &Job) -> String {
+    let inode = |path: &Path| fs::symlink_metadata(path).map(|it| it.ino()).ok();
+    let inodes: Vec<_> = job
+        .mounts
+        .iter()
+        .map(|it| (inode(&it.from), inode(&it.to)))
+        .collect();
+    format!(
+        "{job:?} {inodes:?}",
+        job = (&job.program, &job.env, &job.services, &job.mounts)
+    )
+}
+
+fn ended() -> Error {
+    Error::io("starting the project's VM", std::io::ErrorKind::BrokenPipe)
+}
+
 /// The line for the record of accesses.
-fn shown_line(task: &MixTask<'_>) -> String {
-    let words = task.words.join(" ");
-    let words = words.strip_prefix("aiex.").unwrap_or(&words);
-    match task.project.as_str() {
-        "" => format!("mix {words}"),
-        project => format!("mix {words} (in {project})"),
+fn shown_line(request: &MixRequest<'_>) -> String {
+    let mut line = format!("mix {}", request.verb.name());
+    if request.verb == Verb::Test {
+        line = format!("{line} {}", request.fields.join(" "));
+    }
+    match request.project.as_str() {
+        "" => line,
+        project => format!("{line} (in {project})"),
     }
 }

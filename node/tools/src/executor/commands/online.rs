@@ -26,7 +26,7 @@ impl Executor {
         let (line, hosts) = (argv.join(" "), &self.rules.restrictions.hosts);
         match self.sandbox().tier() {
             Tier::Bubblewrap => {}
-            Tier::Unsandboxed => {
+            Tier::Container | Tier::Unsandboxed => {
                 return Err(Error::Unenforceable {
                     reason: "a list of hosts needs a sandbox".into(),
                 });

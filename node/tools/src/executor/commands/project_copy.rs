@@ -1,8 +1,9 @@
 //! A throw-away copy of the project, for runs that must not see or touch the tree itself; removed when dropped.
 
 use std::{
-    fs::{self, File, FileTimes},
-    io,
+    cell::Cell,
+    fs::{self, File},
+    os::unix::fs::symlink,
     path::{Path, PathBuf},
 };
 
@@ -10,14 +11,14 @@ use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{
     FileChange,
     error::{Error, Result},
+    file_copy::{COPY_BYTES_MAX, copy_file, copy_tree, relative_link},
     path::WorkspacePath,
-    sandbox::{Access, Job, Mount},
+    sandbox::{Access, CONTAINER_FOLDER, Job, Mount, Tier},
     walk::{WalkFilter, walk},
 };
 
-/// Files and bytes one copy may have.
+/// Files one copy may have.
 const COPY_FILES_MAX: usize = 50_000;
-const COPY_BYTES_MAX: u64 = 1 << 30;
 /// Not copied: history, build output, and dependencies, which are lent read-only instead.
 const LEFT_OUT: &[&str] = &[
     ".git",
@@ -26,13 +27,20 @@ const LEFT_OUT: &[&str] = &[
     "node_modules",
     "cover",
     ".elixir_ls",
+    ".lexical",
+    ".expert",
+    CONTAINER_FOLDER,
 ];
+/// What a program says that may not write to the lent dependencies.
+const NOT_WRITABLE: [&str; 2] = ["read-only file system", "permission denied"];
 
 /// The copy, in a directory of its own with room for the run's other files.
 pub(super) struct Copy {
     place: tempfile::TempDir,
     /// Shown where it stands, not at the project's own place.
     is_elsewhere: bool,
+    /// Has dependencies of its own, not the lent ones.
+    has_dependencies: Cell<bool>,
 }
 
 impl Copy {
@@ -56,87 +64,87 @@ impl Copy {
         written.map_err(|error| Error::io(format!("writing {path} into the copy"), error))
     }
 
-    /// Takes a file out of the copied tree.
-    pub(super) fn remove(&self, path: &WorkspacePath) -> Result<()> {
-        fs::remove_file(self.tree().join(path.as_str()))
-            .map_err(|error| Error::io(format!("removing {path} from the copy"), error))
+    /// Takes a file out of the copied tree, if it is there.
+    fn remove(&self, path: &WorkspacePath) -> Result<()> {
+        match fs::remove_file(self.tree().join(path.as_str())) {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                Err(Error::io(format!("removing {path} from the copy"), error))
+            }
+            _ => Ok(()),
+        }
     }
 
-    /// Copies a build directory beside the tree, so that compiling the copy leaves the original as it is.
-    pub(super) fn take_build(&self, build: &Path) -> Result<()> {
-        copy_directory(build, &self.build(), &mut 0)
-            .map_err(|error| Error::io("copying the build directory", error))
+    /// Names its folder and its build. Both have the same path each time, so that what was built there stays good.
+    const fn name(is_elsewhere: bool) -> &'static str {
+        if is_elsewhere { "elsewhere" } else { "copy" }
     }
 
-    /// Where the copied build directory stands, if one was taken.
-    pub(super) fn build(&self) -> std::path::PathBuf {
-        self.place.path().join("build")
+    pub(super) const fn build_name(&self) -> &'static str {
+        Self::name(self.is_elsewhere)
     }
 }
 
 impl Executor {
-    /// The project as it was before a change, with a copy of its build: what is wrong there, the change did not bring.
-    pub(super) fn copy_before(
-        &self,
-        changes: &[FileChange],
-        project: &WorkspacePath,
-        environment: &str,
-    ) -> Result<Copy> {
+    /// The project as it was before changes: what is wrong there, they did not bring.
+    pub(super) fn copy_before(&self, changes: &[FileChange]) -> Result<Copy> {
         let copy = self.copy_project()?;
         for change in changes {
             let Ok(path) = WorkspacePath::parse(&change.path) else {
                 continue; // outside of the project, so not copied
             };
-            match (&change.before, &change.after) {
-                (Some(before), after) => {
-                    // of another size than the text that was compiled last: times alone do not tell Mix within a second
-                    let mut text = format!("{before}\n");
-                    if after
-                        .as_ref()
-                        .is_some_and(|after| after.len() == text.len())
-                    {
-                        text.push('\n');
-                    }
-                    copy.put(&path, &text)?;
-                }
-                (None, _) => copy.remove(&path)?,
+            match &change.before {
+                Some(before) => copy.put(&path, before)?,
+                None => copy.remove(&path)?,
             }
         }
-        copy.take_build(&self.build_directory(project, environment))?;
         Ok(copy)
     }
 
-    /// A job in the copy. It is shown at the project's own place where possible: same paths in messages, and
-    /// nothing compiles anew.
+    /// Where commands see the project, or a copy. That is shown at the project's own place where possible: same paths in
+    /// messages, and nothing compiles anew.
+    pub(super) fn shown_root(&self, copy: Option<&Copy>) -> PathBuf {
+        match copy {
+            Some(copy) if copy.is_elsewhere || !self.sandbox().can_move_mounts() => copy.tree(),
+            _ => self.config.project_root.clone(),
+        }
+    }
+
+    /// A job in the copy, in the `test` environment, with a build that starts from the project's.
     pub(super) fn copied_job(&self, copy: &Copy, start: &Start<'_>) -> Result<Job> {
         let root = self.workspace.project().location();
-        let moves = self.sandbox().can_move_mounts() && !copy.is_elsewhere;
-        let shown_at = if moves { root.to_owned() } else { copy.tree() };
-        let dependencies = self.dependencies(start.project);
-        if let Some(place) = dependencies.as_ref().filter(|_| moves) {
-            // a mount point cannot be made once the copy is read-only
-            fs::create_dir_all(copy.tree().join(place.as_str()))
-                .map_err(|error| Error::io("copying the project", error))?;
+        let shown_at = self.shown_root(Some(copy));
+        let seed = self.build_directory(start.project, "test");
+        self.follow(
+            start.project,
+            copy.build_name(),
+            Some(seed),
+            !copy.is_elsewhere,
+        )?;
+        let mut borrowed = Vec::new();
+        if let Some(place) = self.dependencies(start.project) {
+            borrowed.push((root.join(place.as_str()), place));
+        }
+        // in a container the copy lies in the project, where Git finds it
+        if !copy.is_elsewhere && self.sandbox().tier() != Tier::Container {
+            let git = self.git_directories().into_iter().next();
+            let git = git.filter(|it| shown_at != root || it.starts_with(root));
+            borrowed.extend(git.map(|it| (it, WorkspacePath::root().child(".git"))));
         }
         let mut mounts = self.masked_copy(Mount {
             from: copy.tree(),
             to: shown_at.clone(),
             access: Access::Write,
         })?;
-        let mut extra = Vec::new();
-        if let Some(place) = dependencies {
-            let from = root.join(place.as_str());
-            let to = if moves {
-                shown_at.join(place.as_str())
-            } else {
-                from.clone()
-            };
-            extra.push(("MIX_DEPS_PATH".to_owned(), to.display().to_string()));
-            mounts.push(Mount {
-                from,
-                to,
-                access: Access::Read,
-            });
+        for (from, place) in borrowed {
+            let inner = copy.tree().join(place.as_str());
+            let is_own = copy.has_dependencies.get() && inner.is_dir() && !place.is_protected();
+            if shown_at != root && inner.symlink_metadata().is_err() {
+                symlink(relative_link(&inner, &from), &inner)
+                    .map_err(|error| Error::io("copying the project", error))?;
+            }
+            // the build's links lead to the project's own dependencies
+            let is_lent = from.starts_with(root) && !(is_own && shown_at == root);
+            mounts.extend(is_lent.then(|| Mount::same(from, Access::Read)));
         }
         mounts.push(Mount::same(copy.side(), Access::Write));
         if copy.is_elsewhere && self.sandbox().can_move_mounts() {
@@ -149,45 +157,86 @@ impl Executor {
                 })
             }));
         }
-        let mut job = self.job(shown_at.join(start.project.as_str()), start, mounts)?;
-        job.env.extend(extra);
+        let start = Start {
+            environment: copy.build_name(),
+            ..*start
+        };
+        let mut job = self.job(shown_at.join(start.project.as_str()), &start, mounts)?;
+        job.env.push(("MIX_ENV".to_owned(), "test".to_owned()));
         Ok(job)
+    }
+
+    /// After a run that failed because a dependency writes into its own folder: gives the copy dependencies of its own.
+    /// True when another run is worth it.
+    pub(super) fn lend_own_dependencies(
+        &self,
+        copy: &Copy,
+        project: &WorkspacePath,
+        output: &str,
+    ) -> bool {
+        let output = output.to_lowercase();
+        let is_wanted = NOT_WRITABLE.iter().any(|said| output.contains(said));
+        let Some(place) = self.dependencies(project).filter(|_| is_wanted) else {
+            return false;
+        };
+        if copy.has_dependencies.replace(true) {
+            return false;
+        }
+        // made beside the tree and moved in, as the run may have left links there
+        let copied = || {
+            let failed = |errno| Error::io("copying the dependencies", errno);
+            let staged = copy.place.path().join("deps");
+            copy_tree(
+                self.workspace.project(),
+                &place,
+                &staged,
+                &|_, link| link,
+                &mut 0,
+            )?;
+            let (parent, name) = place
+                .split_last()
+                .unwrap_or((WorkspacePath::root(), "deps"));
+            let parent = crate::Root::open(&copy.tree(), true)?.open_directory(&parent)?;
+            rustix::fs::unlinkat(&parent, name, rustix::fs::AtFlags::empty()).ok();
+            rustix::fs::renameat(rustix::fs::CWD, &staged, &parent, name).map_err(failed)
+        };
+        copied().is_ok()
     }
 
     /// Where a project's fetched dependencies stand, if it has any.
     pub(super) fn dependencies(&self, project: &WorkspacePath) -> Option<WorkspacePath> {
         let root = self.workspace.project().location();
-        let owner = self.umbrella(project).unwrap_or_else(WorkspacePath::root);
-        [project, &owner, &WorkspacePath::root()]
+        [project, &self.owner(project)]
             .map(|place| place.child("deps"))
             .into_iter()
             .find(|place| self.workspace.may_lend(&root.join(place.as_str())))
     }
 
-    /// Copies the project, keeping times so that Mix need not compile it again.
+    /// Copies the project, keeping times so that Mix need not compile it again. Needs the build lock.
     pub(super) fn copy_project(&self) -> Result<Copy> {
-        self.copy_beneath(tempfile::Builder::new().prefix("run-"), false)
+        self.copy_beneath(false)
     }
 
-    /// The same in a folder that has one name each time, so that what was built there stays good. One at a time.
+    /// The same for a run that is shown another folder.
     pub(super) fn copy_project_elsewhere(&self) -> Result<Copy> {
-        const NAME: &str = "elsewhere";
-        let left = self.config.state_dir.join("sandbox").join(NAME);
-        if left.exists() {
-            let failed = |error| Error::io("removing an old copy of the project", error);
-            fs::remove_dir_all(&left).map_err(failed)?;
-        }
-        self.copy_beneath(tempfile::Builder::new().prefix(NAME).rand_bytes(0), true)
+        self.copy_beneath(true)
     }
 
-    fn copy_beneath(&self, name: &tempfile::Builder, is_elsewhere: bool) -> Result<Copy> {
+    fn copy_beneath(&self, is_elsewhere: bool) -> Result<Copy> {
         let failed = |error| Error::io("copying the project", error);
-        let runs = self.config.state_dir.join("sandbox");
-        fs::create_dir_all(&runs).map_err(failed)?;
-        let place = name.tempdir_in(&runs).map_err(failed)?;
+        let (runs, name) = (self.sandbox().place(), Copy::name(is_elsewhere));
+        if runs.join(name).exists() {
+            let failed = |error| Error::io("removing an old copy of the project", error);
+            fs::remove_dir_all(runs.join(name)).map_err(failed)?;
+        }
+        let place = tempfile::Builder::new()
+            .prefix(name)
+            .rand_bytes(0)
+            .tempdir_in(runs);
         let copy = Copy {
-            place,
+            place: place.map_err(failed)?,
             is_elsewhere,
+            has_dependencies: Cell::new(false),
         };
         fs::create_dir(copy.tree())
             .and_then(|()| fs::create_dir(copy.side()))
@@ -239,37 +288,4 @@ fn as_seen_from(place: &Path, root: &Path, other: &Path) -> Option<PathBuf> {
             .nth(levels)?
             .join(other.strip_prefix(common).ok()?),
     )
-}
-
-/// Copies files, links and times; stops above the limit of a copy.
-pub(super) fn copy_directory(from: &Path, to: &Path, bytes: &mut u64) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let (source, target) = (entry.path(), to.join(entry.file_name()));
-        let kind = entry.file_type()?;
-        if kind.is_dir() {
-            copy_directory(&source, &target, bytes)?;
-        } else if kind.is_symlink() {
-            std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
-        } else if kind.is_file() {
-            *bytes += copy_file(&mut File::open(&source)?, &target)?;
-        }
-        if *bytes > COPY_BYTES_MAX {
-            return Err(io::Error::other("it is larger than 1 GiB"));
-        }
-    }
-    Ok(())
-}
-
-fn copy_file(source: &mut File, target: &Path) -> io::Result<u64> {
-    if let Some(parent) = target.parent() {
-        fs::create_dir_all(parent)?;
-    }
-    let mut copied = File::create_new(target)?;
-    let bytes = io::copy(source, &mut copied)?;
-    let meta = source.metadata()?;
-    copied.set_permissions(meta.permissions())?;
-    copied.set_times(FileTimes::new().set_modified(meta.modified()?))?;
-    Ok(bytes)
 }

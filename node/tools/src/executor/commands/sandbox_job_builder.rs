@@ -1,31 +1,34 @@
 //! Makes jobs: what a command sees of the project, the toolchain and the state, and its environment.
 
 use std::{
-    fs,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use super::super::{Executor, create_private};
 use crate::{
+    Grant,
     digest::parts_hash,
-    error::Result,
+    error::{Error, Result},
+    git_directory::git_directories,
     path::WorkspacePath,
-    sandbox::{Access, Job, Mount},
-    verification_plan::mixfile,
+    sandbox::{Access, Job, Mount, Tier},
+    toolchain::SearchPath,
+    verification_plan::{
+        mixfile,
+        obstacles::{GrantStanding, Surroundings},
+    },
     walk::{WalkFilter, walk},
 };
 
 /// Not searched for protected entries: build output that commands own.
 const UNSEARCHED: &[&str] = &["_build", "node_modules", ".git"];
 
-/// How much older a build is taken to be than it is, when files were put back.
-const DOUBT: Duration = Duration::from_secs(2);
-
 /// What to start.
 pub(super) struct Start<'s> {
     /// The Mix project it is for, or the workspace itself; has a build directory of its own.
     pub(super) project: &'s WorkspacePath,
+    /// `elixir` and `mix` stand for those of the toolchain.
     pub(super) program: &'s Path,
     pub(super) words: &'s [String],
     /// The Mix environment; each has a build directory of its own.
@@ -61,56 +64,130 @@ impl Executor {
         start: &Start<'_>,
         project: Vec<Mount>,
     ) -> Result<Job> {
-        let environment = start.environment;
-        let build = self.build_directory(start.project, environment);
+        self.check_prefix()?;
+        let program = match start.program.to_str() {
+            Some(name @ ("elixir" | "mix")) => self.toolchain()?.program(name),
+            _ => start.program.to_owned(),
+        };
+        let build = self.build_directory(start.project, start.environment);
         create_private(&build)?;
-        let kept = [
-            self.config.state_dir.as_path(),
-            self.config.project_root.as_path(),
-        ];
-        let mut mounts: Vec<Mount> = self
-            .toolchain()
-            .directories_apart_from(&kept)
-            .map(|directory| Mount::same(directory, Access::Read))
-            .collect();
+        let lent = self.toolchain_directories().into_iter();
+        let lent = lent
+            .chain(self.link_into_home())
+            .chain(self.history(start.project));
+        let mut mounts: Vec<Mount> = lent.map(|it| Mount::same(it, Access::Read)).collect();
         mounts.extend(self.outside_mounts());
         mounts.extend(project);
         mounts.push(Mount::same(&build, Access::Write));
-        let home = self.sandbox().home();
         // A state directory in the project was covered by it.
-        mounts.push(Mount::same(home, Access::Write));
-        let mix_home = match self.config.mix_home.as_deref().filter(|path| path.is_dir()) {
-            Some(path) => {
-                mounts.push(Mount::same(path, Access::Read));
-                path.to_owned()
-            }
-            None => home.join(".mix"),
-        };
-        let env = [
-            ("PATH", self.toolchain().path().to_owned()),
-            ("HOME", shown(home)),
-            ("TMPDIR", shown(self.sandbox().temporary())),
-            ("LANG", "C.UTF-8".to_owned()),
+        mounts.push(Mount::same(self.sandbox().home(), Access::Write));
+        Ok(Job {
+            program,
+            arguments: start.words.to_vec(),
+            directory,
+            env: self.variables(start.environment, &build),
+            services: self.services(),
+            mounts,
+            time_limit: start.limit,
+            ..Job::default()
+        })
+    }
+
+    fn check_prefix(&self) -> Result<()> {
+        let prefix = self
+            .config
+            .policy
+            .prefix()
+            .map(|it| Grant::Prefix(it.to_vec()));
+        match prefix.map(|grant| (self.standing(&grant), grant)) {
+            Some((GrantStanding::Forbidden(explanation), grant)) => Err(Error::Ungranted {
+                grant: grant.to_string(),
+                explanation,
+            }),
+            _ => Ok(()),
+        }
+    }
+
+    fn variables(&self, environment: &str, build: &Path) -> Vec<(String, String)> {
+        let (sandbox, mut set) = (self.sandbox(), Vec::new());
+        let mut variables = Vec::new();
+        if sandbox.tier() != Tier::Container {
+            set.extend([
+                ("PATH", self.path_inside().text()),
+                ("HOME", shown(sandbox.home())),
+                ("TMPDIR", shown(sandbox.temporary())),
+                ("LANG", "C.UTF-8".to_owned()),
+                // the project is a mount of its own, and Git's directory may be above it
+                ("GIT_DISCOVERY_ACROSS_FILESYSTEM", "1".to_owned()),
+                ("HEX_HOME", shown(&sandbox.home().join(".hex"))),
+            ]);
+            let places = self.toolchain().into_iter().flat_map(|it| &it.places);
+            set.extend(places.map(|(name, place)| (*name, shown(place))));
+            variables = self.passed_variables();
+        }
+        set.extend([
             ("TERM", "dumb".to_owned()),
             ("NO_COLOR", "1".to_owned()),
             ("MIX_ENV", environment.to_owned()),
-            ("MIX_BUILD_PATH", shown(&build)),
-            ("MIX_HOME", shown(&mix_home)),
-            ("HEX_HOME", shown(&home.join(".hex"))),
+            ("MIX_BUILD_PATH", shown(build)),
             ("HEX_OFFLINE", "1".to_owned()),
-        ];
-        Ok(Job {
-            program: start.program.to_owned(),
-            arguments: start.words.to_vec(),
-            directory,
-            env: env
-                .into_iter()
-                .map(|(name, value)| (name.to_owned(), value))
-                .collect(),
-            broker: None,
-            mounts,
-            time_limit: start.limit,
-        })
+        ]);
+        if !self.config.policy.share_test_database {
+            // a number, as some projects add it to a port; another one for each checkout
+            let hash = parts_hash(&[&shown(&self.config.project_root)]);
+            let number = 1_000 + u32::from_str_radix(&hash[..7], 16).unwrap_or(0) % 9_000;
+            set.extend(
+                ["MIX_TEST_PARTITION", "AIEX_TEST_DATABASE"].map(|name| (name, number.to_string())),
+            );
+        }
+        variables.extend(
+            set.into_iter()
+                .map(|(name, value)| (name.to_owned(), value)),
+        );
+        variables
+    }
+
+    /// The caller's `PATH`, as far as commands see it.
+    pub(super) fn path_inside(&self) -> SearchPath {
+        let own = self.toolchain_directories();
+        let mut lent: Vec<&Path> = own.iter().map(PathBuf::as_path).collect();
+        lent.extend(self.workspace.outside());
+        let first = self.toolchain().map_or(&[][..], |it| &it.path);
+        self.search_path().within(first, &lent)
+    }
+
+    /// None of them holds the project or the state: a home directory is never lent whole.
+    fn toolchain_directories(&self) -> Vec<PathBuf> {
+        let kept = [&self.config.state_dir, &self.config.project_root];
+        let found = self.toolchain().into_iter();
+        let all = found.flat_map(|it| it.directories.iter().chain(it.places.values()));
+        all.filter(|it| !kept.iter().any(|kept| kept.starts_with(it)))
+            .cloned()
+            .collect()
+    }
+
+    /// Git's directories outside of the project, for a `mix.exs` that runs Git.
+    fn history(&self, project: &WorkspacePath) -> Vec<PathBuf> {
+        let root = self.workspace.project();
+        let runs_git = |place: WorkspacePath| {
+            let file = root.read_text(&place.child("mix.exs"));
+            file.is_ok_and(|it| mixfile::runs_git(&it.content))
+        };
+        if !runs_git(project.clone()) && !runs_git(self.owner(project)) {
+            return Vec::new();
+        }
+        let mut directories = self.git_directories();
+        directories.retain(|it| !it.starts_with(root.location()));
+        directories
+    }
+
+    pub(super) fn git_directories(&self) -> Vec<PathBuf> {
+        let home = self
+            .config
+            .variables
+            .get("HOME")
+            .and_then(|it| Path::new(it).canonicalize().ok());
+        git_directories(&self.config.project_root, home.as_deref())
     }
 
     /// For dependencies by `path:`; commands write there no more than in the toolchain.
@@ -124,44 +201,6 @@ impl Executor {
             mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         }
         mounts
-    }
-
-    /// Build output of our own, so that a developer's `_build` is neither locked nor spoilt. Projects that stand
-    /// apart may want other versions of a dependency; the applications of an umbrella share theirs.
-    pub(super) fn build_directory(&self, project: &WorkspacePath, environment: &str) -> PathBuf {
-        let umbrella = self.umbrella(project);
-        let name = match umbrella.as_ref().unwrap_or(project).as_str() {
-            "" => environment.to_owned(),
-            apart => format!("{environment}-{}", &parts_hash(&[apart])[..16]),
-        };
-        self.config.state_dir.join("sandbox/build").join(name)
-    }
-
-    /// Has Mix compare the files that were written in the last seconds with what it compiled. Times alone do not tell it
-    /// of a text that was put back within the second, and has the size of the one before.
-    pub(in crate::executor) fn doubt_builds(&self) {
-        let entries = |place: &Path| fs::read_dir(place).into_iter().flatten().flatten();
-        for build in entries(&self.config.state_dir.join("sandbox/build")) {
-            for application in entries(&build.path().join("lib")) {
-                let manifest = application.path().join(".mix/compile.elixir");
-                let aged = fs::File::options()
-                    .write(true)
-                    .open(manifest)
-                    .and_then(|file| {
-                        let compiled = file.metadata()?.modified()?;
-                        file.set_modified(compiled.checked_sub(DOUBT).unwrap_or(compiled))
-                    });
-                // one without a manifest is compiled anew
-                aged.ok();
-            }
-        }
-    }
-
-    /// Held while Mix works in a build directory: its own lock does not reach across sandboxes.
-    pub(super) fn build_lock(&self, environment: &str) -> PathBuf {
-        self.config
-            .state_dir
-            .join(format!("build-{environment}.lock"))
     }
 
     /// The umbrella that a project is an application of.

@@ -1,29 +1,32 @@
 //! `run_tests`: a test file, run for real, once for each seed, and never in the user's tree.
 
-use std::{io::Read as _, time::Duration};
+use std::{path::Path, time::Duration};
 
-use super::{super::Executor, project_copy::Copy, sandbox_job_builder::Start};
+use super::{super::Executor, exchange::Exchange, project_copy::Copy, sandbox_job_builder::Start};
 use crate::{
     ToolCall, ToolStatus, Verdict,
     access_log::AccessLog,
     arguments::{self, RunTests},
-    confined_directory::Root,
     error::{Error, Result},
     fake_environment::{self, FakeMachine, Variables},
     lock::Lock,
     output_sanitizing::{clip, without_controls},
     path::WorkspacePath,
-    test_report::{FORMATTER, FORMATTER_MODULE, RawRun, TestReport},
+    test_report::{FORMATTER_MODULE, RawRun, TestReport},
+    verification_plan::{
+        describe, is_source_error,
+        obstacles::{self, Blocked},
+        tally::Tally,
+        unchecked_step,
+    },
 };
 
 /// Time one run gets unless the call says otherwise; the first one may compile the project.
 const RUN_DEFAULT: Duration = Duration::from_secs(180);
 /// Runs in one call.
 const SEEDS_MAX: usize = 10;
-/// Where a run leaves its results, beside the copy.
+/// Where a run leaves its results, in its exchange.
 const RESULTS_FILE: &str = "results.ndjson";
-/// Bytes of results read from one run.
-const RESULTS_BYTES_MAX: u64 = 8 << 20;
 /// Bytes of the reason why no run was made elsewhere.
 const REASON_BYTES_MAX: usize = 200;
 
@@ -40,6 +43,38 @@ impl Executor {
         let project = self.mix_project(&path).ok_or_else(|| Error::NoMixProject {
             path: path.to_string(),
         })?;
+        let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
+        let (report, blocked) = self.with_offers(|| match self.toolchain() {
+            Err(error) => (Ok(None), Some(error.into())),
+            Ok(_) => match self.run_seeds(&wanted, &project, &path, trail) {
+                Ok((report, blocked)) => (Ok(Some(report)), blocked),
+                Err(error) => (Err(error), None),
+            },
+        });
+        Ok(match (report?, blocked) {
+            (Some(report), None) if report.passed_here() => {
+                (ToolStatus::Ok, report.into_json(), None)
+            }
+            (Some(report), None) => (ToolStatus::Failed, report.into_json(), None),
+            (_, blocked) => {
+                let steps = blocked.map(|it| unchecked_step("tests", it.obstacle));
+                let verdict = Verdict {
+                    steps: steps.into_iter().collect(),
+                    warm: false,
+                };
+                (ToolStatus::Failed, describe(&verdict), Some(verdict))
+            }
+        })
+    }
+
+    /// Also says why the tests could not be run, where the machine is the cause.
+    fn run_seeds(
+        &self,
+        wanted: &RunTests,
+        project: &WorkspacePath,
+        path: &WorkspacePath,
+        trail: &mut AccessLog,
+    ) -> Result<(TestReport, Option<Blocked>)> {
         let seeds = if wanted.seeds.is_empty() {
             vec![0]
         } else {
@@ -49,13 +84,17 @@ impl Executor {
             .config
             .policy
             .command_limit(wanted.timeout_ms, RUN_DEFAULT);
-        let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
+        self.follow_build(project, "test")?;
+        if self.dependencies(project).is_some() {
+            // what they write into their own folders while they compile has to last
+            self.prepare_vm(project, trail)?;
+        }
         let (mut runs, mut nowhere_else) = (Vec::new(), None);
         for (number, seed) in seeds.into_iter().enumerate() {
             let line = format!("mix test {path} --seed {seed}");
             let trial = Trial {
-                project: &project,
-                path: &path,
+                project,
+                path,
                 content: &wanted.content,
                 seed,
                 limit,
@@ -73,6 +112,10 @@ impl Executor {
             };
             let run = run.inspect_err(|error| trail.refused("execute", &line, error))?;
             trail.allowed_with("execute", &line, self.tier_note(), run.lines.len() as u64);
+            trail.extend(&run.accesses);
+            if let Some(blocked) = self.obstacle_of(&run) {
+                return Ok((TestReport::new(path.as_str(), &[]), Some(blocked)));
+            }
             // what does not compile once will not compile with another seed
             let hopeless = run.lines.is_empty() && !run.succeeded;
             runs.push(run);
@@ -82,12 +125,34 @@ impl Executor {
         }
         let mut report = TestReport::new(path.as_str(), &runs);
         report.nowhere_else = nowhere_else;
-        let status = if report.passed_here() {
-            ToolStatus::Ok
-        } else {
-            ToolStatus::Failed
-        };
-        Ok((status, report.into_json(), None))
+        Ok((report, None))
+    }
+
+    /// The file is new, so no run without it could tell more.
+    fn obstacle_of(&self, run: &RawRun) -> Option<Blocked> {
+        if run.succeeded || run.elsewhere || run.timed_out || is_source_error(&run.output) {
+            return None;
+        }
+        let blocked = obstacles::explain(&run.needs, &run.output, self);
+        if run.lines.is_empty() {
+            return match blocked {
+                Some(blocked) if blocked.is_certain => Some(blocked),
+                // what the file raises while it is loaded is its own fault
+                _ if run.output.contains("_test.exs") => None,
+                likely => Some(Blocked::unexplained(
+                    "the tests do not start",
+                    &run.output,
+                    likely,
+                )),
+            };
+        }
+        let failures = Tally::read(&run.lines).failures();
+        let messages: String = failures
+            .into_iter()
+            .filter_map(|test| test.message)
+            .collect();
+        obstacles::explain(&run.needs, &messages, self)
+            .filter(|it| it.is_certain && it.is_told_by(&messages))
     }
 
     fn check_tests(&self, wanted: &RunTests) -> Result<WorkspacePath> {
@@ -108,11 +173,6 @@ impl Executor {
         }
         if wanted.seeds.len() > SEEDS_MAX {
             return Err(wrong("at most 10 `seeds` are possible"));
-        }
-        if self.toolchain().mix().is_none() {
-            return Err(Error::ProgramMissing {
-                program: "mix".into(),
-            });
         }
         Ok(path)
     }
@@ -138,8 +198,8 @@ impl Executor {
             true => fake_environment::clock(&copy.side(), 0).map_err(preparing)?,
             false => Vec::new(),
         };
-        let words = ["-S", "mix", "test"].map(str::to_owned);
-        self.run_once(&copy, trial, "test", &words, variables)
+        let words = ["-S", "mix", "aiex.run", "test"].map(str::to_owned);
+        self.run_once(&copy, trial, &words, &variables)
     }
 
     /// Runs the file in a copy; `words` say how Elixir comes to run tests.
@@ -147,57 +207,49 @@ impl Executor {
         &self,
         copy: &Copy,
         trial: &Trial<'_>,
-        environment: &str,
         words: &[String],
-        variables: Variables,
+        variables: &Variables,
     ) -> Result<RawRun> {
-        let results = copy.side().join(RESULTS_FILE);
-        let formatter = copy.side().join("result_lines.exs");
-        std::fs::write(&formatter, FORMATTER)
-            .and_then(|()| std::fs::write(&results, ""))
-            .map_err(preparing)?;
-        let (path, project) = (trial.path.as_str(), trial.project.as_str());
-        let test = path.strip_prefix(project).unwrap_or(path);
-        let mut arguments = vec!["-r".to_owned(), formatter.display().to_string()];
-        arguments.extend_from_slice(words);
-        let seed = trial.seed.to_string();
-        let options = ["--seed", &seed, "--formatter", FORMATTER_MODULE];
-        arguments.push(test.trim_start_matches('/').to_owned());
-        arguments.extend(options.map(str::to_owned));
-        let elixir = self
-            .toolchain()
-            .elixir()
-            .ok_or_else(|| Error::ProgramMissing {
-                program: "elixir".into(),
-            })?;
+        let mut arguments = words.to_vec();
+        let (test, seed) = (
+            trial.path.relative_to(trial.project),
+            trial.seed.to_string(),
+        );
+        arguments
+            .extend([test, "--seed", &seed, "--formatter", FORMATTER_MODULE].map(str::to_owned));
         let start = Start {
             project: trial.project,
-            program: elixir,
+            program: Path::new("elixir"),
             words: &arguments,
-            environment,
+            environment: "test",
             limit: trial.limit,
         };
+        let exchange = Exchange::new(self.sandbox().place())?;
         let mut job = self.copied_job(copy, &start)?;
-        let shown = results.display().to_string();
-        job.env.push(("AIEX_RESULTS".to_owned(), shown));
-        job.env.extend(variables);
+        self.load_scripts(&mut job, &exchange)?;
+        job.env.push((
+            "AIEX_RESULTS".to_owned(),
+            format!("{}/{RESULTS_FILE}", exchange.shown()),
+        ));
+        job.env.extend_from_slice(variables);
         let finished = self.run_job("mix test", &job)?;
-        let mut lines = String::new();
-        // the tests could put a link or a FIFO there
-        let file =
-            Root::open(&copy.side(), false)?.open_file(&WorkspacePath::parse(RESULTS_FILE)?)?;
-        std::fs::File::from(file)
-            .take(RESULTS_BYTES_MAX)
-            .read_to_string(&mut lines)
-            .map_err(|error| Error::io("reading the test results", error))?;
+        let (lines, output) = (
+            exchange.text(RESULTS_FILE).unwrap_or_default(),
+            finished.combined(),
+        );
+        if lines.is_empty() && self.lend_own_dependencies(copy, trial.project, &output) {
+            return self.run_once(copy, trial, words, variables);
+        }
         Ok(RawRun {
             seed: trial.seed,
             lines,
-            output: finished.combined(),
-            printed: finished.stdout.clone(),
+            output,
+            needs: exchange.needs(),
             succeeded: finished.succeeded(),
             timed_out: finished.timed_out,
             duration_ms: finished.duration_ms,
+            printed: finished.stdout,
+            accesses: finished.accesses,
             elsewhere: false,
         })
     }

@@ -1,29 +1,34 @@
 //! Climbs the ladder for a change: parse, format, compile, affected tests; a step not taken says why.
+//!
+//! A VM that has run the project before gives the verdict sooner. What fails there is tried again in a new one.
 
 mod affected_projects;
 mod affected_tests;
 mod broken_project;
 mod compile;
+mod failed_tests;
 mod format;
+mod turn_memory;
+
+use std::cell::LazyCell;
 
 use super::super::Executor;
 use crate::{
     FileChange, ToolCall, ToolStatus, Verdict, VerdictStep,
     access_log::AccessLog,
-    arguments::{self, FILES_MAX, Terms, Verify},
+    arguments::{self, PLAN_FILES_MAX, Terms, Verify},
     error::{Error, Result},
     lock::Lock,
-    sandbox::Tier,
-    verification_plan::{self, is_compiled, skip_rest},
+    path::WorkspacePath,
+    verification_plan::{self, is_checked, is_elixir, obstacles::Blocked, skip_rest, stop_at},
+    walk::{WalkFilter, walk},
 };
+pub(super) use compile::COMPILE_LIMIT;
+use compile::Pass;
+pub(in crate::executor) use turn_memory::TurnMemory;
 
-/// What Mix says when dependencies, not the change, are the trouble.
-const NOT_THE_CHANGE: [&str; 4] = [
-    "Could not find Hex",
-    "Unchecked dependencies",
-    "run \"mix deps.get\"",
-    "Could not find an SCM",
-];
+/// A step that was taken, or why it could not be.
+type Taken = std::result::Result<VerdictStep, Blocked>;
 
 impl Executor {
     /// The `verify` tool: the ladder for files as they are.
@@ -33,32 +38,40 @@ impl Executor {
         trail: &mut AccessLog,
     ) -> Result<(ToolStatus, String, Option<Verdict>)> {
         let wanted: Verify = arguments::parse(call)?;
-        if wanted.paths.is_empty() || wanted.paths.len() > FILES_MAX {
+        if wanted.paths.is_empty() || wanted.paths.len() > PLAN_FILES_MAX {
             return Err(Error::Arguments {
                 tool: "verify".into(),
-                reason: format!("give 1 to {FILES_MAX} `paths`"),
+                reason: format!("give 1 to {PLAN_FILES_MAX} `paths`"),
             });
         }
+        let terms = Terms::of(call);
         let mut files = Vec::new();
         for text in &wanted.paths {
-            let read = self
-                .workspace
-                .place(text)
-                .and_then(|place| Ok((place.root.read_text(&place.path)?.content, place.shown)));
-            let (content, path) = read.inspect_err(|error| trail.refused("read", text, error))?;
-            trail.allowed("read", &path, content.len() as u64);
+            let read = self.workspace.place(text).and_then(|place| {
+                let content = match place.root.read_text(&place.path) {
+                    Err(Error::Missing { .. }) if terms.confirm => None,
+                    read => Some(read?.content),
+                };
+                Ok((content, place.shown))
+            });
+            let (after, path) = read.inspect_err(|error| trail.refused("read", text, error))?;
+            trail.allowed("read", &path, after.as_ref().map_or(0, String::len) as u64);
+            let original = terms
+                .confirm
+                .then(|| self.memory().original(&path))
+                .flatten();
+            let before = original.unwrap_or_else(|| after.clone());
             files.push(FileChange {
                 path,
-                before: Some(content.clone()),
-                after: Some(content),
+                before,
+                after,
             });
         }
-        let verdict = self.climb(&files, &Terms::default(), trail);
-        let failed = verdict.steps.iter().any(|step| step.status == "failed");
-        let status = if failed {
-            ToolStatus::Failed
-        } else {
+        let verdict = self.climb(&files, &terms, trail);
+        let status = if verdict.passed() {
             ToolStatus::Ok
+        } else {
+            ToolStatus::Failed
         };
         Ok((status, verification_plan::describe(&verdict), Some(verdict)))
     }
@@ -70,57 +83,126 @@ impl Executor {
         terms: &Terms,
         trail: &mut AccessLog,
     ) -> Verdict {
-        let mut steps: Vec<VerdictStep> = Vec::new();
-        if !changes.iter().any(|change| is_compiled(&change.path)) {
-            skip_rest(&mut steps, "no Elixir source was changed");
-            return Verdict { steps };
+        let mut verdict = Verdict::default();
+        let changes = self.of_the_program(changes);
+        if changes.is_empty() {
+            skip_rest(&mut verdict.steps, "no Elixir source was changed");
+            return verdict;
         }
-        steps.push(verification_plan::parse(
-            changes,
-            self.config.syntax.as_deref(),
-        ));
-        if steps[0].status == "failed" {
-            skip_rest(&mut steps, "the source does not parse");
-        } else if self.toolchain().mix().is_none() {
-            skip_rest(
-                &mut steps,
-                "Elixir was not found; install it to have changes formatted, compiled and tested",
-            );
-        } else if self.sandbox().tier() == Tier::None {
-            skip_rest(
-                &mut steps,
-                &format!("no sandbox to run Mix in: {}", self.sandbox().note()),
-            );
-        } else {
-            steps.push(self.format_step(changes, trail));
-            self.climb_mix(changes, terms, &mut steps, trail);
+        let syntax = self.config.syntax.as_deref();
+        verdict
+            .steps
+            .push(verification_plan::parse(&changes, syntax));
+        if !verdict.passed() {
+            skip_rest(&mut verdict.steps, "the source does not parse");
+            return verdict;
         }
-        Verdict { steps }
+        let (mut verdict, blocked) = self.with_offers(|| {
+            let mut verdict = verdict.clone();
+            let blocked = self
+                .climb_surely(&changes, terms, &mut verdict, trail)
+                .err();
+            (verdict, blocked)
+        });
+        match blocked {
+            _ if self.cancellation.is_wanted() => skip_rest(&mut verdict.steps, "it was cancelled"),
+            Some(blocked) => stop_at(&mut verdict.steps, blocked.obstacle),
+            None => {}
+        }
+        verdict
     }
 
-    /// Compile and tests, which need a Mix project.
-    fn climb_mix(
+    /// Adds the steps that Mix takes.
+    fn climb_surely(
         &self,
         changes: &[FileChange],
         terms: &Terms,
+        verdict: &mut Verdict,
+        trail: &mut AccessLog,
+    ) -> std::result::Result<(), Blocked> {
+        // nothing comes after these that would confirm them
+        if terms.put_back || terms.confirm {
+            self.end_warm_vms();
+        }
+        let (pass, mut first) = (Pass::new(changes, terms), verdict.clone());
+        let climbed = self.climb_mix(&pass, &mut first.steps, trail);
+        if !pass.is_warm() || (climbed.is_ok() && first.passed()) {
+            *verdict = Verdict {
+                warm: pass.is_warm(),
+                ..first
+            };
+            return climbed;
+        }
+        self.end_vms();
+        let climbed = self.climb_mix(&Pass::new(changes, terms), &mut verdict.steps, trail);
+        // new warnings are old ones by now
+        for (again, first) in verdict.steps.iter_mut().zip(first.steps) {
+            if again.name == "compile" && again.status == first.status && again.detail.is_empty() {
+                again.detail = first.detail;
+            }
+        }
+        climbed
+    }
+
+    fn climb_mix(
+        &self,
+        pass: &Pass<'_>,
         steps: &mut Vec<VerdictStep>,
         trail: &mut AccessLog,
-    ) {
-        let builds = match self.reached(changes) {
-            Ok(builds) if builds.is_empty() => return skip_rest(steps, "there is no mix.exs"),
-            Ok(builds) => builds,
-            Err(error) => return skip_rest(steps, &error.to_string()),
-        };
-        let _build = match Lock::wait_unless(&self.build_lock("test"), &self.cancellation) {
-            Ok(lock) => lock,
-            Err(error) => return skip_rest(steps, &error.to_string()),
-        };
-        let (compiled, builds) = self.compile_step(builds, changes, terms, trail);
+    ) -> std::result::Result<(), Blocked> {
+        let builds = self.reached(pass.changes)?;
+        if let Err(error) = self.toolchain() {
+            if !builds.is_empty() {
+                return Err(error.into());
+            }
+            skip_rest(steps, &error.to_string());
+            return Ok(());
+        }
+        steps.push(self.format_step(pass, trail));
+        if builds.is_empty() {
+            skip_rest(steps, "there is no mix.exs");
+            return Ok(());
+        }
+        let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
+        let (compiled, builds) = self.compile_step(builds, pass, trail)?;
         let passed = compiled.status == "passed";
         steps.push(compiled);
-        if !passed {
-            return skip_rest(steps, "the project was not compiled");
+        if passed {
+            steps.push(self.tests_step(&builds, pass, trail)?);
+        } else {
+            skip_rest(steps, "the project was not compiled");
         }
-        steps.push(self.tests_step(&builds, changes, terms, trail));
+        Ok(())
+    }
+
+    /// The changes that can alter what a project does: by their place, or because a module compiles the file in.
+    fn of_the_program(&self, changes: &[FileChange]) -> Vec<FileChange> {
+        let embedding = LazyCell::new(|| self.embedding_sources());
+        let counts = |change: &&FileChange| {
+            let path = WorkspacePath::parse(&change.path).ok();
+            let project = path.as_ref().and_then(|path| self.mix_project(path));
+            let Some((path, project)) = path.zip(project) else {
+                return is_elixir(&change.path);
+            };
+            let name = path.split_last().map_or("", |(_, name)| name);
+            is_checked(path.relative_to(&project))
+                || embedding.iter().any(|text| text.contains(name))
+        };
+        changes.iter().filter(counts).cloned().collect()
+    }
+
+    /// The texts of modules that compile other files in, as a `@moduledoc` does with the README.
+    fn embedding_sources(&self) -> Vec<String> {
+        let root = self.workspace.project();
+        let sources = walk(root, &WorkspacePath::root(), WalkFilter::Sources);
+        let sources = sources
+            .map(|found| found.files)
+            .unwrap_or_default()
+            .into_iter();
+        let sources = sources.filter(|it| it.as_str().ends_with(".ex"));
+        let texts = sources.filter_map(|it| Some(root.read_text(&it).ok()?.content));
+        texts
+            .filter(|text| text.contains("@external_resource"))
+            .collect()
     }
 }

@@ -7,7 +7,7 @@ use crate::{
     FileChange,
     error::Result,
     path::WorkspacePath,
-    verification_plan::{is_compiled, is_elixir, mentions, mixfile, module_names},
+    verification_plan::{is_elixir, mentions, mixfile, module_names},
     walk::{WalkFilter, walk},
 };
 
@@ -34,7 +34,7 @@ impl Executor {
     /// Finds what to compile and test; empty when no changed file belongs to a Mix project.
     pub(super) fn reached(&self, changes: &[FileChange]) -> Result<Vec<Build>> {
         let mut changed = Changed::new();
-        for change in changes.iter().filter(|change| is_compiled(&change.path)) {
+        for change in changes {
             let path = WorkspacePath::parse(&change.path).ok();
             let Some(project) = path.and_then(|path| self.mix_project(&path)) else {
                 continue;

@@ -1,304 +1,219 @@
 //! The tests step: the test files that a change can have broken, nearest first, as far as the time goes.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use super::{
-    super::{super::Executor, mix::MixTask, project_copy::Copy},
+    super::{
+        super::Executor,
+        mix::{MixAnswer, MixRequest},
+        project_copy::Copy,
+    },
+    Taken,
     affected_projects::{AffectedProject, Build},
+    compile::{COMPILE_LIMIT, Pass},
 };
 use crate::{
-    FileChange, VerdictStep,
     access_log::AccessLog,
-    arguments::Terms,
     clock::Stopwatch,
     error::Result,
     path::WorkspacePath,
-    sandbox::Finished,
-    verification_plan::{mentions, mirrored_test, step, telling_line},
+    project_vm::{Verb, VmStatus},
+    verification_plan::{
+        is_elixir,
+        obstacles::Blocked,
+        references::References,
+        selection::{TestSelection, select},
+        step,
+        tally::{Tally, counted},
+        test_text::TestText,
+    },
     walk::{WalkFilter, walk},
 };
 
 /// Time for all tests of one change.
 const TESTS_LIMIT: Duration = Duration::from_secs(180);
-/// Test files of one project that run first, together; running out of time with them is a failure.
-const NEAREST_FILES_MAX: usize = 20;
-/// Test files of one project that run for one change.
-const AFFECTED_FILES_MAX: usize = 200;
+/// Test files of one project that run first, together.
+const FIRST_FILES_MAX: usize = 20;
 
-/// One climb's test runs.
-struct Rounds<'r> {
-    changes: &'r [FileChange],
-    terms: &'r Terms,
+/// One run of test files.
+pub(super) struct Round<'r> {
+    pub(super) member: &'r AffectedProject,
+    pub(super) selection: &'r TestSelection,
+    pub(super) files: &'r [String],
+    pub(super) pass: &'r Pass<'r>,
+    /// Runs since the step began.
     stopwatch: Stopwatch,
-    summaries: Vec<String>,
-    /// What was not run or does not count, and why.
-    remarks: Vec<String>,
+}
+
+/// What a run comes to, where it could be judged.
+pub(super) enum RoundEnd {
+    /// Nothing speaks against the change; with what does not count, and why.
+    Holds(Option<String>),
+    Fails,
 }
 
 impl Executor {
     pub(super) fn tests_step(
         &self,
         builds: &[Build],
-        changes: &[FileChange],
-        terms: &Terms,
+        pass: &Pass<'_>,
         trail: &mut AccessLog,
-    ) -> VerdictStep {
-        let mut rounds = Rounds {
-            changes,
-            terms,
-            stopwatch: Stopwatch::start(),
-            summaries: Vec::new(),
-            remarks: Vec::new(),
-        };
+    ) -> Taken {
+        let stopwatch = Stopwatch::start();
+        let (mut summaries, mut remarks) = (Vec::new(), Vec::new());
         for member in builds.iter().flat_map(|build| &build.members) {
-            let ran = match self.affected_tests(member, changes) {
-                Ok(files) => self.run_affected(member, &files, &mut rounds, trail),
-                Err(error) => {
-                    rounds.remarks.push(error.to_string());
-                    continue;
-                }
+            let place = match member.project.as_str() {
+                "" => String::new(),
+                project => format!("{project}: "),
             };
-            if let Err(failure) = ran {
-                return step("tests", "failed", failure, rounds.stopwatch.elapsed_ms());
-            }
-        }
-        let ms = rounds.stopwatch.elapsed_ms();
-        let (status, mut told) = match (rounds.summaries.is_empty(), rounds.remarks.is_empty()) {
-            (false, _) => ("passed", vec![rounds.summaries.join("; ")]),
-            (true, false) => ("skipped", Vec::new()),
-            (true, true) => ("skipped", vec!["no test file covers the change".to_owned()]),
-        };
-        told.extend(rounds.remarks);
-        step("tests", status, told.join("\n"), ms)
-    }
-
-    /// Runs the files of one project, the nearest first; the error is the first failure that the change brought.
-    fn run_affected(
-        &self,
-        member: &AffectedProject,
-        files: &[String],
-        rounds: &mut Rounds<'_>,
-        trail: &mut AccessLog,
-    ) -> std::result::Result<(), String> {
-        let place = match member.project.as_str() {
-            "" => String::new(),
-            project => format!("{project}: "),
-        };
-        let (nearest, more) = files.split_at(files.len().min(NEAREST_FILES_MAX));
-        let (more, left_out) =
-            more.split_at(more.len().min(AFFECTED_FILES_MAX - NEAREST_FILES_MAX));
-        for files in [nearest, more]
-            .into_iter()
-            .filter(|files| !files.is_empty())
-        {
-            let ran = format!("{} files", files.len());
-            let limit = TESTS_LIMIT.saturating_sub(rounds.stopwatch.elapsed());
-            let late = format!("the time limit of {} s was reached", TESTS_LIMIT.as_secs());
-            if limit.is_zero() {
-                rounds
-                    .remarks
-                    .push(format!("{place}{ran} were not run: {late}"));
-                continue;
-            }
-            let finished = match self.run_files(&member.project, files, limit, None, trail) {
-                Ok(finished) => finished,
-                Err(error) => {
-                    rounds.remarks.push(format!("{place}{error}"));
-                    continue;
-                }
-            };
-            let output = finished.combined();
-            let had_all_the_time = rounds.summaries.is_empty() && rounds.remarks.is_empty();
-            if finished.succeeded() {
-                let summary = output.lines().rev().find(|line| line.contains(" failure"));
-                let summary = summary.unwrap_or_default().trim();
-                rounds.summaries.push(format!("{place}{summary} in {ran}"));
-            } else if finished.timed_out && !had_all_the_time && failures(&output).is_empty() {
-                rounds
-                    .remarks
-                    .push(format!("{place}{ran} did not come to their end: {late}"));
-            } else if (!member.is_changed || rounds.terms.put_back)
-                && self.failed_before(member, files, &output, rounds, trail)
+            let selection = self.select_tests(member, pass, trail)?;
+            let (first, more) = selection
+                .files
+                .split_at(selection.files.len().min(FIRST_FILES_MAX));
+            for (number, files) in [first, more]
+                .into_iter()
+                .filter(|it| !it.is_empty())
+                .enumerate()
             {
-                let told = telling_line(&output).unwrap_or_default();
-                rounds.remarks.push(format!(
-                    "{place}{ran} do not count: they fail without the change too ({told})"
-                ));
-            } else {
-                return Err(format!("{place}{} ({ran})\n{output}", finished.end()));
+                let round = Round {
+                    member,
+                    selection: &selection,
+                    files,
+                    pass,
+                    stopwatch,
+                };
+                if number > 0 && !pass.is_warm() {
+                    self.end_warm_vms();
+                }
+                let answer = self.run_files(&round, files, None, trail)?;
+                let (tally, ran) = (tally(&answer), counted(files.len(), "file"));
+                if answer.finished.timed_out && tally.failures().is_empty() {
+                    let late = Blocked::out_of_time("the tests", stopwatch.elapsed().as_secs());
+                    if number == 0 {
+                        return Err(late);
+                    }
+                    let finished = counted(tally.passed(), "test");
+                    remarks.push(format!(
+                        "{place}of {ran} more only {finished} ran: {}",
+                        late.obstacle.cause
+                    ));
+                    continue;
+                }
+                let RoundEnd::Holds(remark) = self.judge_round(&round, &answer, trail)? else {
+                    let (summary, output) = (tally.summary(), answer.finished.combined());
+                    let told = format!(
+                        "{place}{summary} in {ran}:\n{}",
+                        from_first_failure(&output)
+                    );
+                    return Ok(step("tests", "failed", told, stopwatch.elapsed_ms()));
+                };
+                let summary = format!("{place}{} in {ran}", tally.summary());
+                match (tally.passed(), &remark) {
+                    (0, None) => remarks.push(summary),
+                    (0, Some(_)) => {}
+                    _ => summaries.push(summary),
+                }
+                remarks.extend(remark.map(|remark| format!("{place}{remark}")));
             }
         }
-        if !left_out.is_empty() {
-            rounds.remarks.push(format!(
-                "{place}{} more files were not run: at most {AFFECTED_FILES_MAX} are",
-                left_out.len()
-            ));
-        }
-        Ok(())
+        let (status, mut told) = match (summaries.is_empty(), remarks.is_empty()) {
+            (false, _) => ("passed", vec![summaries.join("; ")]),
+            (true, false) => ("skipped", Vec::new()),
+            (true, true) => ("skipped", vec!["there is no test file to run".to_owned()]),
+        };
+        told.extend(remarks);
+        Ok(step(
+            "tests",
+            status,
+            told.join("\n"),
+            stopwatch.elapsed_ms(),
+        ))
     }
 
-    /// Says whether tests fail in the same way in the project as it was.
-    fn failed_before(
+    pub(super) fn run_files(
         &self,
-        member: &AffectedProject,
+        round: &Round<'_>,
         files: &[String],
-        output: &str,
-        rounds: &Rounds<'_>,
-        trail: &mut AccessLog,
-    ) -> bool {
-        let limit = TESTS_LIMIT.saturating_sub(rounds.stopwatch.elapsed());
-        let before = self
-            .copy_before(rounds.changes, &member.project, "test")
-            .and_then(|copy| self.run_files(&member.project, files, limit, Some(&copy), trail));
-        before.is_ok_and(|before| {
-            let text = before.combined();
-            !before.succeeded() && !before.timed_out && brings_no_failure(&text, output)
-        })
-    }
-
-    fn run_files(
-        &self,
-        project: &WorkspacePath,
-        files: &[String],
-        limit: Duration,
         copy: Option<&Copy>,
         trail: &mut AccessLog,
-    ) -> Result<Finished> {
-        let exchange = self.exchange()?;
-        let words = std::iter::once("aiex.test".to_owned()).chain(files.iter().cloned());
-        let task = MixTask {
-            project,
-            words: words.collect(),
+    ) -> Result<MixAnswer> {
+        let request = MixRequest {
+            project: &round.member.project,
             environment: "test",
-            limit,
-            exchange: Some(&exchange),
+            verb: Verb::Test,
+            fields: files.to_vec(),
+            limit: TESTS_LIMIT.saturating_sub(round.stopwatch.elapsed()),
         };
-        self.run_mix(&task, copy, trail)
+        self.run_mix(&request, copy, trail)
     }
 
-    /// Changed test files, mirrored test files, and test files that name a changed module; relative to the project.
-    fn affected_tests(
+    fn select_tests(
         &self,
         member: &AffectedProject,
-        changes: &[FileChange],
-    ) -> Result<Vec<String>> {
+        pass: &Pass<'_>,
+        trail: &mut AccessLog,
+    ) -> std::result::Result<TestSelection, Blocked> {
         let (root, project) = (self.workspace.project(), &member.project);
-        let inside = |path: &WorkspacePath| {
-            let rest = path.as_str().strip_prefix(project.as_str());
-            rest.unwrap_or_default().trim_start_matches('/').to_owned()
+        let request = MixRequest {
+            project,
+            environment: "test",
+            verb: Verb::References,
+            fields: Vec::new(),
+            limit: COMPILE_LIMIT,
         };
-        let mut first = BTreeSet::new();
-        for change in changes {
-            let Ok(path) = WorkspacePath::parse(&change.path) else {
-                continue;
-            };
-            if self.mix_project(&path).as_ref() != Some(project) {
-                continue;
-            }
-            let path = inside(&path);
-            if path.ends_with("_test.exs") && change.after.is_some() {
-                first.insert(path.clone());
-            }
-            first.extend(
-                mirrored_test(&path).filter(|test| root.kind(&project.child(test)).is_ok()),
+        let answer = self.run_mix(&request, None, trail)?;
+        // without them nothing is found, and all tests run
+        let lines = answer
+            .text("references")
+            .filter(|_| answer.status == VmStatus::Ok)
+            .unwrap_or_default();
+        let references = References::read(&lines);
+        let mut directories = references.test_directories.clone();
+        directories.extend(directories.is_empty().then_some("test"));
+        let mut texts = BTreeMap::new();
+        for directory in directories.into_iter().flat_map(WorkspacePath::parse) {
+            let found = walk(
+                root,
+                &project.child(directory.as_str()),
+                WalkFilter::Sources,
             );
-        }
-        let mut affected: Vec<String> = first.iter().cloned().collect();
-        let tests = project.child("test");
-        if member.modules.is_empty() || root.kind(&tests).is_err() {
-            return Ok(affected);
-        }
-        for path in walk(root, &tests, WalkFilter::Sources)?.files {
-            let name = inside(&path);
-            if !name.ends_with("_test.exs") || first.contains(&name) {
-                continue;
-            }
-            let Ok(file) = root.read_text(&path) else {
-                continue;
-            };
-            if member
-                .modules
-                .iter()
-                .any(|module| mentions(&file.content, module))
-            {
-                affected.push(name);
+            for path in found.map(|found| found.files).unwrap_or_default() {
+                if is_elixir(path.as_str())
+                    && self
+                        .rules
+                        .check_read(&root.location().join(path.as_str()))
+                        .is_ok()
+                {
+                    let text = root
+                        .read_text(&path)
+                        .map(|file| file.content)
+                        .unwrap_or_default();
+                    texts.insert(path.relative_to(project).to_owned(), TestText::read(&text));
+                }
             }
         }
-        Ok(affected)
-    }
-}
-
-/// Compares two failed runs. One that came to no test has to say the same as before.
-fn brings_no_failure(before: &str, after: &str) -> bool {
-    let (mut before_left, after_failed) = (failures(before), failures(after));
-    if after_failed.is_empty() {
-        return before_left.is_empty() && telling_line(before) == telling_line(after);
-    }
-    // a refactoring may have renamed the module of a test, or what a doctest is about
-    let kind = |name: &str| match name.starts_with("doctest ") {
-        true => "doctest".to_owned(),
-        false => name
-            .rsplit_once(" (")
-            .map_or(name, |(test, _)| test)
-            .to_owned(),
-    };
-    after_failed.iter().all(|name| {
-        let known = before_left
+        let paths = pass
+            .changes
             .iter()
-            .find(|it| kind(it) == kind(name))
-            .copied();
-        known.is_some_and(|known| before_left.remove(known))
-    })
+            .flat_map(|change| WorkspacePath::parse(&change.path));
+        let paths: Vec<_> = paths
+            .filter(|path| self.mix_project(path).as_ref() == Some(project))
+            .collect();
+        let changed: Vec<&str> = paths.iter().map(|path| path.relative_to(project)).collect();
+        let named: Vec<&str> = member.modules.iter().map(String::as_str).collect();
+        Ok(select(&changed, &named, &references, &texts))
+    }
 }
 
-/// The names of the failed tests in ExUnit's output: `  1) test adds (CartTest)`.
-fn failures(output: &str) -> BTreeSet<&str> {
-    let numbered = output
-        .lines()
-        .filter_map(|line| line.trim_start().split_once(") "));
-    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    numbered
-        .filter(|(number, _)| is_number(number))
-        .map(|(_, name)| name)
-        .collect()
+pub(super) fn tally(answer: &MixAnswer) -> Tally {
+    Tally::read(&answer.text("tests").unwrap_or_default())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn failures_are_the_old_ones_under_any_new_name() {
-        const OLD: &str = "  1) test adds (CartTest)\n  2) doctest Cart.a/1 (1) (CartTest)\n";
-        for (before, after, expected) in [
-            (OLD, "  1) test adds (BasketTest)\n", true),
-            (OLD, "  1) doctest Cart.b/1 (1) (CartTest)\n", true),
-            (
-                OLD,
-                "  1) doctest Cart.a/1 (1) (CartTest)\n  2) doctest Cart.b/1 (2) (CartTest)\n",
-                false,
-            ),
-            (OLD, "  1) test takes (CartTest)\n", false),
-            (OLD, "** (RuntimeError) no\n", false),
-            ("** (RuntimeError) no\n", "** (RuntimeError) no\n", true),
-            (
-                "** (RuntimeError) no\n",
-                "** (CompileError) test/a_test.exs:2: b/0\n",
-                false,
-            ),
-        ] {
-            assert_eq!(
-                brings_no_failure(before, after),
-                expected,
-                "{before} -> {after}"
-            );
-        }
-    }
-
-    #[test]
-    fn finds_failed_tests_whatever_their_number() {
-        let output = "..\n\n  12) test adds (CartTest)\n     test/cart_test.exs:4\n     (1) x\n  2) doctest Cart.a/1 (1) (CartTest)\n";
-        let expected = BTreeSet::from(["doctest Cart.a/1 (1) (CartTest)", "test adds (CartTest)"]);
-        assert_eq!(failures(output), expected);
-    }
+/// Warnings and logs come before it, and a step's detail is short.
+fn from_first_failure(output: &str) -> &str {
+    let begins = ["\n  1) ", "\n  0) "]
+        .iter()
+        .filter_map(|it| output.find(it))
+        .min();
+    output[begins.unwrap_or(0)..].trim_matches('\n')
 }

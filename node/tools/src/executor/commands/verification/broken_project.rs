@@ -5,11 +5,10 @@ use super::{
     compile::{Extent, Pass, Stopped, leaves},
 };
 use crate::{
-    FileChange,
     access_log::AccessLog,
     path::WorkspacePath,
     verification_plan::{
-        telling_line,
+        is_same_failure, telling_line,
         warnings::{self, CompilerWarning, new_since},
     },
 };
@@ -34,32 +33,47 @@ impl Executor {
         pass: &Pass<'_>,
         trail: &mut AccessLog,
     ) -> Stopped {
-        let text = match stopped {
-            // dependencies are missing, or time: more is only worth it for who claims to change no meaning
-            Stopped::Skipped(reason) if pass.terms.claim.is_empty() => {
-                return Stopped::Skipped(reason);
-            }
-            Stopped::Skipped(reason) => {
-                let copy = self.copy_before(pass.changes, project, "test").ok();
+        let (text, otherwise) = match stopped {
+            // a change that is to stay unchecked, and claims to keep the meaning, is looked at as far as possible
+            Stopped::Blocked(blocked)
+                if self.config.policy.allow_unchecked && !pass.terms.claim.is_empty() =>
+            {
+                let copy = self.copy_before(pass.changes).ok();
                 return match copy.map(|copy| self.judge_part(project, &copy, pass, trail)) {
                     Some(PartialBuild::Worse(text)) => Stopped::Failed(text),
-                    _ => Stopped::Skipped(reason),
+                    _ => Stopped::Blocked(blocked),
                 };
             }
-            Stopped::Failed(text) => text,
+            Stopped::Blocked(_) | Stopped::AsBefore(_) => return stopped,
+            Stopped::Doubtful(text, otherwise) => (text, Some(otherwise)),
+            Stopped::Failed(text) => (text, None),
         };
-        let is_changed = |change: &FileChange| change.before != change.after;
-        let is_blamed = pass.changes.iter().any(|it| text.contains(&it.path));
         // who edits by hand or by a model mends the file next; only a plan must not fall with old errors
-        if !pass.changes.iter().any(is_changed) || (is_blamed && !pass.terms.put_back) {
+        if pass.changes.iter().any(|it| text.contains(&it.path))
+            && !pass.terms.put_back
+            && otherwise.is_none()
+        {
             return Stopped::Failed(text);
         }
-        let Ok(copy) = self.copy_before(pass.changes, project, "test") else {
+        if pass
+            .changes
+            .iter()
+            .all(|change| change.before == change.after)
+        {
+            return otherwise.map_or(Stopped::Failed(text), Stopped::Blocked);
+        }
+        let Ok(copy) = self.copy_before(pass.changes) else {
             return Stopped::Failed(text);
         };
         let before = self.compile(project, Extent::Whole, pass, Some(&copy), trail);
-        let Err(Stopped::Failed(before)) = before else {
-            return Stopped::Failed(text);
+        let before = match (before, otherwise) {
+            (Err(Stopped::Failed(before)), None) => before,
+            (Err(Stopped::Doubtful(before, _)), Some(otherwise))
+                if is_same_failure(&before, &text) =>
+            {
+                return Stopped::Blocked(otherwise);
+            }
+            _ => return Stopped::Failed(text),
         };
         match self.judge_part(project, &copy, pass, trail) {
             PartialBuild::Worse(text) => Stopped::Failed(text),
@@ -69,7 +83,7 @@ impl Executor {
             // not the fault of any Elixir file: the same words are all there is to go by
             PartialBuild::AsBefore(None) | PartialBuild::Unknown => match telling_line(&text) {
                 told if told == telling_line(&before) => {
-                    as_before(told.unwrap_or("no reason given"))
+                    as_before(told.as_deref().unwrap_or("no reason given"))
                 }
                 _ => Stopped::Failed(text),
             },
@@ -106,7 +120,7 @@ impl Executor {
 }
 
 fn as_before(reason: &str) -> Stopped {
-    Stopped::Skipped(format!(
+    Stopped::AsBefore(format!(
         "the project did not compile before, either ({reason})"
     ))
 }

@@ -1,14 +1,13 @@
 //! The compile step: every project that a change reaches, and the warnings that it brought.
 
-use std::{collections::BTreeMap, fs, path::PathBuf, sync::MutexGuard, time::Duration};
+use std::{cell::Cell, collections::BTreeMap, fs, path::PathBuf, sync::MutexGuard, time::Duration};
 
 use super::{
     super::{
         super::{Executor, create_private},
-        mix::MixTask,
+        mix::{MixAnswer, MixRequest},
         project_copy::Copy,
     },
-    NOT_THE_CHANGE,
     affected_projects::{AffectedProject, Build},
 };
 use crate::{
@@ -19,31 +18,58 @@ use crate::{
     digest::parts_hash,
     error::Result,
     path::WorkspacePath,
+    project_vm::{Verb, VmStatus},
     verification_plan::{
-        mentions, module_names, step,
+        is_source_error, mentions, module_names,
+        obstacles::{self, Blocked},
+        step,
         warnings::{self, CompilerWarning, new_since},
     },
 };
 
 /// Time for all projects of one change.
-const COMPILE_LIMIT: Duration = Duration::from_secs(300);
+pub(in crate::executor::commands) const COMPILE_LIMIT: Duration = Duration::from_secs(300);
 
 /// Why a project did not get through.
 pub(super) enum Stopped {
-    /// Not by the change.
-    Skipped(String),
+    /// By errors in its sources that were there before the change.
+    AsBefore(String),
+    /// By something outside of the project.
+    Blocked(Blocked),
     Failed(String),
+    /// Mix failed, and not for an error in a source file: with its output, and what to say if it does so without the
+    /// change, too.
+    Doubtful(String, Blocked),
 }
 
 pub(super) type StepResult<T> = std::result::Result<T, Stopped>;
 
-/// What does not change from project to project.
+/// One climb: what does not change from project to project.
 pub(super) struct Pass<'p> {
     pub(super) changes: &'p [FileChange],
     pub(super) terms: &'p Terms,
     /// Calls into other projects, or to what was deleted, are to be checked although their files did not change.
-    check_again: bool,
+    check_again: Cell<bool>,
+    /// Decided by the first VM that compiles.
+    is_warm: Cell<Option<bool>>,
     stopwatch: Stopwatch,
+}
+
+impl<'p> Pass<'p> {
+    pub(super) fn new(changes: &'p [FileChange], terms: &'p Terms) -> Self {
+        Self {
+            changes,
+            terms,
+            check_again: Cell::new(changes.iter().any(|change| change.after.is_none())),
+            is_warm: Cell::new(None),
+            stopwatch: Stopwatch::start(),
+        }
+    }
+
+    /// A failure is then not looked into: a new VM has to show it first.
+    pub(super) fn is_warm(&self) -> bool {
+        self.is_warm.get() == Some(true)
+    }
 }
 
 /// How much of a project has to compile.
@@ -72,43 +98,39 @@ impl Executor {
     pub(super) fn compile_step(
         &self,
         builds: Vec<Build>,
-        changes: &[FileChange],
-        terms: &Terms,
+        pass: &Pass<'_>,
         trail: &mut AccessLog,
-    ) -> (VerdictStep, Vec<Build>) {
+    ) -> std::result::Result<(VerdictStep, Vec<Build>), Blocked> {
         let several = builds.len() > 1 || builds.iter().any(|build| build.members.len() > 1);
-        let pass = Pass {
-            changes,
-            terms,
-            check_again: several || changes.iter().any(|change| change.after.is_none()),
-            stopwatch: Stopwatch::start(),
-        };
+        pass.check_again.update(|again| again || several);
+        let stopwatch = Stopwatch::start();
         let (mut told, mut skipped, mut compiled) = (Vec::new(), Vec::new(), Vec::new());
         for mut build in builds {
-            match self.compile_build(&mut build, &pass, trail) {
+            match self.compile_build(&mut build, pass, trail) {
                 Ok(text) => {
                     told.extend(Some(text).filter(|text| !text.is_empty()));
                     compiled.push(build);
                 }
-                Err(Stopped::Skipped(reason)) => skipped.push((build.directory, reason)),
-                Err(Stopped::Failed(text)) => {
-                    return (
-                        step("compile", "failed", text, pass.stopwatch.elapsed_ms()),
+                Err(Stopped::AsBefore(reason)) => skipped.push((build.directory, reason)),
+                Err(Stopped::Blocked(blocked)) => return Err(blocked),
+                Err(Stopped::Failed(text) | Stopped::Doubtful(text, _)) => {
+                    return Ok((
+                        step("compile", "failed", text, stopwatch.elapsed_ms()),
                         vec![],
-                    );
+                    ));
                 }
             }
         }
-        let ms = pass.stopwatch.elapsed_ms();
+        let ms = stopwatch.elapsed_ms();
         if let ([], Some((_, reason))) = (compiled.as_slice(), skipped.first()) {
-            return (step("compile", "skipped", reason.as_str(), ms), compiled);
+            return Ok((step("compile", "skipped", reason.as_str(), ms), compiled));
         }
         told.extend(
             skipped
                 .iter()
                 .map(|(place, reason)| left_out(place, reason)),
         );
-        (step("compile", "passed", told.join("\n"), ms), compiled)
+        Ok((step("compile", "passed", told.join("\n"), ms), compiled))
     }
 
     /// Gives the new warnings that break nothing and what was left out, for people. Neighbours that did not compile
@@ -122,6 +144,7 @@ impl Executor {
         let whole = Extent::Whole;
         let stopped = match self.compile(&build.directory, whole, pass, None, trail) {
             Ok(found) => return self.judge(&build.directory, found, pass, trail),
+            Err(stopped) if pass.is_warm() => return Err(stopped),
             Err(stopped) => stopped,
         };
         if let [
@@ -145,13 +168,16 @@ impl Executor {
                 }
                 Err(stopped) if member.is_changed => {
                     match self.unless_as_before(&member.project, stopped, pass, trail) {
-                        Stopped::Skipped(reason) => reason,
-                        failed @ Stopped::Failed(_) => return Err(failed),
+                        Stopped::AsBefore(reason) => reason,
+                        other => return Err(other),
                     }
                 }
-                Err(Stopped::Skipped(reason)) => reason,
+                Err(stopped @ Stopped::Doubtful(..)) => {
+                    return Err(self.unless_as_before(&member.project, stopped, pass, trail));
+                }
+                Err(stopped @ (Stopped::AsBefore(_) | Stopped::Blocked(_))) => return Err(stopped),
                 Err(Stopped::Failed(text)) => {
-                    let copy = self.copy_before(pass.changes, &member.project, "test").ok();
+                    let copy = self.copy_before(pass.changes).ok();
                     if copy.is_none_or(|copy| {
                         let before = self.compile(&member.project, whole, pass, Some(&copy), trail);
                         before.is_ok()
@@ -175,61 +201,63 @@ impl Executor {
         copy: Option<&Copy>,
         trail: &mut AccessLog,
     ) -> StepResult<Compiled> {
-        let skipped = |error: crate::Error| Stopped::Skipped(error.to_string());
         let limit = COMPILE_LIMIT.saturating_sub(pass.stopwatch.elapsed());
-        if limit.is_zero() {
-            let seconds = COMPILE_LIMIT.as_secs();
-            let reason = format!("the time limit of {seconds} s was reached");
-            return Err(Stopped::Skipped(reason));
-        }
-        let exchange = self.exchange().map_err(skipped)?;
-        let nowhere = warnings::LEADS_NOWHERE.join("\n");
-        exchange.put("nowhere", &nowhere).map_err(skipped)?;
-        if copy.is_none() {
-            let claim = pass.terms.claim.join("\n");
-            exchange.put("claim", &claim).map_err(skipped)?;
-        }
-        let mut words = vec!["aiex.compile".to_owned()];
-        words.extend(pass.check_again.then(|| "--check-again".to_owned()));
-        words.extend((extent == Extent::WhatDoes).then(|| "--set-aside".to_owned()));
-        let task = MixTask {
-            project,
-            words,
-            environment: "test",
-            limit,
-            exchange: Some(&exchange),
+        let extent = match extent {
+            Extent::Whole => "whole",
+            Extent::WhatDoes => "what_does",
         };
-        let finished = self.run_mix(&task, copy, trail).map_err(skipped)?;
-        if finished.succeeded() {
-            let read = |name: &str| {
-                let found =
-                    warnings::read(&exchange.text(name)?, self.workspace.project().location());
-                // where mounts cannot move, the copy shows itself
-                Some(match copy {
-                    Some(copy) => warnings::read(&warnings::write(&found), &copy.tree()),
-                    None => found,
-                })
-            };
-            let Some(warnings) = read("warnings") else {
-                let reason = "it compiles, but its warnings cannot be read";
-                return Err(Stopped::Skipped(reason.to_owned()));
-            };
-            return Ok(Compiled {
+        let again = if pass.check_again.get() { "again" } else { "" };
+        let mut fields = vec![
+            extent.to_owned(),
+            again.to_owned(),
+            warnings::LEADS_NOWHERE.join("\n"),
+        ];
+        fields.extend(pass.terms.claim.iter().filter(|_| copy.is_none()).cloned());
+        let request = MixRequest {
+            project,
+            environment: "test",
+            verb: Verb::Compile,
+            fields,
+            limit,
+        };
+        let answer = self.run_mix(&request, copy, trail);
+        let answer = answer.map_err(|error| Stopped::Blocked(error.into()))?;
+        pass.is_warm.update(|known| known.or(Some(answer.is_warm)));
+        let root = self.sandbox().inside(&self.shown_root(copy));
+        let read = |name: &str| Some(warnings::read(&answer.text(name)?, &root));
+        match read("warnings").filter(|_| answer.status == VmStatus::Ok) {
+            Some(warnings) => Ok(Compiled {
                 warnings,
                 against: read("against").unwrap_or_default(),
                 errors: read("errors").unwrap_or_default(),
-                is_strict: exchange.text("strict").is_some(),
-            });
+                is_strict: answer.text("strict").is_some(),
+            }),
+            None => Err(self.why_not_compiled(&answer)),
         }
-        let output = finished.combined();
-        match NOT_THE_CHANGE
-            .iter()
-            .find(|reason| output.contains(**reason))
-        {
-            Some(reason) => Err(Stopped::Skipped(format!(
-                "the dependencies are not in place, or outside of the project and not allowed to be read ({reason})\n{output}"
-            ))),
-            None => Err(Stopped::Failed(format!("{}\n{output}", finished.end()))),
+    }
+
+    pub(super) fn why_not_compiled(&self, answer: &MixAnswer) -> Stopped {
+        let output = answer.finished.combined();
+        if answer.finished.timed_out {
+            let seconds = answer.finished.duration_ms / 1_000;
+            return Stopped::Blocked(Blocked::out_of_time("compiling", seconds));
+        }
+        let text = format!("{}\n{output}", answer.finished.end());
+        let is_of_a_dependency =
+            output.contains("could not compile dependency") && output.contains("deps/");
+        if is_source_error(&output) && answer.status != VmStatus::Ended && !is_of_a_dependency {
+            return Stopped::Failed(text);
+        }
+        let what = match answer.status {
+            VmStatus::Ended => "Mix does not load the project",
+            VmStatus::Dependencies => "the dependencies do not compile",
+            VmStatus::Ok | VmStatus::TestsFailed | VmStatus::Outdated | VmStatus::Failed => {
+                "the build fails"
+            }
+        };
+        match obstacles::explain(&answer.needs(), &output, self) {
+            Some(blocked) if blocked.is_certain => Stopped::Blocked(blocked),
+            likely => Stopped::Doubtful(text, Blocked::unexplained(what, &output, likely)),
         }
     }
 
@@ -265,11 +293,12 @@ impl Executor {
             let shown = |it: &CompilerWarning| known.is_some() || it.breaks();
             unknown.into_iter().filter(shown).collect()
         };
+        let mut refused = new.clone();
+        refused.retain(|it| it.breaks() || compiled.is_strict);
+        self.keep_warnings(project, &new_since(&refused, &found));
+        self.refused_warnings().insert(project.clone(), refused);
         let (breaking, others): (Vec<_>, Vec<_>) =
             new.into_iter().partition(CompilerWarning::breaks);
-        self.keep_warnings(project, &new_since(&breaking, &found));
-        self.refused_warnings()
-            .insert(project.clone(), breaking.clone());
         if !breaking.is_empty() {
             let list = warnings::list(&breaking);
             return Err(Stopped::Failed(leaves(&list)));
@@ -301,7 +330,7 @@ impl Executor {
         {
             return Some(found.to_vec());
         }
-        let copy = self.copy_before(pass.changes, project, "test");
+        let copy = self.copy_before(pass.changes);
         let copy =
             copy.inspect_err(|error| tracing::warn!(%error, "could not copy the project as it was before the change"));
         let before = self.compile(project, Extent::Whole, pass, Some(&copy.ok()?), trail);

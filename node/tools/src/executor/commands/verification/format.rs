@@ -1,24 +1,28 @@
-//! The format step, and the formatting of texts before they are written: one start of Mix for all of a project.
+//! The format step, and the formatting of texts before they are written: one request to Mix for all of a project.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
-use super::super::{
-    super::{Executor, plan_writes::WritePlan},
-    mix::MixTask,
+use super::{
+    super::{
+        super::{Executor, plan_writes::WritePlan},
+        mix::{MixAnswer, MixRequest},
+    },
+    compile::{COMPILE_LIMIT, Pass},
 };
 use crate::{
-    FileChange, VerdictStep,
+    VerdictStep,
     access_log::AccessLog,
     clock::Stopwatch,
     digest::parts_hash,
     error::Result,
+    lock::Lock,
     path::WorkspacePath,
-    sandbox::Tier,
-    verification_plan::{is_elixir, step},
+    project_vm::{Verb, VmStatus},
+    verification_plan::{is_elixir, obstacles, step, telling_line},
 };
 
-/// Time for all files of one project.
-const FORMAT_LIMIT: Duration = Duration::from_secs(60);
+/// What Mix says of a plugin, or of a name in `import_deps`, that the environment does not have.
+const ONLY_IN_DEV: [&str; 2] = ["cannot be found", "Unknown dependency"];
 
 /// What decides how files are formatted.
 const RULES: [&str; 2] = [".formatter.exs", "mix.exs"];
@@ -44,7 +48,7 @@ impl Executor {
         mut plan: WritePlan,
         trail: &mut AccessLog,
     ) -> Result<WritePlan> {
-        if !plan.verify || self.toolchain().mix().is_none() || self.sandbox().tier() == Tier::None {
+        if !plan.verify {
             return Ok(plan);
         }
         let parses = |path: &str, text: &str| {
@@ -88,8 +92,8 @@ impl Executor {
         Ok(plan)
     }
 
-    pub(super) fn format_step(&self, changes: &[FileChange], trail: &mut AccessLog) -> VerdictStep {
-        let stopwatch = Stopwatch::start();
+    pub(super) fn format_step(&self, pass: &Pass<'_>, trail: &mut AccessLog) -> VerdictStep {
+        let (stopwatch, changes) = (Stopwatch::start(), pass.changes);
         let (mut wrong, mut remarks) = (Vec::new(), Vec::new());
         let mut files = Vec::new();
         for change in changes.iter().filter(|change| is_elixir(&change.path)) {
@@ -135,6 +139,10 @@ impl Executor {
                         "{} was not formatted before and is left as it is",
                         change.path
                     ));
+                }
+                // its own verdict has judged that, or it was a command that wrote it
+                (Some(Ok(false)), _) if pass.terms.confirm => {
+                    remarks.push(format!("{} is not formatted", change.path));
                 }
                 (Some(Ok(false)), _) => wrong.push(format!("{} is not formatted", change.path)),
                 (Some(Err(Complaint::Formatter(message))), _) if rules_stand => {
@@ -200,39 +208,30 @@ impl Executor {
             }
         }
         for (project, members) in projects {
-            let exchange = self.exchange()?;
-            let mut names = String::new();
-            for (number, index) in members.iter().enumerate() {
-                let (path, text) = texts[*index];
+            let mut fields = Vec::new();
+            for (path, text) in members.iter().map(|index| texts[*index]) {
                 let inside = path.strip_prefix(project.as_str()).unwrap_or(path);
-                names.push_str(inside.trim_start_matches('/'));
-                names.push('\n');
-                exchange.put(&number.to_string(), text)?;
+                fields.extend([inside.trim_start_matches('/').to_owned(), text.to_owned()]);
             }
-            exchange.put("names", &names)?;
-            let task = MixTask {
-                project: &project,
-                words: vec!["aiex.format".into()],
-                environment: "dev",
-                limit: FORMAT_LIMIT,
-                exchange: Some(&exchange),
-            };
-            let finished = self.run_mix(&task, None, trail)?;
+            let told = self.ask_formatter(&project, &fields, trail)?;
+            let output = told.finished.combined();
             let mut known = self.formatted_texts();
             for (number, index) in members.iter().enumerate() {
                 let (path, text) = texts[*index];
-                let answer = match exchange.text(&format!("{number}.formatted")) {
+                let answer = match told.text(&format!("{number}.formatted")) {
                     Some(formatted) => {
                         known.insert(parts_hash(&[path, text]), formatted == text);
                         known.insert(parts_hash(&[path, &formatted]), true);
                         Ok(formatted)
                     }
-                    None => Err(match exchange.text(&format!("{number}.refused")) {
+                    None => Err(match told.text(&format!("{number}.refused")) {
                         Some(message) => Complaint::Text(message),
                         None => Complaint::Formatter(
-                            exchange
-                                .text(&format!("{number}.unavailable"))
-                                .unwrap_or_else(|| finished.combined().trim().to_owned()),
+                            told.text(&format!("{number}.unavailable"))
+                                .unwrap_or_else(|| {
+                                    telling_line(&output)
+                                        .unwrap_or_else(|| "Mix does not start".to_owned())
+                                }),
                         ),
                     }),
                 };
@@ -240,6 +239,46 @@ impl Executor {
             }
         }
         Ok(answers)
+    }
+
+    /// In the VM of the tests; in one for `dev` where the rules need a dependency that only `dev` has.
+    fn ask_formatter(
+        &self,
+        project: &WorkspacePath,
+        fields: &[String],
+        trail: &mut AccessLog,
+    ) -> Result<MixAnswer> {
+        let mut ask = |environment| {
+            let request = MixRequest {
+                project,
+                environment,
+                verb: Verb::Format,
+                fields: fields.to_vec(),
+                // a plugin may have to be compiled first
+                limit: COMPILE_LIMIT,
+            };
+            let _build = Lock::wait_unless(&self.build_lock(environment), &self.cancellation)?;
+            let (answer, _) = self.with_offers(|| {
+                let answer = self.run_mix(&request, None, trail);
+                let failed = answer
+                    .as_ref()
+                    .ok()
+                    .filter(|it| it.status == VmStatus::Ended);
+                let blocked = failed
+                    .and_then(|it| obstacles::explain(&it.needs(), &it.finished.stdout, self));
+                (answer, blocked.filter(|it| it.is_certain))
+            });
+            answer
+        };
+        if !self.memory().formats_in_dev.contains(project) {
+            let answer = ask("test")?;
+            let complaint = answer.text("0.unavailable").unwrap_or_default();
+            if !ONLY_IN_DEV.iter().any(|said| complaint.contains(said)) {
+                return Ok(answer);
+            }
+            self.memory().formats_in_dev.insert(project.clone());
+        }
+        ask("dev")
     }
 
     /// Where `mix format` finds the rules for a file: its Mix project, or one above that has the rules for it.

@@ -1,0 +1,143 @@
+//! `aiex create grant`, `list grants` and `revoke grant`
+
+use crate::config::Settings;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::grants::ProjectGrants;
+use crate::invocation::Invocation;
+use crate::output::printable;
+use crate::present::table::table;
+use aiex_proto::code::ErrorCode;
+use aiex_tools::Grant;
+use clap::{Args, ValueEnum};
+use serde_json::json;
+
+/// Let this project's code reach a service or read a variable when it is checked
+///
+/// A grant holds for this checkout, for verification, tests and commands. The cluster's policy can forbid it.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex create grant service localhost:5432              PostgreSQL
+  aiex create grant variable DATABASE_URL
+  aiex create grant prefix docker compose exec -T web   Elixir lives in a container")]
+pub(crate) struct CreateGrant {
+    #[command(flatten)]
+    grant: GrantWords,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct GrantWords {
+    kind: GrantKind,
+    /// localhost:PORT, the variable's name, or the words of the prefix
+    #[arg(value_name = "WHAT", trailing_var_arg = true)]
+    words: Vec<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum GrantKind {
+    /// A TCP port on localhost
+    Service,
+    /// An environment variable of your shell
+    Variable,
+    /// A command that starts programs where Elixir is; it replaces the sandbox
+    Prefix,
+}
+
+impl GrantWords {
+    fn grants(&self) -> Result<Vec<Grant>, Error> {
+        let wrong = |message: String| Error::usage(message, "see: aiex create grant --help");
+        if self.words.is_empty() {
+            return Err(wrong(
+                "the service, variable or prefix is missing".to_owned(),
+            ));
+        }
+        let each = |read: fn(&str) -> Result<Grant, String>| {
+            self.words
+                .iter()
+                .map(|word| read(word).map_err(wrong))
+                .collect()
+        };
+        match self.kind {
+            GrantKind::Service => each(Grant::service),
+            GrantKind::Variable => each(Grant::variable),
+            GrantKind::Prefix => Ok(vec![Grant::Prefix(self.words.clone())]),
+        }
+    }
+}
+
+pub(super) fn create(invocation: &Invocation, args: &CreateGrant) -> Result<Exit, Error> {
+    let grants = args.grant.grants()?;
+    ProjectGrants::decide(&invocation.workplace()?.state, &grants, true)?;
+    tell(invocation, "granted", &grants, "this project's code may")
+}
+
+pub(super) fn revoke(invocation: &Invocation, args: &GrantWords) -> Result<Exit, Error> {
+    let state = invocation.workplace()?.state;
+    let known = ProjectGrants::read(&state).granted;
+    let prefix = known.iter().find(|it| matches!(it, Grant::Prefix(_)));
+    let grants = match prefix.filter(|_| args.kind == GrantKind::Prefix && args.words.is_empty()) {
+        Some(prefix) => vec![prefix.clone()],
+        None => args.grants()?,
+    };
+    let everywhere = invocation.settings(None)?.grants()?;
+    if let Some(grant) = grants.iter().find(|it| everywhere.contains(it)) {
+        let file = Settings::file(&invocation.environment);
+        let message = format!("`{grant}` is granted to every project");
+        return Err(Error::refused(
+            ErrorCode::Conflict,
+            message,
+            format!("remove it from {}", file.display()),
+        ));
+    }
+    if let Some(grant) = grants.iter().find(|it| !known.contains(it)) {
+        let message = format!("`{grant}` is not granted to this project");
+        return Err(Error::refused(
+            ErrorCode::NotFound,
+            message,
+            "see: aiex list grants",
+        ));
+    }
+    ProjectGrants::decide(&state, &grants, false)?;
+    tell(
+        invocation,
+        "revoked",
+        &grants,
+        "this project's code may no longer",
+    )
+}
+
+fn tell(invocation: &Invocation, key: &str, grants: &[Grant], begin: &str) -> Result<Exit, Error> {
+    let names: Vec<String> = grants.iter().map(ToString::to_string).collect();
+    invocation.output.either(&json!({ key: names }), |_| {
+        let line = |grant: &Grant| format!("{begin} {}", printable(&grant.consequence()));
+        grants.iter().map(line).collect::<Vec<_>>().join("\n")
+    })?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
+    let own = ProjectGrants::read(&invocation.workplace()?.state);
+    let everywhere = invocation.settings(None)?.grants()?;
+    let declined = own.declined.iter().filter(|it| !everywhere.contains(it));
+    let all = (everywhere.iter().map(|it| (it, "granted", "every project")))
+        .chain(own.granted.iter().map(|it| (it, "granted", "this project")))
+        .chain(declined.map(|it| (it, "declined", "this project")));
+    let rows: Vec<[String; 3]> = all
+        .map(|(grant, state, scope)| [grant.to_string(), state.into(), scope.into()])
+        .collect();
+    let objects = rows
+        .iter()
+        .map(|[grant, state, scope]| json!({"grant": grant, "state": state, "scope": scope}));
+    invocation
+        .output
+        .either(&json!({"grants": Vec::from_iter(objects)}), |theme| {
+            table(
+                ["GRANT", "STATE", "FOR"],
+                &rows,
+                "no grants: project code reaches no service and gets no variable",
+                theme,
+            )
+        })?;
+    Ok(Exit::Done)
+}

@@ -1,0 +1,100 @@
+//! Opens the executor of a project, with what the person's settings allow.
+
+use crate::environment::Variables;
+use crate::error::Error;
+use crate::mcp_servers::PinnedServer;
+use crate::project_state::ProjectState;
+use aiex_checkpoints::Retention;
+use aiex_proto::code::ErrorCode;
+use aiex_tools::{Config, Executor, Grant, OutsideDirectory, Policy, SyntaxCheck, SyntaxProblem};
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// Where the executor works.
+#[derive(Debug, Clone)]
+pub(crate) struct ExecutorLocation {
+    pub(crate) project_root: PathBuf,
+    pub(crate) state_dir: PathBuf,
+    /// This program's own directories: no part of any project.
+    pub(crate) own_directories: Vec<PathBuf>,
+    pub(crate) read_outside: Vec<PathBuf>,
+    pub(crate) allow_unsandboxed: bool,
+    pub(crate) limits: aiex_tools::CommandLimits,
+    pub(crate) search_path: Option<OsString>,
+    pub(crate) variables: Variables,
+    pub(crate) grants: Vec<Grant>,
+    pub(crate) declined: Vec<Grant>,
+    /// Keeps the answers about grants.
+    pub(crate) state: ProjectState,
+    pub(crate) allow_unchecked: bool,
+    pub(crate) share_test_database: bool,
+    /// Starts the project's VM ahead of the first change.
+    pub(crate) warms_up: bool,
+    /// What may run beside Mix and Elixir.
+    pub(crate) programs: Vec<String>,
+    pub(crate) checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
+    pub(crate) servers: Vec<PinnedServer>,
+}
+
+/// Lends the tools our parser, so that an edit is checked without running anything.
+struct ElixirSyntax;
+
+impl SyntaxCheck for ElixirSyntax {
+    fn check(&self, path: &str, text: &str) -> Vec<SyntaxProblem> {
+        if !(path.ends_with(".ex") || path.ends_with(".exs")) {
+            return Vec::new();
+        }
+        let problem = |error: aiex_analysis::SyntaxError| SyntaxProblem {
+            line: error.line as usize,
+            column: error.column as usize,
+            message: error.message,
+        };
+        aiex_analysis::syntax_errors(text)
+            .into_iter()
+            .map(problem)
+            .collect()
+    }
+}
+
+pub(crate) fn open(place: ExecutorLocation) -> Result<Executor, Error> {
+    let outside = place
+        .read_outside
+        .into_iter()
+        .map(|path| OutsideDirectory {
+            path,
+            writable: false,
+        })
+        .collect();
+    let config = Config {
+        project_root: place.project_root,
+        state_dir: place.state_dir,
+        policy: Policy {
+            outside,
+            hidden: place.own_directories,
+            programs: place.programs,
+            limits: place.limits,
+            allow_unsandboxed: place.allow_unsandboxed,
+            grants: place.grants,
+            declined: place.declined,
+            allow_unchecked: place.allow_unchecked,
+            share_test_database: place.share_test_database,
+            ..Policy::default()
+        },
+        syntax: Some(Arc::new(ElixirSyntax)),
+        search_path: place
+            .search_path
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned(),
+        variables: place.variables.0,
+    };
+    let opened = Executor::new(config).map(|it| if place.warms_up { it.warming_up() } else { it });
+    opened.map_err(|error| {
+        Error::refused(
+            ErrorCode::Internal,
+            format!("the tools do not start: {error}"),
+            error.hint(),
+        )
+    })
+}

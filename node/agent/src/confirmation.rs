@@ -1,0 +1,116 @@
+//! The last check of a turn: what no new VM has passed yet is verified once more, all together.
+//!
+//! That is a change with a warm verdict, one that failed before a repair elsewhere, and Elixir files that a command
+//! wrote or that the model wrote without a verdict.
+
+use crate::offline_fallback::speaker;
+use crate::turn::call_id;
+use aiex_llm::OFFLINE;
+use aiex_session::{FinishedToolCall, SessionId, ToolCallIntent, Turn, Verdict};
+use serde_json::json;
+use std::collections::BTreeSet;
+
+const TOOL: &str = "verify";
+const SOURCES: [&str; 4] = [".ex", ".exs", ".heex", ".eex"];
+
+/// The call that a turn needs before it ends. None while the last change fails: that decides its end.
+pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> {
+    let open = unconfirmed(&turn.finished_tool_calls)?;
+    (speaker(turn) != OFFLINE).then(|| ToolCallIntent {
+        call_id: call_id(TOOL, session, turn.number, turn.model_calls, 0),
+        tool_use_id: None,
+        name: TOOL.to_owned(),
+        arguments: json!({ "paths": open, "confirm": true }).to_string(),
+    })
+}
+
+fn unconfirmed(calls: &[FinishedToolCall]) -> Option<BTreeSet<&String>> {
+    let last = calls
+        .iter()
+        .rfind(|call| verdict(call).is_some() || !call.changed_paths.is_empty())?;
+    if verdict(last).is_some_and(|it| !holds(it)) {
+        return None;
+    }
+    let mut open: BTreeSet<&String> = BTreeSet::new();
+    for call in calls {
+        let changed = call.changed_paths.iter();
+        match verdict(call) {
+            Some(verdict) if is_confirmation(call) && !holds(verdict) => {}
+            // also when it was denied: asking again would not end
+            _ if is_confirmation(call) => open.clear(),
+            Some(verdict) if holds(verdict) && !verdict.warm => {
+                open.retain(|path| !call.changed_paths.contains(path));
+            }
+            Some(_) => open.extend(changed),
+            None => open.extend(changed.filter(|path| SOURCES.iter().any(|it| path.ends_with(it)))),
+        }
+    }
+    let is_over = calls.last().is_some_and(is_confirmation);
+    (!open.is_empty() && !is_over).then_some(open)
+}
+
+/// True when the turn was about to end, and its last check found no fault for the model to repair.
+pub(crate) fn is_given(turn: &Turn) -> bool {
+    let last = turn.finished_tool_calls.last();
+    last.is_some_and(|call| is_confirmation(call) && verdict(call).is_none_or(Verdict::passed))
+}
+
+/// The verdict on a change; that of `run_tests` only says why tests could not run.
+pub(crate) fn verdict(call: &FinishedToolCall) -> Option<&Verdict> {
+    call.verdict.as_ref().filter(|_| call.name != "run_tests")
+}
+
+fn holds(verdict: &Verdict) -> bool {
+    verdict.passed() && verdict.obstacle().is_none()
+}
+
+/// The ids of a model's own calls begin otherwise.
+fn is_confirmation(call: &FinishedToolCall) -> bool {
+    call.call_id.starts_with(TOOL)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use aiex_session::Content;
+
+    /// `HOW PATH`, where `HOW` is a verdict, `none`, or `confirm-` and one of those.
+    fn call(text: &str) -> FinishedToolCall {
+        let (how, path) = text.split_once(' ').unzip();
+        let how = how.unwrap_or(text);
+        let own = how.strip_prefix("confirm-");
+        let kind = own.unwrap_or(how);
+        let status = if kind == "failed" { kind } else { "passed" };
+        let step = json!({"name": "tests", "status": status, "detail": "", "duration_ms": 0});
+        let verdict = json!({"steps": [step], "warm": kind == "warm"});
+        FinishedToolCall {
+            call_id: own.map_or("tool", |_| TOOL).to_owned(),
+            name: own.map_or("edit_file", |_| TOOL).to_owned(),
+            arguments: String::new(),
+            status: "ok".to_owned(),
+            output: Content::Inline(String::new()),
+            changed_paths: Vec::from_iter(path.map(str::to_owned)),
+            verdict: (kind != "none").then(|| serde_json::from_value(verdict).unwrap()),
+        }
+    }
+
+    #[test]
+    fn what_no_new_vm_has_passed_is_confirmed_once() {
+        for (calls, expected) in [
+            ("fresh a.ex", ""),
+            ("fresh a.ex, warm b.ex", "b.ex"),
+            ("warm a.ex, fresh a.ex", ""),
+            ("warm a.ex, failed b.ex", ""),
+            ("failed a.ex, fresh b.ex", "a.ex"),
+            ("none a.ex, none README.md", "a.ex"),
+            ("warm a.ex, confirm-fresh", ""),
+            ("warm a.ex, confirm-none", ""),
+            ("warm a.ex, confirm-failed, warm b.ex", "a.ex b.ex"),
+        ] {
+            let finished: Vec<_> = calls.split(", ").map(call).collect();
+            let open = unconfirmed(&finished).unwrap_or_default();
+            let open: Vec<&str> = open.into_iter().map(String::as_str).collect();
+            assert_eq!(open.join(" "), expected, "{calls}");
+        }
+    }
+}

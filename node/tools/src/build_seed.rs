@@ -1,0 +1,202 @@
+//! Fills a build directory of ours from another one, mostly the developer's, and follows their dependencies.
+//!
+//! `mix deps.get` invalidates only the builds that Mix knows of, so a record beside ours says what each dependency was
+//! built from. Project code can write in both builds: no link in them is followed.
+
+mod plan;
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+};
+
+use rustix::fs::renameat;
+
+use crate::{
+    Root, WorkspacePath,
+    digest::parts_hash,
+    error::{Error, Result},
+    file_copy::{copy_tree, relative_link, resolved},
+};
+use plan::{BuildRecord, Observed, ReseedPlan};
+
+/// Entries of one dependency that its signature takes in.
+const ENTRIES_MAX: usize = 20_000;
+/// Tell which version is checked out, without a look at all files.
+const VERSION_FILES: [&str; 4] = [".hex", ".git/HEAD", "mix.exs", "rebar.config"];
+
+/// One build and where it comes from.
+pub(crate) struct BuildSeed {
+    pub(crate) build: PathBuf,
+    /// The build to start from.
+    pub(crate) seed: Option<PathBuf>,
+    pub(crate) dependencies: Option<PathBuf>,
+    /// The text of `mix.lock`.
+    pub(crate) lock: String,
+    /// Takes the project's own applications, too.
+    pub(crate) is_whole: bool,
+}
+
+impl BuildSeed {
+    /// Brings the build up to date; true when dependencies have changed since the last time.
+    pub(crate) fn follow(&self) -> Result<bool> {
+        let failed = |error| Error::io("starting from the existing build", error);
+        let file = self.build.with_extension("json");
+        let known = fs::read(&file)
+            .ok()
+            .and_then(|it| serde_json::from_slice(&it).ok());
+        let is_first = known.is_none();
+        let known: BuildRecord = known.unwrap_or_default();
+        let ours = names(&self.build.join("lib"));
+        let uses = |name: &str, other: &str| self.uses(name, other);
+        let plan = ReseedPlan::new(&known, &self.observe(), &ours, is_first, uses);
+        let has_changed = is_first || plan.record != known;
+        let seeds = self.seed.iter().flat_map(|seed| names(&seed.join("lib")));
+        let is_wanted = |name: &String| {
+            let is_missing = !ours.contains(name) || plan.removed.contains(name);
+            is_missing && plan.may_take(name) && (self.is_whole || plan.record.contains_key(name))
+        };
+        let taken: Vec<String> = seeds.filter(is_wanted).collect();
+        if !(taken.is_empty() && plan.removed.is_empty()) {
+            self.exchange(&plan.removed, &taken)?;
+        }
+        if has_changed {
+            let text = serde_json::to_vec(&plan.record).map_err(|error| failed(error.into()))?;
+            fs::write(file, text).map_err(failed)?;
+        }
+        Ok(has_changed)
+    }
+
+    fn observe(&self) -> BTreeMap<String, Observed> {
+        let locked = self.lock.lines().filter_map(|line| {
+            let (name, _) = line
+                .trim_start_matches(['%', '{', ' '])
+                .strip_prefix('"')?
+                .split_once('"')?;
+            WorkspacePath::parse(name)
+                .is_ok()
+                .then(|| (name.to_owned(), line))
+        });
+        let mut lines: BTreeMap<String, &str> = locked.collect();
+        for name in self.dependencies.iter().flat_map(|place| names(place)) {
+            lines.entry(name).or_default();
+        }
+        let observed = |(name, line): (String, &str)| {
+            let source = self
+                .dependencies
+                .as_ref()
+                .map(|it| source_signature(&it.join(&name)));
+            let built = self.seed.as_ref().map(|it| it.join("lib").join(&name));
+            let seed = built.filter(|it| it.is_dir()).map(|built| {
+                let manifests = names(&built.join(".mix")).into_iter();
+                let manifests = manifests.map(|it| built.join(".mix").join(it));
+                signature(manifests.chain([built.join(format!("ebin/{name}.app"))]))
+            });
+            let source = parts_hash(&[line, &source.unwrap_or_default()]);
+            let observed = Observed { source, seed };
+            (name, observed)
+        };
+        lines.into_iter().map(observed).collect()
+    }
+
+    /// Says whether an application of our build names another one.
+    fn uses(&self, name: &str, other: &str) -> bool {
+        let path = WorkspacePath::parse(&format!("lib/{name}/ebin/{name}.app"));
+        let file = path.and_then(|path| Root::open(&self.build, false)?.read_text(&path));
+        let is_apart = |c: char| !c.is_alphanumeric() && c != '_';
+        file.is_ok_and(|it| it.content.split(is_apart).any(|word| word == other))
+    }
+
+    /// Whole applications come and go by a rename, so an interruption leaves none half there.
+    fn exchange(&self, removed: &[String], taken: &[String]) -> Result<()> {
+        let failed = |error: io::Error| Error::io("starting from the existing build", error);
+        fs::create_dir_all(self.build.join("lib")).map_err(failed)?;
+        let lib =
+            Root::open(&self.build, true)?.open_directory(&WorkspacePath::root().child("lib"))?;
+        let beside = self.build.parent().unwrap_or(&self.build);
+        let staging = tempfile::tempdir_in(beside).map_err(failed)?;
+        let staged = File::open(staging.path()).map_err(failed)?;
+        for name in removed {
+            renameat(&lib, name, &staged, format!("old-{name}")).map_err(|it| failed(it.into()))?;
+        }
+        let Some(seed) = self.seed.as_ref().filter(|_| !taken.is_empty()) else {
+            return Ok(());
+        };
+        let seed = Root::open(seed, false)?;
+        // `priv` is a relative link into the sources
+        let relink = |path: &WorkspacePath, link: PathBuf| {
+            let target = resolved(&seed.location().join(path.as_str()).join("..").join(&link));
+            if link.is_absolute() || target.starts_with(seed.location()) {
+                return link;
+            }
+            relative_link(&self.build.join(path.as_str()), &target)
+        };
+        for name in taken {
+            let from = WorkspacePath::root().child("lib").child(name);
+            match copy_tree(&seed, &from, &staging.path().join(name), &relink, &mut 0) {
+                Ok(()) => renameat(&staged, name, &lib, name).map_err(|it| failed(it.into()))?,
+                // the developer's Mix is at work there; ours compiles it
+                Err(error) => tracing::warn!(%error, name, "a compiled application was not taken"),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Of the files that the compilers read. What a dependency writes into its own folder is left out.
+fn source_signature(dependency: &Path) -> String {
+    let is_source = |path: &PathBuf| match path.extension().and_then(|it| it.to_str()) {
+        Some("ex" | "hrl" | "xrl" | "yrl") => true,
+        Some("erl") => !["xrl", "yrl"]
+            .iter()
+            .any(|it| path.with_extension(it).exists()),
+        _ => false,
+    };
+    let (mut files, mut waiting) = (
+        Vec::new(),
+        ["lib", "src"].map(|it| dependency.join(it)).to_vec(),
+    );
+    while let Some(directory) = waiting.pop().filter(|_| files.len() < ENTRIES_MAX) {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+                waiting.push(entry.path());
+            } else {
+                files.push(entry.path());
+            }
+        }
+    }
+    files.retain(is_source);
+    files.sort();
+    signature(
+        files
+            .into_iter()
+            .chain(VERSION_FILES.map(|it| dependency.join(it))),
+    )
+}
+
+/// Changes when one of the files does.
+pub(crate) fn signature(files: impl IntoIterator<Item = PathBuf>) -> String {
+    let mut hasher = blake3::Hasher::new();
+    for file in files {
+        if let Ok(it) = file.symlink_metadata() {
+            hasher.update(file.as_os_str().as_encoded_bytes());
+            for number in [it.size().cast_signed(), it.mtime(), it.mtime_nsec()] {
+                hasher.update(&number.to_le_bytes());
+            }
+        }
+    }
+    hasher.finalize().to_hex().to_string()
+}
+
+/// Sorted; none where there is no directory.
+pub(crate) fn names(directory: &Path) -> Vec<String> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let mut names: Vec<String> = entries
+        .filter_map(|it| it.file_name().into_string().ok())
+        .collect();
+    names.sort();
+    names
+}

@@ -1,0 +1,92 @@
+//! Our build directories: where they stand, and which build each one starts from.
+
+use std::path::PathBuf;
+
+use super::super::{Executor, create_private};
+use crate::{
+    build_seed::BuildSeed, digest::parts_hash, error::Result, path::WorkspacePath,
+    verification_plan::mixfile,
+};
+
+impl Executor {
+    /// Build output of our own, so that a developer's `_build` is neither locked nor spoilt. Projects that stand
+    /// apart may want other versions of a dependency; the applications of an umbrella share theirs.
+    pub(super) fn build_directory(&self, project: &WorkspacePath, environment: &str) -> PathBuf {
+        let name = match self.owner(project).as_str() {
+            "" => environment.to_owned(),
+            apart => format!("{environment}-{}", &parts_hash(&[apart])[..16]),
+        };
+        self.sandbox().place().join("build").join(name)
+    }
+
+    /// Held while Mix works in a build directory: its own lock does not reach across sandboxes.
+    pub(super) fn build_lock(&self, environment: &str) -> PathBuf {
+        self.config
+            .state_dir
+            .join(format!("build-{environment}.lock"))
+    }
+
+    /// Brings our build up to the developer's; true when dependencies have changed. Needs the build lock.
+    pub(super) fn follow_build(&self, project: &WorkspacePath, environment: &str) -> Result<bool> {
+        self.follow(
+            project,
+            environment,
+            self.developers_build(project, environment),
+            true,
+        )
+    }
+
+    /// The same for the build of copies, which starts from ours.
+    pub(super) fn follow(
+        &self,
+        project: &WorkspacePath,
+        name: &str,
+        seed: Option<PathBuf>,
+        is_whole: bool,
+    ) -> Result<bool> {
+        let root = self.workspace.project();
+        let lock = root.read_text(&self.owner(project).child("mix.lock"));
+        let build = self.build_directory(project, name);
+        create_private(&build)?;
+        let seeded = BuildSeed {
+            build,
+            seed,
+            dependencies: self
+                .dependencies(project)
+                .map(|it| root.location().join(it.as_str())),
+            lock: lock.map(|file| file.content).unwrap_or_default(),
+            is_whole,
+        };
+        seeded.follow()
+    }
+
+    /// Where the developer's own Mix builds; `None` where commands may not read that.
+    fn developers_build(&self, project: &WorkspacePath, environment: &str) -> Option<PathBuf> {
+        let (root, owner) = (self.workspace.project(), self.owner(project));
+        let directory = root.location().join(owner.as_str());
+        let variable = |name: &str| self.config.variables.get(name);
+        let text = root.read_text(&owner.child("mix.exs")).ok()?.content;
+        let name = match variable("MIX_TARGET").filter(|it| *it != "host") {
+            _ if text.contains("build_per_environment: false") => "shared".to_owned(),
+            Some(target) => format!("{target}_{environment}"),
+            None => environment.to_owned(),
+        };
+        let chosen = variable("MIX_BUILD_PATH").map(|it| directory.join(it));
+        let chosen =
+            chosen.or_else(|| Some(directory.join(variable("MIX_BUILD_ROOT")?).join(&name)));
+        let usual = directory
+            .join(mixfile::build_path(&text).unwrap_or("_build"))
+            .join(name);
+        let build = chosen.or_else(|| self.workspace.may_lend(&usual).then_some(usual))?;
+        let build = build.canonicalize().ok()?;
+        self.rules
+            .check_read(&build.join("lib"))
+            .ok()
+            .map(|()| build)
+    }
+
+    /// The project that holds the dependencies, their lock and the build.
+    pub(super) fn owner(&self, project: &WorkspacePath) -> WorkspacePath {
+        self.umbrella(project).unwrap_or_else(|| project.clone())
+    }
+}

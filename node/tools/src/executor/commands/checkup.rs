@@ -1,0 +1,192 @@
+//! Tries in the sandbox what a verdict needs: Elixir, `mix.exs`, the dependencies, the services. Compiles nothing.
+
+use std::{collections::BTreeSet, path::Path, time::Duration};
+
+use aiex_contract::Obstacle;
+
+use super::{super::Executor, mix::MixRequest, sandbox_job_builder::Start};
+use crate::{
+    Grant,
+    access_log::AccessLog,
+    lock::Lock,
+    path::WorkspacePath,
+    project_vm::{Verb, VmStatus},
+    verification_plan::{
+        obstacles::{self, Blocked},
+        tally::counted,
+        telling_line,
+    },
+};
+
+const LIMIT: Duration = Duration::from_secs(60);
+const VERSIONS: &str = r#"IO.puts("Elixir #{System.version()} on OTP #{System.otp_release()}")"#;
+/// Connects to each pair of arguments, and prints the ports that answer.
+const CONNECT: &str = r##"for [host, port] <- Enum.chunk_every(System.argv(), 2),
+  {:ok, _} <- [:gen_tcp.connect(to_charlist(host), String.to_integer(port), [], 2000)], do: IO.puts("#{host}:#{port}")"##;
+
+/// One thing that was tried: what was found, or what keeps verdicts from being given.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CheckupLine {
+    /// `elixir`, `mix`, `deps` or `service`.
+    pub name: &'static str,
+    pub found: Result<String, Obstacle>,
+}
+
+type Found = Result<String, Blocked>;
+
+impl Executor {
+    /// What was not tried, because something before it failed, has no line.
+    pub fn checkup(&self) -> Vec<CheckupLine> {
+        let (lines, _) = self.with_offers(|| {
+            let lines = self.try_everything();
+            let blocked = lines.iter().filter_map(|it| it.1.clone().err());
+            let blocked = obstacles::joined(blocked.collect());
+            (lines, blocked)
+        });
+        let line = |(name, found): (_, Found)| CheckupLine {
+            name,
+            found: found.map_err(|blocked| blocked.obstacle),
+        };
+        lines.into_iter().map(line).collect()
+    }
+
+    fn try_everything(&self) -> Vec<(&'static str, Found)> {
+        let mut lines = vec![("elixir", self.versions())];
+        let root = WorkspacePath::root();
+        if lines[0].1.is_err() || self.mix_project(&root).is_none() {
+            return lines;
+        }
+        let text = match self.load_project(&root) {
+            Ok(text) => text,
+            Err(blocked) => {
+                lines.push(("mix", Err(blocked)));
+                return lines;
+            }
+        };
+        let facts: Vec<Vec<&str>> = text
+            .lines()
+            .map(|line| line.split('\t').collect())
+            .collect();
+        lines.push((
+            "mix",
+            Ok("mix.exs and the test configuration load".to_owned()),
+        ));
+        lines.push(("deps", dependencies(&facts)));
+        lines.extend(
+            self.try_services(&facts)
+                .into_iter()
+                .map(|found| ("service", found)),
+        );
+        lines
+    }
+
+    fn versions(&self) -> Found {
+        let program = self.toolchain()?.program("elixir");
+        let said = self.evaluate(&["-e", VERSIONS])?;
+        let line = said.lines().rfind(|line| line.starts_with("Elixir "));
+        Ok(format!(
+            "{}, from {}",
+            line.unwrap_or_default(),
+            program.display()
+        ))
+    }
+
+    fn evaluate(&self, words: &[&str]) -> Found {
+        let start = Start {
+            project: &WorkspacePath::root(),
+            program: Path::new("elixir"),
+            words: &Vec::from_iter(words.iter().map(|&word| word.to_owned())),
+            environment: "test",
+            limit: LIMIT,
+        };
+        let finished = self.run_job("elixir", &self.project_job(&start)?)?;
+        if finished.succeeded() {
+            return Ok(finished.stdout);
+        }
+        let said = finished.combined();
+        let reason = telling_line(&said).unwrap_or_else(|| finished.end());
+        Err(crate::Error::Toolchain { reason }.into())
+    }
+
+    fn load_project(&self, project: &WorkspacePath) -> Found {
+        let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
+        let request = MixRequest {
+            project,
+            environment: "test",
+            verb: Verb::Checkup,
+            fields: Vec::new(),
+            limit: LIMIT,
+        };
+        let answer = self.run_mix(&request, None, &mut AccessLog::default());
+        // it has loaded the project without a check of the dependencies
+        self.end_vms();
+        let answer = answer?;
+        if answer.status == VmStatus::Ok {
+            return Ok(answer.text("checkup").unwrap_or_default());
+        }
+        let output = answer.finished.combined();
+        let told = telling_line(&output).unwrap_or_else(|| "it says nothing".to_owned());
+        let known = obstacles::explain(&answer.needs(), &output, self).filter(|it| it.is_certain);
+        Err(known.unwrap_or_else(|| {
+            Blocked::new(
+                format!("the project does not load in the sandbox: {told}"),
+                "run `MIX_ENV=test mix deps` yourself; if that works, see docs/verification.md",
+            )
+        }))
+    }
+
+    /// The databases of the project's repos, and all that was granted.
+    fn try_services(&self, facts: &[Vec<&str>]) -> Vec<Found> {
+        let mut wanted = BTreeSet::new();
+        for fact in facts {
+            if let ["database", host, port] = fact[..] {
+                let is_local = Grant::service(&format!("{host}:{port}")).is_ok();
+                wanted.insert((if is_local { "localhost" } else { host }, port.to_owned()));
+            }
+        }
+        wanted.extend(
+            self.granted_ports()
+                .iter()
+                .map(|port| ("localhost", port.to_string())),
+        );
+        if wanted.is_empty() {
+            return Vec::new();
+        }
+        let mut words = vec!["-e", CONNECT, "--"];
+        words.extend(wanted.iter().flat_map(|(host, port)| [*host, port]));
+        let answering = self.evaluate(&words);
+        let judge = |(host, port): &(&str, String)| {
+            let address = format!("{host}:{port}");
+            if answering.clone()?.lines().any(|line| line == address) {
+                return Ok(format!("{address} answers in the sandbox"));
+            }
+            let blocked = obstacles::connection(host, port, true, self);
+            Err(blocked.unwrap_or_else(|| {
+                Blocked::new(
+                    format!("{address} is not forwarded"),
+                    "run aiex doctor again",
+                )
+            }))
+        };
+        wanted.iter().map(judge).collect()
+    }
+}
+
+fn dependencies(facts: &[Vec<&str>]) -> Found {
+    let of = |kind: &'static str| facts.iter().filter(move |fact| fact[0] == kind);
+    if let Some([_, name, why]) = of("unusable").next().map(Vec::as_slice) {
+        let all = counted(of("unusable").count(), "dependency");
+        return Err(Blocked::new(
+            format!("{all} cannot be used; {name}: {why}"),
+            obstacles::FETCH,
+        ));
+    }
+    Ok(match (of("built").count(), of("unbuilt").count()) {
+        (0, 0) => "the project has none".to_owned(),
+        (built, 0) => format!("all {built} fit mix.lock"),
+        (built, unbuilt) => format!(
+            "all {} fit mix.lock; the first check compiles {unbuilt}, unless you run `mix test` before",
+            built + unbuilt
+        ),
+    })
+}

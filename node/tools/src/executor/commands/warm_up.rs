@@ -1,0 +1,58 @@
+//! Starts a project's VM while the model thinks, so that the first verdict does not wait for it.
+
+use std::{sync::Arc, thread};
+
+use super::{super::Executor, mix::MixRequest, verification::COMPILE_LIMIT};
+use crate::{
+    ToolOutcome, access_log::AccessLog, error::Result, lock::Lock, path::WorkspacePath,
+    project_vm::Verb, sandbox::Tier, verification_plan::is_compiled,
+};
+
+impl Executor {
+    /// After a call that read or wrote a source file, under that call's restrictions; its outcome gets the record.
+    /// The thread ends with its request, or by cancellation.
+    pub(in crate::executor) fn warm_up(&self, outcome: &mut ToolOutcome) {
+        let files = outcome
+            .accesses
+            .iter()
+            .filter(|it| it.decision == "allowed" && it.operation != "execute");
+        let sources = files
+            .filter(|it| is_compiled(&it.path) && !it.path.split('/').any(|name| name == "deps"));
+        let mut projects =
+            sources.filter_map(|it| self.mix_project(&WorkspacePath::parse(&it.path).ok()?));
+        let can = self.warms_up && self.has_elixir() && self.sandbox().tier() != Tier::None;
+        let Some(project) = (can && !self.has_vm()).then(|| projects.next()).flatten() else {
+            return;
+        };
+        let silent = Self {
+            progress: Arc::new(|_| {}),
+            ..self.clone()
+        };
+        let work = move || {
+            // the verdict meets the same failure, and tells it
+            Lock::wait_unless(&silent.build_lock("test"), &silent.cancellation)
+                .and_then(|_build| silent.prepare_vm(&project, &mut AccessLog::default()))
+        };
+        if thread::Builder::new()
+            .name("warm-up".into())
+            .spawn(work)
+            .is_ok()
+        {
+            let mut trail = AccessLog::default();
+            trail.allowed_with("execute", "mix prepare", self.tier_note(), 0);
+            outcome.accesses.extend(trail.into_records());
+        }
+    }
+
+    /// Has the dependencies compiled, in the project itself. Needs the build lock.
+    pub(super) fn prepare_vm(&self, project: &WorkspacePath, trail: &mut AccessLog) -> Result<()> {
+        let request = MixRequest {
+            project,
+            environment: "test",
+            verb: Verb::Prepare,
+            fields: Vec::new(),
+            limit: COMPILE_LIMIT,
+        };
+        self.run_mix(&request, None, trail).map(drop)
+    }
+}

@@ -1,0 +1,73 @@
+//! Where Git keeps a project's history, for a `mix.exs` that takes its version from there.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// The `.git` at or above the project, and the directories that it leads to. The home directory's own does not count.
+///
+/// Project code can make a `.git` file, so one that leads elsewhere counts only where Git has left the way back.
+pub(crate) fn git_directories(project: &Path, home: Option<&Path>) -> Vec<PathBuf> {
+    let is_home = |it: &&Path| home.is_some_and(|home| home.starts_with(it));
+    let mut tops = project
+        .ancestors()
+        .filter(|it| *it == project || !is_home(it));
+    let Some(top) = tops.find(|it| {
+        it.join(".git")
+            .symlink_metadata()
+            .is_ok_and(|it| !it.is_symlink())
+    }) else {
+        return Vec::new();
+    };
+    let entry = top.join(".git");
+    let named = |directory: &Path, file: &Path, before: &str| {
+        let text = fs::read_to_string(file.is_file().then_some(file)?).ok()?;
+        let path = text
+            .lines()
+            .find_map(|line| line.trim().strip_prefix(before))?;
+        directory.join(path.trim()).canonicalize().ok()
+    };
+    let mut found = vec![entry.clone()];
+    if let Some(own) = named(top, &entry, "gitdir:").filter(|it| !it.starts_with(top)) {
+        let is_worktree = named(&own, &own.join("gitdir"), "") == Some(entry);
+        let is_submodule = named(&own, &own.join("config"), "worktree =").as_deref() == Some(top);
+        if is_worktree || is_submodule {
+            found.extend(named(&own, &own.join("commondir"), ""));
+            found.push(own);
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn follows_a_worktree_and_no_forged_file() {
+        let place = tempfile::tempdir().unwrap();
+        let home = place.path().canonicalize().unwrap();
+        for (name, text) in [
+            (".git/HEAD", ""),
+            ("plain/mix.exs", ""),
+            ("main/api/mix.exs", ""),
+            ("main/.git/worktrees/fix/gitdir", "../../../../fix/.git\n"),
+            ("main/.git/worktrees/fix/commondir", "../..\n"),
+            ("fix/.git", "gitdir: ../main/.git/worktrees/fix\n"),
+            ("forged/.git", "gitdir: ../main/.git/worktrees/fix\n"),
+        ] {
+            fs::create_dir_all(home.join(name).parent().unwrap()).unwrap();
+            fs::write(home.join(name), text).unwrap();
+        }
+        for (project, expected) in [
+            ("plain", &[][..]),
+            ("main/api", &["main/.git"]),
+            ("fix", &["fix/.git", "main/.git", "main/.git/worktrees/fix"]),
+            ("forged", &["forged/.git"]),
+        ] {
+            let expected: Vec<PathBuf> = expected.iter().map(|it| home.join(it)).collect();
+            assert_eq!(git_directories(&home.join(project), Some(&home)), expected);
+        }
+    }
+}

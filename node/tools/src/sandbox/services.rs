@@ -1,0 +1,185 @@
+//! Forwards granted ports of this machine's loopback into one sandbox. Its threads end when it is dropped.
+//!
+//! The listening sockets are opened inside and sent out, so nothing of ours stays there and nobody else can use them.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpStream},
+    os::{
+        fd::{AsFd, OwnedFd},
+        unix::net::UnixStream,
+    },
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    thread::{self, JoinHandle},
+    time::Duration,
+};
+
+use rustix::{
+    event::{PollFd, PollFlags, poll},
+    net::{SocketFlags, accept_with},
+};
+
+use super::forwarder::receive_socket;
+use crate::{Cancellation, Error, FileAccess, Result};
+
+/// Connections at one time; each has two threads. A test pool has two for each processor.
+const OPEN_MAX: usize = 512;
+const DIAL_LIMIT: Duration = Duration::from_secs(2);
+
+/// The outer end of the forwarded services.
+#[derive(Debug)]
+pub(super) struct Services {
+    stop: Cancellation,
+    accepting: Option<JoinHandle<()>>,
+    traffic: Arc<Mutex<BTreeMap<u16, u64>>>,
+}
+
+/// One forwarded connection.
+struct Relay {
+    ends: Arc<[TcpStream; 2]>,
+    thread: JoinHandle<()>,
+}
+
+impl Services {
+    /// Also gives the socket over which the inside sends its listeners.
+    pub(super) fn start(ports: &[u16]) -> Result<(Self, OwnedFd)> {
+        let failed = |error| Error::io("forwarding services", error);
+        let (ours, theirs) = UnixStream::pair().map_err(failed)?;
+        let (stop, traffic) = (Cancellation::new()?, Arc::<Mutex<_>>::default());
+        let work = {
+            let (ports, stop, traffic) = (ports.to_vec(), stop.clone(), Arc::clone(&traffic));
+            move || {
+                let mut relays = Vec::new();
+                if let Err(error) = accept(&ours, &ports, &stop, &traffic, &mut relays) {
+                    tracing::warn!(%error, "services are no longer forwarded");
+                }
+                relays.into_iter().for_each(Relay::end);
+            }
+        };
+        let accepting = thread::Builder::new().name("services-accept".into());
+        let services = Self {
+            accepting: Some(accepting.spawn(work).map_err(failed)?),
+            stop,
+            traffic,
+        };
+        Ok((services, theirs.into()))
+    }
+
+    /// A record for each service that was connected to since the last time, with the bytes of ended connections.
+    pub(super) fn take_records(&self) -> Vec<FileAccess> {
+        let record = |(port, size_bytes)| FileAccess {
+            operation: "connect".into(),
+            path: format!("localhost:{port}"),
+            decision: "allowed".into(),
+            reason: "a granted service".into(),
+            size_bytes,
+        };
+        let used = std::mem::take(&mut *locked(&self.traffic));
+        used.into_iter().map(record).collect()
+    }
+}
+
+impl Drop for Services {
+    fn drop(&mut self) {
+        self.stop.cancel();
+        self.accepting.take().map(JoinHandle::join);
+    }
+}
+
+/// Says whether a server accepts connections at a port of this machine's loopback.
+pub(crate) fn is_listening(port: u16) -> bool {
+    dial(port).is_ok()
+}
+
+fn accept(
+    inside: &UnixStream,
+    ports: &[u16],
+    stop: &Cancellation,
+    traffic: &Arc<Mutex<BTreeMap<u16, u64>>>,
+    relays: &mut Vec<Relay>,
+) -> io::Result<()> {
+    // all come before project code runs, which does not get the socket
+    let mut listeners: Vec<(u16, OwnedFd)> = Vec::new();
+    while ready(&[inside], stop)?.is_some() {
+        match receive_socket(inside)? {
+            Some((port, listener)) if ports.contains(&port) => listeners.push((port, listener)),
+            _ => break,
+        }
+    }
+    let sockets: Vec<&OwnedFd> = listeners.iter().map(|(_, socket)| socket).collect();
+    while let Some(index) = ready(&sockets, stop)? {
+        let (port, listener) = &listeners[index];
+        let Ok(client) = accept_with(listener, SocketFlags::CLOEXEC) else {
+            continue;
+        };
+        relays.retain(|relay| !relay.thread.is_finished());
+        if relays.len() < OPEN_MAX {
+            // a unix socket is read and written in the same way
+            relays.extend(Relay::start(client.into(), *port, Arc::clone(traffic)).ok());
+        }
+    }
+    Ok(())
+}
+
+/// Waits for a readable socket; `None` when it is told to stop.
+fn ready(sockets: &[impl AsFd], stop: &Cancellation) -> io::Result<Option<usize>> {
+    let mut watched = vec![PollFd::new(stop, PollFlags::IN)];
+    watched.extend(sockets.iter().map(|it| PollFd::new(it, PollFlags::IN)));
+    rustix::io::retry_on_intr(|| poll(&mut watched, None))?;
+    let first = watched.iter().position(|it| !it.revents().is_empty());
+    Ok(first.and_then(|index| index.checked_sub(1)))
+}
+
+impl Relay {
+    fn start(
+        client: TcpStream,
+        port: u16,
+        traffic: Arc<Mutex<BTreeMap<u16, u64>>>,
+    ) -> io::Result<Self> {
+        let ends = Arc::new([client, dial(port)?]);
+        locked(&traffic).entry(port).or_default();
+        let work = {
+            let ends = Arc::clone(&ends);
+            move || {
+                let [client, server] = &*ends;
+                let bytes = thread::scope(|scope| {
+                    let sending = thread::Builder::new().name("services-send".into());
+                    let sending = sending.spawn_scoped(scope, || copy(client, server));
+                    sending.map_or(0, |it| copy(server, client) + it.join().unwrap_or(0))
+                });
+                locked(&traffic).entry(port).and_modify(|sum| *sum += bytes);
+            }
+        };
+        let thread = thread::Builder::new().name("services-receive".into());
+        Ok(Self {
+            thread: thread.spawn(work)?,
+            ends,
+        })
+    }
+
+    fn end(self) {
+        for end in self.ends.iter() {
+            end.shutdown(Shutdown::Both).ok();
+        }
+        self.thread.join().ok();
+    }
+}
+
+/// Passes on the end of the stream too; a failure is how connections end.
+fn copy(mut from: &TcpStream, mut to: &TcpStream) -> u64 {
+    to.set_nodelay(true).ok();
+    let copied = io::copy(&mut from, &mut to);
+    let how = copied.as_ref().map_or(Shutdown::Both, |_| Shutdown::Write);
+    to.shutdown(how).ok();
+    copied.unwrap_or(0)
+}
+
+fn dial(port: u16) -> io::Result<TcpStream> {
+    let to = |host: IpAddr| TcpStream::connect_timeout(&SocketAddr::new(host, port), DIAL_LIMIT);
+    to(Ipv4Addr::LOCALHOST.into()).or_else(|_| to(Ipv6Addr::LOCALHOST.into()))
+}
+
+fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}

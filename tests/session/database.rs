@@ -1,0 +1,216 @@
+//! A project whose tests need PostgreSQL: what it is granted, which database it gets, and how a turn ends without.
+
+use crate::harness::World;
+use crate::serve_stdio::Served;
+use aiex_scripted_provider::{Script, Step};
+use aiex_tests::{Postgres, Ran, run_to_end};
+use anyhow::{Result, ensure};
+use serde_json::json;
+use std::net::TcpListener;
+use std::os::unix::fs::PermissionsExt;
+
+const STOCK: &str = "lib/shop/stock.ex";
+const RENAME: [&str; 6] = [
+    "refactor",
+    "code",
+    "rename-function",
+    "Shop.Stock.add/0",
+    "store",
+    "--yes",
+];
+
+struct Stocked {
+    world: World,
+    postgres: Postgres,
+}
+
+impl Stocked {
+    fn new(steps: Vec<Step>) -> Result<Self> {
+        let postgres = Postgres::start()?;
+        postgres.query("postgres", "create database shop_test")?;
+        let world = World::scripted_copy("session/database_project", Script::of_steps(steps))?;
+        let stocked = Self { world, postgres };
+        let port = stocked.postgres.port.to_string();
+        stocked.replace("config/config.exs", "5432", &port)?;
+        Ok(stocked)
+    }
+
+    fn replace(&self, path: &str, old: &str, new: &str) -> Result<()> {
+        let text = self.world.read(path)?;
+        ensure!(text.contains(old), "no {old} in {path}");
+        self.world.write(path, text.replace(old, new))
+    }
+
+    fn service(&self) -> String {
+        format!("localhost:{}", self.postgres.port)
+    }
+
+    fn grant(&self) -> Result<()> {
+        let grant = ["create", "grant", "service", &self.service()];
+        self.world.run(&grant)?.expect(0).map(drop)
+    }
+
+    /// An executable beside the project; gives its path.
+    fn script(&self, name: &str, body: &str) -> Result<String> {
+        let path = self.world.home.path().join("bin").join(name);
+        self.world
+            .write(&format!("../bin/{name}"), format!("#!/bin/sh\n{body}\n"))?;
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755))?;
+        Ok(path.display().to_string())
+    }
+
+    /// With the scripts on the path, and a variable of the shell.
+    fn run(&self, args: &[&str]) -> Result<Ran> {
+        let home = self.world.home.path().display();
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let mut command = self.world.cli()?.command(args)?;
+        command.env("PATH", format!("{home}/bin:{}", path.display()));
+        run_to_end(command.env("REGION", "north"))
+    }
+
+    #[track_caller]
+    fn check(&self, args: &[&str], code: i32, says: &str) -> Result<String> {
+        let ran = self.run(args)?;
+        ran.expect(code)?;
+        let said = format!("{}{}", ran.stdout, ran.stderr);
+        ensure!(said.contains(says), "no {says:?} in {}", ran.transcript());
+        Ok(said)
+    }
+}
+
+fn edit(path: &str, old: &str, new: &str) -> Step {
+    let edits = json!([{"old": old, "new": new}]);
+    Step::tool("edit_file", json!({"path": path, "edits": edits}))
+}
+
+const ASK: [&str; 5] = ["ask", "--model", "scripted", "--yes", "go on"];
+
+#[test]
+fn without_a_grant_nothing_is_called_done() -> Result<()> {
+    let shop = Stocked::new(vec![
+        edit(STOCK, "insert into", "INSERT INTO"),
+        Step::text("Written."),
+    ])?;
+    let (before, service) = (shop.world.files()?, shop.service());
+    let remedy = format!("aiex create grant service {service}");
+    shop.check(&RENAME, 8, &remedy)?;
+    ensure!(shop.world.files()? == before, "an unchecked rename stayed");
+    let said = shop.check(&ASK, 8, &remedy)?;
+    ensure!(!said.contains("Done"), "{said}");
+    shop.check(&["doctor"], 1, &remedy)?;
+    let anyway = [&RENAME[..], &["--allow-unchecked"]].concat();
+    shop.check(&anyway, 0, "not checked")?;
+    ensure!(shop.world.read(STOCK)?.contains("def store"));
+
+    let settings = format!("services = [\"{service}\"]");
+    shop.world.write(".aiex.toml", settings)?;
+    shop.check(&RENAME, 2, "a project file only narrows")?;
+    Ok(())
+}
+
+#[test]
+fn one_answer_opens_the_database_until_the_policy_forbids_it() -> Result<()> {
+    let shop = Stocked::new(Vec::new())?;
+    let mut served = Served::start(&shop.world)?;
+    served.say(0, "hello", &json!({"questions": true}))?;
+    served.say(1, "create_module", &json!({"name": "Shop.Tax"}))?;
+    served.answer(1, "yes")?;
+    let question = served.answer(1, "yes")?;
+    ensure!(question.contains(&shop.service()), "{question}");
+    let ended = served.last(1)?;
+    ensure!(ended["exit_code"] == 0, "{ended}");
+    shop.check(&["doctor"], 0, "answers in the sandbox")?;
+
+    let rule = "[[rule]]\nname = \"no-services\"\neffect = \"deny\"\naction = \"grant\"\non = [\"service *\"]\n";
+    shop.world.write("../policy.toml", rule)?;
+    shop.check(&["set", "policy", "../policy.toml"], 0, "")?;
+    shop.check(&RENAME, 8, "no-services")?;
+    Ok(())
+}
+
+/// The tests reach PostgreSQL, in a database of their own, and no other port.
+fn check_tier(shop: &Stocked, tier: &str) -> Result<()> {
+    let other = TcpListener::bind("127.0.0.1:0")?;
+    let refused = format!(
+        "assert {{:error, _}} = :gen_tcp.connect({{127, 0, 0, 1}}, {}, [], 1000)\n    assert Shop",
+        other.local_addr()?.port()
+    );
+    shop.replace("test/stock_test.exs", "assert Shop", &refused)?;
+    shop.grant()?;
+    shop.check(&["doctor"], 0, tier)?;
+    shop.check(&RENAME, 0, "tests ✓")?;
+    other.set_nonblocking(true)?;
+    ensure!(other.accept().is_err(), "another port was reached");
+    let tables = "select count(*) from pg_tables where schemaname = 'public'";
+    ensure!(shop.postgres.query("shop_test", tables)? == "0");
+    Ok(())
+}
+
+#[test]
+fn bubblewrap_forwards_the_granted_port_only_on_every_elixir() -> Result<()> {
+    check_tier(&Stocked::new(Vec::new())?, "bubblewrap")
+}
+
+#[test]
+fn landlock_allows_the_granted_port_only_on_every_elixir() -> Result<()> {
+    let shop = Stocked::new(Vec::new())?;
+    let refusal = "echo 'bwrap: setting up uid map: Permission denied' >&2; exit 1";
+    shop.script("bwrap", refusal)?;
+    check_tier(&shop, "landlock")
+}
+
+#[test]
+fn a_changed_migration_runs_again_and_the_last_verdict_is_confirmed() -> Result<()> {
+    let migration = "priv/repo/migrations/1_items.exs";
+    let shop = Stocked::new(vec![
+        edit(STOCK, "insert into", "INSERT INTO"),
+        edit(migration, "default 1", "default 2"),
+        edit("test/stock_test.exs", "\"1\"", "\"2\""),
+        Step::text("Written."),
+    ])?;
+    // as in a project of `mix phx.new`
+    let aliases = r#"do: [test: ["ecto.create --quiet", "ecto.migrate --quiet", "test"]]"#;
+    shop.replace("mix.exs", "do: []", aliases)?;
+    let partition = r#""shop_test#{System.get_env("MIX_TEST_PARTITION")}""#;
+    shop.replace("config/config.exs", "\"shop_test\"", partition)?;
+    shop.grant()?;
+    shop.check(&ASK, 0, "Written.")?;
+    let events = shop.world.events(&shop.world.last_session()?)?;
+    let verdicts = events.iter().map(|event| &event["verdict"]);
+    let verdicts: Vec<_> = verdicts
+        .filter_map(|it| Some((it["steps"][3]["status"].as_str()?, it["warm"] == true)))
+        .collect();
+    let expected = [
+        ("passed", false),
+        ("failed", false),
+        ("passed", true),
+        ("passed", false),
+    ];
+    ensure!(verdicts == expected, "{verdicts:?}");
+    Ok(())
+}
+
+#[test]
+fn a_variable_is_passed_by_name_and_a_prefix_replaces_the_sandbox() -> Result<()> {
+    let shop = Stocked::new(Vec::new())?;
+    shop.grant()?;
+    let reads = "\"north\" = System.fetch_env!(\"REGION\")\nconfig :shop, ecto";
+    shop.replace("config/config.exs", "config :shop, ecto", reads)?;
+    shop.check(&RENAME, 8, "aiex create grant variable REGION")?;
+    shop.check(&["create", "grant", "variable", "REGION"], 0, "REGION")?;
+    shop.check(&RENAME, 0, "tests ✓")?;
+    shop.check(&["undo", "--yes"], 0, STOCK)?;
+
+    // a container that has the project at another path, and the host's network
+    let project = shop.world.project.display();
+    let prefix = shop.script(
+        "container",
+        &format!(
+            "exec bwrap --dev-bind / / --bind '{project}' /mnt --tmpfs '{project}' --chdir /mnt \"$@\""
+        ),
+    )?;
+    shop.check(&["revoke", "grant", "service", &shop.service()], 0, "")?;
+    shop.check(&["create", "grant", "prefix", &prefix], 0, "container")?;
+    shop.check(&RENAME, 0, "tests ✓")?;
+    Ok(())
+}

@@ -1,0 +1,1 @@
+"create table items (amount integer default 1)"
