@@ -14,18 +14,18 @@ use std::path::PathBuf;
 #[command(name = "aiex-bench", version)]
 pub(crate) struct Args {
     /// Folder that holds the `aiex` and `aiex-node` to measure
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", default_value_os_t = own_folder())]
     pub(crate) binaries: PathBuf,
     /// The same folder of the last release, for `--only release`
     #[arg(long, value_name = "DIR")]
     pub(crate) earlier: Option<PathBuf>,
     /// Elixir source tree to analyse, index and search
-    #[arg(long, value_name = "DIR")]
-    pub(crate) corpus: PathBuf,
+    #[arg(long, value_name = "DIR", env = "AIEX_CORPUS")]
+    pub(crate) corpus: Option<PathBuf>,
     /// Folder of what `tests/peers` installs: etcd, NATS, Portkey and LiteLLM, for the comparisons
     #[arg(long, value_name = "DIR")]
     pub(crate) peers: Option<PathBuf>,
-    /// Project for `--only chunks`, `retrieval` (a git repository), `tests`, `refactorings` and `facts` (Mix, with its dependencies in place); may be repeated
+    /// Project for `--only chunks`, `retrieval` (a git repository), `tests`, `refactorings`, `verdict` and `facts` (Mix, with its dependencies in place); may be repeated
     #[arg(long, value_name = "DIR")]
     pub(crate) project: Vec<PathBuf>,
     /// Where the report as JSON and the plot go [default: `bench` beside the folder of the binaries]
@@ -126,6 +126,11 @@ impl Args {
     }
 }
 
+fn own_folder() -> PathBuf {
+    let program = std::env::current_exe().unwrap_or_default();
+    program.parent().map(PathBuf::from).unwrap_or_default()
+}
+
 /// One part of the report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Measurement {
@@ -169,6 +174,8 @@ pub(crate) enum Measurement {
     Refactorings,
     /// Refactorings of random programs, judged by what the programs do before and after; needs Elixir only
     Behaviour,
+    /// The verdict on an edit of each --project, beside `mix compile && mix test FILE`; none is measured without one
+    Verdict,
     /// What `explain` says of each --project, checked by the compiler; none is checked without one
     Facts,
     /// Prompts of long synthetic sessions: their cost and what they still know
@@ -200,6 +207,7 @@ impl fmt::Display for Measurement {
             Self::Recorded => "recorded",
             Self::Refactorings => "refactorings",
             Self::Behaviour => "behaviour",
+            Self::Verdict => "verdict",
             Self::Facts => "facts",
             Self::Context => "context",
             Self::Agent => "agent",

@@ -35,6 +35,7 @@ mod retrieval;
 mod session_node;
 mod sync_counter;
 mod terminal;
+mod verdict;
 
 use args::{Args, Measurement};
 use clap::Parser as _;
@@ -82,11 +83,12 @@ impl Bench {
 }
 
 fn main() -> anyhow::Result<ExitCode> {
+    aiex_tools::sandbox::reexec_main_if_child();
     let args = Args::parse();
     let bench = Bench {
         binaries: args.binaries.clone(),
         earlier: args.earlier.clone(),
-        corpus: args.corpus.clone(),
+        corpus: args.corpus.clone().unwrap_or_default(),
         peers: args.peers.clone().unwrap_or_default(),
         projects: args.project.clone(),
         refactorings: args.refactorings as usize,
@@ -146,6 +148,7 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Recorded => recorded_tests::measure(bench, report),
         Measurement::Refactorings => refactorings::measure(bench, report),
         Measurement::Behaviour => behaviour::measure(bench, report),
+        Measurement::Verdict => verdict::measure(bench, report),
         Measurement::Facts => explained_facts::measure(bench, report),
         Measurement::Context => context::measure(bench, report),
         Measurement::Agent => agent::measure(bench, report),
