@@ -5,7 +5,7 @@ mod programs;
 mod team_data;
 
 use crate::harness::World;
-use aiex_tests::{binary, wait_until};
+use aiex_tests::{binary, run_to_end, wait_until};
 use anyhow::{Context, Result, ensure};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -18,6 +18,14 @@ fn earlier(program: &str) -> Result<PathBuf> {
     let folder = std::env::var_os("AIEX_EARLIER").map(PathBuf::from);
     let folder = folder.context("AIEX_EARLIER is not set; run `make upgrade`")?;
     Ok(folder.join(program))
+}
+
+/// 0.1.0 has no feature level 3, and `version --check` says that it is too far back.
+fn is_first_release() -> Result<bool> {
+    let mut version = std::process::Command::new(earlier("aiex")?);
+    Ok(run_to_end(version.arg("--version"))?
+        .stdout
+        .contains(" 0.1."))
 }
 
 #[test]
@@ -52,7 +60,9 @@ fn a_cluster_is_upgraded_and_rolled_back_node_by_node_while_it_is_used() -> Resu
         node.program.clone_from(program);
         node.restart()?;
         world.wait_until_shared()?;
-        world.run(0, &["version", "--check"])?.expect(0)?;
+        if !is_first_release()? {
+            world.run(0, &["version", "--check"])?.expect(0)?;
+        }
         for node in 0..3 {
             world.run(node, &again)?.expect(0)?;
             turns += 1;

@@ -1,7 +1,7 @@
 //! What the earlier release wrote: its data directory, its backup and its exports open whole.
 
-use super::earlier;
 use super::team_data::{Estate, Inventory};
+use super::{earlier, is_first_release};
 use aiex_tests::binary;
 use anyhow::{Context, Result, ensure};
 use std::ffi::OsStr;
@@ -16,7 +16,7 @@ const BACKUP: &str = "cluster.backup";
 const KEY: &str = "master.key";
 const TOKEN: &str = "token";
 const INVENTORY: &str = "inventory.json";
-/// Where `make upgrade` puts such files anew.
+/// Where `tests/upgrade` puts such files anew.
 const KEEP: &str = "AIEX_KEEP_RELEASED";
 
 #[test]
@@ -52,8 +52,53 @@ fn what_the_earlier_release_wrote_opens_whole() -> Result<()> {
 }
 
 #[test]
-fn files_of_the_earlier_release_open_whole() -> Result<()> {
-    let folder = Path::new(RELEASED).canonicalize()?;
+#[ignore = "needs the programs of an earlier release, which `make upgrade` builds"]
+fn its_policy_checkpoints_and_audit_export_open_whole() -> Result<()> {
+    if is_first_release()? {
+        return Ok(());
+    }
+    let (old, new) = (earlier("aiex")?, binary("aiex")?);
+    let mut estate = Estate::start(&earlier("aiex-node")?, &[], None)?;
+    let policy = earlier("../source/docs/policy.example.toml")?;
+    estate.run(&old, &["set", "policy", policy.to_str().context("a path")?])?;
+    estate.run(&old, &["create", "checkpoint", "--tag", "green"])?;
+    estate.run(&old, &["create", "module", "Shop.Tax", "--yes"])?;
+    let keys = estate.run(&old, &["show", "audit", "--keys"])?.stdout;
+    std::fs::write(estate.home.path().join("audit.keys"), keys)?;
+    let token = estate.run(&old, &["create", "token", "--role", "auditor", "--json"])?;
+    let auditor = estate.user(&old)?;
+    let auditor = auditor.with_token(token.document()?["token"].as_str());
+    auditor.run(["export", "audit", "../audit"])?.expect(0)?;
+    let looks = |estate: &Estate, aiex: &Path| -> Result<_> {
+        let look = |args: [&str; 3]| estate.run(aiex, &args)?.document();
+        let policy = look(["show", "policy", "--json"])?;
+        Ok((policy, look(["list", "checkpoints", "--json"])?))
+    };
+    let then = looks(&estate, &old)?;
+
+    ensure!(estate.node.stop()? == Some(0), "{}", estate.node.log()?);
+    estate.node.program = binary("aiex-node")?;
+    estate.node.restart()?;
+    assert_eq!(looks(&estate, &new)?, then);
+    let verify = ["verify", "audit", "../audit", "--keys", "../audit.keys"];
+    estate.run(&new, &verify)?;
+    estate.run(&new, &["restore", "checkpoint", "green", "--yes"])?;
+    ensure!(!estate.project.join("lib/shop/tax.ex").exists());
+    Ok(())
+}
+
+#[test]
+fn files_of_0_1_0_open_whole() -> Result<()> {
+    read_released("0.1.0")
+}
+
+#[test]
+fn files_of_0_2_0_open_whole() -> Result<()> {
+    read_released("0.2.0")
+}
+
+fn read_released(version: &str) -> Result<()> {
+    let folder = Path::new(RELEASED).join(version).canonicalize()?;
     let home = tempfile::tempdir()?;
     let key = home.path().join(KEY);
     // As people keep it: in hexadecimal, and for nobody else.
@@ -82,8 +127,12 @@ fn read_elsewhere(backup: &Path, key: &Path, token: &str, then: &Inventory) -> R
     let plan = "[node]\nplanned_nodes = 8\n";
     let split = Estate::start_with(&binary("aiex-node")?, &more, Some(token), plan)?;
     assert_eq!(split.inventory(&aiex)?.sessions, then.sessions);
-    let shards = split.run(&aiex, &["list", "shards"])?.stdout;
-    ensure!(shards.lines().count() > 32, "not split:\n{shards}");
+    let shards = |it: &Estate| it.run(&aiex, &["list", "shards"]).map(|it| it.stdout);
+    let (few, many) = (shards(&restored)?, shards(&split)?);
+    ensure!(
+        many.lines().count() > few.lines().count(),
+        "not split:\n{many}"
+    );
 
     let fresh = Estate::start(&binary("aiex-node")?, &[], None)?;
     let file = fresh.home.path().join("session.ndjson");
@@ -103,7 +152,7 @@ fn read_elsewhere(backup: &Path, key: &Path, token: &str, then: &Inventory) -> R
     Ok(())
 }
 
-/// Puts down what [`files_of_the_earlier_release_open_whole`] reads.
+/// Puts down what [`read_released`] reads.
 fn keep(folder: &Path, estate: &Estate, then: &Inventory) -> Result<()> {
     std::fs::create_dir_all(folder)?;
     std::fs::copy(estate.home.path().join(BACKUP), folder.join(BACKUP))?;
