@@ -91,6 +91,9 @@ fn without_a_grant_nothing_is_called_done() -> Result<()> {
         edit(STOCK, "insert into", "INSERT INTO"),
         Step::text("Written."),
     ])?;
+    // the tests do not even start: each would wait for its connection
+    let helper = "File.write!(\"started\", \"\")\nExUnit.start()\n";
+    shop.world.write("test/test_helper.exs", helper)?;
     let (before, service) = (shop.world.files()?, shop.service());
     let remedy = format!("aiex create grant service {service}");
     shop.check(&RENAME, 8, &remedy)?;

@@ -45,6 +45,8 @@ const HERE: &str = r#"defmodule Demo.Here do
 
   def always_sum, do: Enum.sum(1..10)
   def always_text, do: Enum.map_join(%{"b" => 1, "a" => 2}, ",", &elem(&1, 0))
+  def always_option, do: option(Enum.into([maps: :naive], %{}))
+  defp option(%{maps: kind}), do: kind
   def always_date, do: Date.add(~D[2024-02-28], 2)
   def always_umlaut, do: String.upcase("größe")
   def always_set, do: Enum.sort(MapSet.new([:b, :a]))
@@ -87,7 +89,7 @@ fn what_this_machine_or_moment_decides_fails_elsewhere() {
     assert_eq!(report.nowhere_else, None, "{report:?}");
     let places: Vec<bool> = report.runs.iter().map(|run| run.elsewhere).collect();
     assert_eq!(places, [false, true, true]);
-    assert_eq!(report.tests.len(), 28, "{report:?}");
+    assert_eq!(report.tests.len(), 29, "{report:?}");
     for test in &report.tests {
         let is_pure = test.name.starts_with("test always");
         // since OTP 26 their order may change from one VM to the next, also here

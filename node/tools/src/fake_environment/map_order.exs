@@ -24,16 +24,28 @@ defmodule Aiex.MapOrder do
     Enum.each(Enum.map(@elixir, &:code.which/1) ++ Enum.map(own, &String.to_charlist/1), &change/1)
   end
 
+  # Only its calls: `:maps` may be a key of its own, too, as in Jason's options.
   defp change(file) do
     with {:ok, module, chunks} <- :beam_lib.all_chunks(file),
-         {first, [{kind, atoms} | others]} <- Enum.split_while(chunks, &(elem(&1, 0) != ~c"AtU8")),
+         {:ok, {_, [atoms: atoms]}} <- :beam_lib.chunks(file, [:atoms]),
+         {maps, _} <- List.keyfind(atoms, :maps, 1),
          # what brings a library of its own is loaded when it is needed
-         false <- atoms =~ "load_nif",
-         changed when changed != atoms <- String.replace(atoms, [<<4, "maps">>, <<64, "maps">>], &(binary_part(&1, 0, 4) <> "z")) do
-      {:ok, binary} = :beam_lib.build_module(first ++ [{kind, changed} | others])
+         nil <- List.keyfind(atoms, :load_nif, 1) do
+      {:ok, binary} = chunks |> Enum.map(&redirected(&1, maps, length(atoms) + 1)) |> :beam_lib.build_module()
       :code.load_binary(module, file, binary)
     end
   end
+
+  # Since OTP 28 the count is negative, and lengths are written in another way.
+  defp redirected({~c"AtU8" = kind, <<count::signed-32, names::binary>>}, _old, _new) when count < 0,
+    do: {kind, <<count - 1::32, names::binary, 64, "mapz">>}
+
+  defp redirected({~c"AtU8" = kind, <<count::32, names::binary>>}, _old, _new), do: {kind, <<count + 1::32, names::binary, 4, "mapz">>}
+
+  defp redirected({~c"ImpT" = kind, <<count::32, calls::binary>>}, old, new),
+    do: {kind, for(<<module::32, rest::64 <- calls>>, into: <<count::32>>, do: <<if(module == old, do: new, else: module)::32, rest::64>>)}
+
+  defp redirected(chunk, _old, _new), do: chunk
 
   def answer(:to_list, [map]) when is_map(map), do: pairs(map)
   def answer(:keys, [map]), do: for({key, _} <- pairs(map), do: key)

@@ -48,11 +48,14 @@ defmodule Aiex.TestDatabase do
     if own, do: for({app, repo} <- repos, do: rename(app, repo, own))
 
     if repos != [] and Mix.TasksServer.run({:aiex, __MODULE__, nil}) do
-      answering = for {app, repo} <- repos, answers?(repo), do: {app, repo}
-      if answering == [], do: Mix.raise("No database of the project accepts connections")
+      {answering, silent} = Enum.split_with(repos, fn {_app, repo} -> answers?(repo) end)
+      managed = for {app, repo} <- answering, managed?({app, repo}), do: repo
+      on_server? = fn {_app, repo} -> address(repo.__adapter__(), repo.config()) end
 
-      managed =
-        for {app, repo} <- answering, repo in Application.get_env(app, :ecto_repos, []), do: repo
+      # Tests wait seconds for each connection. Some projects have repos that their tests leave out.
+      if answering == [] or
+           (Enum.any?(silent, &managed?/1) and not Enum.any?(answering, on_server?)),
+         do: Mix.raise("No database server of the project accepts connections")
 
       if own && !String.starts_with?(task, "ecto.") do
         Enum.each(managed, &drop_if_outdated/1)
@@ -60,6 +63,8 @@ defmodule Aiex.TestDatabase do
       end
     end
   end
+
+  defp managed?({app, repo}), do: repo in Application.get_env(app, :ecto_repos, [])
 
   defp rename(app, repo, own) do
     with name when is_binary(name) <- repo.config()[:database],

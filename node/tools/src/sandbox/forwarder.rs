@@ -73,6 +73,9 @@ pub(super) fn before(job: &Job, openings: &Openings) -> Result<Job> {
     require_reexec()?;
     let failed = |error| Error::io("starting the forwarder", error);
     let own = std::env::current_exe().map_err(failed)?;
+    // after an upgrade in the middle of a chat: a deleted file cannot be mounted, the new one can
+    let replaced = own.to_str().and_then(|it| it.strip_suffix(" (deleted)"));
+    let own = replaced.map_or_else(|| own.clone(), Into::into);
     let openings = serde_json::to_string(openings).map_err(|error| failed(error.into()))?;
     let mut job = job.clone();
     let program = std::mem::replace(&mut job.program, PROGRAM.into());

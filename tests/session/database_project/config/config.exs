@@ -1,4 +1,5 @@
 import Config
 
 config :shop, ecto_repos: [Shop.Repo]
+config :shop, Shop.FileRepo, database: ":memory:"
 config :shop, Shop.Repo, hostname: "localhost", port: 5432, database: "shop_test"
