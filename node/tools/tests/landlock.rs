@@ -82,6 +82,9 @@ fn nothing_outside_is_reached() {
 
 fn mix_works() {
     let project = project();
+    // Mix runs Git for each dependency that comes from there
+    let test = "defmodule GitTest do\n  use ExUnit.Case\n  @tag :tmp_dir\n  test \"it\", it, do: {_, 0} = System.cmd(\"git\", [\"init\", it.tmp_dir])\nend\n";
+    project.put("test/git_test.exs", test);
     let outcome = project.run("run_command", json!({"argv": ["mix", "test"]}));
     assert_eq!(outcome.status, ToolStatus::Ok, "{}", outcome.output);
     let edit = json!({"path": "lib/demo.ex", "edits": [{"old": "    :world\n  end\n", "new": "    :world\n  end\n\n  def one,   do: 1\n"}]});

@@ -15,7 +15,7 @@ use super::{
 use crate::error::{Error, Result};
 
 /// Files of `/etc` that name resolution, users, time zones and certificates need.
-const ETC: [&str; 13] = [
+pub(super) const ETC: [&str; 13] = [
     "/etc/hosts",
     "/etc/nsswitch.conf",
     "/etc/passwd",

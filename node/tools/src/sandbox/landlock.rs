@@ -42,21 +42,8 @@ use crate::{
 const CHILD_ARGUMENT: &str = "--aiex-sandbox-child";
 /// Newest rules asked for; older kernels give what they have, and the probes judge it.
 const NEWEST: ABI = ABI::V6;
-/// Readable by every command.
-const READABLE: [&str; 12] = [
-    "/usr",
-    "/bin",
-    "/sbin",
-    "/lib",
-    "/lib64",
-    "/etc/hosts",
-    "/etc/nsswitch.conf",
-    "/etc/passwd",
-    "/etc/group",
-    "/etc/localtime",
-    "/etc/alternatives",
-    "/etc/ld.so.cache",
-];
+/// Readable by every command, with what bubblewrap lends of `/etc`.
+const READABLE: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
 /// Harmless devices.
 const DEVICES: [&str; 4] = ["/dev/null", "/dev/zero", "/dev/urandom", "/dev/random"];
 /// Entries of one writable directory that are allowed one by one.
@@ -129,7 +116,11 @@ pub(super) fn command(
     let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
     require_reexec()?;
     let mut fence = Fence {
-        readable: READABLE.iter().map(PathBuf::from).collect(),
+        readable: READABLE
+            .iter()
+            .chain(&super::bubblewrap::ETC)
+            .map(PathBuf::from)
+            .collect(),
         listable: Vec::new(),
         writable: vec![home.to_owned(), scratch.to_owned()],
         program: job.program.clone(),

@@ -50,11 +50,25 @@ impl Executor {
                     .map(|path| Mount::same(root.location().join(path.as_str()), Access::Read)),
             );
         }
+        if self.sandbox().tier() == Tier::Landlock && self.ignores_tmp() {
+            // ExUnit's `:tmp_dir`; a command cannot make a folder at the top there
+            std::fs::create_dir(root.location().join("tmp")).ok();
+        }
         // last, since a protected entry may be or hold one of them
         let hidden = root.hidden().filter(|directory| directory.is_dir());
         mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         let directory = root.location().join(start.project.as_str());
         self.job(directory, start, mounts)
+    }
+
+    fn ignores_tmp(&self) -> bool {
+        let root = self.workspace.project();
+        let ignored = root.read_text(&WorkspacePath::root().child(".gitignore"));
+        ignored.is_ok_and(|it| {
+            it.content
+                .lines()
+                .any(|line| line.trim().trim_matches('/') == "tmp")
+        })
     }
 
     /// A job with the given mounts besides the toolchain, the build directory, the Mix home and what may be read outside.
@@ -119,6 +133,8 @@ impl Executor {
                 ("LANG", "C.UTF-8".to_owned()),
                 // the project is a mount of its own, and Git's directory may be above it
                 ("GIT_DISCOVERY_ACROSS_FILESYSTEM", "1".to_owned()),
+                // under Landlock that file is there and cannot be read, which ends Git
+                ("GIT_CONFIG_NOSYSTEM", "1".to_owned()),
                 ("HEX_HOME", shown(&sandbox.home().join(".hex"))),
             ]);
             let places = self.toolchain().into_iter().flat_map(|it| &it.places);
