@@ -23,6 +23,15 @@ impl ProjectGrants {
         state.read(FILE).unwrap_or_default()
     }
 
+    /// Ends a yes or a no: the person is asked again when a check needs it.
+    pub(crate) fn forget(state: &ProjectState, grants: &[Grant]) -> Result<(), Error> {
+        state.update(FILE, |known: &mut Self| {
+            known.granted.retain(|it| !grants.contains(it));
+            known.declined.retain(|it| !grants.contains(it));
+            Ok(())
+        })
+    }
+
     /// Keeps a yes or a no. A prefix replaces the one before.
     pub(crate) fn decide(
         state: &ProjectState,

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 /// Run a program in the sandbox
 #[derive(Debug, Subcommand)]
 pub(crate) enum RunWhat {
-    /// Run a program in the project, without a network, and keep a checkpoint of what it changes
+    /// Run a program in the project, in the sandbox, and keep a checkpoint of what it changes
     ///
     /// With --session the end of its output is left there as a note, for the next question.
     Command {

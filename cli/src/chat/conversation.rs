@@ -7,7 +7,7 @@ use crate::output::printable;
 use crate::present::{team_events, transcript};
 use crate::theme::Theme;
 use crate::turn::{ToolUse, activity, step};
-use aiex_contract::{ErrorCode, Event, FileChange, TurnEnd, text_of};
+use aiex_contract::{ErrorCode, Event, FileChange, Obstacle, TurnEnd, text_of};
 use ratatui::text::Line;
 use std::collections::HashMap;
 
@@ -30,6 +30,8 @@ pub(super) struct Conversation {
     /// Blocks that the plain mode has printed.
     printed: usize,
     calls: HashMap<String, ToolUse>,
+    /// Why the turn's last verdict could not be given.
+    obstacle: Option<Obstacle>,
     last_seq: u64,
     last_started: u32,
     last_finished: u32,
@@ -182,11 +184,15 @@ impl Conversation {
             call_id,
             changes,
             output,
+            verdict,
             ..
         } = event
         else {
             return;
         };
+        if let Some(verdict) = verdict {
+            self.obstacle = verdict.obstacle().cloned();
+        }
         let texts = changes.iter().map(FileChange::shown);
         let summary =
             step(event, self.calls.remove(call_id).as_ref(), false, THEME).unwrap_or_default();
@@ -207,6 +213,9 @@ impl Conversation {
         self.restart_answer();
         self.activity.clear();
         self.last_finished = turn;
+        if let Some(Obstacle { cause, remedy }) = self.obstacle.take() {
+            self.failed("not_checked", &format!("could not check: {cause}"), &remedy);
+        }
         match end {
             TurnEnd::Completed => {}
             TurnEnd::Failed {

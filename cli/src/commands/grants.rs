@@ -74,7 +74,8 @@ pub(super) fn create(invocation: &Invocation, args: &CreateGrant) -> Result<Exit
 
 pub(super) fn revoke(invocation: &Invocation, args: &GrantWords) -> Result<Exit, Error> {
     let state = invocation.workplace()?.state;
-    let known = ProjectGrants::read(&state).granted;
+    let answers = ProjectGrants::read(&state);
+    let known = &answers.granted | &answers.declined;
     let prefix = known.iter().find(|it| matches!(it, Grant::Prefix(_)));
     let grants = match prefix.filter(|_| args.kind == GrantKind::Prefix && args.words.is_empty()) {
         Some(prefix) => vec![prefix.clone()],
@@ -98,12 +99,12 @@ pub(super) fn revoke(invocation: &Invocation, args: &GrantWords) -> Result<Exit,
             "see: aiex list grants",
         ));
     }
-    ProjectGrants::decide(&state, &grants, false)?;
+    ProjectGrants::forget(&state, &grants)?;
     tell(
         invocation,
         "revoked",
         &grants,
-        "this project's code may no longer",
+        "you will be asked before this project's code may",
     )
 }
 

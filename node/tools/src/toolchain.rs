@@ -11,6 +11,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use percent_encoding::percent_decode_str;
+
 /// Directories every sandbox has; a toolchain in one of them needs nothing more.
 const SYSTEM: [&str; 5] = ["/usr", "/bin", "/lib", "/lib64", "/sbin"];
 /// Where programs are looked for besides the caller's own path.
@@ -26,6 +28,7 @@ IO.puts("aiex\telixir\t" <> Path.expand("../..", :code.lib_dir(:elixir)))
 IO.puts("aiex\terlang\t#{:code.root_dir()}")
 IO.puts("aiex\tversion\t" <> System.version())
 for name <- ~w(MIX_HOME MIX_ARCHIVES MIX_REBAR3), value = System.get_env(name), do: IO.puts("aiex\t#{name}\t#{value}")
+for {name, value} <- System.get_env(), do: IO.puts("aiex\t$#{name}\t" <> URI.encode(value, &(&1 in 32..126 and &1 != ?%)))
 "#;
 
 /// The caller's `PATH`.
@@ -77,6 +80,8 @@ pub(crate) struct Toolchain {
     pub(crate) directories: Vec<PathBuf>,
     /// Where Hex and rebar are, as Mix's variables.
     pub(crate) places: BTreeMap<&'static str, PathBuf>,
+    /// The environment behind the shim, with the `[env]` of a `mise.toml`. It needs grants as the shell's does.
+    pub(crate) variables: BTreeMap<String, String>,
 }
 
 impl Toolchain {
@@ -104,6 +109,11 @@ impl Toolchain {
         let real = |name: &str| Path::new(told.get(name)?).canonicalize().ok();
         let elixir = real("elixir")?;
         let mut toolchain = Self::of_homes(&elixir, &real("erlang")?, &told, variables)?;
+        let set = told.iter().filter_map(|(name, value)| {
+            let value = percent_decode_str(value).decode_utf8().ok()?;
+            Some((name.strip_prefix('$')?.to_owned(), value.into_owned()))
+        });
+        toolchain.variables = set.collect();
         let home = variables.get("HOME").map(Path::new);
         for tool in version_file::installations(&elixir, project, home) {
             toolchain.path.push(tool.join("bin"));
@@ -134,6 +144,7 @@ impl Toolchain {
             path: vec![elixir.join("bin"), erlang.join("bin")],
             directories: [elixir, erlang].into_iter().flat_map(needed_by).collect(),
             places: MIX_PLACES.into_iter().filter_map(place).collect(),
+            variables: BTreeMap::new(),
         })
     }
 

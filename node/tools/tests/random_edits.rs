@@ -62,7 +62,7 @@ const MIXFILE: &str = r#"defmodule Demo.MixProject do
   use Mix.Project
 
   def project, do: [app: :demo, version: "0.1.0", elixirc_paths: ["lib", "test/support"]]
-  def application, do: [mod: {Reader, []}]
+  def application, do: [mod: {Boot, []}]
 end
 "#;
 
@@ -82,7 +82,6 @@ defmodule Reader do
   @resource File.read!("priv/value.txt")
   @setting Application.compile_env(:demo, :built)
 
-  def start(_, _), do: Agent.start_link(&Start.value/0, name: Kept)
   def function, do: Plain.value()
   def struct_default, do: %Shape{}.size
   def struct_field, do: %Row{} |> Map.from_struct() |> Map.keys() |> hd() |> last_digit()
@@ -128,6 +127,8 @@ impl Trial {
         let project = Project::bare();
         project.put("mix.exs", MIXFILE);
         project.put("lib/reader.ex", READER);
+        let boot = "defmodule Boot do\n  def start(_, _), do: Agent.start_link(&Start.value/0, name: Kept)\nend\n";
+        project.put("lib/boot.ex", boot);
         project.put("test/test_helper.exs", "ExUnit.start()\n");
         for file in KNOBS.iter().flat_map(|it| [it.source(1), it.test(1)]) {
             let text = |key: &str| file[key].as_str().unwrap();

@@ -78,6 +78,51 @@ fn what_the_type_checker_proves_fails_and_other_warnings_do_not_on_every_elixir(
     }
 }
 
+#[test]
+fn a_file_that_the_sandbox_hides_is_not_the_fault_of_an_edit() {
+    let project = Project::new();
+    project.put("../keys/key", "1");
+    let body = format!("assert File.read!({:?})", project.outside("keys/key"));
+    project.put(
+        "test/key_test.exs",
+        &test_file("Key", &format!("{body} && Demo.hello()")),
+    );
+    let verdict = add(&project, "def one, do: 1").verdict.unwrap();
+    let remedy = &verdict.obstacle().unwrap().remedy;
+    assert!(remedy.contains("read_outside"), "{remedy}");
+}
+
+#[test]
+fn configuration_of_other_environments_is_compiled_on_every_elixir() {
+    let project = Project::new();
+    project.put(
+        "config/prod.exs",
+        "import Config\nconfig :demo, key: raise(\"not run\")\n",
+    );
+    passed(add(&project, "def one, do: 1"));
+    let edits = json!([{"old": "config :demo", "new": "confg :demo"}]);
+    let edit = json!({"path": "config/prod.exs", "edits": edits});
+    let outcome = project.run("edit_file", edit);
+    assert!(!outcome.verdict.as_ref().unwrap().passed(), "{outcome:?}");
+    assert!(outcome.output.contains("function confg/2"), "{outcome:?}");
+}
+
+#[test]
+fn a_source_that_went_with_its_template_does_not_come_back_empty() {
+    let project = Project::new();
+    project.put("lib/page.txt", "");
+    project.put(
+        "lib/page.ex",
+        "defmodule Page do\n  @external_resource \"lib/page.txt\"\nend\n",
+    );
+    passed(add(&project, "def one, do: 1"));
+    for gone in ["lib/page.ex", "lib/page.txt"] {
+        fs::remove_file(project.path(gone)).unwrap();
+    }
+    passed(add(&project, "def two, do: 2"));
+    assert!(!project.path("lib/page.ex").exists());
+}
+
 /// A dependency from Git that says its version, and notes in its own folder each time that it is compiled.
 fn publish(project: &Project, version: u32) {
     let put = |name: &str, text: &str| project.put(&format!("../origin/{name}"), text);
@@ -161,7 +206,7 @@ fn with_shims(version: &str) -> Project {
     for name in ["elixir", "mix", "erl"] {
         let script = format!(
             "#!/bin/sh\ngrep -q good {chosen:?} || {{ echo 'No version is set for {name}' >&2; exit 126; }}\n\
-             export PATH={path:?}\nexec {name} \"$@\"\n"
+             export PATH={path:?} REGION=north\nexec {name} \"$@\"\n"
         );
         fs::write(shims.join(name), script).unwrap();
         fs::set_permissions(shims.join(name), fs::Permissions::from_mode(0o755)).unwrap();
@@ -173,6 +218,11 @@ fn with_shims(version: &str) -> Project {
 #[test]
 fn a_shim_is_asked_where_elixir_is() {
     passed(add(&with_shims("good"), "def one, do: 1"));
+    let project = with_shims("good");
+    project.put("config/runtime.exs", "System.fetch_env!(\"REGION\")\n");
+    let verdict = add(&project, "def one, do: 1").verdict.unwrap();
+    let remedy = &verdict.obstacle().unwrap().remedy;
+    assert!(remedy.ends_with("grant variable REGION"), "{remedy}");
     let verdict = add(&with_shims("none"), "def one, do: 1").verdict.unwrap();
     let cause = &verdict.obstacle().unwrap().cause;
     assert!(cause.contains("No version is set for elixir"), "{cause}");

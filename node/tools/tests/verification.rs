@@ -87,6 +87,17 @@ fn a_neighbour_that_calls_by_a_made_up_name_is_tested() {
 }
 
 #[test]
+fn the_configuration_of_an_umbrella_reaches_the_tests_of_all_applications() {
+    let module = "defmodule B do\n  def run(n), do: n * Application.get_env(:b, :factor)\nend\n";
+    let project = umbrella(module);
+    let shared = format!("config_path: \"../../config/config.exs\", {SHARED}");
+    project.put("apps/b/mix.exs", &mixfile("b", &shared, ""));
+    project.put("config/config.exs", "import Config\nconfig :b, factor: 2\n");
+    let outcome = project.run("edit_file", edit("config/config.exs", "2", "3"));
+    assert!(verdict(&outcome).ends_with("tests=failed"), "{outcome:?}");
+}
+
+#[test]
 fn a_neighbour_that_calls_what_is_gone_fails_the_compile_step() {
     let project = umbrella("defmodule B do\n  def run(n), do: A.twice(n)\nend\n");
     let good = edit("apps/a/lib/a.ex", "n * 2", "2 * n");

@@ -27,7 +27,7 @@ use crate::{
     lock::Lock,
     path::WorkspacePath,
     sandbox::{Finished, ServerProcess},
-    verification_plan::obstacles,
+    verification_plan::{mixfile::preferred_environment, obstacles},
 };
 use changed_files::Sources;
 pub use checkup::CheckupLine;
@@ -115,7 +115,10 @@ impl Executor {
     }
 
     fn run_checked(&self, wanted: &RunCommand, trail: &mut AccessLog) -> Result<Finished> {
-        let (environment, root) = (mix_environment(wanted), WorkspacePath::root());
+        let root = WorkspacePath::root();
+        let mixfile = self.workspace.project().read_text(&root.child("mix.exs"));
+        let environment =
+            mix_environment(wanted, &mixfile.map(|it| it.content).unwrap_or_default());
         let _build = Lock::wait_unless(&self.build_lock(&environment), &self.cancellation)?;
         let is_task =
             matches!(&wanted.argv[..], [mix, task, ..] if mix == "mix" && !task.starts_with('-'));
@@ -226,11 +229,17 @@ impl Executor {
 }
 
 /// The Mix environment a command will use, which names its build directory.
-fn mix_environment(wanted: &RunCommand) -> String {
+fn mix_environment(wanted: &RunCommand, mixfile: &str) -> String {
     let asked = wanted.env.get("MIX_ENV").map(String::as_str);
-    let is_test = wanted.argv.first().is_some_and(|name| name == "mix")
-        && wanted.argv.get(1).is_some_and(|task| task == "test");
-    let name = asked.unwrap_or(if is_test { "test" } else { "dev" });
+    let task = match &wanted.argv[..] {
+        [mix, task, ..] if mix == "mix" => Some(task.as_str()),
+        _ => None,
+    };
+    let preferred = task.and_then(|task| preferred_environment(mixfile, task));
+    let is_test = matches!(task, Some("test" | "test.coverage"));
+    let name = asked
+        .or(preferred)
+        .unwrap_or(if is_test { "test" } else { "dev" });
     let plain = !name.is_empty()
         && name.len() <= 32
         && name

@@ -39,9 +39,25 @@ defmodule Aiex.Checkup do
     for [app, repos] <- :ets.match(:ac_tab, {{:env, :"$1", :ecto_repos}, :"$2"}),
         repo <- repos,
         {host, port} <- [address(repo, Application.get_env(app, repo, []))],
-        do: say.(["database", host, port])
+        do: say.(["database", host, port, refusal(repo, host, port)])
 
     :ok
+  end
+
+  # Empty also where it cannot be tried: without a compiled repo, or a server that answers.
+  defp refusal(repo, host, port) do
+    with true <- Code.ensure_loaded?(repo) and function_exported?(repo, :__adapter__, 0),
+         {:ok, socket} <- :gen_tcp.connect(to_charlist(host), String.to_integer(port), [], 2000),
+         :ok <- :gen_tcp.close(socket),
+         {:ok, _} <- Application.ensure_all_started(:ecto_sql),
+         {:error, reason} <- repo.__adapter__().storage_status(repo.config()) do
+      text = if is_exception(reason), do: Exception.message(reason), else: "#{inspect(reason)}"
+      # Ecto only says "killed" of a wrong password
+      why = if text =~ "killed", do: "", else: ": " <> String.replace(text, ~r/\s+/, " ")
+      "#{inspect(repo)} cannot log in at #{host}:#{port}#{why}"
+    else
+      _ -> ""
+    end
   end
 
   defp address(repo, config) do

@@ -30,7 +30,7 @@ defmodule Aiex.Compile do
       Keyword.get(Mix.Project.config()[:elixirc_options] || [], :warnings_as_errors, false)
 
     if strict?, do: File.write!(Path.join(directory, "strict"), "")
-    File.write!(Path.join(directory, "warnings"), Enum.uniq(found))
+    File.write!(Path.join(directory, "warnings"), Enum.uniq(found) ++ configuration())
   end
 
   # What Mix kept of calls that lead nowhere may have been mended elsewhere since, and before Elixir
@@ -59,11 +59,46 @@ defmodule Aiex.Compile do
     if config[:app], do: Aiex.VmState.unload(config[:app])
     purge = ["--purge-consolidation-path-if-stale", Mix.Project.consolidation_path(config)]
 
-    case Mix.Task.run("compile", Aiex.StaleSources.mark() ++ purge ++ @lenient) do
+    options = Aiex.StaleSources.mark() ++ purge ++ @lenient
+
+    case Aiex.StaleSources.keeping_deleted(fn -> Mix.Task.run("compile", options) end) do
       {_status, diagnostics} = result when is_list(diagnostics) -> result
       # of an alias
       _other -> Mix.Task.rerun("compile.elixir", @lenient)
     end
+  end
+
+  # That of other environments is compiled, and not run. A change of it replaces the VM.
+  defp configuration do
+    folder = Path.dirname(Mix.Project.config()[:config_path])
+    files = Enum.map(Path.wildcard(Path.join(folder, "*.exs")), &Path.expand/1)
+
+    Process.get(:configuration) ||
+      (files -- Enum.map(Mix.Project.config_files(), &Path.expand/1))
+      |> Enum.reject(&(Path.basename(&1) == "runtime.exs"))
+      |> Enum.flat_map(&script_errors/1)
+      |> tap(&Process.put(:configuration, &1))
+  end
+
+  defp script_errors(file) do
+    compile = fn ->
+      try do
+        code = Code.string_to_quoted!(File.read!(file), file: file)
+        Code.eval_quoted({:fn, [], [{:->, [], [[], code]}]}, [], file: file)
+        nil
+      rescue
+        error -> %{position: Map.get(error, :line), message: Map.get(error, :description, "")}
+      end
+    end
+
+    {raised, told} =
+      if function_exported?(Code, :with_diagnostics, 1),
+        do: apply(Code, :with_diagnostics, [compile]),
+        else: {compile.(), []}
+
+    for %{position: position, message: message} <-
+          List.wrap(raised && Enum.find(told, raised, &(&1.severity == :error))),
+        do: line(%{file: file, position: position, message: "does not compile: " <> message})
   end
 
   defp what_compiles(directory) do

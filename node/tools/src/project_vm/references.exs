@@ -17,7 +17,7 @@ defmodule Aiex.References do
             {module, protocol} <- Aiex.Manifest.implementations(manifest),
             do: implementation(module, protocol)
           ) ++
-          Enum.flat_map(sources, &routes/1) ++ configured(own)
+          Enum.flat_map(sources, &routes/1) ++ configured(own) ++ application(config[:app])
 
       File.write!(
         Path.join(results, "references"),
@@ -60,6 +60,11 @@ defmodule Aiex.References do
         route[:helper] || ""
       ]
     end
+  end
+
+  defp application(app) do
+    Application.load(app)
+    for {module, _arguments} <- [Application.spec(app, :mod)], do: ["application", name(module)]
   end
 
   # Modules that the configuration names, each with its key.

@@ -20,6 +20,23 @@ defmodule Aiex.StaleSources do
     if settings not in [nil, digest] and modified <= since, do: ["--force"], else: []
   end
 
+  # Mix touches the source of an external resource that is gone, also when the source went with it.
+  def keeping_deleted(compile) do
+    deleted =
+      for {app, root} <- applications(),
+          {:ok, manifest} <- [Aiex.Manifest.read(manifest(app))],
+          %{external: [_ | _], path: path} <- Aiex.Manifest.sources(manifest),
+          path = Path.expand(path, root),
+          not File.exists?(path),
+          do: path
+
+    try do
+      compile.()
+    after
+      for path <- deleted, File.read(path) == {:ok, ""}, do: File.rm(path)
+    end
+  end
+
   # Dependencies by path are compiled once in the life of a VM.
   def check_local_dependencies do
     now =
@@ -41,8 +58,11 @@ defmodule Aiex.StaleSources do
       else: [{Mix.Project.config()[:app], File.cwd!()} | local]
   end
 
+  defp manifest(app),
+    do: Aiex.Manifest.path(Path.join([Mix.Project.build_path(), "lib", "#{app}"]))
+
   defp mark(app, root, since) do
-    path = Aiex.Manifest.path(Path.join([Mix.Project.build_path(), "lib", "#{app}"]))
+    path = manifest(app)
 
     with {:ok, manifest} <- Aiex.Manifest.read(path),
          [_ | _] = stale <-

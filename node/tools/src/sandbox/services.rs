@@ -36,7 +36,7 @@ pub(super) struct Services {
 }
 
 /// One forwarded connection.
-struct Relay {
+struct ForwardedConnection {
     ends: Arc<[TcpStream; 2]>,
     thread: JoinHandle<()>,
 }
@@ -54,7 +54,7 @@ impl Services {
                 if let Err(error) = accept(&ours, &ports, &stop, &traffic, &mut relays) {
                     tracing::warn!(%error, "services are no longer forwarded");
                 }
-                relays.into_iter().for_each(Relay::end);
+                relays.into_iter().for_each(ForwardedConnection::end);
             }
         };
         let accepting = thread::Builder::new().name("services-accept".into());
@@ -97,7 +97,7 @@ fn accept(
     ports: &[u16],
     stop: &Cancellation,
     traffic: &Arc<Mutex<BTreeMap<u16, u64>>>,
-    relays: &mut Vec<Relay>,
+    relays: &mut Vec<ForwardedConnection>,
 ) -> io::Result<()> {
     // all come before project code runs, which does not get the socket
     let mut listeners: Vec<(u16, OwnedFd)> = Vec::new();
@@ -116,7 +116,8 @@ fn accept(
         relays.retain(|relay| !relay.thread.is_finished());
         if relays.len() < OPEN_MAX {
             // a unix socket is read and written in the same way
-            relays.extend(Relay::start(client.into(), *port, Arc::clone(traffic)).ok());
+            relays
+                .extend(ForwardedConnection::start(client.into(), *port, Arc::clone(traffic)).ok());
         }
     }
     Ok(())
@@ -131,7 +132,7 @@ fn ready(sockets: &[impl AsFd], stop: &Cancellation) -> io::Result<Option<usize>
     Ok(first.and_then(|index| index.checked_sub(1)))
 }
 
-impl Relay {
+impl ForwardedConnection {
     fn start(
         client: TcpStream,
         port: u16,

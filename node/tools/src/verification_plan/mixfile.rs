@@ -17,6 +17,23 @@ pub(crate) fn runs_git(mixfile: &str) -> bool {
         .any(|it| mixfile.contains(it))
 }
 
+/// The environment that `preferred_envs` or `preferred_cli_env` gives a task.
+pub(crate) fn preferred_environment<'t>(mixfile: &'t str, task: &str) -> Option<&'t str> {
+    let is_name = |c: char| c.is_alphanumeric() || c == '_';
+    let keys = [format!("{task}: :"), format!("\"{task}\": :")];
+    let lines = mixfile
+        .lines()
+        .filter(|it| !it.trim_start().starts_with('#'));
+    let mut found = lines.flat_map(|line| {
+        keys.iter().filter_map(move |key| {
+            let (before, rest) = line.split_once(key)?;
+            let name = rest.split(|c| !is_name(c)).next()?;
+            (!before.ends_with(is_name)).then_some(name)
+        })
+    });
+    found.next().filter(|_| mixfile.contains("preferred_"))
+}
+
 /// Says whether a dependency by `path:` leads from one directory to another; both are relative to the workspace.
 pub(crate) fn leads_to(mixfile: &str, from: &str, to: &str) -> bool {
     values(mixfile, "path:").any(|path| beneath(from, path).is_some_and(|place| place == to))
@@ -52,6 +69,19 @@ fn beneath(from: &str, path: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reads_preferred_environments() {
+        let text = "precommit: [\"test\"],\n[preferred_envs: [precommit: :test, \"test.ci\": :ci]]";
+        for (task, expected) in [
+            ("precommit", Some("test")),
+            ("test.ci", Some("ci")),
+            ("commit", None),
+            ("ci", None),
+        ] {
+            assert_eq!(preferred_environment(text, task), expected, "{task}");
+        }
+    }
 
     #[test]
     fn reads_umbrellas_and_paths() {

@@ -31,7 +31,7 @@ const NO_HEX: [&str; 3] = [
 ];
 
 /// What only the executor knows of this machine.
-pub(crate) trait Surroundings {
+pub(crate) trait HostMachine {
     /// True where commands use a network as it is, without grants.
     fn has_network(&self) -> bool;
     fn is_listening(&self, port: u16) -> bool;
@@ -39,6 +39,8 @@ pub(crate) trait Surroundings {
     fn withholds(&self, variable: &str) -> bool;
     /// Where a program is that the person's shell finds and the sandbox does not.
     fn hidden_program(&self, name: &str) -> Option<std::path::PathBuf>;
+    /// Says whether a file is on this machine, and outside of what the sandbox is lent.
+    fn hides_file(&self, path: &Path) -> bool;
     fn standing(&self, grant: &Grant) -> GrantStanding;
 }
 
@@ -134,7 +136,7 @@ impl From<Error> for Blocked {
 }
 
 /// Explains a failed run by the lines of `project_vm/needs.exs` and by its output; `None` when nothing was amiss.
-pub(crate) fn explain(needs: &str, output: &str, machine: &dyn Surroundings) -> Option<Blocked> {
+pub(crate) fn explain(needs: &str, output: &str, machine: &dyn HostMachine) -> Option<Blocked> {
     let lines: BTreeSet<&str> = needs.lines().collect();
     let mut found: Vec<Blocked> = Vec::new();
     for line in &lines {
@@ -154,6 +156,7 @@ pub(crate) fn explain(needs: &str, output: &str, machine: &dyn Surroundings) -> 
         });
     }
     found.extend(missing_in_shell(output).filter_map(|name| program(name, machine)));
+    found.extend(unread_files(output).filter_map(|path| file(path, machine)));
     found.extend(dependencies(output));
     joined(found)
 }
@@ -163,7 +166,7 @@ pub(crate) fn connection(
     host: &str,
     port: &str,
     is_database: bool,
-    machine: &dyn Surroundings,
+    machine: &dyn HostMachine,
 ) -> Option<Blocked> {
     if machine.has_network() {
         let cause = format!("the project's database at {host}:{port} accepts no connections");
@@ -195,7 +198,7 @@ pub(crate) fn connection(
     })
 }
 
-fn variable(name: &str, output: &str, machine: &dyn Surroundings) -> Option<Blocked> {
+fn variable(name: &str, output: &str, machine: &dyn HostMachine) -> Option<Blocked> {
     let is_incidental = OF_THE_SHELL.iter().any(|begin| name.starts_with(begin));
     let grant = Grant::variable(name)
         .ok()
@@ -213,7 +216,7 @@ fn variable(name: &str, output: &str, machine: &dyn Surroundings) -> Option<Bloc
     })
 }
 
-fn program(name: &str, machine: &dyn Surroundings) -> Option<Blocked> {
+fn program(name: &str, machine: &dyn HostMachine) -> Option<Blocked> {
     let found = machine.hidden_program(name)?;
     let real = found.canonicalize().unwrap_or_else(|_| found.clone());
     let folders = BTreeSet::from([&found, &real].map(|it| it.parent().unwrap_or(Path::new("/"))));
@@ -240,6 +243,26 @@ fn missing_in_shell(output: &str) -> impl Iterator<Item = &str> {
         .lines()
         .filter_map(move |line| ends.iter().find_map(|end| line.strip_suffix(end)));
     lines.filter_map(|line| Some(line.rsplit(' ').next()?.trim_matches(['\'', '‘', '’'])))
+}
+
+/// The paths in `could not read file "/etc/shop/key.pem": no such file or directory`.
+fn unread_files(output: &str) -> impl Iterator<Item = &str> {
+    let ends = ["\": no such file or directory", "\": permission denied"];
+    let begins = output
+        .lines()
+        .filter_map(move |line| ends.iter().find_map(|end| line.split_once(end)));
+    begins.filter_map(|(begin, _)| begin.rsplit('"').next())
+}
+
+fn file(path: &str, machine: &dyn HostMachine) -> Option<Blocked> {
+    let folder = Path::new(path).parent().filter(|it| it.is_absolute())?;
+    let blocked = Blocked::new(
+        format!("the project reads {path}, which the sandbox does not see"),
+        format!("add {folder:?} to read_outside in your config.toml"),
+    );
+    // else a change could make a test fail and call it unchecked
+    let blocked = blocked.with_signs(&[path]).if_as_before();
+    machine.hides_file(Path::new(path)).then_some(blocked)
 }
 
 fn socket(path: &str) -> Blocked {
@@ -313,7 +336,7 @@ mod tests {
     /// PostgreSQL and Redis run; Redis is forbidden, and 7000 is granted but down.
     struct Laptop;
 
-    impl Surroundings for Laptop {
+    impl HostMachine for Laptop {
         fn has_network(&self) -> bool {
             false
         }
@@ -330,6 +353,10 @@ mod tests {
             (name == "cargo").then(|| "/opt/none/bin/cargo".into())
         }
 
+        fn hides_file(&self, path: &Path) -> bool {
+            path.starts_with("/etc/shop")
+        }
+
         fn standing(&self, grant: &Grant) -> GrantStanding {
             match grant.to_string().as_str() {
                 "service localhost:6379" => GrantStanding::Forbidden("denied by a rule".into()),
@@ -342,7 +369,8 @@ mod tests {
 
     /// Needs, output, words of the obstacle, offers, and whether it is certain.
     #[rustfmt::skip]
-    const CASES: [(&str, &str, &str, usize, bool); 12] = [
+    const CASES: [(&str, &str, &str, usize, bool); 13] = [
+        ("", "could not read file \"/etc/shop/key\": no such file or directory", "\"/etc/shop\"", 0, false),
         ("connect\tlocalhost\t5432", "", "create grant service localhost:5432", 1, true),
         ("connect\t127.0.0.1\t6379", "", "denied by a rule", 0, true),
         ("connect\tlocalhost\t7000", "", "nothing listens", 0, true),

@@ -22,6 +22,8 @@ pub(crate) struct References<'r> {
     routes: HashMap<&'r str, Vec<[&'r str; 3]>>,
     /// The keys of the configuration that name a module.
     configured: HashMap<&'r str, Vec<&'r str>>,
+    /// The module that starts the application, before every test.
+    application: Option<&'r str>,
 }
 
 /// What a change reaches, each with the number of steps to it.
@@ -30,7 +32,7 @@ pub(crate) struct Reach<'r> {
     modules: HashMap<&'r str, usize>,
     /// Paths, each with its helper.
     routes: BTreeMap<(&'r str, &'r str), usize>,
-    /// The configuration hands a reached module to code that is not known.
+    /// A reached module runs when the application starts, or the configuration hands it to code that is not known.
     pub(crate) is_open: bool,
 }
 
@@ -39,6 +41,7 @@ impl<'r> References<'r> {
         let (mut found, mut externals) = (Self::default(), Vec::new());
         for line in lines.lines() {
             match line.split('\t').collect::<Vec<_>>()[..] {
+                ["application", module] => found.application = Some(module),
                 ["tests", directory] => found.test_directories.push(directory),
                 ["source", path, modules, used] => {
                     let modules: Vec<&str> = modules.split_whitespace().collect();
@@ -104,6 +107,7 @@ impl<'r> References<'r> {
                 continue;
             }
             reach.modules.insert(module, steps);
+            reach.is_open |= self.application == Some(module);
             let routes = self.routes.get(module).map_or(&[][..], Vec::as_slice);
             let mut next: Vec<&str> = self.users.get(module).cloned().unwrap_or_default();
             next.retain(|user| !routes.iter().any(|[router, ..]| router == user));
@@ -162,6 +166,9 @@ source\tlib/endpoint.ex\tWeb.Endpoint\tWeb.Router
 source\tlib/error_html.ex\tWeb.ErrorHTML\t
 source\tlib/chars.ex\tString.Chars.Order\t
 source\tlib/mailer.ex\tFakeMailer\t
+source\tlib/cache.ex\tCache\t
+source\tlib/boot.ex\tBoot\tCache
+application\tBoot
 source\ttest/support/steps.ex\tSteps\t
 implementation\tString.Chars.Order\tString.Chars\tOrder
 route\tWeb.Router\tWeb.OrderController\t/orders/:id\torder
@@ -191,6 +198,7 @@ configured\tFakeMailer\tmailer
             ("lib/guard.ex", "page live steps endpoint"),
             ("lib/error_html.ex", "endpoint"),
             ("lib/mailer.ex", "open"),
+            ("lib/cache.ex", "open"),
         ] {
             let reach = references.reach(
                 references.modules_of(changed).unwrap(),

@@ -65,6 +65,11 @@ impl TalliedTest {
         self.name.split(' ').next().unwrap_or_default()
     }
 
+    /// It raised or exited, and did not get as far as a wrong value.
+    pub(crate) fn has_crashed(&self) -> bool {
+        self.message.as_deref().is_none_or(|it| it.contains("** ("))
+    }
+
     /// A refactoring may have renamed the test's module, its file, or what its title or a doctest is about.
     fn is_like(&self, other: &Self) -> bool {
         let is_doctest = self.kind() == "doctest" && other.kind() == "doctest";

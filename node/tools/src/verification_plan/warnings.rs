@@ -15,7 +15,7 @@ pub(crate) const LEADS_NOWHERE: [&str; 3] = [
 
 /// How the type checker begins what always raises, and Phoenix a `~p` that no route matches. A clause that never matches
 /// is no such thing, nor a struct update without a pattern.
-const RAISES: [&str; 17] = [
+const RAISES: [&str; 18] = [
     "unknown key ",
     "incompatible types given ",
     "incompatible value given ",
@@ -33,6 +33,8 @@ const RAISES: [&str; 17] = [
     "expected \"after\" timeout ",
     "the following pattern will never match",
     "no route path for ",
+    // of `project_vm/compile.exs`
+    "does not compile: ",
 ];
 
 /// What it says of callbacks that are missing, and of functions that are no callbacks though they say so.

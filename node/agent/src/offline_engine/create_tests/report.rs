@@ -73,6 +73,10 @@ fn push_dropped(text: &mut String, proposal: &TestProposal, filtered: &Filtered)
         for dropped in filtered.dropped.iter().take(DROPPED_SHOWN_MAX) {
             let _ = writeln!(text, "- {}: {}", dropped.name, dropped.reason);
         }
+        let more = filtered.dropped.len().saturating_sub(DROPPED_SHOWN_MAX);
+        if more > 0 {
+            let _ = writeln!(text, "- and {more} more");
+        }
     }
     if !proposal.skipped.is_empty() {
         let _ = writeln!(text, "\nWithout a test:");

@@ -32,7 +32,7 @@ pub struct CheckupLine {
     pub found: Result<String, Obstacle>,
 }
 
-type Found = Result<String, Blocked>;
+type Tried = Result<String, Blocked>;
 
 impl Executor {
     /// What was not tried, because something before it failed, has no line.
@@ -43,14 +43,14 @@ impl Executor {
             let blocked = obstacles::joined(blocked.collect());
             (lines, blocked)
         });
-        let line = |(name, found): (_, Found)| CheckupLine {
+        let line = |(name, found): (_, Tried)| CheckupLine {
             name,
             found: found.map_err(|blocked| blocked.obstacle),
         };
         lines.into_iter().map(line).collect()
     }
 
-    fn try_everything(&self) -> Vec<(&'static str, Found)> {
+    fn try_everything(&self) -> Vec<(&'static str, Tried)> {
         let mut lines = vec![("elixir", self.versions())];
         let root = WorkspacePath::root();
         if lines[0].1.is_err() || self.mix_project(&root).is_none() {
@@ -80,7 +80,7 @@ impl Executor {
         lines
     }
 
-    fn versions(&self) -> Found {
+    fn versions(&self) -> Tried {
         let program = self.toolchain()?.program("elixir");
         let said = self.evaluate(&["-e", VERSIONS])?;
         let line = said.lines().rfind(|line| line.starts_with("Elixir "));
@@ -91,7 +91,7 @@ impl Executor {
         ))
     }
 
-    fn evaluate(&self, words: &[&str]) -> Found {
+    fn evaluate(&self, words: &[&str]) -> Tried {
         let start = Start {
             project: &WorkspacePath::root(),
             program: Path::new("elixir"),
@@ -108,7 +108,7 @@ impl Executor {
         Err(crate::Error::Toolchain { reason }.into())
     }
 
-    fn load_project(&self, project: &WorkspacePath) -> Found {
+    fn load_project(&self, project: &WorkspacePath) -> Tried {
         let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
         let request = MixRequest {
             project,
@@ -136,10 +136,10 @@ impl Executor {
     }
 
     /// The databases of the project's repos, and all that was granted.
-    fn try_services(&self, facts: &[Vec<&str>]) -> Vec<Found> {
+    fn try_services(&self, facts: &[Vec<&str>]) -> Vec<Tried> {
         let mut wanted = BTreeSet::new();
         for fact in facts {
-            if let ["database", host, port] = fact[..] {
+            if let ["database", host, port, _] = fact[..] {
                 let is_local = Grant::service(&format!("{host}:{port}")).is_ok();
                 wanted.insert((if is_local { "localhost" } else { host }, port.to_owned()));
             }
@@ -168,11 +168,18 @@ impl Executor {
                 )
             }))
         };
-        wanted.iter().map(judge).collect()
+        let refusals = facts.iter().filter_map(|fact| match fact[..] {
+            ["database", _, _, refusal] if !refusal.is_empty() => Some(Err(Blocked::new(
+                refusal,
+                "check its user and password; those from variables need: aiex create grant variable NAME",
+            ))),
+            _ => None,
+        });
+        wanted.iter().map(judge).chain(refusals).collect()
     }
 }
 
-fn dependencies(facts: &[Vec<&str>]) -> Found {
+fn dependencies(facts: &[Vec<&str>]) -> Tried {
     let of = |kind: &'static str| facts.iter().filter(move |fact| fact[0] == kind);
     if let Some([_, name, why]) = of("unusable").next().map(Vec::as_slice) {
         let all = counted(of("unusable").count(), "dependency");

@@ -13,7 +13,7 @@ use crate::{
     sandbox::{Access, Finished, Job, Mount, Tier, is_listening},
     toolchain::{QUESTION, SearchPath, Toolchain, told},
     verification_plan::{
-        obstacles::{Blocked, GrantStanding, Surroundings},
+        obstacles::{Blocked, GrantStanding, HostMachine},
         telling_line,
     },
 };
@@ -123,8 +123,17 @@ impl Executor {
             return Ok(finished);
         }
         let said = finished.combined();
-        let said = telling_line(&said).unwrap_or_else(|| finished.end());
-        Err(format!("{} does not start: {said:.200}", program.display()))
+        // mise warns of what it cannot write here, and gives its advice in a later line
+        let errors = said.lines().filter_map(|it| it.strip_prefix("mise ERROR "));
+        let errors: Vec<&str> = errors
+            .filter(|it| !it.starts_with("Version: "))
+            .take(2)
+            .collect();
+        let said = match errors.as_slice() {
+            [] => telling_line(&said).unwrap_or_else(|| finished.end()),
+            errors => errors.join("; "),
+        };
+        Err(format!("{} does not start: {said:.250}", program.display()))
     }
 
     /// Directories outside of the project that programs look for in the home directory. The sandbox's home gets links
@@ -151,8 +160,14 @@ impl Executor {
 
     /// The caller's variables that commands get.
     pub(super) fn passed_variables(&self) -> Vec<(String, String)> {
-        let all = self.config.variables.clone().into_iter();
-        all.filter(|(name, _)| !self.withholds(name)).collect()
+        let mut all = self.config.variables.clone();
+        all.extend(
+            self.toolchain()
+                .into_iter()
+                .flat_map(|it| it.variables.clone()),
+        );
+        all.retain(|name, _| !self.withholds(name));
+        all.into_iter().collect()
     }
 
     pub(super) fn is_granted_variable(&self, name: &str) -> bool {
@@ -202,7 +217,7 @@ impl Executor {
     }
 }
 
-impl Surroundings for Executor {
+impl HostMachine for Executor {
     fn has_network(&self) -> bool {
         matches!(self.sandbox().tier(), Tier::Container | Tier::Unsandboxed)
     }
@@ -214,7 +229,10 @@ impl Surroundings for Executor {
     fn withholds(&self, name: &str) -> bool {
         // a container has an environment of its own
         self.sandbox().tier() != Tier::Container
-            && self.config.variables.contains_key(name)
+            && (self.config.variables.contains_key(name)
+                || self
+                    .toolchain()
+                    .is_ok_and(|it| it.variables.contains_key(name)))
             && !HARMLESS.contains(&name)
             && !self.is_granted_variable(name)
     }
@@ -223,6 +241,15 @@ impl Surroundings for Executor {
         let is_hidden =
             self.sandbox().tier() != Tier::Container && self.path_inside().find(name).is_none();
         self.search_path().find(name).filter(|_| is_hidden)
+    }
+
+    fn hides_file(&self, path: &Path) -> bool {
+        let own = [&self.config.project_root, &self.config.state_dir];
+        let mut lent = own
+            .into_iter()
+            .map(PathBuf::as_path)
+            .chain(self.workspace.outside());
+        !self.has_network() && !lent.any(|it| path.starts_with(it)) && path.exists()
     }
 
     fn standing(&self, grant: &Grant) -> GrantStanding {

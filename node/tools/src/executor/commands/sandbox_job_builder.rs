@@ -16,7 +16,7 @@ use crate::{
     toolchain::SearchPath,
     verification_plan::{
         mixfile,
-        obstacles::{GrantStanding, Surroundings},
+        obstacles::{GrantStanding, HostMachine},
     },
     walk::{WalkFilter, walk},
 };

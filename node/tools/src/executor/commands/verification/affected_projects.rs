@@ -23,6 +23,8 @@ pub(super) struct AffectedProject {
     pub(super) project: WorkspacePath,
     /// Has a changed file itself.
     pub(super) is_changed: bool,
+    /// A file of its umbrella has changed, such as the configuration: all of its tests run.
+    pub(super) is_umbrella_changed: bool,
     /// Changed modules, and those here that name a module changed elsewhere.
     pub(super) modules: BTreeSet<String>,
 }
@@ -91,7 +93,10 @@ impl Executor {
             };
             let files = sources.iter().filter(|path| inner(path));
             let users = self.users(files, &elsewhere);
-            if own.is_none() && users.is_none() {
+            let is_umbrella_changed = self
+                .umbrella(project)
+                .is_some_and(|it| changed.contains_key(&it));
+            if own.is_none() && users.is_none() && !is_umbrella_changed {
                 continue;
             }
             let mut modules = users.unwrap_or_default();
@@ -99,6 +104,7 @@ impl Executor {
             members.push(AffectedProject {
                 project: project.clone(),
                 is_changed: own.is_some(),
+                is_umbrella_changed,
                 modules,
             });
         }
@@ -108,7 +114,8 @@ impl Executor {
     /// Says whether a project shares an umbrella with a changed one, or depends on it by path.
     fn stands_beside(&self, project: &WorkspacePath, changed: &Changed) -> bool {
         let umbrella = self.umbrella(project);
-        if umbrella.is_some() && changed.keys().any(|other| self.umbrella(other) == umbrella) {
+        let is_in_it = |other| self.umbrella(other) == umbrella || umbrella.as_ref() == Some(other);
+        if umbrella.is_some() && changed.keys().any(is_in_it) {
             return true;
         }
         let mixfile = self

@@ -100,10 +100,9 @@ impl Executor {
                     continue;
                 }
                 let RoundEnd::Holds(remark) = self.judge_round(&round, &answer, trail)? else {
-                    let (summary, output) = (tally.summary(), answer.finished.combined());
                     let told = format!(
-                        "{place}{summary} in {ran}:\n{}",
-                        from_first_failure(&output)
+                        "{place}{}",
+                        failure(&tally, &ran, &answer.finished.combined())
                     );
                     return Ok(step("tests", "failed", told, stopwatch.elapsed_ms()));
                 };
@@ -199,7 +198,9 @@ impl Executor {
         let paths: Vec<_> = paths
             .filter(|path| self.mix_project(path).as_ref() == Some(project))
             .collect();
-        let changed: Vec<&str> = paths.iter().map(|path| path.relative_to(project)).collect();
+        let mut changed: Vec<&str> = paths.iter().map(|path| path.relative_to(project)).collect();
+        // no module is compiled from it
+        changed.extend(member.is_umbrella_changed.then_some("mix.exs"));
         let named: Vec<&str> = member.modules.iter().map(String::as_str).collect();
         Ok(select(&changed, &named, &references, &texts))
     }
@@ -209,11 +210,17 @@ pub(super) fn tally(answer: &MixAnswer) -> Tally {
     Tally::read(&answer.text("tests").unwrap_or_default())
 }
 
-/// Warnings and logs come before it, and a step's detail is short.
-fn from_first_failure(output: &str) -> &str {
+/// From the first failed test on: warnings and logs come before it, and a step's detail is short.
+fn failure(tally: &Tally, files: &str, output: &str) -> String {
+    let summary = if tally.failures().is_empty() {
+        "the run failed".to_owned()
+    } else {
+        tally.summary()
+    };
     let begins = ["\n  1) ", "\n  0) "]
         .iter()
         .filter_map(|it| output.find(it))
         .min();
-    output[begins.unwrap_or(0)..].trim_matches('\n')
+    let output = output[begins.unwrap_or(0)..].trim_matches('\n');
+    format!("{summary} in {files}:\n{output}")
 }

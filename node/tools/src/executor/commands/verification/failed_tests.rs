@@ -57,9 +57,14 @@ impl Executor {
         if failures.is_empty() {
             return self.judge_start(round, &output, blocked, trail);
         }
-        // a variable that the project only looks at explains little, as long as other tests pass
-        let blocked =
-            blocked.filter(|it| it.is_certain || ran.passed() == 0 || !round.is_own_work());
+        let is_told = |it: &Blocked| {
+            let mut messages = failures.iter().filter_map(|test| test.message.as_deref());
+            messages.any(|message| it.is_told_by(message))
+        };
+        // tests connect to closed ports on purpose; what can be granted is settled by an answer
+        let blocked = blocked.filter(|it| {
+            it.is_certain || ran.passed() == 0 || !it.offers.is_empty() || is_told(it)
+        });
         let is_explained = |test: &&TalliedTest| {
             let message = test.message.as_deref().unwrap_or_default();
             blocked
@@ -83,7 +88,7 @@ impl Executor {
         if !new.is_empty() {
             return self.judge_new(round, &new, trail);
         }
-        if let Some(blocked) = blocked {
+        if let Some(blocked) = blocked.or_else(|| mostly_crashed(&failures, ran.passed())) {
             return Err(blocked);
         }
         self.memory()
@@ -177,6 +182,19 @@ impl Round<'_> {
             .as_ref()
             .is_none_or(|file| self.selection.nearest.contains(file) || !self.files.contains(file))
     }
+}
+
+/// So few tests are left that they say nothing of the change.
+fn mostly_crashed(failures: &[TalliedTest], passed: usize) -> Option<Blocked> {
+    let crashed: Vec<_> = failures.iter().filter(|it| it.has_crashed()).collect();
+    let message = crashed.first()?.message.as_deref().unwrap_or_default();
+    let what = format!(
+        "{} of {} tests crash",
+        crashed.len(),
+        failures.len() + passed
+    );
+    let error = &message[message.find("** (").unwrap_or(0)..];
+    (crashed.len() > passed).then(|| Blocked::unexplained(&what, error, None))
 }
 
 fn files_of(tests: &[TalliedTest]) -> Vec<String> {
