@@ -14,6 +14,7 @@ use crate::output::Output;
 use crate::output::printable;
 use crate::present::preview::preview;
 use crate::project_state::{Decision, ProjectState};
+use aiex_tool_calls::{Effect, Tool, effect_of};
 use aiex_tools::{FileChange, ToolCall};
 use rules::AllowRule;
 use rustix::termios::{QueueSelector, tcflush};
@@ -82,9 +83,8 @@ impl ApprovalPrompt {
 
     /// A refactoring proves itself as a whole, and an undo is byte for byte.
     fn is_divisible(&self) -> bool {
-        let arguments: Value = serde_json::from_str(&self.arguments).unwrap_or_default();
-        arguments["put_back"] != true
-            && arguments["verify"] != false
+        let terms = Tool::parse(&self.tool, &self.arguments).map(|tool| tool.terms());
+        terms.is_ok_and(|terms| !terms.put_back && !terms.unverified)
             && hunks(&self.changes).len() > 1
     }
 }
@@ -118,8 +118,8 @@ pub(crate) async fn confirmed(
 /// What a person is asked, without the question mark.
 pub(crate) fn wording(tool: &str) -> String {
     match tool {
-        "run_command" => "Run this command".to_owned(),
-        "write_file" | "edit_file" | "edit_files" => "Make this change".to_owned(),
+        _ if effect_of(tool) == Some(Effect::Execute) => "Run this command".to_owned(),
+        _ if effect_of(tool) == Some(Effect::Write) => "Make this change".to_owned(),
         grants::QUESTION => "Allow this".to_owned(),
         "erase" => "Erase it".to_owned(),
         "restore" => "Put these files back".to_owned(),

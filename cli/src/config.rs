@@ -228,7 +228,7 @@ impl ProjectSettings {
 
     /// Names in `deny_tools` that no tool has: they forbid nothing.
     pub(crate) fn unknown_tools(&self) -> Vec<&str> {
-        let known = aiex_tools::specs();
+        let known = aiex_tool_calls::specs();
         let is_unknown = |name: &&String| !known.iter().any(|tool| tool.name == name.as_str());
         let unknown = self.deny_tools.iter().filter(is_unknown);
         unknown.map(String::as_str).collect()

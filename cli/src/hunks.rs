@@ -1,6 +1,8 @@
 //! A change cut into hunks, and the edit that is left when a person declines some of them.
 
-use aiex_tools::{FileChange, ToolCall, content_hash};
+use aiex_tool_calls::EditFiles;
+use aiex_tool_calls::content_hash;
+use aiex_tools::{FileChange, ToolCall};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use similar::{ChangeTag, DiffableStr as _, TextDiff};
@@ -115,7 +117,7 @@ impl PartialEdit {
     pub(crate) fn call(&self, call_id: String) -> ToolCall {
         ToolCall {
             call_id,
-            name: "edit_files".to_owned(),
+            name: EditFiles::NAME.to_owned(),
             arguments: self.arguments.clone(),
         }
     }

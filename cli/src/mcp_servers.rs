@@ -283,5 +283,5 @@ fn announced(servers: &[PinnedServer]) -> Vec<ExternalTool> {
 }
 
 fn pin(tools: &[ExternalTool]) -> String {
-    aiex_tools::content_hash(&serde_json::json!(tools).to_string())
+    aiex_tool_calls::content_hash(&serde_json::json!(tools).to_string())
 }

@@ -12,9 +12,9 @@ use crate::invocation::{Invocation, to_end};
 use crate::mcp_servers::Connections;
 use crate::session_calls::request_id;
 use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::{Effect, effect_of, needs_approval};
 use aiex_tools::{
-    CheckupLine, Effect, Executor, FileChange, Restrictions, ToolCall, ToolOutcome, ToolStatus,
-    effect_of, needs_approval,
+    CheckupLine, Executor, FileChange, Restrictions, ToolCall, ToolOutcome, ToolStatus,
 };
 pub(crate) use executor_location::{ExecutorLocation, open};
 pub(crate) use grant_offer::GrantOffer;

@@ -28,6 +28,7 @@ use aiex_proto::v1::{
     ArchiveSessionRequest, CreateSessionRequest, Executor, GetSessionRequest, Prompt,
     SessionDetail, SessionSummary,
 };
+use aiex_tool_calls::EditFile;
 use driver::Driver;
 pub(crate) use follower::follow;
 use interrupted_calls::EarlierCalls;
@@ -37,7 +38,7 @@ use turn_state::{Follow, Progress};
 pub(crate) use upload_sources::send_sources;
 use uuid::Uuid;
 use view::View;
-pub(crate) use view::{activity, step, tool_line};
+pub(crate) use view::{activity, step};
 
 /// Which session a turn runs in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -213,7 +214,7 @@ fn prepare<'a>(
     // The executor probes the sandbox on its own thread while the node is found.
     let tools = ToolHost::start(ExecutorLocation {
         allow_unchecked,
-        warms_up: is_conversation && limits.refusal("edit_file").is_none(),
+        warms_up: is_conversation && limits.refusal(EditFile::NAME).is_none(),
         ..invocation.working_tree(&workplace, &settings)
     })?;
     Ok(PreparedTurn {
@@ -326,7 +327,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             workspace_id,
             elixir_available: host.capabilities.elixir_available,
             sandbox_tier: host.capabilities.sandbox_tier.clone(),
-            terms: aiex_tools::TERMS
+            terms: aiex_tool_calls::TERMS
                 .into_iter()
                 .chain([aiex_contract::RESTRICTIONS_TERM, aiex_contract::GRANTS_TERM])
                 .map(str::to_owned)

@@ -191,7 +191,7 @@ fn every_http_route_and_every_tool_leaves_a_record() -> Result<()> {
         "run_command": {"argv": ["elixir", "-v"]}, "verify": {"paths": ["lib/shop.ex"]},
         "run_tests": {"path": "test/a_test.exs", "content": ""},
     });
-    let tools = aiex_tools::specs();
+    let tools = aiex_tool_calls::specs();
     let steps = tools
         .iter()
         .map(|tool| Step::tool(tool.name, arguments[tool.name].clone()));

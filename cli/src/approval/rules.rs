@@ -2,8 +2,8 @@
 
 use crate::error::Error;
 use crate::project_state::ProjectState;
-use aiex_contract::EXTERNAL_TOOL_PREFIX;
 use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::Tool;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -32,18 +32,17 @@ impl AllowRule {
 
     /// The rule that would allow a call. Edits have none, nor has a command with an environment of its own.
     pub(crate) fn of_call(tool: &str, arguments: &str) -> Option<Self> {
-        if tool.starts_with(EXTERNAL_TOOL_PREFIX) {
-            return Some(Self::new(tool, tool.to_owned()));
+        let tool = Tool::parse(tool, arguments).ok()?;
+        if let Tool::External(call) = &tool {
+            return Some(Self::new(&call.name, call.name.clone()));
         }
-        let arguments: Value = serde_json::from_str(arguments).ok()?;
-        let is_plain = tool == "run_command"
-            && arguments["env"]
-                .as_object()
-                .is_none_or(serde_json::Map::is_empty);
-        Vec::deserialize(&arguments["argv"])
-            .ok()
-            .filter(|_| is_plain)
-            .map(Self::of_command)
+        let Tool::RunCommand(command) = tool else {
+            return None;
+        };
+        command
+            .env
+            .is_empty()
+            .then(|| Self::of_command(command.argv))
     }
 
     pub(crate) fn is_in_force(&self, state: &ProjectState, now_unix_ms: i64) -> bool {

@@ -15,7 +15,8 @@ use aiex_client::Client;
 use aiex_contract::{Event, OpenApproval, Participant, SessionAccess, SessionChange};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ListSessionsRequest, WhoAmIRequest};
-use aiex_tools::{ToolCall, needs_approval};
+use aiex_tool_calls::needs_approval;
+use aiex_tools::ToolCall;
 use serde::Serialize;
 use serde_json::json;
 

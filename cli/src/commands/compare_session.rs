@@ -10,7 +10,7 @@ use crate::session_calls::history;
 use crate::theme::Theme;
 use aiex_contract::{Content, Event, FileChange, TurnEnd, Usage};
 use aiex_proto::v1::{ListModelsRequest, ListPricesRequest, ModelInfo, Price};
-use aiex_tools::edit::unified_diff;
+use aiex_tool_calls::edit::unified_diff;
 use serde::Serialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};

@@ -15,6 +15,7 @@ use crate::tool_host::Limits;
 use aiex_analysis::project_gen::{self, GeneratedProject, ProjectRequest, ProjectShape};
 use aiex_contract::Obstacle;
 use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::EditFiles;
 use aiex_tools::ToolCall;
 use cleanup::Traces;
 use report::{Checked, ProjectReport};
@@ -22,7 +23,7 @@ use target_directory::TargetDirectory;
 use uuid::Uuid;
 
 /// The tool that writes the files.
-const TOOL: &str = "edit_files";
+const TOOL: &str = EditFiles::NAME;
 
 pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit, Error> {
     let output = &invocation.output;

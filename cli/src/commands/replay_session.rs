@@ -7,10 +7,12 @@ use crate::invocation::Invocation;
 use crate::invocation::to_end;
 use crate::output::printable;
 use crate::tool_host::{ExecutorLocation, ToolHost};
-use crate::turn::tool_line;
 use aiex_contract::{Content, Event, FileChange, Verdict};
 use aiex_proto::code::ErrorCode;
-use aiex_tools::{Effect, ToolOutcome, effect_of};
+use aiex_tool_calls::EditFiles;
+use aiex_tool_calls::headline;
+use aiex_tool_calls::{Effect, effect_of};
+use aiex_tools::ToolOutcome;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
@@ -54,7 +56,7 @@ pub(super) fn run(invocation: &Invocation, file: &Path) -> Result<Exit, Error> {
     let found = to_end(async { replay(invocation, starting.ready().await?, &calls).await })?;
     let steps: Vec<_> = calls
         .iter()
-        .map(|call| tool_line(&call.name, &call.arguments))
+        .map(|call| headline(&call.name, &call.arguments))
         .zip(found)
         .collect();
     let differing = steps
@@ -112,7 +114,7 @@ async fn replay(
             let arguments =
                 json!({"files": [as_edit(&change.path, change.before.as_ref())], "verify": false});
             // this fails for a file that is so already
-            host.call(invocation, "edit_files", arguments.to_string())
+            host.call(invocation, EditFiles::NAME, arguments.to_string())
                 .await?;
         }
         found.push(differences(
@@ -190,8 +192,10 @@ fn recorded_calls(events: Vec<Event>) -> Vec<RecordedCall> {
                         .iter()
                         .map(|it| as_edit(&it.path, it.after.as_ref()))
                         .collect();
-                    (name, arguments) =
-                        ("edit_files".to_owned(), json!({"files": files}).to_string());
+                    (name, arguments) = (
+                        EditFiles::NAME.to_owned(),
+                        json!({"files": files}).to_string(),
+                    );
                 }
                 (effect_of(&name)? != Effect::Read).then_some(RecordedCall {
                     name,

@@ -7,6 +7,7 @@ use crate::output::printable;
 use crate::session_calls::leave_note;
 use crate::tool_host::run_once;
 use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::RunCommand;
 use aiex_tools::{Policy, ToolStatus};
 use serde_json::json;
 
@@ -19,7 +20,12 @@ pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Erro
     let by_path = argv[0].contains('/').then(|| "env".to_owned());
     let argv: Vec<String> = by_path.into_iter().chain(argv.iter().cloned()).collect();
     let arguments = json!({"argv": argv, "timeout_ms": Policy::COMMAND_MAX.as_secs() * 1_000});
-    let outcome = run_once(invocation, "run_command", arguments.to_string(), &argv[..1])?;
+    let outcome = run_once(
+        invocation,
+        RunCommand::NAME,
+        arguments.to_string(),
+        &argv[..1],
+    )?;
     if outcome.status == ToolStatus::Denied {
         return Err(Error::refused(
             ErrorCode::PermissionDenied,

@@ -13,12 +13,13 @@ use crate::turn::send_sources;
 use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
 use aiex_proto::v1::SearchRequest;
+use aiex_tool_calls::{EditFiles, Verify, WriteFile};
 use aiex_tools::ToolStatus;
 use serde_json::Value;
 use std::sync::Arc;
 
 /// Our agent's own tools that others get as they are.
-const LENT: [&str; 4] = ["edit_file", "edit_files", "write_file", "verify"];
+const LENT: [&str; 4] = ["edit_file", EditFiles::NAME, WriteFile::NAME, Verify::NAME];
 
 pub(super) fn run(invocation: &Invocation, read_only: bool) -> Result<Exit, Error> {
     let requests = Requests::new(invocation.environment.clone(), invocation.global.clone());
@@ -53,7 +54,7 @@ impl Toolbox for ProjectTools {
             input_schema,
             read_only: false,
         };
-        let lent = aiex_tools::specs()
+        let lent = aiex_tool_calls::specs()
             .into_iter()
             .filter(|spec| LENT.contains(&spec.name));
         let mut tools = code_tools::tools();

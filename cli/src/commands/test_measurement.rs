@@ -7,7 +7,8 @@ use crate::tool_host::{Limits, ToolHost};
 use aiex_analysis::CodeGraph;
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_proto::code::ErrorCode;
-use aiex_tools::TestReport;
+use aiex_tool_calls::RunTests;
+use aiex_tool_calls::TestReport;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -51,7 +52,7 @@ fn refuse_where_limited(workplace: &Workplace) -> Result<(), Error> {
         read_only: workplace.settings.read_only,
         denied_tools: workplace.settings.deny_tools.clone(),
     };
-    limits.refusal("run_tests").map_or(Ok(()), |reason| {
+    limits.refusal(RunTests::NAME).map_or(Ok(()), |reason| {
         Err(Error::refused(
             ErrorCode::PermissionDenied,
             reason,
@@ -136,7 +137,7 @@ async fn run_tests(
     arguments: &serde_json::Value,
 ) -> Result<TestReport, Error> {
     let outcome = host
-        .call(invocation, "run_tests", arguments.to_string())
+        .call(invocation, RunTests::NAME, arguments.to_string())
         .await?;
     if let Some(obstacle) = outcome.verdict.as_ref().and_then(|it| it.obstacle()) {
         return Err(Error::NotChecked(obstacle.clone()));

@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::output::printable;
 use crate::theme::Theme;
 use aiex_checkpoints::{Checkpoints, ObjectId, PathChange, TreeEntry};
-use aiex_tools::edit::unified_diff;
+use aiex_tool_calls::edit::unified_diff;
 use serde::Serialize;
 
 #[derive(Debug, Serialize)]

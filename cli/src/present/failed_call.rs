@@ -2,7 +2,9 @@
 
 use crate::output::printable;
 use aiex_contract::Verdict;
-use aiex_tools::{PutBack, TestReport};
+use aiex_tool_calls::RunTests;
+use aiex_tool_calls::TestReport;
+use aiex_tools::PutBack;
 
 /// Failed tests that are named.
 const TESTS_SHOWN: usize = 5;
@@ -18,7 +20,7 @@ pub(crate) fn explained(tool: &str, output: &str, verdict: Option<&Verdict>) -> 
         Some(PutBack::Failed(_)) | None => {}
     }
     let report: Option<TestReport> = match tool {
-        "run_tests" => serde_json::from_str(output).ok(),
+        RunTests::NAME => serde_json::from_str(output).ok(),
         _ => None,
     };
     let text = match report {

@@ -4,7 +4,7 @@ use crate::output::printable;
 use crate::present::diff::{painted, unified};
 use crate::project::source_hashes;
 use crate::theme::Theme;
-use aiex_tools::ByteRanges;
+use aiex_tool_calls::ByteRanges;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -36,7 +36,7 @@ struct Edit {
 /// files are on another machine.
 pub(crate) fn preview(tool: &str, arguments: &str, root: Option<&Path>, theme: Theme) -> String {
     // another program's arguments may look like ours and mean something else
-    if aiex_tools::effect_of(tool).is_none() {
+    if aiex_tool_calls::effect_of(tool).is_none() {
         return raw(tool, arguments, theme);
     }
     let Ok(parsed) = serde_json::from_str::<Arguments>(arguments) else {

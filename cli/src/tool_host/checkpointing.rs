@@ -1,9 +1,11 @@
 //! Puts a checkpoint around every call that may change the tree. A store that fails costs the checkpoint, not the call.
 
 use crate::environment::now_unix_ms;
-use crate::turn::tool_line;
 use aiex_checkpoints::{Checkpoints, Config, Retention};
-use aiex_tools::{Effect, ToolCall, ToolOutcome, effect_of};
+use aiex_tool_calls::RunTests;
+use aiex_tool_calls::headline;
+use aiex_tool_calls::{Effect, effect_of};
+use aiex_tools::{ToolCall, ToolOutcome};
 
 /// Removes old checkpoints on a thread that ends by itself, or with the program.
 pub(super) fn prune_in_background(config: Config, retention: Retention) {
@@ -16,13 +18,13 @@ pub(super) fn around(
     call: &ToolCall,
     run: impl FnOnce() -> ToolOutcome,
 ) -> (ToolOutcome, Option<String>) {
-    let stays_outside = effect_of(&call.name) == Some(Effect::Read) || call.name == "run_tests";
+    let stays_outside = effect_of(&call.name) == Some(Effect::Read) || call.name == RunTests::NAME;
     let Some(config) = config.filter(|_| !stays_outside) else {
         return (run(), None);
     };
     let open = || Checkpoints::open(config, now_unix_ms());
     let begun = open()
-        .and_then(|mut store| store.begin(&tool_line(&call.name, &call.arguments), &call.call_id));
+        .and_then(|mut store| store.begin(&headline(&call.name, &call.arguments), &call.call_id));
     let outcome = run();
     let failure = begun.and_then(|begun| open()?.finish(&begun)).err();
     (

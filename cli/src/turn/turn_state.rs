@@ -4,6 +4,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use aiex_contract::{Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
 use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::RunTests;
 use serde::Serialize;
 use std::collections::{BTreeSet, HashMap};
 
@@ -158,7 +159,7 @@ impl Progress {
                     .or_else(|| verdict.clone());
                 if self
                     .call(call_id)
-                    .is_some_and(|call| call.name == "run_tests")
+                    .is_some_and(|call| call.name == RunTests::NAME)
                 {
                     self.unrun_tests = verdict.and_then(|it| it.obstacle().cloned());
                 } else if verdict.is_some() {

@@ -17,6 +17,7 @@ use aiex_contract::{Event, FileChange, StopReason, TurnEnd, text_of};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::delta::Kind;
 use aiex_proto::v1::{Delta, SessionEvent, SessionSummary};
+use aiex_tool_calls::headline;
 use serde_json::{Value, json};
 use std::collections::HashSet;
 use std::path::Path;
@@ -327,7 +328,7 @@ pub(crate) fn activity(event: &Event) -> Option<String> {
         Event::ModelCallIntended { model, .. } => Some(format!("{} is working", printable(model))),
         Event::ToolCallIntended {
             name, arguments, ..
-        } => Some(printable(&tool_line(name, arguments)).into_owned()),
+        } => Some(printable(&headline(name, arguments)).into_owned()),
         Event::ToolCallFinished { .. } => Some("going on".to_owned()),
         _ => None,
     }
@@ -353,7 +354,7 @@ pub(crate) fn step(
         } => {
             let line = used.map_or_else(
                 || call_id.clone(),
-                |used| tool_line(&used.name, &used.arguments),
+                |used| headline(&used.name, &used.arguments),
             );
             let line = printable(&line).into_owned();
             let tool = used.map_or("", |used| &used.name);
@@ -403,47 +404,4 @@ fn changed(changes: &[FileChange], theme: Theme) -> String {
         theme.good(&format!("+{}", counts.0)),
         theme.bad(&format!("−{}", counts.1))
     )
-}
-
-/// `edit_file lib/a.ex`: the tool and the argument that says most.
-pub(crate) fn tool_line(name: &str, arguments: &str) -> String {
-    let arguments: Value = serde_json::from_str(arguments).unwrap_or(Value::Null);
-    let list = |key: &str| -> Option<String> {
-        let items = arguments.get(key)?.as_array()?;
-        Some(
-            items
-                .iter()
-                .filter_map(Value::as_str)
-                .collect::<Vec<_>>()
-                .join(" "),
-        )
-    };
-    let files = || -> Option<String> {
-        let files = arguments.get("files")?.as_array()?;
-        Some(
-            files
-                .iter()
-                .filter_map(|file| file.get("path")?.as_str())
-                .collect::<Vec<_>>()
-                .join(" "),
-        )
-    };
-    let text = |key: &str| {
-        arguments
-            .get(key)
-            .and_then(Value::as_str)
-            .map(str::to_owned)
-    };
-    let main = text("path")
-        .or_else(|| text("pattern"))
-        .or_else(|| list("argv"))
-        .or_else(|| list("paths"))
-        .or_else(|| list("names"))
-        .or_else(files)
-        .unwrap_or_default();
-    let line = format!("{name} {main}").trim_end().replace('\n', " ");
-    match line.char_indices().nth(100) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None => line,
-    }
 }

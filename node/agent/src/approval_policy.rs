@@ -1,12 +1,10 @@
 //! Which calls the team holds to be dangerous, and who must agree to them.
 
-use crate::call_accesses::named_files;
 use aiex_policy::{PolicyDecision, Ruling};
 use aiex_security::AccessRole;
-use aiex_session::{ApprovalTerms, EXTERNAL_TOOL_PREFIX};
-use aiex_tools::{Effect, effect_of};
+use aiex_session::ApprovalTerms;
+use aiex_tool_calls::{Access, Effect, Tool};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::Value;
 use std::num::NonZeroU32;
 
 /// Mix tasks that change a database, or that are commonly aliases for such.
@@ -76,7 +74,7 @@ pub(crate) fn terms(
     if policies.is_empty() {
         return Ok(None);
     }
-    let risks = risks(tool, &serde_json::from_str(arguments).unwrap_or_default());
+    let risks = risks(tool, arguments);
     let (mut names, mut people, mut from, mut within_ms) = (Vec::new(), 1, Vec::new(), u64::MAX);
     for policy in policies {
         let Some(risk) = policy.when.iter().find(|risk| risks.contains(risk)) else {
@@ -149,32 +147,25 @@ pub(crate) fn check_subject(subject: &str) -> Result<(), String> {
     }
 }
 
-fn risks(tool: &str, arguments: &Value) -> Vec<Risk> {
-    let items = |key: &str| arguments[key].as_array().into_iter().flatten();
-    // the tools also read arguments by their position
-    let is_opaque = !items("files").chain([arguments]).all(Value::is_object);
-    let mut risks = Vec::new();
-    if tool.starts_with(EXTERNAL_TOOL_PREFIX) {
-        risks.push(Risk::Network);
-    } else if tool == "run_command" {
-        let migrates = |word: &str| DATABASE_TASKS.iter().any(|task| word.contains(task));
-        risks.push(Risk::Command);
-        risks.extend(is_opaque.then_some(Risk::Migration));
-        risks.extend(
-            items("argv")
-                .filter_map(Value::as_str)
-                .any(migrates)
-                .then_some(Risk::Migration),
-        );
-    } else if effect_of(tool) == Some(Effect::Write) {
-        risks.push(Risk::Edit);
-        if is_opaque {
-            risks.extend([Risk::Migration, Risk::Deletion]);
-        }
-        for (path, is_deleted) in named_files(arguments) {
-            risks.extend(is_migration(&path).then_some(Risk::Migration));
-            risks.extend(is_deleted.then_some(Risk::Deletion));
-        }
+/// None of a call that cannot be read: the executor refuses it.
+fn risks(tool: &str, arguments: &str) -> Vec<Risk> {
+    let Ok(tool) = Tool::parse(tool, arguments) else {
+        return Vec::new();
+    };
+    let mut risks = match tool.effect() {
+        _ if matches!(tool, Tool::External(_)) => vec![Risk::Network],
+        Effect::Execute => vec![Risk::Command],
+        Effect::Write => vec![Risk::Edit],
+        Effect::Read | Effect::Check => return Vec::new(),
+    };
+    for access in tool.accesses() {
+        let migrates = match &access {
+            Access::Write(path) | Access::Delete(path) => is_migration(path),
+            Access::Command(line) => DATABASE_TASKS.iter().any(|task| line.contains(task)),
+            Access::Read(_) => false,
+        };
+        risks.extend(migrates.then_some(Risk::Migration));
+        risks.extend(matches!(access, Access::Delete(_)).then_some(Risk::Deletion));
     }
     risks
 }
@@ -216,15 +207,19 @@ mod tests {
             ),
             (
                 "write_file",
-                json!({"path": "priv/repo/migrations/a.exs"}),
+                json!({"path": "priv/repo/migrations/a.exs", "content": ""}),
                 &[Edit, Migration],
             ),
             (
                 "edit_file",
-                json!({"path": "20260101120000_add.exs"}),
+                json!({"path": "20260101120000_add.exs", "edits": []}),
                 &[Edit, Migration],
             ),
-            ("edit_file", json!({"path": "lib/migrations.ex"}), &[Edit]),
+            (
+                "edit_file",
+                json!({"path": "lib/migrations.ex", "edits": []}),
+                &[Edit],
+            ),
             (
                 "edit_files",
                 json!({"files": [{"path": "a", "delete": true}]}),
@@ -239,17 +234,17 @@ mod tests {
             ("run_command", json!({"argv": ["mix", "test"]}), &[Command]),
             (
                 "edit_file",
-                json!({"path": "Shop.Repo.Migrations.Add"}),
+                json!({"path": "Shop.Repo.Migrations.Add", "edits": []}),
                 &[Edit, Migration],
             ),
             (
                 "edit_files",
-                json!({"files": [["a", null, null, true]]}),
-                &[Edit, Migration, Deletion],
+                json!({"files": [["a", null, null, true, null, null, null, null]]}),
+                &[Edit, Deletion],
             ),
             ("mcp__tidewave__project_eval", json!({}), &[Network]),
         ] {
-            assert_eq!(risks(tool, &arguments), expected, "{arguments}");
+            assert_eq!(risks(tool, &arguments.to_string()), expected, "{arguments}");
         }
     }
 

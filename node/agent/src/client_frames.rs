@@ -83,7 +83,7 @@ pub enum Incoming {
     FollowPresence,
     ToolResult {
         call_id: String,
-        /// JSON of [`aiex_tools::ToolOutcome`].
+        /// JSON of [`aiex_contract::ToolOutcome`].
         outcome: String,
     },
     ApprovalAnswer {
@@ -115,7 +115,7 @@ pub struct ExecutorInfo {
     pub workspace_id: String,
     pub elixir_available: bool,
     pub sandbox_tier: String,
-    /// Those of [`aiex_tools::TERMS`] that it understands.
+    /// Those of [`aiex_tool_calls::TERMS`] that it understands.
     pub terms: Vec<String>,
 }
 

@@ -7,10 +7,11 @@ use crate::offline_fallback::speaker;
 use crate::turn::call_id;
 use aiex_llm::OFFLINE;
 use aiex_session::{FinishedToolCall, SessionId, ToolCallIntent, Turn, Verdict};
+use aiex_tool_calls::{RunTests, Verify};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-const TOOL: &str = "verify";
+const TOOL: &str = Verify::NAME;
 const SOURCES: [&str; 4] = [".ex", ".exs", ".heex", ".eex"];
 
 /// The call that a turn needs before it ends. None while the last change fails: that decides its end.
@@ -57,7 +58,9 @@ pub(crate) fn is_given(turn: &Turn) -> bool {
 
 /// The verdict on a change; that of `run_tests` only says why tests could not run.
 pub(crate) fn verdict(call: &FinishedToolCall) -> Option<&Verdict> {
-    call.verdict.as_ref().filter(|_| call.name != "run_tests")
+    call.verdict
+        .as_ref()
+        .filter(|_| call.name != RunTests::NAME)
 }
 
 fn holds(verdict: &Verdict) -> bool {

@@ -8,7 +8,7 @@ use aiex_session::{
     ContentBlock, ErrorCode, ExternalTool, FinishedToolCall, Message, Role, StopReason, Task,
     ToolCallIntent, Turn, TurnEnd,
 };
-use aiex_tools::Effect;
+use aiex_tool_calls::{Effect, effect_of};
 
 /// What such an answer begins with; no executor's does.
 const NOT_DONE: &str = "Not carried out: ";
@@ -82,14 +82,14 @@ pub(crate) fn given_up(turn: &Turn, messages: &[Message], sorted: &Sorted) -> Op
 /// The arguments as they are meant, or why the call is not carried out.
 fn judged(turn: &Turn, name: &str, arguments: &str) -> Result<String, String> {
     if !may_use(&turn.task, name) {
-        let tools = aiex_tools::specs().into_iter().map(|spec| spec.name);
+        let tools = aiex_tool_calls::specs().into_iter().map(|spec| spec.name);
         let names: Vec<&str> = tools.filter(|tool| may_use(&turn.task, tool)).collect();
         return Err(format!(
             "there is no tool `{name}` here.\nhint: the tools are {}",
             names.join(", ")
         ));
     }
-    let meant = aiex_tools::understood(name, arguments).map_err(|error| {
+    let meant = aiex_tool_calls::understood(name, arguments).map_err(|error| {
         if turn.last_stop == Some(StopReason::MaxTokens) {
             return format!(
                 "your answer reached its limit of tokens in the middle of this call.\n\
@@ -122,9 +122,7 @@ fn same_answers(turn: &Turn, name: &str, arguments: &str) -> usize {
 
 /// Commands tell times and seeds, which differ though nothing else does.
 fn is_same(one: &FinishedToolCall, other: &FinishedToolCall) -> bool {
-    let runs = aiex_tools::specs()
-        .iter()
-        .any(|spec| spec.name == one.name && spec.effect == Effect::Execute);
+    let runs = matches!(effect_of(&one.name), Some(Effect::Execute | Effect::Check));
     let plain = |call: &FinishedToolCall| -> Option<String> {
         let letters = call.output.text()?.chars();
         Some(letters.filter(|letter| !letter.is_ascii_digit()).collect())

@@ -39,9 +39,9 @@ mod undo;
 mod tests;
 
 pub use agent::{Agent, Dependencies, SESSIONS_AT_WORK_MAX, ShardOf};
+pub use aiex_tool_calls::is_tool;
 pub use approval_policy::{ApprovalPolicy, Risk};
 pub use attachment::{Attachment, AttachmentSender};
-pub use call_accesses::is_tool;
 pub use client_frames::{
     AttachmentId, DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, PresentClient, Prompt,
 };

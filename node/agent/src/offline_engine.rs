@@ -20,9 +20,10 @@ pub(crate) use explain::resolve;
 use aiex_analysis::refactor::Request;
 use aiex_analysis::{SourceText, is_document};
 use aiex_context::{ProjectIndex, WorkspaceStore};
+use aiex_contract::PutBack;
 use aiex_llm::{Error, ErrorKind, ModelRequest, OFFLINE, OfflineEngine, Reply};
 use aiex_session::{ContentBlock, Operation, StopReason, Task, Usage};
-use aiex_tools::PutBack;
+use aiex_tool_calls::EditFiles;
 use resumable_procedure::{Halt, Replay, ToolRequest, ToolResult};
 use serde_json::Value;
 use std::borrow::Cow;
@@ -197,7 +198,7 @@ fn roll_back_if_failed(
             ),
         ),
         (None, Some(rung)) => {
-            let undone = replay.call("edit_files", || ToolRequest {
+            let undone = replay.call(EditFiles::NAME, || ToolRequest {
                 text: format!("The verification failed at {rung}: putting every file back.\n"),
                 arguments: serde_json::json!({ "files": originals, "verify": false }),
             })?;

@@ -196,12 +196,11 @@ impl Input<'_> {
 
 /// The tools that a task may use.
 pub(crate) fn may_use(task: &Task, tool: &str) -> bool {
-    let specs = aiex_tools::specs();
-    let Some(spec) = specs.iter().find(|spec| spec.name == tool) else {
+    let Some(effect) = aiex_tool_calls::effect_of(tool) else {
         return false;
     };
     match task {
-        Task::Explain { .. } => spec.effect == aiex_tools::Effect::Read,
+        Task::Explain { .. } => effect == aiex_tool_calls::Effect::Read,
         Task::CreateTests { .. } => proposed_tests::may_use(tool),
         _ => true,
     }
@@ -210,11 +209,11 @@ pub(crate) fn may_use(task: &Task, tool: &str) -> bool {
 /// The tools that a model is told of: the same for all tasks, so that all prompts begin alike.
 fn announced(tools: Tools, external: &[ExternalTool]) -> Vec<ToolSpec> {
     let specs = match tools {
-        Tools::All => aiex_tools::specs(),
-        Tools::Few => aiex_tools::few_specs(),
+        Tools::All => aiex_tool_calls::specs(),
+        Tools::Few => aiex_tool_calls::few_specs(),
         Tools::None => Vec::new(),
     };
-    let spec = |spec: aiex_tools::ToolSpec| ToolSpec {
+    let spec = |spec: aiex_tool_calls::ToolSpec| ToolSpec {
         name: spec.name.to_owned(),
         description: spec.description.to_owned(),
         input_schema: spec.input_schema,

@@ -6,11 +6,13 @@
 use crate::offline_fallback::speaker;
 use aiex_llm::OFFLINE;
 use aiex_session::{ContentBlock, Message, Role, Task, Turn};
+use aiex_tool_calls::{Effect, effect_of};
+use aiex_tool_calls::{RunTests, WriteFile};
 use serde_json::Value;
 
 /// The call that makes the proposal, and the one that tries it in a copy of the project.
-const WRITE: &str = "write_file";
-const TRY: &str = "run_tests";
+const WRITE: &str = WriteFile::NAME;
+const TRY: &str = RunTests::NAME;
 
 /// A test file as a model proposed it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,10 +29,7 @@ pub(crate) fn is_wanted(turn: &Turn) -> bool {
 
 /// True for the tools that a model has on its way to a proposal.
 pub(crate) fn may_use(tool: &str) -> bool {
-    let reads = |spec: &aiex_tools::ToolSpec| spec.effect == aiex_tools::Effect::Read;
-    let specs = aiex_tools::specs();
-    let mut known = specs.iter().filter(|spec| spec.name == tool);
-    known.any(reads) || [WRITE, TRY].contains(&tool)
+    effect_of(tool) == Some(Effect::Read) || [WRITE, TRY].contains(&tool)
 }
 
 /// The proposal of a turn, once there is one. `messages` are those of the turn.

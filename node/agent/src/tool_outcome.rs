@@ -1,8 +1,8 @@
 //! An executor's answer, in the session's own terms.
 
 use crate::error::Error;
+use aiex_contract::ToolOutcome;
 use aiex_session::{Content, ErrorCode, FileChange, ToolCallOutcome};
-use aiex_tools::ToolOutcome;
 
 /// Most bytes of one outcome as it arrives.
 pub(crate) const OUTCOME_BYTES_MAX: usize = 24 << 20;
@@ -51,7 +51,7 @@ pub(crate) fn too_large_to_record(error: &Error) -> ToolCallOutcome {
 }
 
 /// An executor sends plain texts; the session may move them out of its log.
-fn change(change: aiex_tools::FileChange) -> FileChange {
+fn change(change: FileChange<String>) -> FileChange {
     FileChange {
         path: change.path,
         before: change.before.map(Content::Inline),

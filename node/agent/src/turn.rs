@@ -15,7 +15,7 @@ use aiex_session::{
     ContentBlock, ErrorCode, OpenToolCall, Role, SessionId, State, Task, ToolCallIntent, Turn,
     TurnEnd, TurnNumber,
 };
-use aiex_tools::needs_approval;
+use aiex_tool_calls::needs_approval;
 
 /// What to do next.
 #[derive(Debug, Clone, PartialEq)]

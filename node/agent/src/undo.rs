@@ -1,6 +1,7 @@
 //! Putting the files of an earlier turn back: one all-or-nothing call of the executor.
 
 use aiex_session::{FileChanges, Recorded, TurnNumber, UndoStep, project, undo_plan};
+use aiex_tool_calls::EditFiles;
 use serde_json::{Value, json};
 
 /// Bytes of old texts that are written out; above that the executor, which kept them, is told their hashes. The log does
@@ -26,7 +27,7 @@ pub(crate) fn plan(events: &[Recorded], wanted: TurnNumber) -> UndoPlan {
             let by_hash = bytes > WRITTEN_OUT_BYTES_MAX;
             let files: Vec<Value> = steps.iter().map(|step| file_edit(step, by_hash)).collect();
             UndoPlan::Call {
-                name: "edit_files".to_owned(),
+                name: EditFiles::NAME.to_owned(),
                 arguments: json!({ "files": files, "verify": false }).to_string(),
             }
         }

@@ -3,6 +3,7 @@
 use crate::rules::{AccessKind, PolicyRule, RuleEffect, TeamPolicy};
 use crate::schedule::is_within;
 use aiex_contract::{GrantRule, PathRule, Restrictions, path_matches, wildcard_matches};
+use aiex_tool_calls::RunCommand;
 use serde::{Deserialize, Serialize};
 
 /// People who must agree unless a rule names their number.
@@ -165,7 +166,7 @@ impl PolicyRule {
     fn opens_for(&self, request: &AccessRequest) -> bool {
         // tests and verification count as `mix test` too, and never get a network
         let is_other_tool = |(kind, name): &(AccessKind, String)| {
-            *kind == AccessKind::Tool && name != "run_command"
+            *kind == AccessKind::Tool && name != RunCommand::NAME
         };
         if request.accesses.iter().any(is_other_tool) {
             return false;

@@ -39,5 +39,5 @@ pub(crate) fn unique_name() -> String {
     static GIVEN: AtomicU64 = AtomicU64::new(0);
     let number = GIVEN.fetch_add(1, Ordering::Relaxed);
     let moment = format!("{} {number} {:?}", std::process::id(), today());
-    crate::content_hash(&moment)[..24].to_owned()
+    crate::digest::content_hash(&moment)[..24].to_owned()
 }

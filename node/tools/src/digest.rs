@@ -1,12 +1,9 @@
 //! Content hashes: BLAKE3 in 64 hex digits, of which a model is shown the first 12.
 
+pub(crate) use aiex_tool_calls::content_hash;
+
 /// Digits of a hash that tell a file's versions apart.
 const SHORT_DIGITS: usize = 12;
-
-/// Hashes a text the way every tool result names it.
-pub fn content_hash(text: &str) -> String {
-    blake3::hash(text.as_bytes()).to_hex().to_string()
-}
 
 /// The part of a hash that a model reads and gives back.
 pub(crate) fn short(hash: &str) -> &str {

@@ -55,14 +55,9 @@ pub enum Error {
         bytes: u64,
         limit: u64,
     },
-    /// The tool's arguments are not what its schema says.
-    #[error("arguments of `{tool}` are not usable: {reason}")]
-    Arguments { tool: String, reason: String },
-    #[error("there is no tool named `{name}`")]
-    UnknownTool { name: String },
-    /// An edit that cannot be placed; the text already says where and why.
-    #[error("{message}")]
-    Edit { message: String, hint: &'static str },
+    /// The call cannot be read, or its edit not be placed.
+    #[error(transparent)]
+    Call(#[from] aiex_tool_calls::Error),
     /// The file is not the one the caller saw, and the two changes do not merge.
     #[error("`{path}` changed since it was read: its hash is {actual}, expected {expected}")]
     Stale {
@@ -144,9 +139,7 @@ impl Error {
             Self::NotDirectory { .. } => "name a directory",
             Self::Binary { .. } | Self::NotUtf8 { .. } => "text tools handle UTF-8 text only",
             Self::TooLarge { .. } => "work on a smaller file, or split this one",
-            Self::Arguments { tool, .. } => working_call(tool),
-            Self::UnknownTool { .. } => "use one of the tools that were announced",
-            Self::Edit { hint, .. } => hint,
+            Self::Call(error) => error.hint(),
             Self::Stale { .. } => "read the file again and base the change on its present text",
             Self::ProgramRefused { .. } => {
                 "use mix or elixir, or have the policy's `programs` extended"
@@ -201,27 +194,3 @@ impl Error {
 
 /// Short for results of this crate.
 pub type Result<T> = std::result::Result<T, Error>;
-
-/// Arguments that a tool takes: a model mends its own after an example sooner than after a rule.
-fn working_call(tool: &str) -> &'static str {
-    match tool {
-        "read_file" => r#"send one JSON object, like {"path": "lib/app.ex"}"#,
-        "list_files" => r#"send one JSON object, like {"glob": "lib/**/*.ex"}"#,
-        "search_text" => r#"send one JSON object, like {"pattern": "def total"}"#,
-        "write_file" => {
-            r#"send one JSON object, like {"path": "lib/app.ex", "content": "defmodule App do\nend\n"}"#
-        }
-        "edit_file" => {
-            r#"send one JSON object, like {"path": "lib/app.ex", "edits": [{"old": "a + b", "new": "a - b"}]}"#
-        }
-        "edit_files" => {
-            r#"send one JSON object, like {"files": [{"path": "lib/app.ex", "edits": [{"old": "a + b", "new": "a - b"}]}]}"#
-        }
-        "run_command" => r#"send one JSON object, like {"argv": ["mix", "test"]}"#,
-        "verify" => r#"send one JSON object, like {"paths": ["lib/app.ex"]}"#,
-        "run_tests" => {
-            r#"send one JSON object, like {"path": "test/app_test.exs", "content": "defmodule AppTest do\nend\n"}"#
-        }
-        _ => "send one JSON object that fits the tool's schema",
-    }
-}

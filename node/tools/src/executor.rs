@@ -21,8 +21,10 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
+use aiex_tool_calls::{Effect, Tool, ToolSpec, specs};
+
 use crate::{
-    Cancellation, FileChange, Grant, ToolCall, ToolOutcome, ToolSpec,
+    Cancellation, FileChange, Grant, ToolCall, ToolOutcome,
     access_log::AccessLog,
     allowed_roots::Workspace,
     content_store::{Contents, Keep},
@@ -35,13 +37,13 @@ use crate::{
     policy::Policy,
     sandbox::{Finished, Job, Sandbox, SandboxSite, Tier},
     syntax_check_trait::SyntaxCheck,
-    tool_schemas::{Effect, effect_of, specs},
     toolchain::Toolchain,
     verification_plan::warnings::CompilerWarning,
 };
 pub use commands::CheckupLine;
-use commands::{ProjectVm, TurnMemory};
+use commands::{ProjectVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
+use read_list_search::read;
 
 /// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
 const CALL_LOCKS: u64 = 1024;
@@ -186,8 +188,10 @@ impl Executor {
 
     /// What a write would make of its files, before formatting. `None` for other calls, and for one that would fail.
     pub fn preview(&self, call: &ToolCall) -> Option<Vec<FileChange>> {
-        effect_of(&call.name).filter(|effect| *effect == Effect::Write)?;
-        let planned = self.plan(call, &mut AccessLog::default()).ok()?.files;
+        let tool = Tool::of(call)
+            .ok()
+            .filter(|it| it.effect() == Effect::Write)?;
+        let planned = self.plan(tool, &mut AccessLog::default()).ok()?.files;
         for before in planned.iter().filter_map(|file| file.before.as_ref()) {
             // the base of a merge, if a part of this is written after the file moved on
             self.contents.put(before, Keep::IfPossible).ok()?;
@@ -279,23 +283,29 @@ impl Executor {
         key: &CallKey,
         intent: &Intent,
     ) -> Result<ToolOutcome> {
-        let mut outcome = self.conclude(call, key, intent, AccessLog::default())?;
+        let terms = Tool::of(call).map(|tool| tool.terms()).unwrap_or_default();
+        let mut outcome = self.conclude(&terms, key, intent, AccessLog::default())?;
         let told = "(completed after an interruption; applied once)\n";
         outcome.output = bounded(outcome.output + told);
         Ok(outcome)
     }
 
     fn carry_out(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
-        let mut outcome = match effect_of(&call.name) {
-            None => OutcomeBuilder::error(
-                &Error::UnknownTool {
-                    name: call.name.clone(),
-                },
-                AccessLog::default(),
-            ),
-            Some(Effect::Read) => self.read(call),
-            Some(Effect::Write) => self.write(call, key)?,
-            Some(Effect::Execute) => self.execute(call, key)?,
+        let mut outcome = match Tool::of(call) {
+            Ok(Tool::ReadFile(wanted)) => read(|trail| self.read_file(&wanted, trail)),
+            Ok(Tool::ListFiles(wanted)) => read(|trail| self.list_files(&wanted, trail)),
+            Ok(Tool::SearchText(wanted)) => read(|trail| self.search_text(&wanted, trail)),
+            Ok(tool @ (Tool::WriteFile(_) | Tool::EditFile(_) | Tool::EditFiles(_))) => {
+                self.write(tool, key)?
+            }
+            Ok(Tool::RunCommand(wanted)) => self.run_command(&wanted, key)?,
+            Ok(Tool::Verify(wanted)) => check(|trail| self.verify_paths(&wanted, trail)),
+            Ok(Tool::RunTests(wanted)) => check(|trail| self.run_tests(&wanted, trail)),
+            // no server of this project has it
+            Ok(Tool::External(call)) => {
+                unreadable(aiex_tool_calls::Error::UnknownTool { name: call.name })
+            }
+            Err(error) => unreadable(error),
         };
         self.warm_up(&mut outcome);
         Ok(outcome)
@@ -340,6 +350,10 @@ impl Executor {
     fn tree_lock(&self) -> PathBuf {
         self.config.state_dir.join("tree.lock")
     }
+}
+
+fn unreadable(error: aiex_tool_calls::Error) -> ToolOutcome {
+    OutcomeBuilder::error(&error.into(), AccessLog::default())
 }
 
 /// Makes a directory that only its owner can enter.

@@ -31,10 +31,7 @@ pub(crate) struct Matches {
 
 /// Compiles a pattern; `fixed` takes it literally.
 pub(crate) fn matcher(pattern: &str, fixed: bool) -> Result<RegexMatcher> {
-    let unusable = |reason: String| Error::Arguments {
-        tool: "search_text".into(),
-        reason,
-    };
+    let unusable = |reason: String| Error::from(aiex_tool_calls::SearchText::unusable(reason));
     if pattern.is_empty() || pattern.len() > PATTERN_TEXT_MAX {
         return Err(unusable(format!(
             "`pattern` must have 1 to {PATTERN_TEXT_MAX} bytes"
@@ -49,15 +46,12 @@ pub(crate) fn matcher(pattern: &str, fixed: bool) -> Result<RegexMatcher> {
 }
 
 /// Compiles a glob as the tools understand it: `*` stops at `/`, `**` does not.
-pub(crate) fn glob(tool: &str, text: &str) -> Result<GlobMatcher> {
+pub(crate) fn glob(text: &str) -> std::result::Result<GlobMatcher, String> {
     globset::GlobBuilder::new(text)
         .literal_separator(true)
         .build()
         .map(|glob| glob.compile_matcher())
-        .map_err(|error| Error::Arguments {
-            tool: tool.to_owned(),
-            reason: format!("`glob`: {error}"),
-        })
+        .map_err(|error| format!("`glob`: {error}"))
 }
 
 /// A glob without a slash matches names anywhere, as people expect of `*.ex`.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use aiex_tool_calls::{RunStatus, TestReport, TestResult, TestRun};
+use serde::Deserialize;
 
 use crate::output_sanitizing::{clip, floor_boundary, without_controls};
 
@@ -17,72 +18,6 @@ const DIAGNOSTICS_BYTES_MAX: usize = 8_000;
 const PRINTED_BYTES_MAX: usize = 40 << 10;
 /// Bytes of the whole report; below what a tool may answer.
 const REPORT_BYTES_MAX: usize = 60 << 10;
-
-/// What `run_tests` answers, as JSON.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TestReport {
-    pub path: String,
-    /// The test file and the project compiled in every run.
-    pub compiled: bool,
-    pub runs: Vec<TestRun>,
-    pub tests: Vec<TestResult>,
-    /// What the compiler or Mix said, when something did not end as it should.
-    pub diagnostics: String,
-    /// With one run: what it wrote to standard output, in whole lines, the end left out when it is long.
-    #[serde(default)]
-    pub printed: String,
-    /// With a second run, made elsewhere: the same of that one.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub printed_elsewhere: String,
-    /// Messages or tests were left out to keep within bounds.
-    pub truncated: bool,
-    /// Why no run was made elsewhere, though that was asked for.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nowhere_else: Option<String>,
-}
-
-impl TestReport {
-    /// Whether no test could run, as the file or the project does not compile.
-    pub fn did_not_compile(&self) -> bool {
-        !self.compiled && self.tests.is_empty()
-    }
-}
-
-/// One run with one seed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TestRun {
-    pub seed: u32,
-    pub status: RunStatus,
-    pub duration_ms: u64,
-    /// On what looks like another machine at another time.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub elsewhere: bool,
-}
-
-/// How a run ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RunStatus {
-    Passed,
-    Failed,
-    /// No test ran to its end: the file or the project does not compile, or the VM died.
-    DidNotRun,
-    TimedOut,
-}
-
-/// One test over all runs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TestResult {
-    pub module: String,
-    /// As ExUnit names it, with the leading `test `, and the `describe` text where there is one.
-    pub name: String,
-    pub describe: Option<String>,
-    pub line: u32,
-    /// By run: `passed`, `failed`, `skipped`, `excluded`, `invalid`, or `missing` when it did not run.
-    pub states: Vec<String>,
-    /// Of the first run that did not pass.
-    pub message: Option<String>,
-}
 
 /// One line of the formatter.
 #[derive(Debug, Deserialize)]
@@ -124,103 +59,89 @@ impl RawRun {
     }
 }
 
-impl TestReport {
-    /// Joins the runs.
-    pub(crate) fn new(path: &str, runs: &[RawRun]) -> Self {
-        let mut report = Self {
-            path: path.to_owned(),
-            compiled: true,
-            runs: Vec::new(),
-            tests: Vec::new(),
-            diagnostics: String::new(),
-            printed: match runs {
-                [only] => whole_lines(&only.printed, PRINTED_BYTES_MAX),
-                _ => String::new(),
-            },
-            printed_elsewhere: match runs {
-                [_, away] if away.elsewhere => whole_lines(&away.printed, PRINTED_BYTES_MAX),
-                _ => String::new(),
-            },
-            truncated: false,
-            nowhere_else: None,
+/// Joins the runs.
+pub(crate) fn joined(path: &str, runs: &[RawRun]) -> TestReport {
+    let mut report = TestReport {
+        path: path.to_owned(),
+        compiled: true,
+        runs: Vec::new(),
+        tests: Vec::new(),
+        diagnostics: String::new(),
+        printed: match runs {
+            [only] => whole_lines(&only.printed, PRINTED_BYTES_MAX),
+            _ => String::new(),
+        },
+        printed_elsewhere: match runs {
+            [_, away] if away.elsewhere => whole_lines(&away.printed, PRINTED_BYTES_MAX),
+            _ => String::new(),
+        },
+        truncated: false,
+        nowhere_else: None,
+    };
+    let mut tests: BTreeMap<(String, u32, String), TestResult> = BTreeMap::new();
+    for (index, run) in runs.iter().enumerate() {
+        // a line cut by a dying VM is no event
+        let events: Vec<EventLine> = run
+            .lines
+            .lines()
+            .filter_map(|line| serde_json::from_str(line).ok())
+            .collect();
+        let finished = events.iter().any(|event| event.event == "finished");
+        let status = match (run.timed_out, finished, run.succeeded) {
+            (true, _, _) => RunStatus::TimedOut,
+            (false, false, _) => RunStatus::DidNotRun,
+            (false, true, true) => RunStatus::Passed,
+            (false, true, false) => RunStatus::Failed,
         };
-        let mut tests: BTreeMap<(String, u32, String), TestResult> = BTreeMap::new();
-        for (index, run) in runs.iter().enumerate() {
-            // a line cut by a dying VM is no event
-            let events: Vec<EventLine> = run
-                .lines
-                .lines()
-                .filter_map(|line| serde_json::from_str(line).ok())
-                .collect();
-            let finished = events.iter().any(|event| event.event == "finished");
-            let status = match (run.timed_out, finished, run.succeeded) {
-                (true, _, _) => RunStatus::TimedOut,
-                (false, false, _) => RunStatus::DidNotRun,
-                (false, true, true) => RunStatus::Passed,
-                (false, true, false) => RunStatus::Failed,
-            };
-            report.compiled &= status != RunStatus::DidNotRun;
-            let broken = events
-                .iter()
-                .find(|event| event.event == "module")
-                .and_then(|event| event.message.clone());
-            let explained = broken.or_else(|| {
-                matches!(status, RunStatus::DidNotRun | RunStatus::TimedOut)
-                    .then(|| run.output.clone())
-            });
-            if let Some(text) = explained.filter(|_| report.diagnostics.is_empty()) {
-                report.diagnostics = clip(without_controls(&text), DIAGNOSTICS_BYTES_MAX);
-            }
-            report.runs.push(TestRun {
-                seed: run.seed,
-                status,
-                duration_ms: run.duration_ms,
-                elsewhere: run.elsewhere,
-            });
-            for event in events.into_iter().filter(|event| event.event == "test") {
-                add(&mut tests, event, index, runs.len());
-            }
+        report.compiled &= status != RunStatus::DidNotRun;
+        let broken = events
+            .iter()
+            .find(|event| event.event == "module")
+            .and_then(|event| event.message.clone());
+        let explained = broken.or_else(|| {
+            matches!(status, RunStatus::DidNotRun | RunStatus::TimedOut).then(|| run.output.clone())
+        });
+        if let Some(text) = explained.filter(|_| report.diagnostics.is_empty()) {
+            report.diagnostics = clip(without_controls(&text), DIAGNOSTICS_BYTES_MAX);
         }
-        report.truncated = tests.len() > TESTS_MAX;
-        report.tests = tests.into_values().take(TESTS_MAX).collect();
-        report
-    }
-
-    /// Says whether every run passed.
-    pub fn passed(&self) -> bool {
-        !self.runs.is_empty() && self.runs.iter().all(|run| run.status == RunStatus::Passed)
-    }
-
-    /// Says whether every run on this machine passed; what fails elsewhere was looked for.
-    pub(crate) fn passed_here(&self) -> bool {
-        let mut here = self.runs.iter().filter(|run| !run.elsewhere);
-        !self.runs.is_empty() && here.all(|run| run.status == RunStatus::Passed)
-    }
-
-    /// The report as JSON within the bounds of a tool's answer: messages give way first, then output and tests.
-    pub(crate) fn into_json(mut self) -> String {
-        for limit in [MESSAGE_BYTES_MAX, 300, 80, 0] {
-            for test in &mut self.tests {
-                let short = test.message.take().map(|text| clip(text, limit.max(70)));
-                test.message = short.filter(|_| limit > 0);
-            }
-            let text = serde_json::to_string(&self).unwrap_or_default();
-            if text.len() <= REPORT_BYTES_MAX {
-                return text;
-            }
-            self.truncated = true;
+        report.runs.push(TestRun {
+            seed: run.seed,
+            status,
+            duration_ms: run.duration_ms,
+            elsewhere: run.elsewhere,
+        });
+        for event in events.into_iter().filter(|event| event.event == "test") {
+            add(&mut tests, event, index, runs.len());
         }
-        loop {
-            let printed = [&mut self.printed, &mut self.printed_elsewhere];
-            match printed.into_iter().find(|text| !text.is_empty()) {
-                Some(text) => *text = whole_lines(text, text.len() / 2),
-                None => self.tests.truncate(self.tests.len() / 2),
-            }
-            let text = serde_json::to_string(&self).unwrap_or_default();
-            let printed = self.printed.len() + self.printed_elsewhere.len();
-            if text.len() <= REPORT_BYTES_MAX || (self.tests.is_empty() && printed == 0) {
-                return text;
-            }
+    }
+    report.truncated = tests.len() > TESTS_MAX;
+    report.tests = tests.into_values().take(TESTS_MAX).collect();
+    report
+}
+
+/// The report as JSON within the bounds of a tool's answer: messages give way first, then output and tests.
+pub(crate) fn into_json(mut report: TestReport) -> String {
+    for limit in [MESSAGE_BYTES_MAX, 300, 80, 0] {
+        for test in &mut report.tests {
+            let short = test.message.take().map(|text| clip(text, limit.max(70)));
+            test.message = short.filter(|_| limit > 0);
+        }
+        let text = serde_json::to_string(&report).unwrap_or_default();
+        if text.len() <= REPORT_BYTES_MAX {
+            return text;
+        }
+        report.truncated = true;
+    }
+    loop {
+        let printed = [&mut report.printed, &mut report.printed_elsewhere];
+        match printed.into_iter().find(|text| !text.is_empty()) {
+            Some(text) => *text = whole_lines(text, text.len() / 2),
+            None => report.tests.truncate(report.tests.len() / 2),
+        }
+        let text = serde_json::to_string(&report).unwrap_or_default();
+        let printed = report.printed.len() + report.printed_elsewhere.len();
+        if text.len() <= REPORT_BYTES_MAX || (report.tests.is_empty() && printed == 0) {
+            return text;
         }
     }
 }
@@ -281,7 +202,7 @@ mod tests {
             "\"passed\",\"message\":null",
             "\"failed\",\"message\":\"boom\"",
         );
-        let report = TestReport::new(
+        let report = joined(
             "test/a_test.exs",
             &[
                 run(1, one, true),
@@ -311,11 +232,11 @@ mod tests {
             )
         };
         let lines: String = (0..1_000).map(line).collect();
-        let text = TestReport::new("t", &[run(1, &lines, false)]).into_json();
+        let text = into_json(joined("t", &[run(1, &lines, false)]));
         assert!(text.len() <= REPORT_BYTES_MAX);
         let report: TestReport = serde_json::from_str(&text).unwrap();
         assert!(report.truncated && report.tests.len() > 100);
-        let quiet = TestReport::new("t", &[run(1, "{\"event\":\"finished\"}\n", true)]).into_json();
+        let quiet = into_json(joined("t", &[run(1, "{\"event\":\"finished\"}\n", true)]));
         let report: TestReport = serde_json::from_str(&quiet).unwrap();
         assert!(report.printed.len() > 20_000 && report.printed.ends_with("line\n"));
     }

@@ -6,7 +6,8 @@ mod project;
 
 use std::{fs, net::TcpListener, os::unix::process::CommandExt, process::Command};
 
-use aiex_tools::{Policy, RunStatus, ToolStatus, sandbox::Tier};
+use aiex_tool_calls::RunStatus;
+use aiex_tools::{Policy, ToolStatus, sandbox::Tier};
 use project::{Project, steps};
 use serde_json::json;
 

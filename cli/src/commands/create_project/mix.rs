@@ -6,6 +6,7 @@ use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use crate::tool_host::ToolHost;
 use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::RunCommand;
 use aiex_tools::{ToolCall, ToolOutcome, ToolStatus};
 use uuid::Uuid;
 
@@ -75,7 +76,7 @@ fn judge() -> ToolCall {
     });
     ToolCall {
         call_id: Uuid::new_v4().to_string(),
-        name: "run_command".to_owned(),
+        name: RunCommand::NAME.to_owned(),
         arguments: arguments.to_string(),
     }
 }

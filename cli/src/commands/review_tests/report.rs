@@ -4,7 +4,7 @@ use crate::commands::analyze_tests::{Survivor, survivor};
 use aiex_analysis::CodeGraph;
 use aiex_analysis::findings::{self, Finding};
 use aiex_analysis::measurement::{Measurement, MeasurementRequest, TestWorth, worth_of_tests};
-use aiex_tools::{TestReport, TestResult};
+use aiex_tool_calls::{TestReport, TestResult};
 use serde::Serialize;
 use std::collections::BTreeMap;
 

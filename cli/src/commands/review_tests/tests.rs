@@ -3,7 +3,7 @@
 use super::*;
 use crate::theme::Theme;
 use aiex_analysis::{analyze_file, measurement};
-use aiex_tools::TestReport;
+use aiex_tool_calls::TestReport;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -8,10 +8,11 @@ use crate::present::team_events;
 use crate::present::verification_line::ladder;
 use crate::session_calls::request_id;
 use crate::theme::Theme;
-use crate::turn::tool_line;
 use aiex_contract::{Event, text_of};
-use aiex_tools::edit::unified_diff;
-use aiex_tools::{Effect, FileChange, effect_of};
+use aiex_tool_calls::edit::unified_diff;
+use aiex_tool_calls::headline;
+use aiex_tool_calls::{Effect, effect_of};
+use aiex_tools::FileChange;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -163,7 +164,7 @@ impl UpdateWriter {
         let kind = match effect_of(name) {
             Some(Effect::Read) => "read",
             Some(Effect::Write) => "edit",
-            Some(Effect::Execute) => "execute",
+            Some(Effect::Execute | Effect::Check) => "execute",
             None => "other",
         };
         let input: Value = serde_json::from_str(arguments).unwrap_or_default();
@@ -173,7 +174,7 @@ impl UpdateWriter {
                 .map(|path| json!({"path": self.absolute(path)})),
         );
         let call = json!({
-            "toolCallId": call_id, "title": tool_line(name, arguments), "name": name, "kind": kind,
+            "toolCallId": call_id, "title": headline(name, arguments), "name": name, "kind": kind,
             "status": "pending", "locations": locations, "rawInput": input,
         });
         self.update(

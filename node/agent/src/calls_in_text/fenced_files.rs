@@ -4,6 +4,7 @@ use super::resulting_file_text::{Rewrite, definitions, is_elixir};
 use crate::request_intent::{asks_for_change, functions_to_add, is_file};
 use aiex_context::ProjectIndex;
 use aiex_session::{ContentBlock, Task, Turn};
+use aiex_tool_calls::{EditFiles, WriteFile};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::HashMap;
@@ -29,8 +30,8 @@ impl WholeFile {
             files: Vec<WholeFile>,
         }
         match name {
-            "write_file" => Some(vec![serde_json::from_str(arguments).ok()?]),
-            "edit_files" => Some(serde_json::from_str::<Several>(arguments).ok()?.files),
+            WriteFile::NAME => Some(vec![serde_json::from_str(arguments).ok()?]),
+            EditFiles::NAME => Some(serde_json::from_str::<Several>(arguments).ok()?.files),
             _ => None,
         }
     }
@@ -117,8 +118,8 @@ impl AnswerFiles<'_> {
             return (content, unwritten);
         }
         let (name, arguments) = match &files[..] {
-            [file] => ("write_file", json!(file)),
-            _ => ("edit_files", json!({ "files": files })),
+            [file] => (WriteFile::NAME, json!(file)),
+            _ => (EditFiles::NAME, json!({ "files": files })),
         };
         said.push(ContentBlock::ToolUse {
             id: "written".to_owned(),

@@ -6,6 +6,7 @@ use aiex_analysis::module_gen::{
     Field, GeneratedModule, ModuleKind, ModuleRequest, ProjectConventions, create,
 };
 use aiex_context::ProjectIndex;
+use aiex_tool_calls::EditFiles;
 use serde_json::json;
 
 /// What was asked for.
@@ -43,7 +44,7 @@ pub(super) fn run(
     if order.dry_run {
         return Ok(preview(&generated));
     }
-    let written = replay.call("edit_files", || ToolRequest {
+    let written = replay.call(EditFiles::NAME, || ToolRequest {
         text: format!("Writing {} and {}.\n", generated.path, generated.test_path),
         arguments: json!({
             "files": [

@@ -16,8 +16,9 @@ use aiex_analysis::test_gen::{
 };
 use aiex_analysis::{Target, Unresolved};
 use aiex_context::ProjectIndex;
-use aiex_tools::TestReport;
-use aiex_tools::edit::with_ends_of;
+use aiex_tool_calls::TestReport;
+use aiex_tool_calls::edit::with_ends_of;
+use aiex_tool_calls::{RunTests, WriteFile};
 use report::{left_open, nothing_kept, summary};
 use serde_json::json;
 use std::fmt::Write as _;
@@ -46,7 +47,7 @@ pub(super) fn run(
             Err(error) => error.to_string(),
             Ok(proposal) if proposal.tests.is_empty() => return Ok(nothing_kept(&proposal, None)),
             Ok(proposal) => {
-                let trial = parsed_report(&replay.call("run_tests", || try_all(&proposal))?)?;
+                let trial = parsed_report(&replay.call(RunTests::NAME, || try_all(&proposal))?)?;
                 if !trial.did_not_compile() {
                     return keep_the_best(index, &proposal, &trial, dry_run, replay);
                 }
@@ -60,13 +61,13 @@ pub(super) fn run(
             EngineRefusal::new(error.to_string(), "name a module with public functions")
         })?;
     if proposal.needs_probe() {
-        let probed = report_of(&replay.call("run_tests", || probe(&proposal))?)?;
+        let probed = report_of(&replay.call(RunTests::NAME, || probe(&proposal))?)?;
         proposal = with_observations(proposal, &read_observations(&probed.printed));
     }
     if proposal.tests.is_empty() {
         return Ok(remark + &nothing_kept(&proposal, None));
     }
-    let trial = report_of(&replay.call("run_tests", || try_all(&proposal))?)?;
+    let trial = report_of(&replay.call(RunTests::NAME, || try_all(&proposal))?)?;
     Ok(remark + &keep_the_best(index, &proposal, &trial, dry_run, replay)?)
 }
 
@@ -89,7 +90,7 @@ fn keep_the_best(
         return Ok(nothing_kept(proposal, Some((&passed, trial))) + &caveat);
     }
     let wanted = wanted(index, proposal, &passed);
-    let measured = replay.call("run_tests", || measure(proposal, &passed, &wanted))?;
+    let measured = replay.call(RunTests::NAME, || measure(proposal, &passed, &wanted))?;
     let worth = Worth::of(proposal, passed, &measured_by(&wanted, &measured));
     if worth.filtered.kept.is_empty() {
         let mut text = nothing_kept(proposal, Some((&worth.filtered, trial)));
@@ -120,7 +121,7 @@ fn write(
         );
         return Ok(text);
     }
-    let written = replay.call("write_file", || ToolRequest {
+    let written = replay.call(WriteFile::NAME, || ToolRequest {
         text: format!(
             "Writing {} to {}.\n",
             counted(worth.filtered.kept.len(), "test"),

@@ -1,7 +1,7 @@
 //! Keeps the record of a change within what a session's log takes at once: above a size, places stand for texts.
 
 use aiex_analysis::refactor::Splice;
-use aiex_tools::{ByteRanges, edit};
+use aiex_tool_calls::{ByteRanges, edit};
 use serde_json::Value;
 
 /// Bytes of the files of one call that are written out. The log takes a call twice, as asked for and as intended, each

@@ -9,9 +9,10 @@ use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
 use aiex_analysis::SourceText;
 use aiex_analysis::refactor::{FileEdit, Plan, Refactoring, Request, Warning, Weight, apply, plan};
 use aiex_context::ProjectIndex;
+use aiex_contract::UNCHANGED;
 use aiex_session::line_diff;
-use aiex_tools::UNCHANGED;
-use aiex_tools::edit::with_ends_of;
+use aiex_tool_calls::EditFiles;
+use aiex_tool_calls::edit::with_ends_of;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -64,7 +65,7 @@ pub(super) fn run(
             diff(&plan, &sources)?
         ));
     }
-    let edited = replay.try_call("edit_files", || edit_request(&plan, &sources))?;
+    let edited = replay.try_call(EditFiles::NAME, || edit_request(&plan, &sources))?;
     if edited.was_refused() {
         let message = format!("nothing was changed: {}", first_line(&edited.output));
         return Err(

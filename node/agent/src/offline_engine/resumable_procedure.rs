@@ -2,8 +2,8 @@
 //! every reply, gets the recorded result of each call that it made before, and stops at the first new one.
 
 use super::EngineRefusal;
+use aiex_contract::PutBack;
 use aiex_session::{ContentBlock, Message, Role};
-use aiex_tools::PutBack;
 use serde_json::Value;
 
 /// One call of this turn with its answer.

@@ -12,6 +12,7 @@ use aiex_analysis::test_gen::{
 };
 use aiex_context::ProjectIndex;
 use aiex_session::line_diff;
+use aiex_tool_calls::{EditFiles, RunTests};
 use serde_json::json;
 use std::fmt::Write as _;
 
@@ -39,7 +40,7 @@ pub(super) fn run(
     };
     let path = format!("{}{PROBE_FILE}", application(&first.path));
     let script = || probe_script(&trial(&module, &path, &recorded));
-    let probed = replay.call("run_tests", || ToolRequest {
+    let probed = replay.call(RunTests::NAME, || ToolRequest {
         text: format!(
             "Making {} recorded calls of `{module}` again, in a copy of the project.\n",
             recorded.len()
@@ -53,7 +54,7 @@ pub(super) fn run(
         .iter()
         .any(|it| it.today == Today::Changed || (all && it.today == Today::Disturbed))
     {
-        let probed = replay.call("run_tests", || ToolRequest {
+        let probed = replay.call(RunTests::NAME, || ToolRequest {
             text: "Making them as on another machine in another year, too.\n".to_owned(),
                 arguments: json!({ "path": path, "content": script(), "seeds": [0, 0], "elsewhere": true }), })?;
         seen = agreed(
@@ -79,7 +80,7 @@ pub(super) fn run(
     if dry_run {
         return Ok(format!("{report}\n```diff\n{diff}```\n"));
     }
-    let edited = replay.call("edit_files", || ToolRequest {
+    let edited = replay.call(EditFiles::NAME, || ToolRequest {
         text: format!(
             "Writing the values of today to {}.\n",
             counted(files.len(), "file")

@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::metrics;
 use crate::tool_outcome::{to_session_outcome, too_large_to_record};
 use aiex_session::{Actor, Command, GRANTS_TERM, OpenToolCall};
-use aiex_tools::TERMS;
+use aiex_tool_calls::TERMS;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -2,8 +2,8 @@
 
 use super::harness::{Client, Fault, Ledger, Line, World, outcome, says};
 use crate::{Error, Outgoing};
+use aiex_contract::{FileAccess, ToolOutcome};
 use aiex_session::{ErrorCode, Task, TurnEnd};
-use aiex_tools::{FileAccess, ToolOutcome};
 
 #[tokio::test(start_paused = true)]
 async fn a_shard_without_leader_for_a_moment_is_not_noticed() {

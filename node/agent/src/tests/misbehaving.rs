@@ -2,8 +2,8 @@
 
 use super::harness::{Line, World, end_of, says};
 use crate::{Incoming, Outgoing, Prompt};
+use aiex_contract::{FileChange, ToolOutcome, ToolStatus, Verdict, VerdictStep};
 use aiex_session::{ContentBlock, Event, Task, TurnEnd};
-use aiex_tools::{FileChange, ToolOutcome, ToolStatus, Verdict, VerdictStep};
 use serde_json::{Value, json};
 
 const FILES: [(&str, &str); 2] = [

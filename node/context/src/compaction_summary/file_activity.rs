@@ -4,6 +4,8 @@
 use super::function_heads::Heads;
 use crate::tokens::Tokenizer;
 use aiex_session::{ContentBlock, Message};
+use aiex_tool_calls::{Effect, effect_of};
+use aiex_tool_calls::{ReadFile, RunCommand, Verify};
 use serde_json::Value;
 use std::collections::HashMap;
 
@@ -67,9 +69,9 @@ impl<'m> Work<'m> {
         let Some((name, arguments)) = self.calls.remove(id) else {
             return;
         };
-        let writes = name.contains("write") || name.contains("edit");
+        let writes = effect_of(name) == Some(Effect::Write);
         // what a refused change was told says nothing about the files as they are
-        let is_check = (writes && !is_error) || matches!(name, "run_command" | "verify");
+        let is_check = (writes && !is_error) || matches!(name, RunCommand::NAME | Verify::NAME);
         if let Some(verdict) = verdict(output).filter(|_| is_check) {
             self.checked = verdict;
         }
@@ -83,7 +85,7 @@ impl<'m> Work<'m> {
             self.written(output);
         } else if let Some((first, text)) = output.split_once('\n')
             && let Some((path, range)) = first.split_once(" lines ")
-            && name == "read_file"
+            && name == ReadFile::NAME
         {
             let range = range
                 .split(" hash ")

@@ -5,13 +5,15 @@
 
 use std::sync::Arc;
 
+use aiex_tool_calls::{Tool, edit::Grade};
+
 use super::{
     Executor,
     outcome_builder::OutcomeBuilder,
     plan_writes::{PlannedFile, WritePlan},
 };
 use crate::{
-    ToolCall, ToolOutcome,
+    ToolOutcome,
     access_log::AccessLog,
     content_store::Keep,
     digest::parts_hash,
@@ -22,13 +24,14 @@ use crate::{
 
 impl Executor {
     /// Plans and carries out a write.
-    pub(super) fn write(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
+    pub(super) fn write(&self, tool: Tool, key: &CallKey) -> Result<ToolOutcome> {
         let mut trail = AccessLog::default();
+        let terms = tool.terms();
         let intent = {
             let lock = Lock::wait_unless(&self.tree_lock(), &self.cancellation)?;
             self.recover(&lock)?;
             let plan = match self
-                .plan(call, &mut trail)
+                .plan(tool, &mut trail)
                 .and_then(|plan| self.formatted(plan, &mut trail))
             {
                 Ok(plan) => plan,
@@ -49,7 +52,7 @@ impl Executor {
             self.ledger.applied(key, &intent)?;
             intent
         };
-        self.conclude(call, key, &intent, trail)
+        self.conclude(&terms, key, &intent, trail)
     }
 
     /// Completes every write whose executor died between intent and effect.
@@ -184,7 +187,7 @@ fn summarise(file: &PlannedFile) -> String {
         .grades
         .iter()
         .enumerate()
-        .filter(|(_, grade)| **grade > crate::edit::Grade::Exact)
+        .filter(|(_, grade)| **grade > Grade::Exact)
         .map(|(index, grade)| format!("edit {} matched: {grade}", index + 1))
         .collect();
     let remark = if loose.is_empty() {

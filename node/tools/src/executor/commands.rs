@@ -17,11 +17,12 @@ mod warm_up;
 use std::path::Path;
 use std::time::Duration;
 
+use aiex_tool_calls::RunCommand;
+
 use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
-    ToolCall, ToolOutcome, ToolStatus,
+    ToolOutcome, ToolStatus, Verdict,
     access_log::AccessLog,
-    arguments::{self, RunCommand},
     error::{Error, Result},
     ledger::{CallKey, Intent},
     lock::Lock,
@@ -44,43 +45,27 @@ const ARGV_BYTES_MAX: usize = 64 << 10;
 /// Mix tasks that may be run again after an interruption: they change only what they can make anew.
 const REPEATABLE_TASKS: [&str; 6] = ["test", "compile", "format", "xref", "help", "deps.tree"];
 
-impl Executor {
-    pub(super) fn execute(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
-        let mut trail = AccessLog::default();
-        let outcome = match call.name.as_str() {
-            "run_command" => return self.run_command(call, key, trail),
-            "verify" => self.verify_paths(call, &mut trail),
-            _ => self.run_tests(call, &mut trail),
-        };
-        // both are read-only for the project: an interrupted one simply runs again, no intent needed
-        Ok(match outcome {
-            Ok((status, output, verdict)) => {
-                OutcomeBuilder::with(status, output, trail, Vec::new(), verdict)
-            }
-            Err(error) => OutcomeBuilder::error(&error, trail),
-        })
+/// Answers with what a check has found. It needs no intent: an interrupted one simply runs again.
+pub(super) fn check(
+    run: impl FnOnce(&mut AccessLog) -> Result<(ToolStatus, String, Option<Verdict>)>,
+) -> ToolOutcome {
+    let mut trail = AccessLog::default();
+    match run(&mut trail) {
+        Ok((status, output, verdict)) => {
+            OutcomeBuilder::with(status, output, trail, Vec::new(), verdict)
+        }
+        Err(error) => OutcomeBuilder::error(&error, trail),
     }
+}
 
-    fn run_command(
-        &self,
-        call: &ToolCall,
-        key: &CallKey,
-        mut trail: AccessLog,
-    ) -> Result<ToolOutcome> {
-        let checked = arguments::parse::<RunCommand>(call).and_then(|wanted| {
-            let line = wanted.argv.join(" ");
-            match self.check_command(&wanted) {
-                Ok(()) => Ok((wanted, line)),
-                Err(error) => {
-                    trail.refused("execute", &line, &error);
-                    Err(error)
-                }
-            }
-        });
-        let (wanted, line) = match checked {
-            Ok(checked) => checked,
-            Err(error) => return Ok(OutcomeBuilder::error(&error, trail)),
-        };
+impl Executor {
+    pub(super) fn run_command(&self, wanted: &RunCommand, key: &CallKey) -> Result<ToolOutcome> {
+        let mut trail = AccessLog::default();
+        let line = wanted.argv.join(" ");
+        if let Err(error) = self.check_command(wanted) {
+            trail.refused("execute", &line, &error);
+            return Ok(OutcomeBuilder::error(&error, trail));
+        }
         let repeatable = wanted.argv[0] == "mix"
             && wanted
                 .argv
@@ -88,7 +73,7 @@ impl Executor {
                 .is_some_and(|task| REPEATABLE_TASKS.contains(&task.as_str()));
         self.ledger.intend(key, &Intent::Command { repeatable })?;
         let before = Sources::take(self.workspace.project());
-        let finished = self.run_checked(&wanted, &mut trail);
+        let finished = self.run_checked(wanted, &mut trail);
         Ok(match finished {
             Ok(finished) => {
                 let text = finished.combined();
@@ -184,10 +169,7 @@ impl Executor {
 
     /// Says why a command may not start.
     fn check_command(&self, wanted: &RunCommand) -> Result<()> {
-        let wrong = |reason: &str| Error::Arguments {
-            tool: "run_command".into(),
-            reason: reason.into(),
-        };
+        let wrong = |reason: &str| Error::from(RunCommand::unusable(reason));
         let Some(name) = wanted.argv.first() else {
             return Err(wrong("`argv` is empty"));
         };

@@ -2,26 +2,14 @@
 
 use std::borrow::Cow;
 
+use aiex_tool_calls::{ByteRanges, EditFiles, NewText, edit::Change};
+
 use super::Executor;
 use crate::{
-    ByteRanges,
     allowed_roots::ResolvedPath,
     digest::content_hash,
-    edit::Change,
     error::{Error, Result},
 };
-
-/// Where a new text comes from.
-pub(super) enum NewText {
-    Change(Change),
-    /// From this file's text, or that of the file which moves here.
-    Places {
-        from: Option<String>,
-        places: Vec<ByteRanges>,
-    },
-    /// One that was there before a change, by its hash.
-    Kept(String),
-}
 
 impl Executor {
     /// Writes it out, and names the version of the file that it is based on.
@@ -75,10 +63,7 @@ impl Executor {
             }
         };
         text.ok_or_else(|| match expected == actual {
-            true => Error::Arguments {
-                tool: "edit_files".into(),
-                reason: format!("the `places` are not those of `{path}`"),
-            },
+            true => EditFiles::unusable(format!("the `places` are not those of `{path}`")).into(),
             false => Error::Stale {
                 path: path.to_owned(),
                 expected: expected.to_owned(),

@@ -1,13 +1,13 @@
 //! The end of a write: its files are changed; now it is verified, put back if it was asked to prove itself and does
 //! not, and answered. An interrupted end begins again from the ledger.
 
+use aiex_tool_calls::{Terms, edit::unified_diff};
+
 use super::{Executor, apply::no_write, outcome_builder::OutcomeBuilder};
 use crate::{
-    FileChange, PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, Verdict,
+    FileChange, PutBack, ToolOutcome, ToolStatus, UNCHANGED, Verdict,
     access_log::AccessLog,
-    arguments::Terms,
     digest::{content_hash, short},
-    edit::unified_diff,
     error::Result,
     ledger::{CallKey, IntendedFile, Intent},
     lock::Lock,
@@ -18,12 +18,11 @@ impl Executor {
     /// Verifies what was written and makes the answer.
     pub(super) fn conclude(
         &self,
-        call: &ToolCall,
+        terms: &Terms,
         key: &CallKey,
         intent: &Intent,
         mut trail: AccessLog,
     ) -> Result<ToolOutcome> {
-        let terms = Terms::of(call);
         let (output, changes) = self.written(intent, &mut trail);
         if let Some(reason) = put_back_for(intent) {
             return Ok(put_back(reason, None, trail));
@@ -32,9 +31,7 @@ impl Executor {
             return Ok(OutcomeBuilder::ok(format!("{UNCHANGED}\n"), trail));
         }
         self.memory().note(&changes);
-        let verdict = terms
-            .verify()
-            .then(|| self.climb(&changes, &terms, &mut trail));
+        let verdict = (!terms.unverified).then(|| self.climb(&changes, terms, &mut trail));
         let reason = match &verdict {
             _ if self.cancellation.is_wanted() => Some("it was cancelled".to_owned()),
             Some(verdict) => failure(verdict).or_else(|| {

@@ -1,10 +1,11 @@
 //! The tools that only look: read, list, search.
 
+use aiex_tool_calls::{ListFiles, ReadFile, SearchText};
+
 use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
-    OUTPUT_BYTES_MAX, ToolCall, ToolOutcome,
+    OUTPUT_BYTES_MAX, ToolOutcome,
     access_log::AccessLog,
-    arguments::{self, ListFiles, ReadFile, SearchText},
     confined_directory::TextFile,
     digest::short,
     error::{Error, Result},
@@ -22,22 +23,17 @@ const MATCHES_MAX: usize = 1_000;
 /// Room kept in an answer for the lines around the text.
 const HEADER_BYTES: usize = 4_400;
 
-impl Executor {
-    pub(super) fn read(&self, call: &ToolCall) -> ToolOutcome {
-        let mut trail = AccessLog::default();
-        let result = match call.name.as_str() {
-            "read_file" => self.read_file(call, &mut trail),
-            "list_files" => self.list_files(call, &mut trail),
-            _ => self.search_text(call, &mut trail),
-        };
-        match result {
-            Ok(output) => OutcomeBuilder::ok(output, trail),
-            Err(error) => OutcomeBuilder::error(&error, trail),
-        }
+/// Answers with what a tool that only looks has found.
+pub(super) fn read(look: impl FnOnce(&mut AccessLog) -> Result<String>) -> ToolOutcome {
+    let mut trail = AccessLog::default();
+    match look(&mut trail) {
+        Ok(output) => OutcomeBuilder::ok(output, trail),
+        Err(error) => OutcomeBuilder::error(&error, trail),
     }
+}
 
-    fn read_file(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<String> {
-        let wanted: ReadFile = arguments::parse(call)?;
+impl Executor {
+    pub(super) fn read_file(&self, wanted: &ReadFile, trail: &mut AccessLog) -> Result<String> {
         let read = |path: &str| {
             let place = self.workspace.place(path)?;
             Ok((place.root.read_text(&place.path)?, place.shown))
@@ -49,16 +45,15 @@ impl Executor {
         let (file, shown) = read.inspect_err(|error| trail.refused("read", &wanted.path, error))?;
         trail.allowed("read", &shown, file.content.len() as u64);
         self.contents.saw(&shown, &file.content);
-        show_lines(&shown, &file, &wanted)
+        show_lines(&shown, &file, wanted)
     }
 
-    fn list_files(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<String> {
-        let wanted: ListFiles = arguments::parse(call)?;
+    pub(super) fn list_files(&self, wanted: &ListFiles, trail: &mut AccessLog) -> Result<String> {
         let start = directory(wanted.path.as_deref());
         let pattern = wanted
             .glob
             .as_deref()
-            .map(|text| glob("list_files", text))
+            .map(|text| glob(text).map_err(ListFiles::unusable))
             .transpose()?;
         let found = self
             .workspace
@@ -97,13 +92,12 @@ impl Executor {
         })
     }
 
-    fn search_text(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<String> {
-        let wanted: SearchText = arguments::parse(call)?;
+    pub(super) fn search_text(&self, wanted: &SearchText, trail: &mut AccessLog) -> Result<String> {
         let matcher = matcher(&wanted.pattern, wanted.fixed)?;
         let pattern = wanted
             .glob
             .as_deref()
-            .map(|text| glob("search_text", text))
+            .map(|text| glob(text).map_err(SearchText::unusable))
             .transpose()?;
         let start = directory(wanted.path.as_deref());
         let found = self
@@ -145,13 +139,11 @@ fn show_lines(shown: &str, file: &TextFile, wanted: &ReadFile) -> Result<String>
     let start = wanted.start_line.unwrap_or(1).max(1);
     let end = wanted.end_line.unwrap_or(lines.len()).min(lines.len());
     if start > lines.len().max(1) || (start > end && !lines.is_empty()) {
-        return Err(Error::Arguments {
-            tool: "read_file".into(),
-            reason: format!(
-                "lines {start}-{end} are asked for, the file has {}",
-                lines.len()
-            ),
-        });
+        let reason = format!(
+            "lines {start}-{end} are asked for, the file has {}",
+            lines.len()
+        );
+        return Err(ReadFile::unusable(reason).into());
     }
     let room = OUTPUT_BYTES_MAX - HEADER_BYTES;
     let (mut text, mut last) = (String::new(), start - 1);

@@ -5,7 +5,7 @@ use std::{fs, os::unix::fs::symlink};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{ToolStatus, content_hash, policy::OutsideDirectory};
+use crate::{ToolStatus, digest::content_hash, policy::OutsideDirectory};
 
 mod guess_path;
 mod once_only;

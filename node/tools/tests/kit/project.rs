@@ -9,9 +9,10 @@ use std::{
     sync::Arc,
 };
 
+use aiex_tool_calls::TestReport;
 use aiex_tools::{
-    Config, Executor, Policy, Restrictions, SyntaxCheck, SyntaxProblem, TestReport, ToolCall,
-    ToolOutcome, ToolStatus, Verdict,
+    Config, Executor, Policy, Restrictions, SyntaxCheck, SyntaxProblem, ToolCall, ToolOutcome,
+    ToolStatus, Verdict,
 };
 use serde_json::{Value, json};
 

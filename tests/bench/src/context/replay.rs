@@ -26,7 +26,7 @@ pub(super) fn play(
     fit: Fit,
     room: u32,
 ) -> anyhow::Result<Score> {
-    let specs = aiex_tools::specs().into_iter();
+    let specs = aiex_tool_calls::specs().into_iter();
     let tools =
         specs.map(|spec| format!("{} {} {}", spec.name, spec.description, spec.input_schema));
     let mut replay = Replay {

@@ -4,7 +4,7 @@
 mod code;
 
 use aiex_retrieval::SourceFile;
-use aiex_tools::edit::unified_diff;
+use aiex_tool_calls::edit::unified_diff;
 use code::{copied_function, heads, places, prose};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;

@@ -3,7 +3,7 @@
 use super::{TRIAL_SEEDS, Worth};
 use crate::offline_engine::counted;
 use aiex_analysis::test_gen::{Filtered, Origin, Score, TestProposal};
-use aiex_tools::TestReport;
+use aiex_tool_calls::TestReport;
 use std::fmt::Write as _;
 
 /// Dropped tests that the report names; more are counted.

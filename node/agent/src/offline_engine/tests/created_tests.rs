@@ -1,6 +1,7 @@
 //! Turns that create tests: each run of tests is answered here as the sandbox would.
 
 use super::*;
+use aiex_tool_calls::{RunTests, WriteFile};
 
 fn create_tests() -> Turn {
     Turn::of(Task::CreateTests {
@@ -112,25 +113,28 @@ fn measured(trial: &Value, line: fn(usize) -> usize) -> String {
 fn tests_are_probed_tried_with_three_seeds_and_written() {
     let turn = create_tests();
     let (tool, probe) = turn.call();
-    assert_eq!((tool.as_str(), &probe["seeds"]), ("run_tests", &json!([0])));
+    assert_eq!(
+        (tool.as_str(), &probe["seeds"]),
+        (RunTests::NAME, &json!([0]))
+    );
     let turn = turn.answered(&report_of_probe(&observed(&probe)), false);
     let (tool, trial) = turn.call();
     assert_eq!(
         (tool.as_str(), &trial["seeds"]),
-        ("run_tests", &json!([1, 2, 3]))
+        (RunTests::NAME, &json!([1, 2, 3]))
     );
     assert_eq!(trial["path"], probe["path"]);
     let turn = turn.answered(&report_of_trial(&trial, ["passed"; 3]), false);
     let (tool, measuring) = turn.call();
     assert_eq!(
         (tool.as_str(), &measuring["seeds"]),
-        ("run_tests", &json!([0]))
+        (RunTests::NAME, &json!([0]))
     );
     let turn = turn.answered(&measured(&trial, |place| place), false);
     let (tool, written) = turn.call();
     assert_eq!(
         (tool.as_str(), &written["path"]),
-        ("write_file", &trial["path"])
+        (WriteFile::NAME, &trial["path"])
     );
     assert_eq!(written["content"], trial["content"], "each adds a line");
     let answer = turn.answered("tests passed", false).answer();
@@ -172,7 +176,7 @@ fn an_older_executor_is_asked_in_its_own_words() {
     let (tool, again) = turn.call();
     assert_eq!(
         (tool.as_str(), &again["content"]),
-        ("run_tests", &probe["content"])
+        (RunTests::NAME, &probe["content"])
     );
     assert_eq!(again.get("elsewhere"), None);
     let turn = turn.answered(&report_of_probe(&observed(&probe)), false);
@@ -260,7 +264,7 @@ fn tests_of_a_model_are_tried_and_measured_like_the_engines_own() {
     let turn = turn.answered(&measured(&trial, |place| place), false);
     let (tool, written) = turn.call();
     let content = written["content"].as_str().unwrap();
-    assert!(tool == "write_file" && content.contains("\"adds\"") && !content.contains("sleep"));
+    assert!(tool == WriteFile::NAME && content.contains("\"adds\"") && !content.contains("sleep"));
     let answer = turn.answered("tests passed", false).answer();
     for says in ["Kept 1 of 2", "Score ", "- waits: asserts nothing"] {
         assert!(answer.contains(says), "{answer}");
@@ -282,7 +286,7 @@ fn the_engines_own_tests_take_the_place_of_a_models_that_do_not_compile() {
     let (_, trial) = turn.call();
     let turn = turn.answered(&report_of_trial(&trial, ["passed"; 3]), false);
     let turn = turn.answered(&measured(&trial, |place| place), false);
-    assert_eq!(turn.call().0, "write_file");
+    assert_eq!(turn.call().0, WriteFile::NAME);
     let answer = turn.answered("tests passed", false).answer();
     let remark = "The tests that the model proposed were left out: they do not compile: ** (CompileError) adds";
     assert!(answer.starts_with(remark), "{answer}");

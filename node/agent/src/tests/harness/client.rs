@@ -2,9 +2,9 @@
 
 use super::{end_of, permit};
 use crate::{Agent, Attachment, Error, ExecutorInfo, Incoming, Outgoing, Prompt};
+use aiex_contract::{ToolOutcome, ToolStatus};
 use aiex_security::SessionWrite;
 use aiex_session::{ErrorCode, Recorded, Seq, SessionId, Task};
-use aiex_tools::{ToolOutcome, ToolStatus};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

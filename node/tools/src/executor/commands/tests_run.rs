@@ -2,17 +2,18 @@
 
 use std::{path::Path, time::Duration};
 
+use aiex_tool_calls::{RunTests, TestReport};
+
 use super::{super::Executor, exchange::Exchange, project_copy::Copy, sandbox_job_builder::Start};
 use crate::{
-    ToolCall, ToolStatus, Verdict,
+    ToolStatus, Verdict,
     access_log::AccessLog,
-    arguments::{self, RunTests},
     error::{Error, Result},
     fake_environment::{self, FakeMachine, Variables},
     lock::Lock,
     output_sanitizing::{clip, without_controls},
     path::WorkspacePath,
-    test_report::{FORMATTER_MODULE, RawRun, TestReport},
+    test_report::{FORMATTER_MODULE, RawRun, into_json, joined},
     verification_plan::{
         describe, is_source_error,
         obstacles::{self, Blocked},
@@ -31,14 +32,13 @@ const RESULTS_FILE: &str = "results.ndjson";
 const REASON_BYTES_MAX: usize = 200;
 
 impl Executor {
-    pub(super) fn run_tests(
+    pub(in crate::executor) fn run_tests(
         &self,
-        call: &ToolCall,
+        wanted: &RunTests,
         trail: &mut AccessLog,
     ) -> Result<(ToolStatus, String, Option<Verdict>)> {
-        let wanted: RunTests = arguments::parse(call)?;
         let path = self
-            .check_tests(&wanted)
+            .check_tests(wanted)
             .inspect_err(|error| trail.refused("execute", &wanted.path, error))?;
         let project = self.mix_project(&path).ok_or_else(|| Error::NoMixProject {
             path: path.to_string(),
@@ -46,16 +46,16 @@ impl Executor {
         let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
         let (report, blocked) = self.with_offers(|| match self.toolchain() {
             Err(error) => (Ok(None), Some(error.into())),
-            Ok(_) => match self.run_seeds(&wanted, &project, &path, trail) {
+            Ok(_) => match self.run_seeds(wanted, &project, &path, trail) {
                 Ok((report, blocked)) => (Ok(Some(report)), blocked),
                 Err(error) => (Err(error), None),
             },
         });
         Ok(match (report?, blocked) {
             (Some(report), None) if report.passed_here() => {
-                (ToolStatus::Ok, report.into_json(), None)
+                (ToolStatus::Ok, into_json(report), None)
             }
-            (Some(report), None) => (ToolStatus::Failed, report.into_json(), None),
+            (Some(report), None) => (ToolStatus::Failed, into_json(report), None),
             (_, blocked) => {
                 let steps = blocked.map(|it| unchecked_step("tests", it.obstacle));
                 let verdict = Verdict {
@@ -114,7 +114,7 @@ impl Executor {
             trail.allowed_with("execute", &line, self.tier_note(), run.lines.len() as u64);
             trail.extend(&run.accesses);
             if let Some(blocked) = self.obstacle_of(&run) {
-                return Ok((TestReport::new(path.as_str(), &[]), Some(blocked)));
+                return Ok((joined(path.as_str(), &[]), Some(blocked)));
             }
             // what does not compile once will not compile with another seed
             let hopeless = run.lines.is_empty() && !run.succeeded;
@@ -123,7 +123,7 @@ impl Executor {
                 break;
             }
         }
-        let mut report = TestReport::new(path.as_str(), &runs);
+        let mut report = joined(path.as_str(), &runs);
         report.nowhere_else = nowhere_else;
         Ok((report, None))
     }
@@ -156,10 +156,7 @@ impl Executor {
     }
 
     fn check_tests(&self, wanted: &RunTests) -> Result<WorkspacePath> {
-        let wrong = |reason: &str| Error::Arguments {
-            tool: "run_tests".into(),
-            reason: reason.into(),
-        };
+        let wrong = |reason: &str| Error::from(RunTests::unusable(reason));
         let path = WorkspacePath::parse(&wanted.path)?;
         self.rules
             .check_read(&self.config.project_root.join(path.as_str()))?;

@@ -12,11 +12,12 @@ mod turn_memory;
 
 use std::cell::LazyCell;
 
+use aiex_tool_calls::{PLAN_FILES_MAX, Terms, Verify};
+
 use super::super::Executor;
 use crate::{
-    FileChange, ToolCall, ToolStatus, Verdict, VerdictStep,
+    FileChange, ToolStatus, Verdict, VerdictStep,
     access_log::AccessLog,
-    arguments::{self, PLAN_FILES_MAX, Terms, Verify},
     error::{Error, Result},
     lock::Lock,
     path::WorkspacePath,
@@ -32,19 +33,18 @@ type Taken = std::result::Result<VerdictStep, Blocked>;
 
 impl Executor {
     /// The `verify` tool: the ladder for files as they are.
-    pub(super) fn verify_paths(
+    pub(in crate::executor) fn verify_paths(
         &self,
-        call: &ToolCall,
+        wanted: &Verify,
         trail: &mut AccessLog,
     ) -> Result<(ToolStatus, String, Option<Verdict>)> {
-        let wanted: Verify = arguments::parse(call)?;
         if wanted.paths.is_empty() || wanted.paths.len() > PLAN_FILES_MAX {
-            return Err(Error::Arguments {
-                tool: "verify".into(),
-                reason: format!("give 1 to {PLAN_FILES_MAX} `paths`"),
-            });
+            return Err(Verify::unusable(format!("give 1 to {PLAN_FILES_MAX} `paths`")).into());
         }
-        let terms = Terms::of(call);
+        let terms = Terms {
+            confirm: wanted.confirm,
+            ..Terms::default()
+        };
         let mut files = Vec::new();
         for text in &wanted.paths {
             let read = self.workspace.place(text).and_then(|place| {

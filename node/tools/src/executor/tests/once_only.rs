@@ -228,7 +228,8 @@ fn a_large_change_is_a_small_call() {
     let kit = kit();
     let text = "ping\n".repeat(300);
     kit.put("a", &text);
-    let places = crate::ByteRanges::gather((0..300).map(|line| (line * 5, line * 5 + 4, "pong")));
+    let places =
+        aiex_tool_calls::ByteRanges::gather((0..300).map(|line| (line * 5, line * 5 + 4, "pong")));
     let file = json!({"path": "a", "places": places, "expected_hash": content_hash(&text)});
     let outcome = kit.run("edit_files", json!({"files": [file]}));
     assert_eq!(outcome.status, ToolStatus::Ok, "{}", outcome.output);

@@ -128,8 +128,16 @@ fn check(executor: &Executor, path: &str, number: usize) {
             arguments: arguments.to_string(),
         };
         let told = match name.starts_with("edit") || name.starts_with("write") {
-            true => format!("{:?}", executor.plan(&call, &mut AccessLog::default())),
-            false => executor.read(&call).output,
+            true => format!(
+                "{:?}",
+                executor.plan(Tool::of(&call).unwrap(), &mut AccessLog::default())
+            ),
+            false => {
+                executor
+                    .carry_out(&call, &CallKey::new("", "", ""))
+                    .unwrap()
+                    .output
+            }
         };
         assert!(!told.contains("s3cret"), "{name} {path:?}: {told}");
     }

@@ -2,6 +2,8 @@
 
 use std::{cell::Cell, collections::BTreeMap, fs, path::PathBuf, sync::MutexGuard, time::Duration};
 
+use aiex_tool_calls::Terms;
+
 use super::{
     super::{
         super::{Executor, create_private},
@@ -13,7 +15,6 @@ use super::{
 use crate::{
     FileChange, VerdictStep,
     access_log::AccessLog,
-    arguments::Terms,
     clock::Stopwatch,
     digest::parts_hash,
     error::Result,

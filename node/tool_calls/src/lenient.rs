@@ -5,13 +5,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{ReadFile, RunCommand, RunTests, SearchText, Verify, parse_text};
-use crate::{
-    Effect,
-    arguments::{ARGUMENTS_BYTES_MAX, EditFile, EditFiles, ListFiles, WriteFile},
-    error::{Error, Result},
-    tool_schemas::specs,
-};
+use crate::{Effect, Error, Result, Tool, definition::ARGUMENTS_BYTES_MAX, specs, tool::repair};
 
 /// Other names that models give to arguments, and the right ones.
 const NAMES: [(&str, &[&str]); 8] = [
@@ -60,20 +54,7 @@ pub fn understood(tool: &str, arguments: &str) -> Result<String> {
 }
 
 fn check(tool: &str, arguments: &str) -> Result<()> {
-    match tool {
-        "read_file" => parse_text::<ReadFile>(tool, arguments).map(drop),
-        "list_files" => parse_text::<ListFiles>(tool, arguments).map(drop),
-        "search_text" => parse_text::<SearchText>(tool, arguments).map(drop),
-        "write_file" => parse_text::<WriteFile>(tool, arguments).map(drop),
-        "edit_file" => parse_text::<EditFile>(tool, arguments).and_then(|edit| edit.check()),
-        "edit_files" => parse_text::<EditFiles>(tool, arguments).map(drop),
-        "run_command" => parse_text::<RunCommand>(tool, arguments).map(drop),
-        "verify" => parse_text::<Verify>(tool, arguments).map(drop),
-        "run_tests" => parse_text::<RunTests>(tool, arguments).map(drop),
-        _ => Err(Error::UnknownTool {
-            name: tool.to_owned(),
-        }),
-    }
+    Tool::parse(tool, arguments).map(drop)
 }
 
 /// The object that a text holds, also when the text holds it as a text.
@@ -92,9 +73,7 @@ fn meant(tool: &str, mut given: Map<String, Value>) -> Value {
     let Some(spec) = specs().into_iter().find(|spec| spec.name == tool) else {
         return Value::Object(given);
     };
-    if tool == "edit_file" && !given.contains_key("edits") && !given.contains_key("patch") {
-        gather_edit(&mut given);
-    }
+    repair(tool, &mut given);
     let schema = &spec.input_schema;
     let mut meant = as_object(given, schema);
     if spec.effect == Effect::Read
@@ -104,16 +83,6 @@ fn meant(tool: &str, mut given: Map<String, Value>) -> Value {
         meant.retain(|name, _| known.contains_key(name));
     }
     meant
-}
-
-/// `old` and `new` beside `path` are the one edit.
-fn gather_edit(given: &mut Map<String, Value>) {
-    rename(given, "old");
-    rename(given, "new");
-    if let (Some(old), Some(new)) = (given.get("old").cloned(), given.get("new").cloned()) {
-        given.retain(|name, _| name != "old" && name != "new");
-        given.insert("edits".to_owned(), json!([{ "old": old, "new": new }]));
-    }
 }
 
 fn as_object(mut given: Map<String, Value>, schema: &Value) -> Value {
@@ -149,7 +118,8 @@ fn as_object(mut given: Map<String, Value>, schema: &Value) -> Value {
     Value::Object(converted.collect())
 }
 
-fn rename(given: &mut Map<String, Value>, name: &str) {
+/// Gives an argument its right name.
+pub(crate) fn rename(given: &mut Map<String, Value>, name: &str) {
     let other = other_names(name, given).next().map(str::to_owned);
     if !given.contains_key(name)
         && let Some(value) = other.and_then(|other| given.remove(&other))

@@ -1,0 +1,45 @@
+//! Verifies files as they are.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::{Access, Effect, Terms, definition::Definition, schema::object};
+
+/// The files whose tests are wanted.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Verify {
+    pub paths: Vec<String>,
+    /// See [`Terms::confirm`].
+    #[serde(default)]
+    pub confirm: bool,
+}
+
+impl Definition for Verify {
+    const TOOL: &str = "verify";
+    const EFFECT: Effect = Effect::Check;
+    const DESCRIPTION: &str = "Verifies files as they are: parse, format, compile, affected tests.";
+    const HINT: &str = r#"send one JSON object, like {"paths": ["lib/app.ex"]}"#;
+
+    fn schema() -> Value {
+        object(
+            &["paths"],
+            json!({"paths": {"type": "array", "items": {"type": "string"}, "minItems": 1}}),
+        )
+    }
+
+    fn accesses(&self) -> Vec<Access> {
+        vec![Access::Command("mix test".to_owned())]
+    }
+
+    fn subject(&self) -> String {
+        self.paths.join(" ")
+    }
+
+    fn terms(&self) -> Terms {
+        Terms {
+            confirm: self.confirm,
+            ..Terms::default()
+        }
+    }
+}
