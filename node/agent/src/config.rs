@@ -11,9 +11,9 @@ pub struct Config {
     pub model_calls_max: u32,
     /// Most tool calls of one turn ("tool_calls").
     pub tool_calls_max: u32,
-    /// Most tokens in and out of one turn ("tokens").
+    /// Most tokens in and out of one turn, without those read from a provider's cache ("tokens").
     pub turn_tokens_max: u64,
-    /// Longest turn by the clock ("time").
+    /// Longest working time of one turn ("time"); waiting for a person or an executor does not count.
     pub turn_ms_max: u64,
     /// Most tokens of one prompt.
     pub prompt_tokens_max: u32,

@@ -13,6 +13,7 @@ mod rulings;
 mod steps;
 mod team;
 mod tool_calls;
+mod working_time;
 
 use crate::agent::Dependencies;
 use crate::check_against_project::Doubts;
@@ -42,6 +43,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tool_calls::Dispatched;
 use tracing::{Instrument, Span};
+use working_time::WorkingTime;
 
 /// Messages that may wait for the actor.
 pub(crate) const MAILBOX_MAX: usize = 256;
@@ -141,6 +143,7 @@ pub(crate) struct SessionActor {
     asked: BTreeSet<(String, AttachmentId)>,
     /// True when clients came or went, or an event was written, since presence was told.
     presence_is_stale: bool,
+    working_time: Option<WorkingTime>,
     /// The running turn, for logs and traces.
     turn_span: Option<Span>,
     stopping: CancellationToken,
@@ -182,6 +185,7 @@ impl SessionActor {
             asked: BTreeSet::new(),
             rulings: BTreeMap::new(),
             presence_is_stale: false,
+            working_time: None,
             turn_span: None,
             stopping,
             tracker,

@@ -46,13 +46,14 @@ pub(crate) enum Step {
 
 /// Decides the next step of the running turn; `None` when no turn runs.
 ///
-/// `undo` is what a [`Task::Undo`] comes to, worked out from the session's file changes.
+/// `undo` is what a [`Task::Undo`] comes to, worked out from the session's file changes. `worked_ms` is the turn's
+/// time without its waits for a person or an executor.
 pub(crate) fn next_step(
     state: &State,
     session: SessionId,
     undo: Option<&UndoPlan>,
     limits: &Config,
-    now_unix_ms: i64,
+    worked_ms: u64,
 ) -> Option<Step> {
     let turn = state.turn.as_ref()?;
     let denied: Vec<String> = turn
@@ -64,7 +65,7 @@ pub(crate) fn next_step(
     if !denied.is_empty() {
         return Some(Step::EndDenied { denied });
     }
-    if let Some(limit) = limit_reached(turn, limits, now_unix_ms) {
+    if let Some(limit) = limit_reached(turn, limits, worked_ms) {
         let limit = limit.to_owned();
         return Some(Step::Finish(TurnEnd::LimitReached { limit }));
     }
@@ -164,15 +165,13 @@ fn await_tools(open: &[OpenToolCall]) -> Step {
     Step::AwaitTools { dispatch, ask }
 }
 
-fn limit_reached(turn: &Turn, limits: &Config, now_unix_ms: i64) -> Option<&'static str> {
-    let age_ms = now_unix_ms.saturating_sub(turn.started_at_unix_ms);
-    let tokens = turn
-        .usage
-        .input_tokens
-        .saturating_add(turn.usage.output_tokens);
-    if tokens > limits.turn_tokens_max {
+fn limit_reached(turn: &Turn, limits: &Config, worked_ms: u64) -> Option<&'static str> {
+    let usage = turn.usage;
+    // every call reads the whole conversation again, most of it from the provider's cache
+    let uncached = usage.input_tokens.saturating_sub(usage.cache_read_tokens);
+    if uncached.saturating_add(usage.output_tokens) > limits.turn_tokens_max {
         Some("tokens")
-    } else if u64::try_from(age_ms).unwrap_or(0) > limits.turn_ms_max {
+    } else if worked_ms > limits.turn_ms_max {
         Some("time")
     } else {
         None

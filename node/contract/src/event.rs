@@ -223,6 +223,9 @@ pub enum Event {
         /// What stands with the turn's request from this call on, in every later prompt, too.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         shown: Vec<Shown>,
+        /// How long the turn has worked so far. Waiting for a person or an executor is no work.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        worked_ms: u64,
     },
     ModelReplied {
         turn: TurnNumber,
@@ -287,6 +290,10 @@ pub enum Event {
         turn: TurnNumber,
         end: TurnEnd,
     },
+}
+
+const fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 impl Event {

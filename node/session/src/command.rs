@@ -44,6 +44,7 @@ pub enum Command {
         prompt_tokens: u64,
         prompt_digest: String,
         shown: Vec<Shown>,
+        worked_ms: u64,
     },
     RecordModelReply {
         call_id: String,

@@ -85,6 +85,8 @@ pub struct Turn {
     pub model: String,
     pub workspace_id: String,
     pub started_at_unix_ms: i64,
+    /// Its working time up to the last model call.
+    pub worked_ms: u64,
     /// Index in [`State::messages`] of the message this turn began with.
     pub first_message: usize,
     /// A model call without outcome: after a takeover nobody waits for it any more.

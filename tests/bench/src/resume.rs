@@ -127,6 +127,7 @@ fn turn(turn: TurnNumber) -> [Event; 8] {
         prompt_tokens: 4_000,
         prompt_digest: "0".repeat(64),
         shown: Vec::new(),
+        worked_ms: 0,
     };
     let replied = |call_id: &str, block: ContentBlock, stop: StopReason| Event::ModelReplied {
         turn,

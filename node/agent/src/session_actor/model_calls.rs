@@ -107,6 +107,7 @@ impl SessionActor {
                 prompt_tokens: prepared.prompt_tokens,
                 prompt_digest: prepared.digest,
                 shown: prepared.shown,
+                worked_ms: self.worked_ms(),
             };
             if let Err(error) = self.command(command, &Actor::Node).await {
                 return self.end_impossible(error).await;

@@ -14,11 +14,17 @@ const UNDO_PAGE_EVENTS: usize = 1024;
 impl SessionActor {
     /// Takes steps until one has to wait for the model, an executor or a person.
     pub(super) async fn advance(&mut self) -> Result<(), Error> {
+        self.take_steps().await?;
+        self.note_working_time();
+        Ok(())
+    }
+
+    async fn take_steps(&mut self) -> Result<(), Error> {
         for _ in 0..STEPS_IN_A_ROW_MAX {
             let undo = self.undo_plan().await?;
-            let now = self.dependencies.clock.now_unix_ms();
+            let worked_ms = self.worked_ms();
             let limits = &self.dependencies.config;
-            let Some(step) = next_step(&self.state, self.session, undo.as_ref(), limits, now)
+            let Some(step) = next_step(&self.state, self.session, undo.as_ref(), limits, worked_ms)
             else {
                 return Ok(());
             };

@@ -59,6 +59,7 @@ fn intend(call: u32) -> (Command, Actor) {
         prompt_tokens: 10,
         prompt_digest: String::new(),
         shown: Vec::new(),
+        worked_ms: 0,
     };
     (command, Actor::Node)
 }
@@ -136,7 +137,7 @@ fn decide_approval(id: &str, granted: bool) -> (Command, Actor) {
 }
 
 fn then(state: &State) -> Option<Step> {
-    next_step(state, session(), None, &Config::default(), NOW)
+    next_step(state, session(), None, &Config::default(), 0)
 }
 
 /// What the model is told instead of results, each by its first line.
@@ -259,7 +260,7 @@ fn every_limit_is_named() {
                 model_calls_max: 1,
                 ..Config::default()
             },
-            NOW,
+            0,
         ),
         (
             "tokens",
@@ -267,7 +268,7 @@ fn every_limit_is_named() {
                 turn_tokens_max: 119,
                 ..Config::default()
             },
-            NOW,
+            0,
         ),
         (
             "time",
@@ -275,7 +276,7 @@ fn every_limit_is_named() {
                 turn_ms_max: 10,
                 ..Config::default()
             },
-            NOW + 11,
+            11,
         ),
     ];
     for (limit, config, now) in cases {
@@ -301,9 +302,21 @@ fn every_limit_is_named() {
         limit: "tool_calls".to_owned(),
     });
     assert_eq!(
-        next_step(&state, session(), None, &config, NOW),
+        next_step(&state, session(), None, &config, 0),
         Some(expected)
     );
+}
+
+#[test]
+fn tokens_from_the_cache_do_not_count() {
+    let mut state = given(vec![ask()]);
+    let mut ends_with = |cache_read_tokens| {
+        let usage = &mut state.turn.as_mut().unwrap().usage;
+        (usage.input_tokens, usage.cache_read_tokens) = (2_500_000, cache_read_tokens);
+        let step = next_step(&state, session(), None, &Config::default(), 0);
+        matches!(step, Some(Step::Finish(_)))
+    };
+    assert_eq!([ends_with(499_999), ends_with(500_000)], [true, false]);
 }
 
 #[test]
@@ -322,7 +335,7 @@ fn a_call_that_never_comes_back_ends_with_the_turns_time() {
         limit: "time".to_owned(),
     });
     assert_eq!(
-        next_step(&state, session(), None, &limits, NOW + 11),
+        next_step(&state, session(), None, &limits, 11),
         Some(expected)
     );
 }
@@ -334,7 +347,7 @@ fn undo_is_one_call_and_asks_no_model() {
         arguments: "{}".to_owned(),
     };
     let state = given(vec![start(Task::Undo { turn: 0 })]);
-    let step = next_step(&state, session(), Some(&undo), &Config::default(), NOW);
+    let step = next_step(&state, session(), Some(&undo), &Config::default(), 0);
     let Some(Step::IntendTools(calls)) = step else {
         panic!("{step:?}")
     };

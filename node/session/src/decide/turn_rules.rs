@@ -63,6 +63,7 @@ pub(super) fn decide_for_node(
             prompt_tokens,
             prompt_digest,
             shown,
+            worked_ms,
         } => {
             check_id("call id", &call_id)?;
             check_name("model", &model)?;
@@ -74,6 +75,7 @@ pub(super) fn decide_for_node(
                 prompt_tokens,
                 prompt_digest,
                 shown,
+                worked_ms,
             }])
         }
         Command::RecordModelReply {

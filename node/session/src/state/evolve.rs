@@ -128,6 +128,7 @@ impl State {
             model: model.clone(),
             workspace_id: workspace_id.clone(),
             started_at_unix_ms: recorded.at_unix_ms,
+            worked_ms: 0,
             first_message: self.messages.len(),
             open_model_call: None,
             open_tool_calls: Vec::new(),
@@ -153,6 +154,7 @@ impl State {
             prompt_tokens,
             prompt_digest,
             shown,
+            worked_ms,
             ..
         } = &recorded.event
         else {
@@ -164,6 +166,8 @@ impl State {
             if !shown.is_empty() {
                 self.shown.insert(turn.first_message, shown.clone());
             }
+            // a node before 0.3.0 records none
+            turn.worked_ms = turn.worked_ms.max(*worked_ms);
             turn.model_calls = turn.model_calls.saturating_add(1);
             turn.open_model_call = Some(OpenModelCall {
                 call_id: call_id.clone(),

@@ -72,6 +72,7 @@ pub(crate) fn intend_model(call_id: &str) -> Command {
         prompt_tokens: 120,
         prompt_digest: text("d1"),
         shown: Vec::new(),
+        worked_ms: 0,
     }
 }
 
@@ -284,6 +285,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
         prompt_tokens: 1234,
         prompt_digest: text("ab12"),
         shown: Vec::new(),
+        worked_ms: 0,
     };
     let showing = Event::ModelCallIntended {
         turn,
@@ -298,6 +300,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
             reason: text("named in the request"),
             text: Content::Inline(text("defmodule A do\nend\n")),
         }],
+        worked_ms: 0,
     };
     let replied = Event::ModelReplied {
         turn,
