@@ -5,7 +5,7 @@
 
 use super::SessionActor;
 use aiex_session::{Turn, TurnNumber};
-use aiex_tools::needs_approval;
+use aiex_tool_calls::needs_approval;
 
 /// What the actor has measured of one turn.
 #[derive(Debug, Clone, Copy)]
