@@ -87,7 +87,27 @@ pub(crate) async fn ask(
     directory: &Path,
     facts: &NodeFacts,
 ) -> Result<Option<JoinResponse>, Error> {
-    let (instance, facts) = (instance(directory).await?, facts.clone());
+    match ask_as(settings, directory, facts.clone()).await {
+        // Members of 0.1.0 admit only the level after theirs. The node corrects its entry once it is in.
+        Err(Error::NotAdmitted { reasons }) if reasons.contains("feature level") => {
+            let feature_level = facts.feature_level - 1;
+            let earlier = NodeFacts {
+                feature_level,
+                ..facts.clone()
+            };
+            let again = ask_as(settings, directory, earlier).await;
+            again.map_err(|_| Error::NotAdmitted { reasons })
+        }
+        other => other,
+    }
+}
+
+async fn ask_as(
+    settings: &PeerSettings,
+    directory: &Path,
+    facts: NodeFacts,
+) -> Result<Option<JoinResponse>, Error> {
+    let instance = instance(directory).await?;
     let own = facts.peer_address.clone();
     let request = encode(&PeerRequest::Admit { instance, facts }, &[]);
     // Founding needs all nodes at once, however late the last one comes.

@@ -94,9 +94,11 @@ fn finish_the_upgrade(world: &mut World, session: &str) -> Result<()> {
     let before = head(world)?;
     note(world, 0, "one")?;
     note(world, 1, "two")?;
-    world
-        .run(0, &["set", "cluster", "--feature-level", "3"])?
-        .expect(0)?;
+    for level in ["3", "4"] {
+        world
+            .run(0, &["set", "cluster", "--feature-level", level])?
+            .expect(0)?;
+    }
     for node in 0..3 {
         note(world, node, "more")?;
     }

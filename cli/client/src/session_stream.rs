@@ -17,8 +17,8 @@ use aiex_proto::v1::client_frame::Frame as ClientSays;
 use aiex_proto::v1::server_frame::Frame as ServerSays;
 use aiex_proto::v1::sessions_client::SessionsClient;
 use aiex_proto::v1::{
-    ApprovalAnswer, CancelTurn, ClientFrame, Executor, Open, Prompt, ServerFrame, SessionEvent,
-    ToolResult,
+    ApprovalAnswer, CancelTurn, ClientFrame, Executor, Open, PlanApproval, PlanOffer, Prompt,
+    ServerFrame, SessionEvent, ToolResult,
 };
 use pending::Pending;
 use serde_json::Value;
@@ -212,6 +212,16 @@ impl SessionStream {
     /// Answers an approval. Kept and repeated until `ApprovalDecided` names its `call_id`.
     pub fn answer_approval(&mut self, answer: ApprovalAnswer) {
         self.say(ClientSays::ApprovalAnswer(answer));
+    }
+
+    /// Says what a call would do. Kept and repeated until `CallPlanned` names its `call_id`; the question comes again then.
+    pub fn offer_plan(&mut self, offer: PlanOffer) {
+        self.say(ClientSays::PlanOffer(offer));
+    }
+
+    /// Approves one plan of a call. Kept and repeated until the call is decided, or has another plan.
+    pub fn approve_plan(&mut self, approval: PlanApproval) {
+        self.say(ClientSays::PlanApproval(approval));
     }
 
     /// Asks to end the running turn. Kept and repeated until a turn finished.

@@ -79,6 +79,7 @@ fn tell_question(invocation: &Invocation, request: &ApprovalRequest) -> Result<(
         name,
         arguments_json,
         reason,
+        ..
     } = request;
     let preview = preview(name, arguments_json, None, output.theme);
     match output.json {

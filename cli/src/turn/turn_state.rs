@@ -262,6 +262,7 @@ fn turn_of(event: &Event) -> Option<u32> {
         | Event::ModelCallFailed { turn, .. }
         | Event::ToolCallIntended { turn, .. }
         | Event::ApprovalRequested { turn, .. }
+        | Event::CallPlanned { turn, .. }
         | Event::ApprovalGiven { turn, .. }
         | Event::TurnSteered { turn, .. }
         | Event::ApprovalDecided { turn, .. }

@@ -57,7 +57,7 @@ pub enum Error {
     },
     /// The node's program is too old or too new for the others.
     #[error(
-        "the cluster runs at feature level {cluster} and takes nodes of level {cluster} and the next; this one has {node}: upgrade one release at a time"
+        "the cluster runs at feature level {cluster} and takes nodes of level {cluster} and the next two; this one has {node}: upgrade in smaller steps"
     )]
     FeatureLevel {
         /// What the node has.

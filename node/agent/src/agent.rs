@@ -93,6 +93,10 @@ impl Dependencies {
         self
     }
 
+    pub(crate) fn records_plans(&self) -> bool {
+        (self.feature_level)() >= aiex_contract::PLANS_LEVEL
+    }
+
     pub(crate) fn check_feature_level<'a>(
         &self,
         events: impl Iterator<Item = &'a Event>,

@@ -1,6 +1,6 @@
 //! What flows between an attached client and its session, in no wire's terms.
 
-use aiex_session::{ErrorCode, Recorded, Restrictions, Seq, SessionRole, Task};
+use aiex_session::{ErrorCode, Recorded, RecordedPlan, Restrictions, Seq, SessionRole, Task};
 
 /// Names one attachment while it lasts.
 pub type AttachmentId = u64;
@@ -29,6 +29,9 @@ pub enum Outgoing {
         name: String,
         arguments: String,
         reason: String,
+        plan: Option<RecordedPlan>,
+        /// For the executor that plans the call.
+        planning: Option<Planning>,
     },
     /// Only for clients that asked for it.
     Presence(Presence),
@@ -43,6 +46,14 @@ pub enum Outgoing {
         hint: String,
         retryable: bool,
     },
+}
+
+/// What an executor needs to know to plan a call.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Planning {
+    pub restrictions: Restrictions,
+    /// The cluster can record its plan, and asks others only then.
+    pub is_recorded: bool,
 }
 
 /// The session as it stands, and who is attached to it.
@@ -89,6 +100,17 @@ pub enum Incoming {
     ApprovalAnswer {
         call_id: String,
         granted: bool,
+        reason: String,
+    },
+    PlanOffer {
+        call_id: String,
+        /// JSON of [`aiex_contract::CallPlan`].
+        plan: String,
+    },
+    /// A yes to the plan with this digest.
+    PlanApproval {
+        call_id: String,
+        plan: String,
         reason: String,
     },
     CancelTurn {

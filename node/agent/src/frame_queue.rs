@@ -86,8 +86,15 @@ fn size_of_frame(frame: &Outgoing) -> usize {
     let texts = match frame {
         Outgoing::Event(recorded) => size_of_event(&recorded.event),
         Outgoing::Delta { text, .. } => text.len(),
-        Outgoing::ToolCall { arguments, .. } | Outgoing::ApprovalRequest { arguments, .. } => {
+        Outgoing::ToolCall { arguments, .. } => arguments.len(),
+        Outgoing::ApprovalRequest {
+            arguments, plan, ..
+        } => {
             arguments.len()
+                + plan
+                    .as_ref()
+                    .and_then(|it| it.text.text())
+                    .map_or(0, str::len)
         }
         Outgoing::Presence(presence) => presence.clients.len() * FRAME_BYTES,
         Outgoing::CaughtUp { .. } | Outgoing::AnswerRestarted { .. } | Outgoing::Refused { .. } => {

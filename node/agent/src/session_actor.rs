@@ -9,6 +9,7 @@ mod clients;
 mod model_calls;
 mod model_tasks;
 mod notes;
+mod questions;
 mod rulings;
 mod steps;
 mod team;
@@ -335,6 +336,24 @@ impl SessionActor {
                     self.need_role(person, SessionRole::Drive)?;
                 }
                 self.tool_answered(&call_id, &outcome).await
+            }
+            Incoming::PlanOffer { call_id, plan } => {
+                self.plan_offered(attachment, &call_id, plan).await
+            }
+            Incoming::PlanApproval {
+                call_id,
+                plan,
+                reason,
+            } => {
+                self.change(
+                    person,
+                    SessionChange::ApprovePlan {
+                        call_id,
+                        plan,
+                        reason,
+                    },
+                )
+                .await
             }
             Incoming::ApprovalAnswer {
                 call_id,

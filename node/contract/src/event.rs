@@ -252,6 +252,17 @@ pub enum Event {
         tool_use_id: Option<String>,
         name: String,
         arguments: String,
+        /// Nobody is asked about it before the executor has planned it.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        awaits_plan: bool,
+    },
+    /// What the call would do, as the JSON of a [`crate::CallPlan`]. Every earlier yes to the call is void.
+    CallPlanned {
+        turn: TurnNumber,
+        call_id: String,
+        /// BLAKE3 of `plan`, lower-case hex.
+        digest: String,
+        plan: Content,
     },
     /// The first yes is not enough for this call.
     ApprovalRequested {
@@ -267,6 +278,9 @@ pub enum Event {
         /// True when the request went to this person or their role.
         was_asked: bool,
         reason: String,
+        /// The digest of the plan that was answered.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        plan: Option<String>,
     },
     ApprovalDecided {
         turn: TurnNumber,
@@ -274,6 +288,9 @@ pub enum Event {
         granted: bool,
         by: String,
         reason: String,
+        /// The digest of the plan that was answered.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        plan: Option<String>,
     },
     ToolCallFinished {
         turn: TurnNumber,
@@ -318,6 +335,7 @@ impl Event {
             Event::ModelCallIntended { shown, .. } => {
                 shown.iter().any(|shown| shown.text.is_large())
             }
+            Event::CallPlanned { plan, .. } => plan.is_large(),
             _ => false,
         }
     }
@@ -337,6 +355,7 @@ impl Event {
             Event::ModelCallIntended { shown, .. } => {
                 shown.iter_mut().map(|shown| &mut shown.text).collect()
             }
+            Event::CallPlanned { plan, .. } => vec![plan],
             _ => Vec::new(),
         }
     }

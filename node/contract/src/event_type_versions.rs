@@ -3,7 +3,7 @@
 use crate::event::Event;
 
 /// Every event type and the schema version this build writes.
-pub const EVENT_TYPES: [(&str, u32); 17] = [
+pub const EVENT_TYPES: [(&str, u32); 18] = [
     ("session_created", 1),
     ("session_retitled", 1),
     ("session_archived", 1),
@@ -21,6 +21,7 @@ pub const EVENT_TYPES: [(&str, u32); 17] = [
     ("turn_steered", 1),
     ("approval_requested", 1),
     ("approval_given", 1),
+    ("call_planned", 1),
 ];
 
 impl Event {
@@ -44,6 +45,7 @@ impl Event {
             Event::TurnSteered { .. } => "turn_steered",
             Event::ApprovalRequested { .. } => "approval_requested",
             Event::ApprovalGiven { .. } => "approval_given",
+            Event::CallPlanned { .. } => "call_planned",
         }
     }
 
@@ -55,6 +57,7 @@ impl Event {
             | Event::TurnSteered { .. }
             | Event::ApprovalRequested { .. }
             | Event::ApprovalGiven { .. } => 3,
+            Event::CallPlanned { .. } => crate::PLANS_LEVEL,
             _ => 0,
         }
     }

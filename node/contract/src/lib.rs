@@ -3,6 +3,7 @@
 //! All of it travels as JSON inside the protobuf messages of `aiex-proto`, and events are stored in the same form: a name or
 //! a field that changes here breaks programs and data of earlier versions.
 
+mod call_plan;
 mod error_code;
 mod event;
 mod event_type_versions;
@@ -16,6 +17,9 @@ mod task;
 mod tool_outcome;
 mod unknown_events;
 
+pub use call_plan::{
+    CallPlan, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedEffect, names_plan,
+};
 pub use error_code::ErrorCode;
 pub use event::{
     Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Obstacle, Recorded, Shown,

@@ -164,6 +164,11 @@ impl SessionAccess {
                     open.grants.insert(by.clone(), *was_asked);
                 }
             }
+            Event::CallPlanned { call_id, .. } => {
+                if let Some(open) = self.approvals.get_mut(call_id) {
+                    open.grants.clear();
+                }
+            }
             Event::ApprovalDecided { call_id, .. } | Event::ToolCallFinished { call_id, .. } => {
                 self.approvals.remove(call_id);
             }

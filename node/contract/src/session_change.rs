@@ -38,6 +38,12 @@ pub enum SessionChange {
         granted: bool,
         reason: String,
     },
+    /// A yes to the plan with this digest, or with one that begins so.
+    ApprovePlan {
+        call_id: String,
+        plan: String,
+        reason: String,
+    },
     /// Says which tools the driver's machine has beside ours.
     OfferTools {
         tools: Vec<ExternalTool>,

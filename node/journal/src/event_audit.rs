@@ -121,18 +121,22 @@ fn describe(event: &Event) -> (&str, &str, Value) {
             "",
             json!({"call_id": call_id, "people": terms.people}),
         ),
-        Event::ApprovalGiven { call_id, by, .. } => {
-            ("ok", "", json!({"call_id": call_id, "by": by}))
-        }
+        Event::CallPlanned {
+            call_id, digest, ..
+        } => ("ok", "", json!({"call_id": call_id, "plan": digest})),
+        Event::ApprovalGiven {
+            call_id, by, plan, ..
+        } => ("ok", "", answered(call_id, by, plan.as_deref())),
         Event::ApprovalDecided {
             call_id,
             granted,
             by,
+            plan,
             ..
         } => (
             if *granted { "ok" } else { "denied" },
             "",
-            json!({"call_id": call_id, "by": by}),
+            answered(call_id, by, plan.as_deref()),
         ),
         Event::SessionRetitled { .. }
         | Event::SessionArchived
@@ -141,6 +145,14 @@ fn describe(event: &Event) -> (&str, &str, Value) {
         | Event::TurnSteered { .. } => ("ok", "", Value::Null),
         Event::TurnFinished { end, .. } => (outcome_of(end), "", Value::Null),
     }
+}
+
+fn answered(call_id: &str, by: &str, plan: Option<&str>) -> Value {
+    let mut details = json!({"call_id": call_id, "by": by});
+    if let Some(plan) = plan {
+        details["plan"] = plan.into();
+    }
+    details
 }
 
 const fn outcome_of(end: &TurnEnd) -> &'static str {

@@ -1,10 +1,12 @@
 //! Whether a command may happen, and what happens then. Pure: no clock, no ids of its own.
 
 mod note_rules;
+mod plan_rules;
 mod team_rules;
 mod turn_rules;
 
 pub use note_rules::NOTE_BYTES_MAX;
+pub use plan_rules::decide_plan;
 pub use team_rules::{decide_change, need_role};
 
 use crate::command::{Actor, Command, Rejection};

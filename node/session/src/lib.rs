@@ -33,7 +33,7 @@ pub use codec::{decode, encode};
 pub use command::{Actor, Command, Rejection, ToolCallIntent, ToolCallOutcome};
 pub use decide::{
     NAME_BYTES_MAX, NOTE_BYTES_MAX, TITLE_CHARS_MAX, TOOL_CALLS_PER_REPLY_MAX, decide,
-    decide_change, need_role,
+    decide_change, decide_plan, need_role,
 };
 pub use error::Error;
 pub use event_store::{
@@ -53,7 +53,7 @@ pub use projections::{
 pub use snapshot::{SNAPSHOT_SCHEMA, restore_snapshot, take_snapshot};
 pub use state::{
     AbandonedCall, Approval, FinishedToolCall, NOTE_REQUESTS_MAX, NoteRequest, Notes,
-    OpenModelCall, OpenToolCall, State, Status, Turn, TurnRequest,
+    OpenModelCall, OpenToolCall, RecordedPlan, State, Status, Turn, TurnRequest,
 };
 pub use time_travel::{At, events_until, state_at};
 pub use undo::{UndoStep, undo_plan};

@@ -5,7 +5,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Raised with every change of [`State`] or of the way events evolve it.
-pub const SNAPSHOT_SCHEMA: u32 = 5;
+pub const SNAPSHOT_SCHEMA: u32 = 6;
 
 #[derive(Serialize)]
 struct Write<'a> {

@@ -125,6 +125,20 @@ pub struct OpenToolCall {
     pub arguments: String,
     pub intended_at_unix_ms: i64,
     pub approval: Option<Approval>,
+    /// What it needs beyond the first yes, and since when.
+    pub terms: Option<(aiex_contract::ApprovalTerms, i64)>,
+    /// Its executor makes plans.
+    pub awaits_plan: bool,
+    pub plan: Option<RecordedPlan>,
+}
+
+/// The present plan of a call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordedPlan {
+    pub digest: String,
+    pub text: Content,
+    /// The call has had no other.
+    pub is_first: bool,
 }
 
 /// A person's answer to a call that needed one.

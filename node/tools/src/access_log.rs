@@ -3,7 +3,7 @@
 use crate::{FileAccess, ToolStatus, error::Error};
 
 /// The records of one call, in the order things were tried.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct AccessLog {
     records: Vec<FileAccess>,
 }

@@ -90,6 +90,9 @@ pub enum Error {
     /// Only the hash of a text is known, and nobody here has it any more.
     #[error("the earlier text of `{path}` is no longer kept")]
     TextGone { path: String },
+    /// Never recorded: the call is prepared again.
+    #[error("its files keep changing while it waits")]
+    Outdated,
     /// Whoever asked does not want it any more.
     #[error("it was cancelled")]
     Cancelled,
@@ -160,6 +163,7 @@ impl Error {
                 "look at the state of the project, then call again with a new id"
             }
             Self::TextGone { .. } => "take it from version control",
+            Self::Outdated => "stop what writes them, then try again",
             Self::Cancelled => "ask again when it is wanted",
             Self::Forgotten { .. } => "read the present state instead",
             Self::RecoveryConflict { .. } => {

@@ -12,13 +12,17 @@ mod guess_path;
 mod interrupted_calls;
 mod outcome_builder;
 mod plan_writes;
+mod prepared_call;
 mod read_list_search;
 mod restricted;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use aiex_tool_calls::{Effect, Tool, ToolSpec, specs};
@@ -41,8 +45,9 @@ use crate::{
     verification_plan::warnings::CompilerWarning,
 };
 pub use commands::CheckupLine;
-use commands::{ProjectVm, TurnMemory, check};
+use commands::{Copy, ProjectVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
+pub use prepared_call::{PreparedCall, planned_changes};
 use read_list_search::read;
 
 /// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
@@ -108,6 +113,12 @@ pub struct Executor {
     /// By Mix environment.
     vms: Arc<Mutex<BTreeMap<String, ProjectVm>>>,
     warms_up: bool,
+    /// False until the first yes: the project's code then sees the tree read-only.
+    may_write: Arc<AtomicBool>,
+    /// What the present call was agreed to do.
+    prepared: Option<Arc<PreparedCall>>,
+    /// Where the present call runs the project's code, if not in the tree.
+    check_copy: Option<Arc<Copy>>,
     grants: Arc<Mutex<GrantAnswers>>,
     offer: Arc<Offer>,
 }
@@ -145,6 +156,9 @@ impl Executor {
             memory: Arc::default(),
             vms: Arc::default(),
             warms_up: false,
+            may_write: Arc::new(true.into()),
+            prepared: None,
+            check_copy: None,
             workspace,
             config,
             toolchain: Arc::default(),
@@ -183,6 +197,13 @@ impl Executor {
     #[must_use]
     pub const fn warming_up(mut self) -> Self {
         self.warms_up = true;
+        self
+    }
+
+    /// Keeps the tree read-only for the project's code, such as `mix.exs` and formatters, until a call that needs a yes runs.
+    #[must_use]
+    pub fn before_any_yes(self) -> Self {
+        self.may_write.store(false, Ordering::Relaxed);
         self
     }
 
@@ -239,6 +260,7 @@ impl Executor {
     fn answer_once(&self, call: &ToolCall) -> Result<ToolOutcome> {
         let key = CallKey::new(&call.call_id, &call.name, &call.arguments);
         let _call = Lock::wait(&self.call_lock(&key))?;
+        self.note_yes(call);
         let outcome = match self.ledger.look_up(&key)? {
             CallRecord::Answered(outcome) => return Ok(*outcome),
             CallRecord::OtherArguments => {
@@ -274,6 +296,13 @@ impl Executor {
         };
         self.ledger.answer(&key, &outcome)?;
         Ok(outcome)
+    }
+
+    fn note_yes(&self, call: &ToolCall) {
+        self.may_write.fetch_or(
+            aiex_tool_calls::needs_approval(&call.name),
+            Ordering::Relaxed,
+        );
     }
 
     /// The end of a write that another executor began.

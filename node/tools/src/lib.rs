@@ -40,7 +40,7 @@ pub use aiex_contract::{
 pub use cancellation::Cancellation;
 pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use error::{Error, Result};
-pub use executor::{Capabilities, CheckupLine, Config, Executor};
+pub use executor::{Capabilities, CheckupLine, Config, Executor, PreparedCall, planned_changes};
 pub use grant::Grant;
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use policy::{OutsideDirectory, Policy};

@@ -256,6 +256,15 @@ impl Sandbox {
         self.tier == Tier::Bubblewrap
     }
 
+    /// Says why no job can run.
+    pub(crate) fn check(&self) -> Result<()> {
+        if self.tier == Tier::None {
+            let reason = self.note.clone();
+            return Err(Error::NoSandbox { reason });
+        }
+        Ok(())
+    }
+
     /// Runs a job to its end or one of its limits.
     ///
     /// # Errors

@@ -150,6 +150,7 @@ fn turn(turn: TurnNumber) -> [Event; 8] {
         intended(&first),
         replied(&first, wish, StopReason::ToolUse),
         Event::ToolCallIntended {
+            awaits_plan: false,
             turn,
             call_id: tool.clone(),
             tool_use_id: None,

@@ -34,10 +34,7 @@ impl Pending {
     /// Remembers a frame; an answer given twice replaces the first. False when nobody waits for it any more, as for an
     /// approval whose turn has ended meanwhile. What became of a call is wanted all the same: an undo needs to know.
     pub(super) fn keep(&mut self, frame: Frame) -> bool {
-        let waited_for = match &frame {
-            Frame::ApprovalAnswer(answer) => self.approvals_in_hand.contains(&answer.call_id),
-            _ => true,
-        };
+        let waited_for = answered(&frame).is_none_or(|id| self.approvals_in_hand.contains(id));
         if !waited_for {
             return false;
         }
@@ -67,9 +64,7 @@ impl Pending {
 
     /// Notes an approval the server asks for.
     pub(super) fn approval_asked(&mut self, call_id: &str) -> RequestStatus {
-        let answered = self.answer(
-            |frame| matches!(frame, Frame::ApprovalAnswer(known) if known.call_id == call_id),
-        );
+        let answered = self.answer(|frame| answered(frame) == Some(call_id));
         match answered {
             Some(frame) => RequestStatus::Answered(frame),
             None if self.approvals_in_hand.insert(call_id.to_owned()) => RequestStatus::New,
@@ -93,7 +88,17 @@ impl Pending {
             }
             "approval_decided" => {
                 self.approvals_in_hand.remove(call_id);
-                self.drop_where(|frame| matches!(frame, Frame::ApprovalAnswer(answer) if answer.call_id == call_id));
+                self.drop_where(|frame| answered(frame) == Some(call_id));
+            }
+            "call_planned" => {
+                self.tools_in_hand.remove(call_id);
+                self.approvals_in_hand.remove(call_id);
+                self.drop_where(|frame| match frame {
+                    Frame::PlanOffer(offer) => offer.call_id == call_id,
+                    // a no holds for every plan
+                    Frame::ApprovalAnswer(answer) if !answer.granted => false,
+                    other => answered(other) == Some(call_id),
+                });
             }
             "turn_finished" => {
                 // No question of a finished turn can be answered any more; a later prompt and results stay open.
@@ -121,13 +126,22 @@ impl Pending {
     }
 }
 
+/// The call whose question a frame answers.
+fn answered(frame: &Frame) -> Option<&str> {
+    match frame {
+        Frame::ApprovalAnswer(answer) => Some(&answer.call_id),
+        Frame::PlanApproval(approval) => Some(&approval.call_id),
+        _ => None,
+    }
+}
+
 fn same_subject(a: &Frame, b: &Frame) -> bool {
     match (a, b) {
         (Frame::Prompt(a), Frame::Prompt(b)) => a.request_id == b.request_id,
         (Frame::ToolResult(a), Frame::ToolResult(b)) => a.call_id == b.call_id,
-        (Frame::ApprovalAnswer(a), Frame::ApprovalAnswer(b)) => a.call_id == b.call_id,
+        (Frame::PlanOffer(a), Frame::PlanOffer(b)) => a.call_id == b.call_id,
         (Frame::CancelTurn(_), Frame::CancelTurn(_)) => true,
-        _ => false,
+        _ => answered(a).is_some() && answered(a) == answered(b),
     }
 }
 

@@ -217,6 +217,9 @@ impl Attached {
                     );
                 }
             }
+            ClientSays::PlanOffer(_) | ClientSays::PlanApproval(_) => {
+                unreachable!("it asks for no plans")
+            }
             ClientSays::ApprovalAnswer(answer) => {
                 log.answers += 1;
                 if !log.has("approval_decided", &answer.call_id) {

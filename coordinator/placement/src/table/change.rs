@@ -141,7 +141,7 @@ impl PlacementTable {
     /// An older release cannot read what the others may already write; a much newer one writes what they cannot read.
     fn check_level(&self, facts: &NodeFacts) -> Result<(), Error> {
         let (node, cluster) = (facts.feature_level, self.feature_level);
-        if (cluster..=cluster + 1).contains(&node) {
+        if (cluster..=cluster + 2).contains(&node) {
             return Ok(());
         }
         Err(Error::FeatureLevel { node, cluster })

@@ -100,7 +100,7 @@ fn a_repeated_wish_to_join_is_the_same_wish() {
 #[test]
 fn only_neighbouring_releases_run_together() {
     let table = alone();
-    for (level, fits) in [(2, false), (3, true), (4, true), (5, false)] {
+    for (level, fits) in [(2, false), (3, true), (4, true), (5, true), (6, false)] {
         assert_eq!(
             table.admitted([7; 16], facts(level)).is_ok(),
             fits,

@@ -42,10 +42,15 @@ impl SessionActor {
     }
 
     /// Appends, then evolves and tells the clients: an event is shown only after it is committed.
-    pub(super) async fn commit(&mut self, events: Vec<Event>, actor: &Actor) -> Result<(), Error> {
+    pub(super) async fn commit(
+        &mut self,
+        mut events: Vec<Event>,
+        actor: &Actor,
+    ) -> Result<(), Error> {
         if events.is_empty() {
             return Ok(());
         }
+        self.announce_plans(&mut events);
         self.dependencies.check_feature_level(events.iter())?;
         let now = self.dependencies.clock.now_unix_ms();
         let append = Append {

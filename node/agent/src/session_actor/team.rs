@@ -88,6 +88,7 @@ impl SessionActor {
                     call_id,
                     granted: false,
                     by: Actor::Node.to_string(),
+                    plan: None,
                     reason,
                 })
             })

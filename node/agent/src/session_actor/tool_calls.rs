@@ -1,4 +1,4 @@
-//! Tool calls: out to an executor, questions out to people, outcomes in.
+//! Tool calls: out to an executor, outcomes in.
 
 use super::SessionActor;
 use crate::client_frames::{AttachmentId, Outgoing};
@@ -6,7 +6,7 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::metrics;
 use crate::tool_outcome::{to_session_outcome, too_large_to_record};
-use aiex_session::{Actor, Command, GRANTS_TERM, OpenToolCall};
+use aiex_session::{Actor, Command, GRANTS_TERM, OpenToolCall, Restrictions};
 use aiex_tool_calls::TERMS;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -44,15 +44,7 @@ impl SessionActor {
                 let Some(holder) = self.executor_for(&call.name) else {
                     break;
                 };
-                let client = self.clients.get(&holder);
-                let executor = client.and_then(|client| client.executor.as_ref());
-                let terms = executor.map(|it| it.terms.as_slice()).unwrap_or_default();
-                let arguments = without_unknown_terms(&call.arguments, terms);
-                let ruling = self.rulings.get(&call.call_id);
-                let mut restrictions = ruling.map(|it| it.restrictions.clone()).unwrap_or_default();
-                if !terms.iter().any(|term| term == GRANTS_TERM) {
-                    restrictions.ungranted.clear();
-                }
+                let (arguments, restrictions) = self.as_understood_by(holder, &call);
                 if self.cannot_enforce(&call) {
                     break;
                 }
@@ -70,28 +62,21 @@ impl SessionActor {
         }
     }
 
-    /// Puts the question to every client whose word counts and that was not asked yet.
-    pub(super) fn ask_for_approval(&mut self, call_ids: &[String]) {
-        let attachments: Vec<AttachmentId> = self.clients.keys().copied().collect();
-        for call in self.open_calls(call_ids) {
-            for attachment in &attachments {
-                let is_wanted = self.clients.get(attachment).is_some_and(|client| {
-                    self.state
-                        .access
-                        .waits_for(&self.state.owner, &call.call_id, &client.person)
-                });
-                if !is_wanted || !self.asked.insert((call.call_id.clone(), *attachment)) {
-                    continue;
-                }
-                let frame = Outgoing::ApprovalRequest {
-                    call_id: call.call_id.clone(),
-                    name: call.name.clone(),
-                    arguments: call.arguments.clone(),
-                    reason: format!("{} changes files or runs a command", call.name),
-                };
-                self.send(*attachment, frame);
-            }
+    /// A call's arguments and restrictions as one executor understands them.
+    pub(super) fn as_understood_by(
+        &self,
+        holder: AttachmentId,
+        call: &OpenToolCall,
+    ) -> (String, Restrictions) {
+        let client = self.clients.get(&holder);
+        let executor = client.and_then(|client| client.executor.as_ref());
+        let terms = executor.map(|it| it.terms.as_slice()).unwrap_or_default();
+        let ruling = self.rulings.get(&call.call_id);
+        let mut restrictions = ruling.map(|it| it.restrictions.clone()).unwrap_or_default();
+        if !terms.iter().any(|term| term == GRANTS_TERM) {
+            restrictions.ungranted.clear();
         }
+        (without_unknown_terms(&call.arguments, terms), restrictions)
     }
 
     /// Records an executor's outcome; a repeat of the same outcome changes nothing.
@@ -152,7 +137,7 @@ impl SessionActor {
             .map(|(attachment, _)| attachment)
     }
 
-    fn open_calls(&self, call_ids: &[String]) -> Vec<OpenToolCall> {
+    pub(super) fn open_calls(&self, call_ids: &[String]) -> Vec<OpenToolCall> {
         let open = self
             .state
             .turn

@@ -27,6 +27,7 @@ fn session(turns: Vec<Vec<FileChange>>) -> Vec<Recorded> {
             workspace_id: String::new(),
         });
         events.push(Event::ToolCallIntended {
+            awaits_plan: false,
             turn,
             call_id: call_id.clone(),
             tool_use_id: None,

@@ -44,10 +44,7 @@ pub(crate) fn outgoing_to_wire(outgoing: Outgoing) -> Result<v1::ServerFrame, Re
             arguments,
             deadline_ms,
         } => Frame::ToolCall(v1::ToolCall {
-            restrictions_json: match restrictions == Default::default() {
-                true => String::new(),
-                false => serde_json::to_string(&restrictions).map_err(Refusal::internal)?,
-            },
+            restrictions_json: restrictions_to_wire(&restrictions)?,
             call_id,
             name,
             arguments_json: arguments,
@@ -58,11 +55,18 @@ pub(crate) fn outgoing_to_wire(outgoing: Outgoing) -> Result<v1::ServerFrame, Re
             name,
             arguments,
             reason,
+            plan,
+            planning,
         } => Frame::ApprovalRequest(v1::ApprovalRequest {
             call_id,
             name,
             arguments_json: arguments,
             reason,
+            plan_json: plan.as_ref().map(|it| it.text.shown()).unwrap_or_default(),
+            plan_digest: plan.map(|it| it.digest).unwrap_or_default(),
+            is_for_planner: planning.is_some(),
+            records_plans: planning.as_ref().is_some_and(|it| it.is_recorded),
+            restrictions_json: restrictions_to_wire(&planning.unwrap_or_default().restrictions)?,
         }),
         Outgoing::Presence(presence) => Frame::Presence(presence_to_wire(presence)),
         Outgoing::CaughtUp { seq } => Frame::CaughtUp(v1::CaughtUp { seq }),
@@ -126,6 +130,13 @@ pub(crate) fn stream_error(refusal: Refusal) -> v1::StreamError {
     }
 }
 
+fn restrictions_to_wire(restrictions: &aiex_session::Restrictions) -> Result<String, Refusal> {
+    if *restrictions == Default::default() {
+        return Ok(String::new());
+    }
+    serde_json::to_string(restrictions).map_err(Refusal::internal)
+}
+
 /// A client's frame after the first.
 pub(crate) fn incoming_from_wire(frame: v1::ClientFrame) -> Result<Incoming, Refusal> {
     use v1::client_frame::Frame;
@@ -139,6 +150,15 @@ pub(crate) fn incoming_from_wire(frame: v1::ClientFrame) -> Result<Incoming, Ref
             call_id: answer.call_id,
             granted: answer.granted,
             reason: answer.reason,
+        }),
+        Some(Frame::PlanOffer(offer)) => Ok(Incoming::PlanOffer {
+            call_id: offer.call_id,
+            plan: offer.plan_json,
+        }),
+        Some(Frame::PlanApproval(yes)) => Ok(Incoming::PlanApproval {
+            call_id: yes.call_id,
+            plan: yes.plan_digest,
+            reason: yes.reason,
         }),
         Some(Frame::CancelTurn(cancel)) => Ok(Incoming::CancelTurn {
             reason: cancel.reason,

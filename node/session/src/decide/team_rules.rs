@@ -1,6 +1,8 @@
 //! Several people in one session: who may share, steer and approve, and when enough have agreed.
 
-use super::{NOTE_BYTES_MAX, check_id, check_name, check_open, retitle, running, turn_rules};
+use super::{
+    NOTE_BYTES_MAX, check_id, check_name, check_open, plan_rules, retitle, running, turn_rules,
+};
 use crate::command::{Actor, Rejection};
 use crate::state::State;
 use aiex_contract::{
@@ -69,7 +71,12 @@ pub fn decide_change(
             call_id,
             granted,
             reason,
-        } => answer(state, call_id, granted, reason, person),
+        } => answer(state, call_id, granted.then_some(None), reason, person),
+        SessionChange::ApprovePlan {
+            call_id,
+            plan,
+            reason,
+        } => answer(state, call_id, Some(Some(&plan)), reason, person),
         SessionChange::OfferTools { tools } => drives().and_then(|()| offer_tools(state, tools)),
     }
 }
@@ -224,17 +231,21 @@ fn request_approval(
     }
 }
 
-/// One no decides; a yes does when it completes the terms.
+/// One no decides; a yes does when it completes the terms. A yes comes with the plan that it names, if any.
 fn answer(
     state: &State,
     call_id: String,
-    granted: bool,
+    yes: Option<Option<&str>>,
     reason: String,
     person: &Participant,
 ) -> Result<Vec<Event>, Rejection> {
     let was_asked = state.access.asks(&call_id, person);
     if !was_asked {
         need_role(state, person, SessionRole::Approve)?;
+    }
+    let granted = yes.is_some();
+    if let Some(named) = yes {
+        plan_rules::check_named(state, &call_id, named)?;
     }
     let actor = Actor::User(person.user.clone());
     if let Some(open) = state.access.approvals.get(&call_id).filter(|_| granted) {
@@ -248,6 +259,7 @@ fn answer(
         if !(are_enough && has_named) {
             return Ok(vec![Event::ApprovalGiven {
                 turn: state.turns,
+                plan: plan_rules::digest(state, &call_id),
                 call_id,
                 by,
                 was_asked,

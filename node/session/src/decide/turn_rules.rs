@@ -163,6 +163,7 @@ fn intend_tool_calls(
         call_id: call.call_id,
         name: call.name,
         arguments: call.arguments,
+        awaits_plan: false,
     };
     Ok(calls.into_iter().map(intended).collect())
 }
@@ -216,6 +217,7 @@ pub(super) fn decide_approval(
         )),
         None => Ok(vec![Event::ApprovalDecided {
             turn: turn.number,
+            plan: super::plan_rules::digest(state, &call_id),
             call_id,
             granted,
             by: actor.to_string(),

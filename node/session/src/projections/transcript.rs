@@ -101,6 +101,7 @@ impl Projection for Transcript {
                 granted,
                 by,
                 reason,
+                ..
             } => {
                 let decided = Approval {
                     granted: *granted,

@@ -72,9 +72,10 @@ impl State {
                 role: Some(aiex_contract::SessionRole::Drive),
                 ..
             } => self.external_tools.clear(),
-            Event::SessionShared { .. }
-            | Event::ApprovalRequested { .. }
-            | Event::ApprovalGiven { .. } => {}
+            Event::CallPlanned { .. } | Event::ApprovalRequested { .. } => {
+                self.question_changed(recorded)
+            }
+            Event::SessionShared { .. } | Event::ApprovalGiven { .. } => {}
         }
         self.access.apply(&self.owner, &recorded.event);
         self.deliver_steering();
@@ -95,6 +96,29 @@ impl State {
             role: Role::User,
             content: vec![ContentBlock::Text { text }],
         });
+    }
+
+    fn question_changed(&mut self, recorded: &Recorded) {
+        if let Event::ApprovalRequested { call_id, terms, .. } = &recorded.event
+            && let Some(call) = self.open_call(call_id)
+        {
+            call.terms = Some((terms.clone(), recorded.at_unix_ms));
+        }
+        if let Event::CallPlanned {
+            call_id,
+            digest,
+            plan,
+            ..
+        } = &recorded.event
+            && let Some(call) = self.open_call(call_id)
+        {
+            call.approval = None;
+            call.plan = Some(super::RecordedPlan {
+                digest: digest.clone(),
+                text: plan.clone(),
+                is_first: call.plan.is_none(),
+            });
+        }
     }
 
     fn open_call(&mut self, call_id: &str) -> Option<&mut OpenToolCall> {
@@ -209,6 +233,7 @@ impl State {
             tool_use_id,
             name,
             arguments,
+            awaits_plan,
             ..
         } = &recorded.event
         else {
@@ -230,6 +255,9 @@ impl State {
                 arguments: arguments.clone(),
                 intended_at_unix_ms: recorded.at_unix_ms,
                 approval: None,
+                terms: None,
+                awaits_plan: *awaits_plan,
+                plan: None,
             });
         }
     }

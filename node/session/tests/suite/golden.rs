@@ -20,6 +20,7 @@ fn golden() -> Vec<(&'static str, Event)> {
         description: text("Reads logs."),
         input_schema: serde_json::json!({"type": "object"}),
     };
+    const PLAN: &str = r#"{"made_by":"e1","kind":"command","argv":["mix","test"],"env":{}}"#;
     let of_teams = [
         Event::SessionShared {
             with: text("user:bob"),
@@ -36,7 +37,14 @@ fn golden() -> Vec<(&'static str, Event)> {
             call_id: call_id.clone(),
             terms,
         },
+        Event::CallPlanned {
+            turn,
+            call_id: call_id.clone(),
+            digest: text("9f2c"),
+            plan: aiex_session::Content::Inline(text(PLAN)),
+        },
         Event::ApprovalGiven {
+            plan: None,
             turn,
             call_id,
             by: text("user:ana"),

@@ -334,6 +334,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
 fn tool_events() -> Vec<(&'static str, Event)> {
     let (turn, call_id) = (4, text("t4.c1"));
     let intended = |tool_use_id: Option<&str>| Event::ToolCallIntended {
+        awaits_plan: false,
         turn,
         call_id: text("t4.c1"),
         tool_use_id: tool_use_id.map(text),
@@ -341,6 +342,7 @@ fn tool_events() -> Vec<(&'static str, Event)> {
         arguments: text("{\"path\": not json"),
     };
     let decided = Event::ApprovalDecided {
+        plan: None,
         turn,
         call_id: call_id.clone(),
         granted: true,

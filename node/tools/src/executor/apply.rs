@@ -30,11 +30,9 @@ impl Executor {
         let intent = {
             let lock = Lock::wait_unless(&self.tree_lock(), &self.cancellation)?;
             self.recover(&lock)?;
-            let plan = match self
-                .plan(tool, &mut trail)
-                .and_then(|plan| self.formatted(plan, &mut trail))
-            {
+            let plan = match self.write_plan(tool, &mut trail) {
                 Ok(plan) => plan,
+                Err(Error::Outdated) => return Err(Error::Outdated),
                 Err(error) => return Ok(OutcomeBuilder::error(&error, trail)),
             };
             if let Err(cancelled) = self.cancellation.check() {

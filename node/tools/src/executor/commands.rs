@@ -34,6 +34,7 @@ use changed_files::Sources;
 pub use checkup::CheckupLine;
 use exchange::Exchange;
 pub(super) use mix::ProjectVm;
+pub(super) use project_copy::Copy;
 use sandbox_job_builder::Start;
 pub(super) use verification::TurnMemory;
 
@@ -66,11 +67,7 @@ impl Executor {
             trail.refused("execute", &line, &error);
             return Ok(OutcomeBuilder::error(&error, trail));
         }
-        let repeatable = wanted.argv[0] == "mix"
-            && wanted
-                .argv
-                .get(1)
-                .is_some_and(|task| REPEATABLE_TASKS.contains(&task.as_str()));
+        let repeatable = is_repeatable(wanted);
         self.ledger.intend(key, &Intent::Command { repeatable })?;
         let before = Sources::take(self.workspace.project());
         let finished = self.run_checked(wanted, &mut trail);
@@ -168,7 +165,7 @@ impl Executor {
     }
 
     /// Says why a command may not start.
-    fn check_command(&self, wanted: &RunCommand) -> Result<()> {
+    pub(super) fn check_command(&self, wanted: &RunCommand) -> Result<()> {
         let wrong = |reason: &str| Error::from(RunCommand::unusable(reason));
         let Some(name) = wanted.argv.first() else {
             return Err(wrong("`argv` is empty"));
@@ -208,6 +205,10 @@ impl Executor {
     fn tier_note(&self) -> String {
         format!("sandbox: {}", self.sandbox().tier().name())
     }
+}
+
+pub(super) fn is_repeatable(wanted: &RunCommand) -> bool {
+    matches!(&wanted.argv[..], [mix, task, ..] if mix == "mix" && REPEATABLE_TASKS.contains(&task.as_str()))
 }
 
 /// The Mix environment a command will use, which names its build directory.

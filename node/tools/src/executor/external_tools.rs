@@ -33,6 +33,7 @@ impl Executor {
             return Ok(None);
         }
         self.cancellation.check()?;
+        self.note_yes(call);
         self.ledger
             .intend(&key, &Intent::Command { repeatable: false })?;
         let (status, output) = work();

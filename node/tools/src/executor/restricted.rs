@@ -118,7 +118,7 @@ impl Executor {
         Ok(file)
     }
 
-    fn under(&self, restrictions: &Restrictions) -> Self {
+    pub(super) fn under(&self, restrictions: &Restrictions) -> Self {
         let rules = Arc::new(FileRules {
             project: self.config.project_root.clone(),
             restrictions: restrictions.clone(),

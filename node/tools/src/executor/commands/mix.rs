@@ -88,7 +88,24 @@ impl Executor {
         let line = shown_line(request);
         (self.progress)(&line);
         let answer = match copy {
-            None => self.ask_resident(request, &line),
+            None => self.ask_resident(request, &line).and_then(|answer| {
+                let copy = self
+                    .check_copy
+                    .as_deref()
+                    .filter(|_| !answer.status.goes_on());
+                match copy {
+                    Some(copy)
+                        if self.lend_own_dependencies(
+                            copy,
+                            request.project,
+                            &answer.finished.stdout,
+                        ) =>
+                    {
+                        self.ask_resident(request, &line)
+                    }
+                    _ => Ok(answer),
+                }
+            }),
             Some(copy) => self.ask_in_copy(request, copy, &line),
         };
         let answer = answer.inspect_err(|error| trail.refused("execute", &line, error))?;
@@ -162,7 +179,12 @@ impl Executor {
         waiting: Option<ProjectVm>,
     ) -> Result<ProjectVm> {
         let has_changed = self.follow_build(request.project, request.environment)?;
-        let job = self.masked(self.project_job(&request.start())?)?;
+        let job = self.masked(match &self.check_copy {
+            Some(copy) if request.environment == "test" => {
+                self.copied_job(copy, &request.start())?
+            }
+            _ => self.project_job(&request.start())?,
+        })?;
         let inputs = parts_hash(&[
             &sandbox_signature(&job),
             &self.settings_signature(request.project)?,

@@ -1,10 +1,10 @@
 //! A throw-away copy of the project, for runs that must not see or touch the tree itself; removed when dropped.
 
 use std::{
-    cell::Cell,
     fs::{self, File},
     os::unix::fs::symlink,
     path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
 };
 
 use super::{super::Executor, sandbox_job_builder::Start};
@@ -34,13 +34,32 @@ const LEFT_OUT: &[&str] = &[
 /// What a program says that may not write to the lent dependencies.
 const NOT_WRITABLE: [&str; 2] = ["read-only file system", "permission denied"];
 
-/// The copy, in a directory of its own with room for the run's other files.
-pub(super) struct Copy {
-    place: tempfile::TempDir,
+/// Each has a folder and a build of its own, at the same path each time, so that what was built there stays good.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum CopyPurpose {
+    Trial,
     /// Shown where it stands, not at the project's own place.
-    is_elsewhere: bool,
+    Elsewhere,
+    /// A verdict that nobody was asked about; it may need a trial beside it.
+    Check,
+}
+
+impl CopyPurpose {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Trial => "copy",
+            Self::Elsewhere => "elsewhere",
+            Self::Check => "check",
+        }
+    }
+}
+
+/// The copy, in a directory of its own with room for the run's other files.
+pub(in crate::executor) struct Copy {
+    place: tempfile::TempDir,
+    purpose: CopyPurpose,
     /// Has dependencies of its own, not the lent ones.
-    has_dependencies: Cell<bool>,
+    has_dependencies: AtomicBool,
 }
 
 impl Copy {
@@ -74,13 +93,12 @@ impl Copy {
         }
     }
 
-    /// Names its folder and its build. Both have the same path each time, so that what was built there stays good.
-    const fn name(is_elsewhere: bool) -> &'static str {
-        if is_elsewhere { "elsewhere" } else { "copy" }
+    fn is_elsewhere(&self) -> bool {
+        self.purpose == CopyPurpose::Elsewhere
     }
 
     pub(super) const fn build_name(&self) -> &'static str {
-        Self::name(self.is_elsewhere)
+        self.purpose.name()
     }
 }
 
@@ -103,8 +121,8 @@ impl Executor {
     /// Where commands see the project, or a copy. That is shown at the project's own place where possible: same paths in
     /// messages, and nothing compiles anew.
     pub(super) fn shown_root(&self, copy: Option<&Copy>) -> PathBuf {
-        match copy {
-            Some(copy) if copy.is_elsewhere || !self.sandbox().can_move_mounts() => copy.tree(),
+        match copy.or(self.check_copy.as_deref()) {
+            Some(copy) if copy.is_elsewhere() || !self.sandbox().can_move_mounts() => copy.tree(),
             _ => self.config.project_root.clone(),
         }
     }
@@ -118,14 +136,14 @@ impl Executor {
             start.project,
             copy.build_name(),
             Some(seed),
-            !copy.is_elsewhere,
+            !copy.is_elsewhere(),
         )?;
         let mut borrowed = Vec::new();
         if let Some(place) = self.dependencies(start.project) {
             borrowed.push((root.join(place.as_str()), place));
         }
         // in a container the copy lies in the project, where Git finds it
-        if !copy.is_elsewhere && self.sandbox().tier() != Tier::Container {
+        if !copy.is_elsewhere() && self.sandbox().tier() != Tier::Container {
             let git = self.git_directories().into_iter().next();
             let git = git.filter(|it| shown_at != root || it.starts_with(root));
             borrowed.extend(git.map(|it| (it, WorkspacePath::root().child(".git"))));
@@ -137,7 +155,9 @@ impl Executor {
         })?;
         for (from, place) in borrowed {
             let inner = copy.tree().join(place.as_str());
-            let is_own = copy.has_dependencies.get() && inner.is_dir() && !place.is_protected();
+            let is_own = copy.has_dependencies.load(Ordering::Relaxed)
+                && inner.is_dir()
+                && !place.is_protected();
             if shown_at != root && inner.symlink_metadata().is_err() {
                 symlink(relative_link(&inner, &from), &inner)
                     .map_err(|error| Error::io("copying the project", error))?;
@@ -147,7 +167,7 @@ impl Executor {
             mounts.extend(is_lent.then(|| Mount::same(from, Access::Read)));
         }
         mounts.push(Mount::same(copy.side(), Access::Write));
-        if copy.is_elsewhere && self.sandbox().can_move_mounts() {
+        if copy.is_elsewhere() && self.sandbox().can_move_mounts() {
             // what the project names by `path: "../…"` lies beside the copy, too
             let outside = self.outside_mounts().into_iter();
             mounts.extend(outside.filter_map(|mount| {
@@ -179,7 +199,7 @@ impl Executor {
         let Some(place) = self.dependencies(project).filter(|_| is_wanted) else {
             return false;
         };
-        if copy.has_dependencies.replace(true) {
+        if copy.has_dependencies.swap(true, Ordering::Relaxed) {
             return false;
         }
         // made beside the tree and moved in, as the run may have left links there
@@ -214,17 +234,29 @@ impl Executor {
 
     /// Copies the project, keeping times so that Mix need not compile it again. Needs the build lock.
     pub(super) fn copy_project(&self) -> Result<Copy> {
-        self.copy_beneath(false)
+        self.copy_beneath(CopyPurpose::Trial)
     }
 
     /// The same for a run that is shown another folder.
     pub(super) fn copy_project_elsewhere(&self) -> Result<Copy> {
-        self.copy_beneath(true)
+        self.copy_beneath(CopyPurpose::Elsewhere)
     }
 
-    fn copy_beneath(&self, is_elsewhere: bool) -> Result<Copy> {
+    /// Has `check` done by an executor that runs the project's code in a copy, and never lets it write the tree.
+    pub(super) fn in_copy<T>(&self, check: impl FnOnce(&Self) -> T) -> Result<T> {
+        let lock = self.build_lock(CopyPurpose::Check.name());
+        let _one_at_a_time = crate::lock::Lock::wait_unless(&lock, &self.cancellation)?;
+        Ok(check(&Self {
+            check_copy: Some(self.copy_beneath(CopyPurpose::Check)?.into()),
+            may_write: AtomicBool::new(false).into(),
+            vms: Default::default(),
+            ..self.clone()
+        }))
+    }
+
+    fn copy_beneath(&self, purpose: CopyPurpose) -> Result<Copy> {
         let failed = |error| Error::io("copying the project", error);
-        let (runs, name) = (self.sandbox().place(), Copy::name(is_elsewhere));
+        let (runs, name) = (self.sandbox().place(), purpose.name());
         if runs.join(name).exists() {
             let failed = |error| Error::io("removing an old copy of the project", error);
             fs::remove_dir_all(runs.join(name)).map_err(failed)?;
@@ -235,8 +267,8 @@ impl Executor {
             .tempdir_in(runs);
         let copy = Copy {
             place: place.map_err(failed)?,
-            is_elsewhere,
-            has_dependencies: Cell::new(false),
+            purpose,
+            has_dependencies: false.into(),
         };
         fs::create_dir(copy.tree())
             .and_then(|()| fs::create_dir(copy.side()))

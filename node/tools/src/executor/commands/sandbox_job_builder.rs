@@ -40,7 +40,19 @@ impl Executor {
     /// A job in the project itself, with the protected entries of every depth read-only.
     pub(super) fn project_job(&self, start: &Start<'_>) -> Result<Job> {
         let root = self.workspace.project();
-        let mut mounts = vec![Mount::same(root.location(), Access::WriteUnprotected)];
+        let may_write = self.may_write.load(std::sync::atomic::Ordering::Relaxed);
+        let access = if may_write {
+            Access::WriteUnprotected
+        } else {
+            Access::Read
+        };
+        let mut mounts = vec![Mount::same(root.location(), access)];
+        // some dependencies build into their own folder
+        let dependencies = self.dependencies(start.project).filter(|_| !may_write);
+        mounts
+            .extend(dependencies.map(|it| {
+                Mount::same(root.location().join(it.as_str()), Access::WriteUnprotected)
+            }));
         if self.sandbox().can_move_mounts() {
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
@@ -50,7 +62,7 @@ impl Executor {
                     .map(|path| Mount::same(root.location().join(path.as_str()), Access::Read)),
             );
         }
-        if self.sandbox().tier() == Tier::Landlock && self.ignores_tmp() {
+        if may_write && self.sandbox().tier() == Tier::Landlock && self.ignores_tmp() {
             // ExUnit's `:tmp_dir`; a command cannot make a folder at the top there
             std::fs::create_dir(root.location().join("tmp")).ok();
         }

@@ -67,7 +67,13 @@ impl Executor {
                 after,
             });
         }
-        let verdict = self.climb(&files, &terms, trail);
+        // a confirmation belongs to changes that were agreed to
+        let verdict = if terms.confirm && self.may_write.load(std::sync::atomic::Ordering::Relaxed)
+        {
+            self.climb(&files, &terms, trail)
+        } else {
+            self.in_copy(|executor| executor.climb(&files, &terms, trail))?
+        };
         let status = if verdict.passed() {
             ToolStatus::Ok
         } else {

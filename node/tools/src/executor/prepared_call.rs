@@ -1,0 +1,192 @@
+//! A call worked out before anybody is asked, and carried out exactly so or not at all.
+
+use std::sync::Arc;
+
+use aiex_contract::{PlannedChange, PlannedEffect, Restrictions};
+use aiex_tool_calls::{Tool, content_hash, edit::unified_diff};
+
+use super::{
+    Executor,
+    commands::is_repeatable,
+    outcome_builder::OutcomeBuilder,
+    plan_writes::{PlannedFile, WritePlan},
+};
+use crate::{
+    FileChange, ToolCall, ToolOutcome,
+    access_log::AccessLog,
+    error::{Error, Result},
+    ledger::{CallKey, CallRecord},
+};
+
+/// Bytes of all diffs of one plan; the files beyond are only named.
+const DIFFS_BYTES_MAX: usize = 4 << 20;
+
+/// What a call would do now.
+#[derive(Debug, Clone)]
+pub struct PreparedCall {
+    pub effect: PlannedEffect,
+    /// Running it a second time does no harm.
+    pub is_repeatable: bool,
+    files: Vec<PlannedFile>,
+    trail: AccessLog,
+}
+
+impl PreparedCall {
+    /// The whole texts of the files that it would change.
+    pub fn changes(&self) -> Vec<FileChange> {
+        let change = |file: &PlannedFile| FileChange {
+            path: file.path.clone(),
+            before: file.before.clone(),
+            after: file.after.clone(),
+        };
+        self.files.iter().map(change).collect()
+    }
+
+    /// The same with only a part of its changes.
+    #[must_use]
+    pub fn reduced_to(&self, changes: Vec<FileChange>) -> Self {
+        let file = |change: FileChange| PlannedFile {
+            path: change.path,
+            before: change.before,
+            after: change.after,
+            grades: Vec::new(),
+        };
+        Self::of_files(changes.into_iter().map(file).collect(), self.trail.clone())
+    }
+
+    fn of_files(files: Vec<PlannedFile>, trail: AccessLog) -> Self {
+        let texts = files
+            .iter()
+            .map(|it| (&*it.path, it.before.as_deref(), it.after.as_deref()));
+        Self {
+            effect: planned_changes(texts),
+            // the files tell whether it was done
+            is_repeatable: true,
+            files,
+            trail,
+        }
+    }
+}
+
+/// Describes changes, each given as a path with the text before and after.
+pub fn planned_changes<'t>(
+    changes: impl Iterator<Item = (&'t str, Option<&'t str>, Option<&'t str>)>,
+) -> PlannedEffect {
+    let mut room = DIFFS_BYTES_MAX;
+    let files = changes.map(|(path, before, after)| {
+        let diff = unified_diff("", before, after);
+        let diff = diff.splitn(3, '\n').nth(2).unwrap_or_default();
+        let left = room.checked_sub(diff.len());
+        room = left.unwrap_or(room);
+        PlannedChange {
+            path: path.to_owned(),
+            before: before.map(content_hash),
+            after: after.map(content_hash),
+            diff: left.map(|_| diff.to_owned()),
+        }
+    });
+    PlannedEffect::Change {
+        files: files.collect(),
+    }
+}
+
+impl Executor {
+    /// Works out what a call would do: real paths, formatted texts, the exact command. Changes nothing.
+    ///
+    /// # Errors
+    /// The outcome of a call that would be refused or fail.
+    pub fn prepare(
+        &self,
+        call: &ToolCall,
+        restrictions: &Restrictions,
+    ) -> std::result::Result<PreparedCall, Box<ToolOutcome>> {
+        let mut trail = AccessLog::default();
+        let prepared = self.under(restrictions).prepared(call, &mut trail);
+        prepared.map_err(|error| Box::new(OutcomeBuilder::error(&error, trail)))
+    }
+
+    /// Carries out a call as it was prepared. `None`, and nothing was done, when a file is no longer as it was then.
+    pub fn run_prepared(
+        &self,
+        call: &ToolCall,
+        restrictions: &Restrictions,
+        prepared: Arc<PreparedCall>,
+    ) -> Option<ToolOutcome> {
+        let executor = Self {
+            prepared: Some(prepared),
+            ..self.under(restrictions)
+        };
+        match executor.answer_once(call) {
+            Ok(outcome) => Some(outcome),
+            Err(Error::Outdated) => None,
+            Err(error) => Some(OutcomeBuilder::error(&error, AccessLog::default())),
+        }
+    }
+
+    /// True when the call was started with this state directory.
+    pub fn has_started(&self, call: &ToolCall) -> bool {
+        let key = CallKey::new(&call.call_id, &call.name, &call.arguments);
+        !matches!(self.ledger.look_up(&key), Ok(CallRecord::Nothing))
+    }
+
+    /// The texts that a write is to put in place. Needs the tree lock.
+    pub(super) fn write_plan(&self, tool: Tool, trail: &mut AccessLog) -> Result<WritePlan> {
+        let Some(prepared) = &self.prepared else {
+            let plan = self.plan(tool, trail)?;
+            return self.formatted(plan, trail);
+        };
+        for file in &prepared.files {
+            let present = self.workspace.place(&file.path).and_then(|place| {
+                place.check_writable()?;
+                place.root.read_text_if_any(&place.path)
+            });
+            if !present.is_ok_and(|it| it.map(|it| it.content) == file.before) {
+                return Err(Error::Outdated);
+            }
+        }
+        trail.clone_from(&prepared.trail);
+        Ok(WritePlan {
+            files: prepared.files.clone(),
+            verify: !tool.terms().unverified,
+        })
+    }
+
+    fn prepared(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<PreparedCall> {
+        let as_it_came = || PlannedEffect::Call {
+            name: call.name.clone(),
+            arguments: call.arguments.clone(),
+        };
+        let (effect, is_repeatable) = match Tool::of(call)? {
+            tool @ (Tool::WriteFile(_) | Tool::EditFile(_) | Tool::EditFiles(_)) => {
+                let plan = self.write_plan(tool, trail)?;
+                return Ok(PreparedCall::of_files(plan.files, std::mem::take(trail)));
+            }
+            Tool::RunCommand(wanted) => {
+                self.check_command(&wanted)
+                    .and_then(|()| self.check_sandbox())
+                    .inspect_err(|error| trail.refused("execute", &wanted.argv.join(" "), error))?;
+                let is_repeatable = is_repeatable(&wanted);
+                let (argv, env) = (wanted.argv, wanted.env);
+                (PlannedEffect::Command { argv, env }, is_repeatable)
+            }
+            Tool::External(_) => (as_it_came(), false),
+            Tool::ReadFile(_)
+            | Tool::ListFiles(_)
+            | Tool::SearchText(_)
+            | Tool::Verify(_)
+            | Tool::RunTests(_) => (as_it_came(), true),
+        };
+        Ok(PreparedCall {
+            effect,
+            is_repeatable,
+            files: Vec::new(),
+            trail: AccessLog::default(),
+        })
+    }
+
+    /// Says why no command can start here.
+    fn check_sandbox(&self) -> Result<()> {
+        self.project_masks()?;
+        self.sandbox().check()
+    }
+}
