@@ -286,7 +286,7 @@ pub(crate) struct Chat {
 /// Put the files of the last change back
 ///
 /// Works on the last session of this project, or on --session. A file that was changed since is not overwritten.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex undo

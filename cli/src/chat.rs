@@ -26,6 +26,7 @@ mod styled;
 #[cfg(test)]
 mod tests;
 
+use crate::approval::ApprovalChoice;
 use crate::args::{self, Cli, Command};
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -103,8 +104,7 @@ enum ChatAction {
     },
     Answer {
         id: u64,
-        call_id: String,
-        words: String,
+        choice: ApprovalChoice,
     },
     /// Work in this machine's checkout of a project.
     FindProject(String),

@@ -1,7 +1,7 @@
 //! What a person points at: a file of the project, a module or a function.
 
 use crate::error::Error;
-use crate::project::source_hashes;
+use aiex_executor::source_hashes;
 use aiex_proto::code::ErrorCode;
 use std::fs;
 use std::path::{Component, Path, PathBuf};

@@ -32,6 +32,7 @@ mod fork_session;
 pub(crate) mod grants;
 mod import_session;
 mod json_replies;
+mod left_turn;
 mod list_audit;
 mod list_budgets;
 mod list_keys;
@@ -108,6 +109,7 @@ use clap::error::ErrorKind;
 /// Runs the command and says how it ended.
 #[allow(clippy::too_many_lines, reason = "a flat list, one arm for each verb")]
 pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Error> {
+    left_turn::offer(invocation, &command)?;
     match command {
         Command::Chat(args) => chat::run(invocation, &args),
         Command::Attach(AttachWhat::Session(args)) => attach_session::run(invocation, &args),

@@ -8,6 +8,7 @@ use crate::environment::{self, Environment};
 use crate::error::Error;
 use aiex_checkpoints::Retention;
 use aiex_client::{Endpoints, Token};
+pub(crate) use aiex_executor::PROJECT_FILE;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::Grant;
 use figment::Figment;
@@ -15,8 +16,6 @@ use figment::providers::{Format as _, Serialized, Toml};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
-/// Name of the project file, beside `mix.exs` or above several of them.
-pub(crate) const PROJECT_FILE: &str = ".aiex.toml";
 /// Most bytes of a configuration file.
 const FILE_BYTES_MAX: u64 = 256 << 10;
 

@@ -1,13 +1,12 @@
 //! The rim: environment variables, the working directory, the clock and the terminal, read once and passed in.
 
 use crate::error::Error;
-use std::collections::BTreeMap;
+pub(crate) use aiex_executor::now_unix_ms;
+use aiex_executor::tool_host::Variables;
 use std::ffi::OsString;
-use std::fmt;
 use std::io::IsTerminal as _;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The variables that this program and the Mix tasks read, `AIEX__…` of the node aside.
 const VARIABLES: [&str; 8] = [
@@ -51,16 +50,6 @@ pub(crate) struct Environment {
     pub(crate) stdin_is_terminal: bool,
     pub(crate) stdout_is_terminal: bool,
     pub(crate) stderr_is_terminal: bool,
-}
-
-/// Environment variables by name. Their values are never printed.
-#[derive(Clone, Default)]
-pub(crate) struct Variables(pub(crate) BTreeMap<String, String>);
-
-impl fmt::Debug for Variables {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_list().entries(self.0.keys()).finish()
-    }
 }
 
 impl Environment {
@@ -126,15 +115,6 @@ impl Environment {
 /// Whether a person types into this program and sees what it prints.
 pub(crate) fn is_at_terminal() -> bool {
     std::io::stdin().is_terminal() && std::io::stdout().is_terminal()
-}
-
-/// Milliseconds since 1970.
-pub(crate) fn now_unix_ms() -> i64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| {
-            i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
-        })
 }
 
 /// Variables that look like ours and that nothing reads: a slip of the hand, mostly.

@@ -54,10 +54,7 @@ impl Error {
 
     /// A change that could not be checked; the hint also says how to have it without a check.
     pub(crate) fn unchecked_change(obstacle: &Obstacle, otherwise: &str) -> Self {
-        Self::NotChecked(Obstacle {
-            cause: obstacle.cause.clone(),
-            remedy: format!("{}\n      {otherwise}", obstacle.remedy),
-        })
+        Self::NotChecked(obstacle.otherwise(otherwise))
     }
 
     /// A file that could not be used: says what was attempted and what the system answered.
@@ -138,6 +135,30 @@ impl From<aiex_client::Error> for Error {
             code: error.code,
             message: error.message,
             hint: error.hint,
+        }
+    }
+}
+
+impl From<aiex_executor::Error> for Error {
+    fn from(error: aiex_executor::Error) -> Self {
+        use aiex_executor::Error as Cause;
+        match error {
+            Cause::Settings { message, hint } => Self::Usage { message, hint },
+            Cause::Refused {
+                code,
+                message,
+                hint,
+            } => Self::Refused {
+                code,
+                message,
+                hint,
+            },
+            Cause::File {
+                attempt,
+                path,
+                source,
+            } => Self::file(attempt, &path, &source),
+            Cause::Internal(message) => Self::internal(message),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The one table of exit codes; `docs/cli.md` prints the same.
 
+use aiex_executor::Ending;
 use aiex_proto::code::ErrorCode;
 
 /// How the program ends.
@@ -32,6 +33,21 @@ impl Exit {
             Self::Unreachable => 7,
             Self::NotChecked => 8,
             Self::Interrupted => 130,
+        }
+    }
+}
+
+impl From<&Ending> for Exit {
+    fn from(ending: &Ending) -> Self {
+        match ending {
+            Ending::Done => Self::Done,
+            Ending::NotChecked(_) => Self::NotChecked,
+            Ending::Denied => Self::Denied,
+            Ending::VerificationFailed => Self::VerificationFailed,
+            Ending::Failed(code) => Self::from(*code),
+            Ending::Cancelled => Self::Interrupted,
+            Ending::LimitReached => Self::LimitReached,
+            Ending::Open => Self::Failed,
         }
     }
 }

@@ -3,20 +3,21 @@
 use crate::approval::Person;
 use crate::args::Global;
 use crate::config::{Flags, PROJECT_FILE, ProjectSettings, Settings};
+use crate::default_session;
 use crate::environment::{Environment, now_unix_ms};
 use crate::error::Error;
-use crate::grants::ProjectGrants;
 use crate::interrupt::Interrupt;
 use crate::local_node::{LocalNode, Renewal};
 use crate::output::{Output, printable};
 use crate::project::Project;
-use crate::project::source_hashes::{self, Tree};
-use crate::project_state::ProjectState;
 use crate::stored_login::LoginFile;
-use crate::tool_host::{ExecutorLocation, Limits};
 use crate::turn::Where;
-use crate::{default_session, mcp_servers};
 use aiex_client::{Backoff, Client, Config, Endpoints, Token};
+use aiex_executor::grants::ProjectGrants;
+use aiex_executor::mcp_servers;
+use aiex_executor::project_state::ProjectState;
+use aiex_executor::source_hashes::{self, Tree};
+use aiex_executor::tool_host::{ExecutorLocation, Limits};
 use aiex_proto::code::ErrorCode;
 use std::collections::BTreeMap;
 use std::fs;
@@ -98,6 +99,7 @@ impl Invocation {
             allow_unchecked: settings.allow_unchecked,
             share_test_database: settings.share_test_database,
             warms_up: false,
+            awaits_yes: false,
             programs: Vec::new(),
             checkpoints: None,
             servers: Vec::new(),

@@ -11,8 +11,8 @@ mod started_settings;
 
 use crate::environment::Environment;
 use crate::error::Error;
-use crate::project_state::create_private_dir;
 use aiex_client::{Endpoints, Token};
+use aiex_executor::project_state::create_private_dir;
 use aiex_proto::code::ErrorCode;
 pub(crate) use pid_file::Record;
 use process::Process;

@@ -6,6 +6,7 @@ pub(crate) mod diff;
 pub(crate) mod failed_call;
 pub(crate) mod flame_graph;
 pub(crate) mod html_escape;
+pub(crate) mod plan;
 pub(crate) mod preview;
 pub(crate) mod table;
 pub(crate) mod team_events;

@@ -4,15 +4,15 @@ mod moved_directories;
 pub(crate) mod path_dependents;
 mod repository_name;
 mod root;
-pub(crate) mod source_hashes;
 
 pub(crate) use root::umbrella_around;
 
 use crate::config::PROJECT_FILE;
 use crate::environment::Environment;
 use crate::error::Error;
-use crate::project_state::ProjectState;
 use aiex_analysis::{MIX_FILE, read_mix_file};
+use aiex_executor::project_state::ProjectState;
+use aiex_executor::source_hashes;
 use moved_directories::ProjectLocation;
 use repository_name::{Repository, origin_url, plain_url};
 use std::fs;

@@ -3,13 +3,8 @@
 use crate::error::Error;
 use aiex_client::{Client, event_of};
 use aiex_contract::{Event, SessionChange};
+pub(crate) use aiex_executor::request_id;
 use aiex_proto::v1::{AddNoteRequest, GetSessionRequest, SessionSummary, UpdateSessionRequest};
-use uuid::Uuid;
-
-/// An id that makes a request repeatable.
-pub(crate) fn request_id() -> String {
-    Uuid::now_v7().hyphenated().to_string()
-}
 
 /// A session with those of its events that this program knows, each with its number.
 pub(crate) async fn history(

@@ -3,42 +3,38 @@
 //! Prepares (project, tools, connection, files), then drives: events are shown, tools run here, approvals are
 //! asked for, and a lost node is followed to wherever the session goes on.
 
-mod driver;
 mod follower;
-mod interrupted_calls;
+mod terminal;
 #[cfg(test)]
 mod tests;
-mod turn_state;
-mod upload_sources;
 mod view;
 
-use crate::approval::Approver;
+use crate::approval::{LIMIT_QUESTION, Person, confirm};
 use crate::args::ChangeOptions;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Route, Workplace, to_end};
-use crate::output::printable;
-use crate::project_state::ProjectState;
-use crate::tool_host::{ExecutorLocation, Limits, Starting, ToolHost};
-use crate::{mcp_servers, session_calls};
-use aiex_client::{Client, OpenSession, SessionStream, event_of};
+use crate::output::{Output, printable};
+use crate::session_calls;
+use aiex_client::Client;
 use aiex_contract::{SessionChange, Task};
+use aiex_executor::project_state::ProjectState;
+use aiex_executor::tool_host::{ExecutorLocation, Limits, Starting, ToolHost};
+use aiex_executor::upload_sources::{self, WorkingTree};
+use aiex_executor::{Approver, Beginning, Driver, EarlierCalls, Ending, Notice, Stop, mcp_servers};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
-    ArchiveSessionRequest, CreateSessionRequest, Executor, GetSessionRequest, Prompt,
-    SessionDetail, SessionSummary,
+    ArchiveSessionRequest, CreateSessionRequest, GetSessionRequest, Prompt, SessionDetail,
+    SessionSummary,
 };
 use aiex_tool_calls::EditFile;
-use driver::Driver;
 pub(crate) use follower::follow;
-use interrupted_calls::EarlierCalls;
-use std::collections::BTreeSet;
-pub(crate) use turn_state::ToolUse;
-use turn_state::{Follow, Progress};
-pub(crate) use upload_sources::send_sources;
+use terminal::TerminalFrontend;
 use uuid::Uuid;
-use view::View;
 pub(crate) use view::{activity, step};
+
+/// What a turn is asked that goes on where a limit ended the one before.
+pub(crate) const GO_ON: &str = "Go on where you stopped.";
 
 /// Which session a turn runs in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,11 +66,51 @@ struct PreparedTurn<'a, Tools> {
     approve_here: bool,
 }
 
-/// Runs a turn and returns how it ended.
+/// How a turn ended, and what may follow it in its session.
+struct TurnResult {
+    exit: Exit,
+    session_id: String,
+    /// What the person said in place of a yes.
+    instead: Option<String>,
+    /// It reached a limit, and the person can be asked whether to go on.
+    may_go_on: bool,
+}
+
+/// Runs a turn, and those that the person lets follow; returns how the last one ended.
 ///
 /// # Errors
 /// Whatever kept the turn from ending: no cluster, a refusal, an interruption.
 pub(crate) fn run(invocation: &Invocation, order: Order) -> Result<Exit, Error> {
+    let ended = run_one(invocation, &order)?;
+    go_on(invocation, ended, order.model, order.change)
+}
+
+/// Each further turn takes an answer of the person.
+fn go_on(
+    invocation: &Invocation,
+    mut ended: TurnResult,
+    model: Option<String>,
+    change: ChangeOptions,
+) -> Result<Exit, Error> {
+    loop {
+        let text = match ended.instead {
+            Some(text) => text,
+            None if ended.may_go_on && !change.yes && confirm(invocation, LIMIT_QUESTION, "")? => {
+                GO_ON.to_owned()
+            }
+            None => return Ok(ended.exit),
+        };
+        let order = Order {
+            task: Task::Ask { text },
+            place: Where::Session(ended.session_id),
+            model: model.clone(),
+            change,
+        };
+        ended = run_one(invocation, &order)?;
+    }
+}
+
+fn run_one(invocation: &Invocation, order: &Order) -> Result<TurnResult, Error> {
     let workplace = invocation.workplace()?;
     let prepared = prepare(
         invocation,
@@ -93,7 +129,7 @@ pub(crate) fn run(invocation: &Invocation, order: Order) -> Result<Exit, Error> 
         let before = state.last_session();
         let (summary, earlier) = invocation
             .interrupt
-            .or(prepared.choose_session(&client, &order))
+            .or(prepared.choose_session(&client, order))
             .await?;
         let session_id = summary.session_id.clone();
         // After the session: its stream waits for a node that is away meanwhile, single calls do not.
@@ -119,26 +155,78 @@ pub(crate) fn run(invocation: &Invocation, order: Order) -> Result<Exit, Error> 
         } else {
             summary.head_seq
         };
-        let progress = Progress::new(Follow::Request(request_id));
+        let beginning = Beginning::Request {
+            request_id,
+            last_seq,
+        };
         let mut driver = invocation
             .interrupt
-            .or(prepared.attach(client, summary, last_seq, workspace_id, progress))
+            .or(prepared.attach(client.clone(), summary, workspace_id, beginning))
             .await?;
         driver.report(earlier).await?;
         if !matches!(order.task, Task::Undo { .. }) {
-            driver.tell_left_unverified(before.as_deref()).await?;
+            let files = driver.left_unverified().await?;
+            if let (false, Some(session)) = (files.is_empty(), &before) {
+                driver.frontend.view.left_unverified(&files, session);
+            }
         }
         driver.prompt(prompt);
-        let ended = driver.run().await;
-        if order.place == Where::New && !driver.progress.has_begun() && is_refusal(&ended) {
-            put_away(&driver.client, session_id, &state, before.as_deref()).await?;
+        let ended = finish(invocation, &mut driver, &session_id).await;
+        if !driver.progress().has_begun() && is_refusal(&ended) {
+            aiex_executor::forget_left_turn(&state, &session_id);
+            if order.place == Where::New {
+                put_away(&client, session_id, &state, before.as_deref()).await?;
+            }
         }
         ended
     })
 }
 
+async fn finish(
+    invocation: &Invocation,
+    driver: &mut Driver<TerminalFrontend<'_>>,
+    session_id: &str,
+) -> Result<TurnResult, Error> {
+    if driver.run().await? == Stop::Abandoned {
+        return Err(Error::Interrupted);
+    }
+    let progress = driver.progress().clone();
+    let instead = driver.instead().map(str::to_owned);
+    if instead.is_none() {
+        driver.frontend.view.ended(&progress)?;
+    }
+    let can_ask =
+        matches!(invocation.person, Person::Terminal) && !driver.frontend.questioner.is_reading();
+    Ok(TurnResult {
+        exit: Exit::from(&progress.ending()),
+        session_id: session_id.to_owned(),
+        may_go_on: can_ask && progress.ending() == Ending::LimitReached,
+        instead,
+    })
+}
+
+/// Sends the sources that the cluster lacks, and returns the name of the snapshot.
+pub(crate) async fn send_sources(
+    client: &Client,
+    workplace: &Workplace,
+    output: &Output,
+) -> Result<String, Error> {
+    let tree = WorkingTree {
+        project: &workplace.project.name,
+        root: &workplace.project.root,
+        exclude: &workplace.settings.exclude,
+        state: &workplace.state,
+    };
+    let tell = |notice: Notice<'_>| match notice {
+        Notice::Progress(line) => output.progress(line),
+        Notice::Warning(text) => output.warn(text),
+        _ => {}
+    };
+    Ok(upload_sources::send_sources(client, tree, &tell).await?)
+}
+
 /// True when the cluster said no, and not when its answer was lost.
-fn is_refusal(ended: &Result<Exit, Error>) -> bool {
+fn is_refusal(ended: &Result<TurnResult, Error>) -> bool {
     matches!(ended, Err(Error::Refused { code, .. }) if *code != ErrorCode::Unavailable)
 }
 
@@ -154,7 +242,7 @@ async fn put_away(
         session_id,
     };
     let _stays_empty = client.archive(request).await;
-    state.replace_session(before)
+    Ok(state.replace_session(before)?)
 }
 
 /// Goes on with a turn that is already running; `detail` holds the events so far.
@@ -170,27 +258,24 @@ pub(crate) fn resume(
     let summary = detail.summary.unwrap_or_default();
     check_project(&summary, &workplace)?;
     let prepared = prepare(invocation, workplace, None, change, true)?;
-    to_end(async move {
+    let ended = to_end(async move {
         let client = invocation.interrupt.or(prepared.route.connect()).await?;
         let workspace_id = invocation
             .interrupt
             .or(prepared.send_sources(&client))
             .await?;
         let prepared = invocation.interrupt.or(prepared.with_tools()).await?;
-        let mut progress = Progress::new(Follow::Latest);
-        let mut last_seq = 0;
-        for event in &detail.events {
-            if let Some(event) = event_of(event) {
-                progress.apply(&event);
-            }
-            last_seq = event.seq;
-        }
-        let mut driver = invocation
-            .interrupt
-            .or(prepared.attach(client, summary, last_seq, workspace_id, progress))
-            .await?;
-        driver.run().await
-    })
+        let session_id = summary.session_id.clone();
+        let attached = prepared.attach(
+            client,
+            summary,
+            workspace_id,
+            Beginning::Resume(detail.events),
+        );
+        let mut driver = invocation.interrupt.or(attached).await?;
+        finish(invocation, &mut driver, &session_id).await
+    })?;
+    go_on(invocation, ended, None, change)
 }
 
 fn prepare<'a>(
@@ -214,6 +299,7 @@ fn prepare<'a>(
     // The executor probes the sandbox on its own thread while the node is found.
     let tools = ToolHost::start(ExecutorLocation {
         allow_unchecked,
+        awaits_yes: change.dry_run || !change.yes,
         warms_up: is_conversation && limits.refusal(EditFile::NAME).is_none(),
         ..invocation.working_tree(&workplace, &settings)
     })?;
@@ -311,55 +397,33 @@ impl<'a> PreparedTurn<'a, ToolHost> {
         self,
         client: Client,
         summary: SessionSummary,
-        last_seq: u64,
         workspace_id: String,
-        progress: Progress,
-    ) -> Result<Driver<'a>, Error> {
-        let output = &self.invocation.output;
-        let host = self.tools;
-        let mut open = OpenSession::new(summary.session_id.clone(), last_seq);
-        open.reconnect_deadline_ms = self
-            .reconnect_deadline_ms
-            .unwrap_or(open.reconnect_deadline_ms);
-        open.executor = Some(Executor {
-            executor_id: self.workplace.project.executor_id.clone(),
-            tools: host.capabilities.tools.clone(),
-            workspace_id,
-            elixir_available: host.capabilities.elixir_available,
-            sandbox_tier: host.capabilities.sandbox_tier.clone(),
-            terms: aiex_tool_calls::TERMS
-                .into_iter()
-                .chain([aiex_contract::RESTRICTIONS_TERM, aiex_contract::GRANTS_TERM])
-                .map(str::to_owned)
-                .collect(),
-        });
-        output.progress("attaching");
-        let stream = SessionStream::open(&client, open).await?;
-        let mut view = View::new(output);
-        view.session(&summary)?;
-        Ok(Driver {
-            approver: Approver::new(
-                self.yes,
-                self.invocation.person.clone(),
-                output,
-                self.workplace.state.clone(),
-            ),
-            root: self.workplace.project.root.clone(),
-            local: self.route.local,
-            limits: self.limits,
+        beginning: Beginning,
+    ) -> Result<Driver<TerminalFrontend<'a>>, Error> {
+        let (state, person) = (self.workplace.state, &self.invocation.person);
+        let config = aiex_executor::Config {
+            session_id: summary.session_id.clone(),
+            executor_id: self.workplace.project.executor_id,
+            reconnect_deadline_ms: self.reconnect_deadline_ms,
+            approver: Approver::new(state.clone(), self.yes, !matches!(person, Person::Nobody)),
             approve_here: self.approve_here,
-            answers_in_doubt: 0,
-            is_leaving: false,
-            interrupt: self.invocation.interrupt.clone(),
-            answered: BTreeSet::new(),
-            recorded: BTreeSet::new(),
-            client,
-            stream,
-            host,
-            view,
-            offer: None,
-            progress: progress.allowing_unchecked(self.allow_unchecked),
-        })
+            asks_for_grants: match person {
+                Person::Nobody => false,
+                Person::Terminal => true,
+                // one that said `--yes` expects no question
+                Person::Client(_) => !self.yes,
+            },
+            allow_unchecked: self.allow_unchecked,
+            limits: self.limits,
+            beginning,
+            workspace_id,
+            state,
+        };
+        self.invocation.output.progress("attaching");
+        let frontend = TerminalFrontend::new(self.invocation, self.route.local);
+        let mut driver = Driver::attach(client, self.tools, frontend, config).await?;
+        driver.frontend.view.session(&summary)?;
+        Ok(driver)
     }
 }
 

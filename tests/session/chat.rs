@@ -39,8 +39,8 @@ fn a_change_is_asked_for_at_three_sizes_taken_in_part_and_undone_later() -> Resu
         world.read(PRICE)?.contains("amount == 0"),
         "changed without an answer"
     );
-    terminal.press(&["h", "n"], "hunk 2 of 2")?;
-    terminal.press(&["y"], "Free means at most nothing now.")?;
+    terminal.press(&["h", "Enter", "n", "Enter"], "hunk 2 of 2")?;
+    terminal.press(&["y", "Enter"], "Free means at most nothing now.")?;
     let changed = world.read(PRICE)?;
     ensure!(
         changed.contains("amount <= 0") && changed.contains("in cents"),
@@ -50,7 +50,7 @@ fn a_change_is_asked_for_at_three_sizes_taken_in_part_and_undone_later() -> Resu
 
     terminal.enter("aiex chat --continue", "Free means at most nothing now.")?;
     terminal.enter("/undo", "Make this change?")?;
-    terminal.press(&["y"], "✓ edit_files")?;
+    terminal.press(&["y", "Enter"], "✓ edit_files")?;
     ensure!(world.read(PRICE)?.contains("amount == 0"));
     terminal.press(&["Up", "Up"], "─\n› be generous").map(drop)
 }

@@ -102,7 +102,7 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
         .position(|number| screen.contains(&format!(" · n{number} ")))
         .context(screen)?;
     cluster.nodes[leader].kill()?;
-    first.press(&["r"], "this needs 2 people")?;
+    first.press(&["r", "Enter"], "this needs 2 people")?;
     let left = first.press(&["C-d"], "the turn goes on")?;
     let attach = left
         .lines()
@@ -113,7 +113,7 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
     // from a directory that is not the project
     let second = Terminal::open(ana, 100, 34)?;
     second.enter(attach, "[a]ll of this turn")?;
-    second.press(&["y"], "agreed to by ana")?;
+    second.press(&["y", "Enter"], "agreed to by ana")?;
     let third = Terminal::open(lea, 100, 34)?;
     third.enter(attach, "Make this change?")?;
     third.wait_for("ana drives")?;
@@ -122,7 +122,7 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
         project.join("test/shop_test.exs").exists(),
         "one yes was enough"
     );
-    third.press(&["y"], "the sample is gone")?;
+    third.press(&["y", "Enter"], "the sample is gone")?;
     let screen = second.wait_for(IDLE)?;
     ensure!(screen.contains("lea watches · scripted"), "{screen}");
     ensure!(
@@ -140,24 +140,24 @@ fn build_and_repair(terminal: &Terminal) -> Result<()> {
     terminal.wait_for(IDLE)?;
     terminal.enter("Go ahead", "[h]unk by hunk")?;
     terminal.keep("1-plan")?;
-    terminal.press(&["y", "C-t"], "not the price")?;
+    terminal.press(&["y", "Enter", "C-t"], "not the price")?;
     let failed = terminal.wait_for("Make this change?")?;
     ensure!(failed.contains("a tenth off"), "{failed}");
     terminal.keep("2-failing-test")?;
-    terminal.press(&["y", "C-t"], "its test passes")?;
+    terminal.press(&["y", "Enter", "C-t"], "its test passes")?;
     terminal.wait_for(IDLE)?;
     terminal.keep("3-repaired")
 }
 
 fn change_and_rewind(terminal: &Terminal) -> Result<()> {
     terminal.enter("Say that these are euros", "Make this change?")?;
-    terminal.press(&["y"], "It says euro now")?;
+    terminal.press(&["y", "Enter"], "It says euro now")?;
     terminal.wait_for(IDLE)?;
     terminal.press(&["Escape"], "Esc again")?;
     terminal.press(&["Escape"], "▸ 3  Say that")?;
     terminal.keep("4-rewind")?;
     terminal.press(&["Enter"], "Put these files back?")?;
-    let screen = terminal.press(&["y"], "back before turn 3")?;
+    let screen = terminal.press(&["y", "Enter"], "back before turn 3")?;
     ensure!(
         !screen.contains("It says euro") && screen.contains("─\n› Say that these are euros"),
         "{screen}"

@@ -89,6 +89,9 @@ pub(crate) enum DecideWhat {
     Call {
         /// Its id, as shown by 'aiex list approvals', or the beginning of it
         id: String,
+        /// The plan that you read, as shown by 'aiex list approvals'; a yes to another one is refused
+        #[arg(long, value_name = "DIGEST")]
+        plan: Option<String>,
         /// Why; it is recorded with your name
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,

@@ -2,7 +2,7 @@
 
 use super::styled::{self, faint, strong};
 use super::{diff_view, markdown};
-use crate::hunks::DiffHunk;
+use aiex_executor::hunks::DiffHunk;
 use ratatui::style::Color;
 use ratatui::text::{Line, Span};
 

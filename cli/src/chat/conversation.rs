@@ -2,12 +2,13 @@
 
 use super::blocks::{ChatBlock, LayoutOptions};
 use super::markdown;
-use crate::hunks::hunks;
 use crate::output::printable;
 use crate::present::{team_events, transcript};
 use crate::theme::Theme;
-use crate::turn::{ToolUse, activity, step};
+use crate::turn::{activity, step};
 use aiex_contract::{ErrorCode, Event, FileChange, Obstacle, TurnEnd, text_of};
+use aiex_executor::ToolUse;
+use aiex_executor::hunks::hunks;
 use ratatui::text::Line;
 use std::collections::HashMap;
 

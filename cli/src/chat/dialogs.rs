@@ -3,9 +3,10 @@
 use super::blocks::LayoutOptions;
 use super::diff_view;
 use super::styled::{self, cut, faint, plain, strong};
-use crate::approval::wording;
-use crate::hunks::{DiffHunk, hunks};
-use aiex_contract::Event;
+use crate::approval::{LIMIT_QUESTION, wording};
+use crate::present::plan;
+use aiex_contract::{Event, PlannedEffect};
+use aiex_executor::hunks::{DiffHunk, hunks};
 use crossterm::event::KeyCode;
 use ratatui::style::Color;
 use ratatui::text::Line;
@@ -14,6 +15,13 @@ use serde_json::Value;
 use std::time::{Duration, Instant};
 
 const SCROLL_LINES: usize = 3;
+/// What a rewind can take back: the letter that chooses it, its name, its options.
+const SCOPES: [(char, &str, &str); 4] = [
+    ('b', "both", ""),
+    ('f', "files", " --only code"),
+    ('c', "conversation", " --only conversation"),
+    ('w', "whole tree", " --whole-tree"),
+];
 
 /// What a dialog makes of a key.
 #[derive(Debug, PartialEq, Eq)]
@@ -32,7 +40,11 @@ pub(super) struct ApprovalDialog {
     pub(super) answered_by: Option<u64>,
     shown_since: Option<Instant>,
     /// False at first: a key that was on its way is no answer.
-    is_armed: bool,
+    pub(super) is_armed: bool,
+    /// The digest of the plan that is shown.
+    pub(super) plan: Option<String>,
+    /// What happens to which files; it stays in sight while the diffs scroll.
+    summary: Vec<String>,
     name: String,
     preview: String,
     hunks: Vec<DiffHunk>,
@@ -47,7 +59,23 @@ pub(super) struct ApprovalDialog {
 impl ApprovalDialog {
     pub(super) fn read(line: &Value, request: Option<u64>) -> Option<Self> {
         let text = |key: &str| line[key].as_str().map(str::to_owned);
+        let mut summary = match PlannedEffect::deserialize(&line["effect"]) {
+            Ok(PlannedEffect::Change { files })
+                if files.len() > 1 || files.iter().any(|it| it.after.is_none()) =>
+            {
+                plan::summary(&files)
+            }
+            _ => Vec::new(),
+        };
+        if line["repeated"] == true {
+            summary.insert(
+                0,
+                "Its files changed after the last answer; nothing was written.".to_owned(),
+            );
+        }
         Some(Self {
+            summary,
+            plan: text("plan").filter(|it| !it.is_empty()),
             call_id: text("call_id")?,
             request,
             answered_by: None,
@@ -70,23 +98,34 @@ impl ApprovalDialog {
 
     pub(super) fn is_settled_by(&self, event: &Event) -> bool {
         match event {
-            Event::ApprovalDecided { call_id, .. } | Event::ToolCallFinished { call_id, .. } => {
-                *call_id == self.call_id
-            }
+            _ if self.name == LIMIT_QUESTION => matches!(event, Event::TurnStarted { .. }),
+            Event::ApprovalDecided { call_id, .. }
+            | Event::ToolCallFinished { call_id, .. }
+            | Event::CallPlanned { call_id, .. } => *call_id == self.call_id,
             other => matches!(other, Event::TurnFinished { .. }),
         }
     }
 
+    /// No key that types a letter decides.
     pub(super) fn key(&mut self, key: KeyCode) -> DialogKey {
+        match key {
+            _ if !self.is_armed => return DialogKey::Ignored,
+            KeyCode::Up => self.scrolled = self.scrolled.saturating_sub(SCROLL_LINES),
+            KeyCode::Down => self.scrolled += SCROLL_LINES,
+            KeyCode::Esc if self.choices.take().is_some() => {}
+            KeyCode::Esc => return DialogKey::Answer("no".to_owned()),
+            _ => return DialogKey::Ignored,
+        }
+        DialogKey::Taken
+    }
+
+    /// Takes a line in lower case; anything but a choice that is offered is ignored.
+    pub(super) fn choose(&mut self, line: &str) -> DialogKey {
         let answer = |words: &str| DialogKey::Answer(words.to_owned());
         let offers_all = self.offers_all();
-        match (key, &mut self.choices) {
-            _ if !self.is_armed => return DialogKey::Ignored,
-            (KeyCode::Up, _) => self.scrolled = self.scrolled.saturating_sub(SCROLL_LINES),
-            (KeyCode::Down, _) => self.scrolled += SCROLL_LINES,
-            (KeyCode::Esc, Some(_)) => self.choices = None,
-            (KeyCode::Char(letter @ ('y' | 'n')), Some(choices)) => {
-                choices.push(letter == 'y');
+        match (line, &mut self.choices) {
+            ("y" | "yes" | "n" | "no", Some(choices)) => {
+                choices.push(line.starts_with('y'));
                 self.scrolled = 0;
                 let taken: Vec<_> = (1..)
                     .zip(&*choices)
@@ -100,13 +139,15 @@ impl ApprovalDialog {
                     _ => answer(&format!("hunks{}", taken.concat())),
                 };
             }
-            (KeyCode::Char('y'), None) => return answer("yes"),
-            (KeyCode::Char('n') | KeyCode::Esc, None) => return answer("no"),
-            (KeyCode::Char('a'), None) if offers_all => return answer("all"),
-            (KeyCode::Char('r'), None) if self.rule.is_some() => return answer("rule"),
-            (KeyCode::Char('h'), None) if self.is_divisible => {
+            ("y" | "yes", None) => return answer("yes"),
+            ("n" | "no", None) => return answer("no"),
+            ("a" | "all", None) if offers_all => return answer("all"),
+            ("r" | "rule", None) if self.rule.is_some() => return answer("rule"),
+            ("h" | "hunk", None) if self.is_divisible => {
                 (self.choices, self.scrolled) = (Some(Vec::new()), 0);
             }
+            // a slip, and no instruction
+            _ if line.chars().count() == 1 => {}
             _ => return DialogKey::Ignored,
         }
         DialogKey::Taken
@@ -127,6 +168,20 @@ impl ApprovalDialog {
         if !self.is_armed {
             question.fill(Line::default());
         }
+        let summary = self.summary.iter().flat_map(|it| {
+            styled::wrapped(&Line::styled(it.clone(), Color::Yellow), options.width, 2)
+        });
+        let (summary, room) = (
+            Vec::from_iter(summary),
+            height.saturating_sub(question.len()) / 2,
+        );
+        // its end has the deletions
+        question.splice(
+            ..0,
+            summary[summary.len().saturating_sub(room)..]
+                .iter()
+                .cloned(),
+        );
         let (all, room) = (lines.len(), height.saturating_sub(question.len()));
         if all > room {
             let shown = room.saturating_sub(1);
@@ -142,13 +197,15 @@ impl ApprovalDialog {
     }
 
     fn offers_all(&self) -> bool {
-        self.request.is_some() && self.name != "restore" && self.name != crate::grants::QUESTION
+        self.request.is_some()
+            && self.name != "restore"
+            && self.name != crate::approval::GRANT_QUESTION
     }
 
     fn question(&self) -> String {
         if let Some(choices) = &self.choices {
             return format!(
-                "Take hunk {} of {}?  [y]es  [n]o",
+                "Take hunk {} of {}?  [y]es  [n]o, then Enter",
                 choices.len() + 1,
                 self.hunks.len()
             );
@@ -168,7 +225,7 @@ impl ApprovalDialog {
             .as_ref()
             .map(|rule| format!("  [r]ule: always {}", cut(rule, 40)));
         format!(
-            "{}?  [y]es  [n]o{hunks}{all}{}",
+            "{}?  [y]es  [n]o{hunks}{all}{}, then Enter",
             wording(&self.name),
             rule.unwrap_or_default()
         )
@@ -180,6 +237,8 @@ pub(super) struct RewindDialog {
     /// Numbers and headlines; never empty.
     turns: Vec<(u32, String)>,
     chosen: usize,
+    /// What goes back, as its letter.
+    scope: char,
 }
 
 impl RewindDialog {
@@ -187,26 +246,36 @@ impl RewindDialog {
         Self {
             chosen: turns.len() - 1,
             turns,
+            scope: SCOPES[0].0,
         }
     }
 
     /// The answer is a command.
     pub(super) fn key(&mut self, key: KeyCode) -> DialogKey {
         let turn = self.turns[self.chosen].0;
-        let rewind = |only| DialogKey::Answer(format!("/rewind session --turn {turn}{only}"));
-        self.chosen = match key {
-            KeyCode::Up => self.chosen.saturating_sub(1),
-            KeyCode::Down => (self.chosen + 1).min(self.turns.len() - 1),
-            KeyCode::Enter => return rewind(""),
-            KeyCode::Char('f') => return rewind(" --only code"),
-            KeyCode::Char('c') => return rewind(" --only conversation"),
+        let scope = |wanted: char| SCOPES.iter().find(|(letter, ..)| *letter == wanted);
+        match key {
+            KeyCode::Up => self.chosen = self.chosen.saturating_sub(1),
+            KeyCode::Down => self.chosen = (self.chosen + 1).min(self.turns.len() - 1),
+            KeyCode::Char(letter) if scope(letter).is_some() => self.scope = letter,
+            KeyCode::Enter => {
+                let options = scope(self.scope).map_or("", |(.., options)| options);
+                return DialogKey::Answer(format!("/rewind session --turn {turn}{options}"));
+            }
             _ => return DialogKey::Ignored,
-        };
+        }
         DialogKey::Taken
     }
 
     pub(super) fn lines(&self, width: usize, height: usize) -> Vec<Line<'static>> {
-        let question = "Back before this turn?  Enter: both  [f]iles  [c]onversation  Esc: stay";
+        let scopes = SCOPES.map(|(letter, name, _)| {
+            let mark = if letter == self.scope { "▸" } else { " " };
+            format!("{mark}[{letter}]{}", &name[1..])
+        });
+        let question = format!(
+            "Back before this turn? {}, then Enter  Esc: stay",
+            scopes.join(" ")
+        );
         let question = styled::wrapped(&Line::styled(question, strong()), width, 0);
         let room = height.saturating_sub(question.len()).max(1);
         let turns = self

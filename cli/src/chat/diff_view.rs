@@ -2,7 +2,8 @@
 
 use super::blocks::LayoutOptions;
 use super::styled::{faint, plain, strong, wrapped};
-use crate::hunks::DiffHunk;
+use crate::present::plan::{one_line, visible};
+use aiex_executor::hunks::DiffHunk;
 use ratatui::style::{Color, Style};
 use ratatui::text::{Line, Span};
 use similar::ChangeTag;
@@ -20,7 +21,7 @@ pub(super) fn lines(hunks: &[DiffHunk], options: LayoutOptions) -> Vec<Line<'sta
             format!(" {}", hunk.label)
         };
         let heading = vec![
-            Span::styled(format!("  {}", plain(&hunk.path)), strong()),
+            Span::styled(format!("  {}", one_line(&hunk.path)), strong()),
             Span::styled(place, faint()),
         ];
         all.extend(wrapped(&heading.into(), options.width, 4));
@@ -70,7 +71,13 @@ fn one((tag, text): &(ChangeTag, String), width: usize) -> Vec<Line<'static>> {
         ChangeTag::Equal => Style::default(),
     };
     wrapped(
-        &Line::styled(format!("  {tag}{}", plain(text.trim_end())), style),
+        &Line::styled(
+            format!(
+                "  {tag}{}",
+                plain(&visible(text.trim_end_matches(['\r', '\n'])))
+            ),
+            style,
+        ),
         width,
         6,
     )

@@ -2,9 +2,12 @@
 
 use super::dialogs::{DialogKey, RewindDialog};
 use super::{Chat, ChatAction, Purpose};
+use crate::approval::{ApprovalChoice, LIMIT_QUESTION};
+use crate::turn::GO_ON;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 const PAGE_LINES: isize = 10;
+const CHOICE_BYTES_MAX: usize = 4;
 
 impl Chat {
     pub(super) fn key(&mut self, key: KeyEvent) {
@@ -25,8 +28,10 @@ impl Chat {
             KeyCode::PageUp => self.conversation.scroll(PAGE_LINES),
             KeyCode::PageDown => self.conversation.scroll(-PAGE_LINES),
             code if self.rewind.is_some() => self.choose_turn(code),
-            // a question that comes while somebody types takes none of their letters for an answer
-            code if key.modifiers.is_empty() && self.prompt.is_empty() && self.answer(code) => {}
+            // letters go to the prompt, and only Enter makes an answer of them
+            code if key.modifiers.is_empty()
+                && self.prompt.is_empty()
+                && self.steer_approval(code) => {}
             KeyCode::Esc if self.stop() => {}
             KeyCode::Esc => self.escape(escaped),
             KeyCode::Enter if key.modifiers.is_empty() => self.enter(true),
@@ -48,12 +53,32 @@ impl Chat {
         }
     }
 
-    /// Gives a key to the approval that is shown; false when it is none of its keys.
-    pub(super) fn answer(&mut self, key: KeyCode) -> bool {
-        let Some(place) = self.shown_approval() else {
+    /// Gives a key that types nothing to the approval that is shown; false when it is none of its keys.
+    fn steer_approval(&mut self, key: KeyCode) -> bool {
+        self.shown_approval().is_some_and(|place| {
+            let taken = self.approvals[place].key(key);
+            self.settle(place, taken, None)
+        })
+    }
+
+    /// Gives a line to the approval that is shown: a choice, or else a no and what to do instead. False for a command,
+    /// and when nothing is asked.
+    pub(super) fn answer(&mut self, line: &str) -> bool {
+        let place = self.shown_approval();
+        let Some(place) = place.filter(|_| !line.is_empty() && !line.starts_with(['/', '!']))
+        else {
             return false;
         };
-        let words = match self.approvals[place].key(key) {
+        match self.approvals[place].choose(&line.to_lowercase()) {
+            DialogKey::Ignored => {
+                self.settle(place, DialogKey::Answer("no".to_owned()), Some(line))
+            }
+            taken => self.settle(place, taken, None),
+        }
+    }
+
+    fn settle(&mut self, place: usize, taken: DialogKey, instead: Option<&str>) -> bool {
+        let words = match taken {
             DialogKey::Ignored => return false,
             DialogKey::Taken => return true,
             DialogKey::Answer(words) => words,
@@ -61,15 +86,36 @@ impl Chat {
         let mut dialog = self.approvals.remove(place);
         self.approvals
             .retain(|other| other.call_id != dialog.call_id);
-        let verb = if words == "no" { "deny" } else { "approve" };
+        if dialog.call_id == LIMIT_QUESTION {
+            let next = instead.or((words == "yes").then_some(GO_ON));
+            self.submit(next.unwrap_or_default().to_owned(), false);
+            return true;
+        }
+        if let Some(text) = instead.filter(|_| dialog.request.is_some() || self.facts.drives()) {
+            self.queue.push_front(text.to_owned());
+        }
         match dialog.request {
-            Some(id) => self.actions.push(ChatAction::Answer {
-                id,
-                call_id: dialog.call_id,
-                words,
-            }),
+            Some(id) => {
+                let choice = ApprovalChoice {
+                    call_id: dialog.call_id,
+                    plan: dialog.plan,
+                    words,
+                };
+                self.actions.push(ChatAction::Answer { id, choice });
+            }
             None => {
-                self.run_words(&[verb, "call", "--", &dialog.call_id], Purpose::Quiet);
+                let plan = dialog.plan.as_ref().map(|it| format!("--plan={it}"));
+                let reason = instead.map(|it| format!("--reason={it}"));
+                let (verb, option) = if words == "no" {
+                    ("deny", reason)
+                } else {
+                    ("approve", plan)
+                };
+                let command = [verb, "call"]
+                    .into_iter()
+                    .chain(option.as_deref())
+                    .chain(["--", &dialog.call_id]);
+                self.run_words(&Vec::from_iter(command), Purpose::Quiet);
                 dialog.answered_by = Some(self.last_id);
                 self.approvals.push(dialog);
             }
@@ -78,9 +124,22 @@ impl Chat {
     }
 
     fn enter(&mut self, steers: bool) {
-        if !self.prompt.continue_line() {
-            let text = self.prompt.take();
-            self.submit(text, steers);
+        let is_early = self
+            .shown_approval()
+            .is_some_and(|place| !self.approvals[place].is_armed);
+        // what was typed before the question could be read stays in the prompt
+        if (steers && is_early) || self.prompt.continue_line() {
+            return;
+        }
+        let typed = self.prompt.text();
+        // a choice is not worth recalling
+        if typed.trim().len() <= CHOICE_BYTES_MAX && self.shown_approval().is_some() {
+            self.prompt.set("");
+        } else {
+            self.prompt.take();
+        }
+        if !(steers && self.answer(typed.trim())) {
+            self.submit(typed.trim().to_owned(), steers);
         }
     }
 

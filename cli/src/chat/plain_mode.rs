@@ -4,7 +4,6 @@ use super::blocks::LayoutOptions;
 use super::runner::Runner;
 use super::{Chat, Purpose};
 use crate::error::Error;
-use crossterm::event::KeyCode;
 use std::io::BufRead as _;
 use std::sync::mpsc::{RecvTimeoutError, sync_channel};
 use std::time::Duration;
@@ -68,15 +67,7 @@ pub(super) fn run(chat: &mut Chat, runner: &mut Runner<'_>) -> Result<(), Error>
 }
 
 fn take(chat: &mut Chat, line: &str) {
-    let word = line.to_lowercase();
-    let is_answer =
-        word.len() == 1 || ["yes", "no", "all", "rule", "hunk"].contains(&word.as_str());
-    if !(is_answer
-        && word
-            .chars()
-            .next()
-            .is_some_and(|letter| chat.answer(KeyCode::Char(letter))))
-    {
+    if !chat.answer(line) {
         chat.submit(line.to_owned(), true);
     }
 }

@@ -3,9 +3,10 @@
 use super::dialogs::ApprovalDialog;
 use super::status_line::{ClusterFacts, SessionPresence};
 use super::{Chat, ChatAction, Purpose, TAIL_EVENTS};
+use crate::approval::LIMIT_QUESTION;
 use aiex_contract::{Event, Task};
 use serde::Deserialize as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 impl Chat {
     pub(super) fn hear(&mut self, line: &Value) {
@@ -54,7 +55,7 @@ impl Chat {
             "delta" if line["kind"] == "text" => self.conversation.write(text(&line["text"])),
             "delta" => self.conversation.doing(text(&line["text"])),
             "answer_restarted" => self.conversation.restart_answer(),
-            "question" => self.approvals.extend(ApprovalDialog::read(line, None)),
+            "question" => self.asked(line, None),
             "presence" => self.present(SessionPresence::deserialize(line).unwrap_or_default()),
             "caught_up" => self.shown(),
             "reconnecting" => self.facts.is_connected = false,
@@ -64,6 +65,13 @@ impl Chat {
             }
             _ => {}
         }
+    }
+
+    /// A question replaces the one about an earlier plan of its call.
+    fn asked(&mut self, line: &Value, request: Option<u64>) {
+        self.approvals
+            .retain(|it| it.request != request || it.call_id != line["call_id"]);
+        self.approvals.extend(ApprovalDialog::read(line, request));
     }
 
     fn shown(&mut self) {
@@ -92,7 +100,7 @@ impl Chat {
         match text(&line["type"]) {
             "progress" => self.conversation.doing(text(&line["text"])),
             "note" | "warning" => self.conversation.told(text(&line["text"])),
-            "question" => self.approvals.extend(ApprovalDialog::read(line, Some(id))),
+            "question" => self.asked(line, Some(id)),
             "approval" => self.approvals.retain(|it| it.call_id != line["call_id"]),
             "session" if *purpose == Purpose::Turn => {
                 self.is_unused = self.session.is_none();
@@ -159,6 +167,12 @@ impl Chat {
             .filter(|_| following.is_some());
         self.conversation.request_ended(turn);
         self.refresh_status();
+        if result["end"]["end"] == "limit_reached" {
+            self.asked(
+                &json!({"call_id": LIMIT_QUESTION, "name": LIMIT_QUESTION}),
+                None,
+            );
+        }
         // a session whose first turn was refused is put away
         if std::mem::take(&mut self.is_unused)
             && let Some(id) = following

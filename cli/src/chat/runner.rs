@@ -1,7 +1,6 @@
 //! Starts the chat's requests and brings their lines back to it. Ends with [`Runner::leave`].
 
 use super::{Chat, ChatAction, mentions, raw_terminal};
-use crate::approval::ApprovalChoice;
 use crate::args::Global;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -114,11 +113,9 @@ impl<'a> Runner<'a> {
                     }
                 }
                 ChatAction::Cancel { id } => drop(self.requests.in_flight.cancel(&json!(id))),
-                ChatAction::Answer { id, call_id, words } => drop(
-                    self.requests
-                        .in_flight
-                        .answer(&json!(id), ApprovalChoice { call_id, words }),
-                ),
+                ChatAction::Answer { id, choice } => {
+                    self.requests.in_flight.answer(&json!(id), choice);
+                }
                 ChatAction::FindProject(name) => chat.conversation.told(&self.find_project(&name)),
                 ChatAction::ListMentions => {
                     let (says, workplace) = (self.says.clone(), Arc::clone(&self.workplace));

@@ -90,7 +90,10 @@ fn a_change_is_shown_side_by_side_and_taken_hunk_by_hunk() {
     ask_about_two_files(&mut chat);
     chat.settings.side_by_side = true;
     insta::assert_snapshot!("question", chat.picture(80, 18));
-    chat.type_in("hny");
+    for letter in ["h", "n", "y"] {
+        assert_eq!(chat.wishes(), "[]");
+        chat.send(letter, KeyCode::Enter);
+    }
     assert!(chat.wishes().contains(r#"words: "hunks 2""#));
 }
 
@@ -104,6 +107,34 @@ fn a_question_takes_no_letter_from_somebody_who_types() {
         (chat.wishes(), chat.prompt.text()),
         ("[]".into(), "please say why".into())
     );
+}
+
+#[test]
+fn a_sentence_at_a_question_is_a_no_and_is_asked_next() {
+    let mut chat = running();
+    ask_about_two_files(&mut chat);
+    chat.type_in("actually no, keep these");
+    assert_eq!(chat.wishes(), "[]");
+    chat.press(KeyCode::Enter);
+    assert!(chat.wishes().contains(r#"words: "no""#));
+    chat.logs(
+        2,
+        json!({"type": "turn_finished", "turn": 1, "end": {"end": "completed"}}),
+    );
+    chat.hear(&json!({"id": TURN, "result": {"turn": 1}}));
+    assert!(chat.wishes().contains("actually no, keep these"));
+}
+
+#[test]
+fn at_a_limit_the_person_is_asked_whether_to_go_on() {
+    let mut chat = running();
+    let end = json!({"end": "limit_reached", "limit": "tokens"});
+    chat.hear(&json!({"id": TURN, "result": {"turn": 1, "end": end}}));
+    chat.logs(2, json!({"type": "turn_finished", "turn": 1, "end": end}));
+    chat.arm_approval(Duration::ZERO);
+    assert!(chat.picture(80, 18).contains("Go on?"));
+    chat.send("y", KeyCode::Enter);
+    assert!(chat.wishes().contains(crate::turn::GO_ON));
 }
 
 #[test]
@@ -221,10 +252,10 @@ fn a_key_on_its_way_is_no_answer_and_an_answer_that_fails_is_asked_for_again() {
         json!({"type": "question", "call_id": "c", "name": "run_command"}),
     );
     chat.arm_approval(Duration::MAX);
-    chat.type_in("y");
+    chat.send("y", KeyCode::Enter);
     assert_eq!(chat.prompt.take(), "y");
     chat.arm_approval(Duration::ZERO);
-    chat.type_in("y");
+    chat.send("y", KeyCode::Enter);
     assert!(chat.wishes().contains("Approve") && chat.shown_approval().is_none());
     chat.hear(&json!({"id": 2, "error": {"code": "unavailable"}}));
     assert!(chat.picture(40, 10).contains("Run this command?"));

@@ -1,6 +1,5 @@
 //! `aiex create rule`, `list rules` and `revoke rule`
 
-use crate::approval::rules::{self, AllowRule};
 use crate::args::CreateRule;
 use crate::environment::{now_unix_ms, time_zone};
 use crate::error::Error;
@@ -8,6 +7,7 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::printable;
 use crate::present::table::{table, time};
+use aiex_executor::rules::{self, AllowRule};
 use serde_json::json;
 
 pub(super) fn create(invocation: &Invocation, args: CreateRule) -> Result<Exit, Error> {

@@ -6,19 +6,22 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::printable;
-use crate::present::preview::preview;
+use crate::present::plan::{approve_command, plan_or_preview};
 use crate::present::table::pairs;
 use crate::present::team_events::{name, needed};
 use crate::session_calls::{self, history};
 use crate::theme::Theme;
 use aiex_client::Client;
-use aiex_contract::{Event, OpenApproval, Participant, SessionAccess, SessionChange};
+use aiex_contract::{
+    CallPlan, Event, OpenApproval, Participant, PlannedEffect, SessionAccess, SessionChange,
+};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ListSessionsRequest, WhoAmIRequest};
 use aiex_tool_calls::needs_approval;
 use aiex_tools::ToolCall;
 use serde::Serialize;
 use serde_json::json;
+use std::collections::{HashMap, HashSet};
 
 /// A call that waits for the caller's word.
 #[derive(Debug, Serialize)]
@@ -31,6 +34,16 @@ struct WaitingCall {
     call: ToolCall,
     #[serde(flatten)]
     approval: Option<OpenApproval>,
+    #[serde(flatten)]
+    plan: Option<ShownPlan>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+struct ShownPlan {
+    #[serde(rename = "plan")]
+    digest: String,
+    /// `None` for one of a later version.
+    effect: Option<PlannedEffect>,
 }
 
 pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
@@ -53,7 +66,7 @@ pub(super) fn decide(
     call: DecideWhat,
     granted: bool,
 ) -> Result<Exit, Error> {
-    let DecideWhat::Call { id, reason } = call;
+    let DecideWhat::Call { id, plan, reason } = call;
     let mut calls = invocation.call(async |client| waiting(&client).await)?;
     calls.retain(|waiting| !id.is_empty() && waiting.call.call_id.starts_with(&id));
     let [waiting] = &calls[..] else {
@@ -68,10 +81,18 @@ pub(super) fn decide(
             "see: aiex list approvals",
         ));
     };
-    let change = SessionChange::Decide {
-        call_id: waiting.call.call_id.clone(),
-        granted,
-        reason: reason.unwrap_or_default(),
+    let (call_id, reason) = (waiting.call.call_id.clone(), reason.unwrap_or_default());
+    let change = match plan.filter(|_| granted) {
+        Some(plan) => SessionChange::ApprovePlan {
+            call_id,
+            plan,
+            reason,
+        },
+        None => SessionChange::Decide {
+            call_id,
+            granted,
+            reason,
+        },
     };
     update(
         invocation,
@@ -151,7 +172,10 @@ async fn waiting_in(
     person: &Participant,
 ) -> Result<Vec<WaitingCall>, Error> {
     let (session, events) = history(client, session_id).await?;
-    let (mut access, mut open) = (SessionAccess::default(), Vec::new());
+    let mut access = SessionAccess::default();
+    // with whether a plan is still to come
+    let mut calls: Vec<(ToolCall, bool)> = Vec::new();
+    let (mut plans, mut decided) = (HashMap::new(), HashSet::new());
     for (_, event) in events {
         access.apply(&session.owner, &event);
         match event {
@@ -159,31 +183,57 @@ async fn waiting_in(
                 call_id,
                 name,
                 arguments,
+                awaits_plan,
                 ..
-            } if needs_approval(&name) => open.push(ToolCall {
+            } => calls.push((
+                ToolCall {
+                    call_id,
+                    name,
+                    arguments,
+                },
+                awaits_plan,
+            )),
+            Event::CallPlanned {
                 call_id,
-                name,
-                arguments,
-            }),
-            Event::ApprovalDecided { call_id, .. } | Event::ToolCallFinished { call_id, .. } => {
-                open.retain(|call| call.call_id != call_id);
+                digest,
+                plan,
+                ..
+            } => {
+                let effect = serde_json::from_str::<CallPlan>(&plan.shown())
+                    .ok()
+                    .map(|it| it.effect);
+                decided.remove(&call_id);
+                plans.insert(call_id, ShownPlan { digest, effect });
             }
-            Event::TurnFinished { .. } => open.clear(),
+            Event::ApprovalDecided { call_id, .. } => drop(decided.insert(call_id)),
+            Event::ToolCallFinished { call_id, .. } => {
+                calls.retain(|(call, _)| call.call_id != call_id)
+            }
+            Event::TurnFinished { .. } => calls.clear(),
             _ => {}
         }
     }
-    open.retain(|call| access.may_decide(&session.owner, &call.call_id, person));
-    Ok(open
-        .into_iter()
-        .map(|call| WaitingCall {
-            session_id: session_id.to_owned(),
-            title: session.title.clone(),
-            project: session.project.clone(),
-            driver: access.driver(&session.owner).to_owned(),
-            approval: access.approvals.get(&call.call_id).cloned(),
-            call,
-        })
-        .collect())
+    let waiting = calls.into_iter().filter_map(|(call, awaits_plan)| {
+        let (plan, approval) = (
+            plans.remove(&call.call_id),
+            access.approvals.get(&call.call_id).cloned(),
+        );
+        let is_asked =
+            (needs_approval(&call.name) || approval.is_some()) && !decided.contains(&call.call_id);
+        let is_ready = plan.is_some() || !awaits_plan;
+        (is_asked && is_ready && access.may_decide(&session.owner, &call.call_id, person)).then(
+            || WaitingCall {
+                session_id: session_id.to_owned(),
+                title: session.title.clone(),
+                project: session.project.clone(),
+                driver: access.driver(&session.owner).to_owned(),
+                approval,
+                plan,
+                call,
+            },
+        )
+    });
+    Ok(waiting.collect())
 }
 
 fn text(waiting: &WaitingCall, theme: Theme) -> String {
@@ -204,7 +254,9 @@ fn text(waiting: &WaitingCall, theme: Theme) -> String {
         rows.push(("needs", needed(&open.terms)));
         rows.extend(open.grants.keys().map(|by| ("agreed", name(by))));
     }
-    let preview = preview(&call.name, &call.arguments, None, theme);
+    let plan = waiting.plan.as_ref();
+    rows.extend(plan.map(|it| ("approve", approve_command(&call.call_id, &it.digest))));
+    let preview = plan_or_preview(plan.and_then(|it| it.effect.as_ref()), call, theme);
     format!(
         "{}\n{}\n{preview}\n\n",
         theme.strong(&printable(&call.call_id)),

@@ -5,15 +5,16 @@ mod mix;
 mod report;
 mod target_directory;
 
-use crate::approval::{ApprovalPrompt, Approver};
+use crate::approval::{Person, Questioner};
 use crate::args::CreateProject;
 use crate::config::ProjectSettings;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Workplace};
-use crate::tool_host::Limits;
 use aiex_analysis::project_gen::{self, GeneratedProject, ProjectRequest, ProjectShape};
 use aiex_contract::Obstacle;
+use aiex_executor::tool_host::Limits;
+use aiex_executor::{Approver, Asking, CallQuestion};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::EditFiles;
 use aiex_tools::ToolCall;
@@ -41,7 +42,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit,
         let workplace = invocation.workplace_at(&site.directory)?;
         let write = write_call(&project);
         refuse_where_limited(&site)?;
-        approve(invocation, &workplace, &write, args.change.yes)?;
+        approve(invocation, &workplace, &project, &write, args.change.yes)?;
         let traces = prepare(&site, &project)?;
         output.progress("writing the project, compiling and testing it");
         let checked = mix::write_and_judge(invocation, &workplace, &site, write);
@@ -114,25 +115,33 @@ fn refuse_where_limited(site: &TargetDirectory) -> Result<(), Error> {
 fn approve(
     invocation: &Invocation,
     workplace: &Workplace,
+    project: &GeneratedProject,
     call: &ToolCall,
     yes: bool,
 ) -> Result<(), Error> {
-    let question = ApprovalPrompt {
-        call_id: call.call_id.clone(),
-        tool: call.name.clone(),
-        arguments: call.arguments.clone(),
+    let files = project
+        .files
+        .iter()
+        .map(|file| (&*file.path, None, Some(&*file.content)));
+    let question = CallQuestion {
+        call: call.clone(),
         reason: String::new(),
-        call: None,
+        plan: Some(aiex_tools::planned_changes(files)),
+        digest: String::new(),
         changes: Vec::new(),
+        is_repeated: false,
     };
-    let (person, state) = (invocation.person.clone(), workplace.state.clone());
-    let mut approver = Approver::new(yes, person, &invocation.output, state);
-    let (_, decision) = invocation.block_on(async {
-        match approver.ask(question, &workplace.project.root)? {
-            Some(answer) => Ok(answer),
-            None => approver.answered().await,
+    let has_person = !matches!(invocation.person, Person::Nobody);
+    let mut approver = Approver::new(workplace.state.clone(), yes, has_person);
+    let decision = match approver.at_once(&question)? {
+        Some(decision) => decision,
+        None => {
+            let mut questioner = Questioner::new(invocation);
+            questioner.ask(&Asking::Call(Box::new(question.clone())))?;
+            let (_, choice) = invocation.block_on(async { Ok(questioner.answered().await) })?;
+            approver.decide(&question, &choice)?
         }
-    })?;
+    };
     if decision.granted {
         return Ok(());
     }

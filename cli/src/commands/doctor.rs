@@ -8,7 +8,7 @@ use crate::invocation::{Invocation, Route, Workplace};
 use crate::local_node::{LocalNode, Record};
 use crate::output::printable;
 use crate::theme::Theme;
-use crate::tool_host::{Capabilities, ToolHost};
+use aiex_executor::tool_host::{Capabilities, ToolHost};
 use aiex_proto::v1::{
     ClusterStatus, ListModelsReply, ListModelsRequest, ShowClusterRequest, WhoAmIRequest,
 };
@@ -171,19 +171,21 @@ fn project_checks(workplace: &Workplace, environment: &Environment) -> Vec<Check
 
 fn tool_checks(invocation: &Invocation, settings: &Settings, workplace: &Workplace) -> Vec<Check> {
     let place = invocation.tools_place(workplace, settings);
-    let found = ToolHost::start(place).and_then(|starting| {
-        invocation.block_on(async {
-            let mut host = starting.ready().await?;
-            let can_run = host.capabilities.elixir_available
-                && host.capabilities.sandbox_tier != Tier::None.name();
-            let lines = if can_run {
-                host.checkup(invocation).await?
-            } else {
-                Vec::new()
-            };
-            Ok((host.capabilities, lines))
-        })
-    });
+    let found = ToolHost::start(place)
+        .map_err(Error::from)
+        .and_then(|starting| {
+            invocation.block_on(async {
+                let mut host = starting.ready().await?;
+                let can_run = host.capabilities.elixir_available
+                    && host.capabilities.sandbox_tier != Tier::None.name();
+                let lines = if can_run {
+                    crate::single_calls::checkup(&mut host, invocation).await?
+                } else {
+                    Vec::new()
+                };
+                Ok((host.capabilities, lines))
+            })
+        });
     match found {
         Ok((capabilities, lines)) => {
             let mut checks = vec![sandbox_check(&capabilities)];

@@ -3,10 +3,10 @@
 use crate::config::Settings;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::grants::ProjectGrants;
 use crate::invocation::Invocation;
 use crate::output::printable;
 use crate::present::table::table;
+use aiex_executor::grants::ProjectGrants;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::Grant;
 use clap::{Args, ValueEnum};

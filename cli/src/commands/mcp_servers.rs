@@ -4,9 +4,9 @@ use crate::args::CreateServer;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::mcp_servers::{self, McpTransport, PinnedServer};
 use crate::output::printable;
 use crate::present::table::table;
+use aiex_executor::mcp_servers::{self, McpTransport, PinnedServer};
 use serde_json::{Value, json};
 
 const NAME_BYTES_MAX: usize = 24;
@@ -41,7 +41,7 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
             ));
         }
     };
-    let server = mcp_servers::add(invocation, name, transport)?;
+    let server = crate::single_calls::add_server(invocation, name, transport)?;
     invocation.output.either(&document(&server), |theme| {
         let tools = server.tools.iter().map(|tool| {
             format!(

@@ -2,12 +2,12 @@
 
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::hunks::DECLINED;
 use crate::invocation::Invocation;
 use crate::invocation::to_end;
 use crate::output::printable;
-use crate::tool_host::{ExecutorLocation, ToolHost};
 use aiex_contract::{Content, Event, FileChange, Verdict};
+use aiex_executor::hunks::DECLINED;
+use aiex_executor::tool_host::{ExecutorLocation, ToolHost};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::EditFiles;
 use aiex_tool_calls::headline;
@@ -114,13 +114,17 @@ async fn replay(
             let arguments =
                 json!({"files": [as_edit(&change.path, change.before.as_ref())], "verify": false});
             // this fails for a file that is so already
-            host.call(invocation, EditFiles::NAME, arguments.to_string())
-                .await?;
+            crate::single_calls::call(
+                &mut host,
+                invocation,
+                EditFiles::NAME,
+                arguments.to_string(),
+            )
+            .await?;
         }
         found.push(differences(
             call,
-            &host
-                .call(invocation, &call.name, call.arguments.clone())
+            &crate::single_calls::call(&mut host, invocation, &call.name, call.arguments.clone())
                 .await?,
         ));
     }

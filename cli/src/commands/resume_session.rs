@@ -1,7 +1,7 @@
 //! `aiex resume session [ID]`
 
 use super::show_session;
-use crate::args::ResumeSession;
+use crate::args::{ChangeOptions, ResumeSession};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -11,8 +11,16 @@ use aiex_proto::v1::GetSessionRequest;
 /// Finishes the turn that runs, with this project's tools; prints the conversation when none does.
 pub(super) fn run(invocation: &Invocation, args: &ResumeSession) -> Result<Exit, Error> {
     let session_id = invocation.session_id(args.session.id.as_deref())?;
+    resume(invocation, &session_id, args.change)
+}
+
+pub(super) fn resume(
+    invocation: &Invocation,
+    session_id: &str,
+    change: ChangeOptions,
+) -> Result<Exit, Error> {
     let request = GetSessionRequest {
-        session_id: session_id.clone(),
+        session_id: session_id.to_owned(),
         include_events: true,
         ..Default::default()
     };
@@ -23,7 +31,7 @@ pub(super) fn run(invocation: &Invocation, args: &ResumeSession) -> Result<Exit,
         .map(|summary| summary.state.clone())
         .unwrap_or_default();
     if matches!(state.as_str(), "running" | "waiting") {
-        return turn::resume(invocation, detail, args.change);
+        return turn::resume(invocation, detail, change);
     }
     show_session::print(invocation, &detail, false)?;
     // Only a session of this project becomes the one that --continue and undo mean.
@@ -32,7 +40,7 @@ pub(super) fn run(invocation: &Invocation, args: &ResumeSession) -> Result<Exit,
         .summary
         .is_some_and(|summary| workplace.project.is_called(&summary.project))
     {
-        workplace.state.remember_session(&session_id)?;
+        workplace.state.remember_session(session_id)?;
         if state != "archived" {
             invocation
                 .output

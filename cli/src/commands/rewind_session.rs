@@ -211,7 +211,6 @@ fn carry_out(invocation: &Invocation, plan: &RewindPlan) -> Result<String, Error
         checkpoint,
     };
     state.write(LAST_REWIND, &done)?;
-    state
-        .remember_session(&done.to_session)
-        .map(|()| done.to_session)
+    state.remember_session(&done.to_session)?;
+    Ok(done.to_session)
 }

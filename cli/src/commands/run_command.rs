@@ -5,7 +5,7 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::printable;
 use crate::session_calls::leave_note;
-use crate::tool_host::run_once;
+use crate::single_calls::run_once;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunCommand;
 use aiex_tools::{Policy, ToolStatus};

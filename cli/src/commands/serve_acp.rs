@@ -92,7 +92,8 @@ impl EditorAgent {
             (Some("$/cancel_request"), None) => drop(in_flight.cancel(&params["requestId"])),
             (Some(_), None) => {}
             (None, Some(id)) => {
-                let (session, call_id) = id.as_str()?.split_once(' ')?;
+                let mut named = id.as_str()?.split(' ');
+                let (session, call_id) = (named.next()?, named.next()?);
                 let outcome = &message["result"]["outcome"];
                 // that comes with a `session/cancel`, which ends the turn
                 if outcome["outcome"] != "cancelled" {
@@ -102,6 +103,7 @@ impl EditorAgent {
                         ApprovalChoice {
                             call_id: call_id.to_owned(),
                             words,
+                            plan: named.next().map(str::to_owned),
                         },
                     );
                 }

@@ -8,7 +8,7 @@ use crate::invocation::Invocation;
 use crate::output::served_reply::WriteLine;
 use crate::served_commands::{InFlight, Manner, Requests};
 use crate::session_calls::request_id;
-use crate::tool_host::run_once;
+use crate::single_calls::run_once;
 use crate::turn::send_sources;
 use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};

@@ -3,9 +3,9 @@
 use super::analyze_code::{Sources, graph_of};
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace, to_end};
-use crate::tool_host::{Limits, ToolHost};
 use aiex_analysis::CodeGraph;
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
+use aiex_executor::tool_host::{Limits, ToolHost};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunTests;
 use aiex_tool_calls::TestReport;
@@ -136,9 +136,8 @@ async fn run_tests(
     host: &mut ToolHost,
     arguments: &serde_json::Value,
 ) -> Result<TestReport, Error> {
-    let outcome = host
-        .call(invocation, RunTests::NAME, arguments.to_string())
-        .await?;
+    let outcome =
+        crate::single_calls::call(host, invocation, RunTests::NAME, arguments.to_string()).await?;
     if let Some(obstacle) = outcome.verdict.as_ref().and_then(|it| it.obstacle()) {
         return Err(Error::NotChecked(obstacle.clone()));
     }

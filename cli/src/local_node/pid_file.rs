@@ -2,7 +2,7 @@
 
 use super::started_settings::Settings;
 use crate::error::Error;
-use crate::project_state::replace_file;
+use aiex_executor::project_state::replace_file;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::Path;
@@ -33,7 +33,7 @@ impl Record {
 
     pub(super) fn write(&self, dir: &Path) -> Result<(), Error> {
         let bytes = serde_json::to_vec(self).map_err(|error| Error::internal(error.to_string()))?;
-        replace_file(&dir.join(NAME), &bytes)
+        Ok(replace_file(&dir.join(NAME), &bytes)?)
     }
 
     pub(super) fn forget(dir: &Path) {

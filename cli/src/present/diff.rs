@@ -1,6 +1,7 @@
 //! Changed files as unified diffs.
 
 use crate::output::printable;
+use crate::present::plan::visible;
 use crate::theme::Theme;
 use aiex_contract::{Content, FileChange};
 use similar::{ChangeTag, TextDiff};
@@ -67,7 +68,7 @@ pub(crate) fn unified(
             hidden += 1;
             continue;
         }
-        let line = printable(line);
+        let line = visible(line);
         lines.push(format!(
             "  {}",
             match line.chars().next() {
@@ -104,7 +105,7 @@ pub(crate) fn painted(diff: &str, theme: Theme) -> String {
         Some('@') => theme.place(line),
         _ => line.to_owned(),
     };
-    printable(diff)
+    visible(diff)
         .lines()
         .map(line)
         .collect::<Vec<_>>()

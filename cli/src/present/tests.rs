@@ -164,11 +164,8 @@ fn a_diff_in_colour_and_its_counts() {
 
 #[test]
 fn a_preview_shows_what_would_change() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let root = dir.path().canonicalize().expect("a real path");
-    std::fs::write(root.join("a.ex"), "one\n").expect("a file");
     let see = |tool: &str, arguments: serde_json::Value| {
-        preview::preview(tool, &arguments.to_string(), Some(&root), PLAIN)
+        preview::preview(tool, &arguments.to_string(), PLAIN)
     };
     assert_eq!(
         see(
@@ -179,33 +176,19 @@ fn a_preview_shows_what_would_change() {
         .count(),
         1
     );
-    let replaced = see("write_file", json!({"path": "a.ex", "content": "two\n"}));
-    assert!(
-        replaced.contains("-one") && replaced.contains("+two"),
-        "{replaced}"
-    );
-    assert!(see("write_file", json!({"path": "new.ex", "content": "x\n"})).contains("new file"));
-    let outside = see(
-        "write_file",
-        json!({"path": "../../etc/hostname", "content": "x\n"}),
-    );
-    assert!(
-        outside.contains("new file"),
-        "a path that leaves is not read: {outside}"
-    );
     assert!(
         see(
             "edit_files",
             json!({"files": [{"path": "a.ex", "delete": true}]})
         )
-        .contains("would be deleted")
+        .contains("will be deleted")
     );
     assert_eq!(
         see("run_command", json!({"argv": ["mix", "test"]})),
         "  mix test"
     );
     assert!(see("later_tool", json!({"what": 1})).contains("later_tool"));
-    assert!(preview::preview("edit_file", "not json", Some(&root), PLAIN).contains("not json"));
+    assert!(preview::preview("edit_file", "not json", PLAIN).contains("not json"));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Directories that were moved are known again, so that what is remembered of a project goes with it.
 
 use crate::error::Error;
-use crate::project_state::replace_file;
+use aiex_executor::project_state::replace_file;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -70,7 +70,7 @@ impl ProjectLocation {
         // A path that is not UTF-8 has no note.
         match serde_json::to_vec(&place) {
             Ok(bytes) if read(state_dir).as_ref() != Some(&place) => {
-                replace_file(&state_dir.join(PLACE_FILE), &bytes)
+                Ok(replace_file(&state_dir.join(PLACE_FILE), &bytes)?)
             }
             _ => Ok(()),
         }

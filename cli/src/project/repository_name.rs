@@ -4,7 +4,7 @@
 //! network is named after the place where it was when its first session began, and keeps that name in its own directory.
 
 use super::{application_or_folder, read_small};
-use crate::project_state::replace_file;
+use aiex_executor::project_state::replace_file;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -97,15 +97,6 @@ impl Repository {
     fn kept_name(&self) -> Option<String> {
         kept_name(&self.common)
     }
-}
-
-/// True where another working tree of a repository begins: its files are the same project a second time.
-pub(super) fn is_worktree(directory: &Path) -> bool {
-    let git = directory.join(".git");
-    let is_file = fs::symlink_metadata(&git).is_ok_and(|metadata| metadata.is_file());
-    is_file
-        && read_small(&git)
-            .is_some_and(|text| text.starts_with("gitdir:") && text.contains("/worktrees/"))
 }
 
 /// Where the history of the working tree at `top` is; `.git` may be a file that says so.

@@ -19,6 +19,7 @@ fn places_are_limited_and_free_again() {
     running.pop();
     let last = in_flight.begin(&json!("more")).expect("a free place");
     let answer = ApprovalChoice {
+        plan: None,
         call_id: "c".into(),
         words: "yes".into(),
     };

@@ -5,9 +5,10 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::local_node::LocalNode;
-use crate::present::preview::preview;
+use crate::present::plan::plan_or_preview;
 use crate::present::transcript::Transcriber;
 use aiex_client::{OpenSession, SessionStream, StreamItem, StreamUpdate};
+use aiex_contract::{CallPlan, ToolCall};
 use aiex_proto::v1::{ApprovalRequest, Presence};
 use serde_json::{Value, json};
 
@@ -74,18 +75,23 @@ pub(crate) fn follow(invocation: &Invocation, session_id: &str, tail: u64) -> Re
 
 fn tell_question(invocation: &Invocation, request: &ApprovalRequest) -> Result<(), Error> {
     let output = &invocation.output;
-    let ApprovalRequest {
-        call_id,
-        name,
-        arguments_json,
-        reason,
-        ..
-    } = request;
-    let preview = preview(name, arguments_json, None, output.theme);
-    match output.json {
-        true => output.line(&json!({"type": "question", "call_id": call_id, "name": name, "reason": reason, "preview": preview})),
-        false => output.result(&format!("{preview}\nthis waits for: aiex approve call {}", call_id.escape_debug())),
+    let call = ToolCall {
+        call_id: request.call_id.clone(),
+        name: request.name.clone(),
+        arguments: request.arguments_json.clone(),
+    };
+    let plan = serde_json::from_str::<CallPlan>(&request.plan_json)
+        .ok()
+        .map(|it| it.effect);
+    let preview = plan_or_preview(plan.as_ref(), &call, output.theme);
+    if output.json {
+        return output.line(&json!({
+            "type": "question", "call_id": call.call_id, "name": call.name, "reason": request.reason,
+            "preview": preview, "plan": request.plan_digest, "effect": plan,
+        }));
     }
+    let command = crate::present::plan::approve_command(&call.call_id, &request.plan_digest);
+    output.result(&format!("{preview}\nthis waits for: {command}"))
 }
 
 fn presence_line(presence: &Presence) -> Value {

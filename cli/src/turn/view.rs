@@ -3,24 +3,23 @@
 //! For a person the answer goes to stdout and the way to it to stderr. On a terminal the answer appears while it is
 //! written; otherwise only the committed text is printed.
 
-use super::turn_state::{Progress, ToolUse, TurnReport};
 use crate::error::Error;
+use crate::exit_code::Exit;
 use crate::output::{Output, printable};
 use crate::present::diff::{file_diff, summary};
 use crate::present::failed_call::explained;
-use crate::present::preview::preview;
+use crate::present::plan::drawn;
 use crate::present::team_events;
 use crate::present::verification_line::ladder;
-use crate::project_state::Decision;
 use crate::theme::Theme;
-use aiex_contract::{Event, FileChange, StopReason, TurnEnd, text_of};
+use aiex_contract::{Event, FileChange, PlannedEffect, StopReason, TurnEnd, text_of};
+use aiex_executor::{Decision, Ending, Progress, ToolUse, TurnReport};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::delta::Kind;
 use aiex_proto::v1::{Delta, SessionEvent, SessionSummary};
 use aiex_tool_calls::headline;
 use serde_json::{Value, json};
 use std::collections::HashSet;
-use std::path::Path;
 
 /// Lines of one tool's output that are shown when it failed.
 const FAILURE_LINES_SHOWN: usize = 12;
@@ -176,8 +175,11 @@ impl<'a> View<'a> {
 
     pub(crate) fn approval(&mut self, tool: &str, decision: &Decision) -> Result<(), Error> {
         if !decision.granted && self.output.text {
-            self.output
-                .note(&format!("{}: {}", printable(tool), decision.reason));
+            self.output.note(&format!(
+                "{}: {}",
+                printable(tool),
+                printable(&decision.reason)
+            ));
         }
         self.line(|| {
             json!({"type": "approval", "call_id": decision.call_id, "name": tool,
@@ -191,13 +193,19 @@ impl<'a> View<'a> {
     }
 
     /// Shows what a dry run leaves undone.
-    pub(crate) fn refused(&mut self, call: &aiex_tools::ToolCall, reason: &str, root: &Path) {
+    pub(crate) fn refused(
+        &mut self,
+        call: &aiex_tools::ToolCall,
+        reason: &str,
+        plan: Option<&PlannedEffect>,
+    ) {
         if self.output.text {
             let theme = self.output.side_theme;
             self.output
                 .note(&format!("{}: {reason}", printable(&call.name)));
-            self.output
-                .note(&preview(&call.name, &call.arguments, Some(root), theme));
+            if let Some(plan) = plan {
+                self.output.note(&drawn(plan, theme));
+            }
         }
     }
 
@@ -225,7 +233,7 @@ impl<'a> View<'a> {
         self.output.rest();
         let report = progress.report();
         if self.output.json {
-            let mut line = json!({"type": "result", "exit_code": progress.exit().code(), "end": progress.end()});
+            let mut line = json!({"type": "result", "exit_code": Exit::from(&progress.ending()).code(), "end": progress.end()});
             if let (Value::Object(line), Ok(Value::Object(report))) =
                 (&mut line, serde_json::to_value(report))
             {
@@ -236,7 +244,8 @@ impl<'a> View<'a> {
         if self.output.text {
             self.answer(report)?;
         }
-        if let Some(error) = progress.not_checked() {
+        if let Ending::NotChecked(obstacle) = progress.ending() {
+            let error = Error::NotChecked(obstacle);
             self.output
                 .failure(error.code(), &error.to_string(), error.hint());
             return Ok(());

@@ -135,6 +135,17 @@ pub struct Obstacle {
     pub remedy: String,
 }
 
+impl Obstacle {
+    /// The same, whose remedy also says how to do without the check.
+    #[must_use]
+    pub fn otherwise(&self, otherwise: &str) -> Self {
+        Self {
+            cause: self.cause.clone(),
+            remedy: format!("{}\n      {otherwise}", self.remedy),
+        }
+    }
+}
+
 /// What a prompt shows beside what people, models and tools said: a file as it was, facts, rules.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shown {

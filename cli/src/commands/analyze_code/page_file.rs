@@ -4,7 +4,8 @@ use super::page::{GENERATOR, PageHeader};
 use crate::environment::{self, Environment};
 use crate::error::Error;
 use crate::present::table::time;
-use crate::{project, project_state};
+use crate::project;
+use aiex_executor::project_state;
 use aiex_proto::code::ErrorCode;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read as _};
@@ -58,7 +59,7 @@ impl PageFile {
 
     /// Puts the page there, readable by its owner alone.
     pub(super) fn write(&self, page: &str) -> Result<(), Error> {
-        project_state::replace_file(&self.path, page.as_bytes())
+        Ok(project_state::replace_file(&self.path, page.as_bytes())?)
     }
 
     /// What a person reads afterwards.

@@ -1,8 +1,8 @@
 //! Reads the Elixir files of a path into memory, templates included.
 
 use crate::error::Error;
-use crate::project::source_hashes::{self, FILE_BYTES_MAX, Skipped, walker};
 use aiex_analysis::{MIX_FILE, SourceText, read_mix_file};
+use aiex_executor::source_hashes::{self, FILE_BYTES_MAX, Skipped, walker};
 use aiex_proto::code::ErrorCode;
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -3,8 +3,8 @@
 use crate::commands::analyze_code::{Sources, graph_of};
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
-use crate::project::source_hashes::FILE_BYTES_MAX;
 use aiex_analysis::{TracedCall, TracedCalls, TracedFile, read_trace};
+use aiex_executor::source_hashes::FILE_BYTES_MAX;
 use aiex_proto::code::ErrorCode;
 use std::collections::BTreeMap;
 use std::fs;

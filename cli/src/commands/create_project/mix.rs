@@ -4,7 +4,7 @@ use super::report::Checked;
 use super::target_directory::TargetDirectory;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
-use crate::tool_host::ToolHost;
+use aiex_executor::tool_host::ToolHost;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunCommand;
 use aiex_tools::{ToolCall, ToolOutcome, ToolStatus};

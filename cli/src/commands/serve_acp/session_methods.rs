@@ -8,10 +8,10 @@ use crate::chat::slash_commands::{self, SlashCommand};
 use crate::default_session;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
-use crate::mcp_servers::{self, McpTransport};
 use crate::session_calls::{history, is_running, request_id};
 use crate::turn::check_project;
 use aiex_client::Client;
+use aiex_executor::mcp_servers::{self, McpTransport};
 use aiex_proto::v1::{ArchiveSessionRequest, CreateSessionRequest, ListModelsRequest};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -162,7 +162,7 @@ fn add_servers(invocation: &Invocation, workplace: &Workplace, servers: &Value) 
             .any(|it| it.name == name && it.transport == transport)
         {
             true => Ok(()),
-            false => mcp_servers::add(invocation, name, transport).map(drop),
+            false => crate::single_calls::add_server(invocation, name, transport).map(drop),
         }
     };
     for error in servers

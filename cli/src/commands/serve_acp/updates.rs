@@ -4,11 +4,12 @@ use super::AcpVersion::{self, V1, V2};
 use super::json_rpc::{notification, response, success};
 use super::session_methods::COMMANDS;
 use crate::approval::wording;
+use crate::present::plan::{one_line, summary, title, visible};
 use crate::present::team_events;
 use crate::present::verification_line::ladder;
 use crate::session_calls::request_id;
 use crate::theme::Theme;
-use aiex_contract::{Event, text_of};
+use aiex_contract::{Event, PlannedEffect, text_of};
 use aiex_tool_calls::edit::unified_diff;
 use aiex_tool_calls::headline;
 use aiex_tool_calls::{Effect, effect_of};
@@ -16,6 +17,8 @@ use aiex_tools::FileChange;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use std::path::PathBuf;
+
+const TITLE_CHARS_MAX: usize = 2_000;
 
 pub(super) struct UpdateWriter {
     request: Value,
@@ -161,12 +164,7 @@ impl UpdateWriter {
     }
 
     fn call_intended(&mut self, call_id: &str, name: &str, arguments: &str) {
-        let kind = match effect_of(name) {
-            Some(Effect::Read) => "read",
-            Some(Effect::Write) => "edit",
-            Some(Effect::Execute | Effect::Check) => "execute",
-            None => "other",
-        };
+        let kind = kind(name);
         let input: Value = serde_json::from_str(arguments).unwrap_or_default();
         let locations = Vec::from_iter(
             input["path"]
@@ -190,9 +188,7 @@ impl UpdateWriter {
     /// The id says whose answer it is, so nothing has to be remembered.
     fn ask(&mut self, question: &Value) {
         let text = |key: &str| question[key].as_str().unwrap_or_default();
-        let changes = Vec::<FileChange>::deserialize(&question["changes"]).unwrap_or_default();
-        let mut content: Vec<_> = changes.iter().map(|change| self.diff(change)).collect();
-        content.extend(changes.is_empty().then(|| verbatim(text("preview"))));
+        let call = self.asked_call(question);
         let option =
             |id: &str, name: &str, kind: &str| json!({"optionId": id, "name": name, "kind": kind});
         let lasting = match text("rule") {
@@ -204,7 +200,6 @@ impl UpdateWriter {
             lasting,
             option("no", "Deny", "reject_once"),
         ];
-        let call = json!({"toolCallId": text("call_id"), "content": content});
         let params = match self.version {
             V1 => json!({"sessionId": self.session, "options": options, "toolCall": call}),
             V2 => json!({
@@ -213,14 +208,57 @@ impl UpdateWriter {
             }),
         };
         let mut request = notification("session/request_permission", params);
-        request["id"] = format!(
-            "{} {}",
-            self.session.as_str().unwrap_or_default(),
-            text("call_id")
-        )
-        .into();
+        let session = self.session.as_str().unwrap_or_default();
+        request["id"] = format!("{session} {} {}", text("call_id"), text("plan"))
+            .trim_end()
+            .into();
         self.state("requires_action");
         self.out.push(request);
+    }
+
+    /// Stands by itself: editors draw a request without what they were told of the call before, and some only its first part.
+    fn asked_call(&self, question: &Value) -> Value {
+        let text = |key: &str| question[key].as_str().unwrap_or_default();
+        let plan = PlannedEffect::deserialize(&question["effect"]).ok();
+        let files = match &plan {
+            Some(PlannedEffect::Change { files }) => &files[..],
+            _ => &[],
+        };
+        let changes = Vec::<FileChange>::deserialize(&question["changes"]).unwrap_or_default();
+        let hides = files
+            .iter()
+            .flat_map(|it| &it.diff)
+            .any(|diff| visible(diff) != diff.replace("\r\n", "\n"));
+        let mut content = Vec::new();
+        if changes.is_empty() || hides || question["repeated"] == true {
+            content.push(verbatim(text("preview")));
+        } else if files.len() > 1 || files.iter().any(|file| file.after.is_none()) {
+            content.push(verbatim(&summary(files).join("\n")));
+        }
+        content.extend(changes.iter().map(|change| self.diff(change)));
+        let whole = plan.as_ref().map_or_else(
+            || {
+                format!(
+                    "{}: {}",
+                    wording(text("name")),
+                    one_line(text("preview").trim())
+                )
+            },
+            title,
+        );
+        let cut = if whole.chars().nth(TITLE_CHARS_MAX).is_some() {
+            " … (cut; the rest is below)"
+        } else {
+            ""
+        };
+        let locations = files
+            .iter()
+            .map(|file| json!({"path": self.absolute(&file.path)}));
+        json!({
+            "toolCallId": text("call_id"), "title": format!("{whole:.TITLE_CHARS_MAX$}{cut}"), "kind": kind(text("name")),
+            "locations": Vec::from_iter(locations), "content": content,
+            "rawInput": serde_json::from_str::<Value>(text("arguments")).unwrap_or_default(),
+        })
     }
 
     fn diff(&self, change: &FileChange) -> Value {
@@ -347,6 +385,15 @@ impl UpdateWriter {
 
     fn absolute(&self, path: &str) -> String {
         self.root.join(path).display().to_string()
+    }
+}
+
+fn kind(tool: &str) -> &'static str {
+    match effect_of(tool) {
+        Some(Effect::Read) => "read",
+        Some(Effect::Write) => "edit",
+        Some(Effect::Execute | Effect::Check) => "execute",
+        None => "other",
     }
 }
 

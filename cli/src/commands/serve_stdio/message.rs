@@ -73,6 +73,7 @@ struct AnswerParams {
     request: Value,
     call_id: String,
     answer: String,
+    plan: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -147,8 +148,13 @@ impl ClientMessage {
                     request,
                     call_id,
                     answer: words,
+                    plan,
                 } = of_params(params)?;
-                let answer = ApprovalChoice { call_id, words };
+                let answer = ApprovalChoice {
+                    call_id,
+                    words,
+                    plan,
+                };
                 Self::Answer { request, answer }
             }
             _ => Self::Call(MethodCall { method, params }),

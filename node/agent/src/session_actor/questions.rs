@@ -35,7 +35,7 @@ impl SessionActor {
         }
     }
 
-    /// Records a plan of the executor that would get the call; another one's is out of date.
+    /// Records a plan of the executor that has the call or would get it; another one's is out of date.
     pub(super) async fn plan_offered(
         &mut self,
         from: AttachmentId,
@@ -43,9 +43,14 @@ impl SessionActor {
         plan: String,
     ) -> Result<(), Error> {
         let open = self.open_calls(&[call_id.to_owned()]);
-        if !open
-            .iter()
-            .any(|call| self.planner_for(&call.name) == Some(from))
+        let holds = self
+            .dispatched
+            .get(call_id)
+            .is_some_and(|it| it.holder == from);
+        if !holds
+            && !open
+                .iter()
+                .any(|call| self.planner_for(&call.name) == Some(from))
         {
             return Ok(());
         }

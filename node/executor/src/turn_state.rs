@@ -1,7 +1,5 @@
 //! What a turn has come to, computed from its events alone.
 
-use crate::error::Error;
-use crate::exit_code::Exit;
 use aiex_contract::{Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunTests;
@@ -19,7 +17,7 @@ pub(crate) enum Follow {
 
 /// A turn so far. Events of other turns change nothing.
 #[derive(Debug, Clone)]
-pub(crate) struct Progress {
+pub struct Progress {
     follow: Follow,
     turn: Option<u32>,
     calls: HashMap<String, ToolUse>,
@@ -38,25 +36,40 @@ pub(crate) struct Progress {
     unrun_tests: Option<Obstacle>,
 }
 
+/// What a turn has come to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Ending {
+    Done,
+    /// Through no fault of the code; with what can be done about it.
+    NotChecked(Obstacle),
+    Denied,
+    VerificationFailed,
+    Failed(ErrorCode),
+    Cancelled,
+    LimitReached,
+    /// It still runs.
+    Open,
+}
+
 /// A tool call as it was asked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ToolUse {
-    pub(crate) name: String,
-    pub(crate) arguments: String,
+pub struct ToolUse {
+    pub name: String,
+    pub arguments: String,
 }
 
 /// The outcome of a turn, as `--json` prints it in its last line.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct TurnReport {
-    pub(crate) turn: u32,
+pub struct TurnReport {
+    pub turn: u32,
     /// The answer; empty when the turn only did something.
-    pub(crate) text: String,
-    pub(crate) model_calls: u32,
-    pub(crate) tool_calls: u32,
-    pub(crate) usage: Usage,
-    pub(crate) changed_files: BTreeSet<String>,
+    pub text: String,
+    pub model_calls: u32,
+    pub tool_calls: u32,
+    pub usage: Usage,
+    pub changed_files: BTreeSet<String>,
     /// Of the last change; none when nothing was verified.
-    pub(crate) verdict: Option<Verdict>,
+    pub verdict: Option<Verdict>,
 }
 
 impl Progress {
@@ -76,20 +89,20 @@ impl Progress {
         }
     }
 
-    pub(crate) fn allowing_unchecked(self, allows_unchecked: bool) -> Self {
+    pub fn allowing_unchecked(self, allows_unchecked: bool) -> Self {
         Self {
             allows_unchecked,
             ..self
         }
     }
 
-    pub(crate) fn note_verdict(&mut self, call_id: &str, verdict: Option<&Verdict>) {
+    pub fn note_verdict(&mut self, call_id: &str, verdict: Option<&Verdict>) {
         self.own_verdicts
             .extend(verdict.map(|it| (call_id.to_owned(), it.clone())));
     }
 
     /// Takes an event in; true when it belongs to the followed turn.
-    pub(crate) fn apply(&mut self, event: &Event) -> bool {
+    pub fn apply(&mut self, event: &Event) -> bool {
         if let Event::TurnStarted {
             turn, request_id, ..
         } = event
@@ -176,47 +189,47 @@ impl Progress {
     }
 
     /// Whether the followed turn has started.
-    pub(crate) fn has_begun(&self) -> bool {
+    pub fn has_begun(&self) -> bool {
         self.turn.is_some()
     }
 
     /// Notes that a person or a rule refused a change.
-    pub(crate) fn note_denied(&mut self) {
+    pub fn note_denied(&mut self) {
         self.denied = true;
     }
 
     /// Notes that a change was shown and refused because this is a dry run.
-    pub(crate) fn note_only_shown(&mut self) {
+    pub fn note_only_shown(&mut self) {
         self.only_shown = true;
     }
 
     /// True when the turn failed for no other reason than the refusals of a dry run.
-    pub(crate) fn ended_as_dry_run(&self) -> bool {
+    pub fn ended_as_dry_run(&self) -> bool {
         let refused = matches!(&self.end, Some(TurnEnd::Failed { code, .. })
             if *code == ErrorCode::ApprovalDenied);
         self.only_shown && refused
     }
 
-    pub(crate) fn is_guarded(&self, call_id: &str) -> bool {
+    pub fn is_guarded(&self, call_id: &str) -> bool {
         self.guarded.contains(call_id)
     }
 
     /// The call behind an id.
-    pub(crate) fn call(&self, call_id: &str) -> Option<&ToolUse> {
+    pub fn call(&self, call_id: &str) -> Option<&ToolUse> {
         self.calls.get(call_id)
     }
 
     /// How the turn ended, once it did.
-    pub(crate) fn end(&self) -> Option<&TurnEnd> {
+    pub fn end(&self) -> Option<&TurnEnd> {
         self.end.as_ref()
     }
 
-    pub(crate) fn report(&self) -> &TurnReport {
+    pub fn report(&self) -> &TurnReport {
         &self.report
     }
 
     /// Set when the turn's end is that something could not be checked.
-    pub(crate) fn not_checked(&self) -> Option<Error> {
+    fn not_checked(&self) -> Option<Obstacle> {
         match &self.end {
             Some(TurnEnd::Completed) if !self.denied && !self.allows_unchecked => {
                 let obstacle = self.report.verdict.as_ref()?.obstacle()?;
@@ -225,31 +238,33 @@ impl Progress {
                 } else {
                     "the change stays, and `aiex undo` takes it back; with --allow-unchecked this is no error"
                 };
-                Some(Error::unchecked_change(obstacle, otherwise))
+                Some(obstacle.otherwise(otherwise))
             }
             // the offline engine gives up when its tests cannot run
             Some(TurnEnd::Failed { message, .. })
                 if message.starts_with("the tests could not be run") =>
             {
-                self.unrun_tests.clone().map(Error::NotChecked)
+                self.unrun_tests.clone()
             }
             _ => None,
         }
     }
 
-    /// The exit code of an ended turn.
-    pub(crate) fn exit(&self) -> Exit {
+    /// What the turn has come to.
+    pub fn ending(&self) -> Ending {
+        if let Some(obstacle) = self.not_checked() {
+            return Ending::NotChecked(obstacle);
+        }
         let verified = self.report.verdict.as_ref().is_none_or(Verdict::passed);
         match &self.end {
-            _ if self.not_checked().is_some() => Exit::NotChecked,
-            Some(TurnEnd::Completed) if self.denied => Exit::Denied,
-            Some(TurnEnd::Completed) if !verified => Exit::VerificationFailed,
-            Some(TurnEnd::Completed) => Exit::Done,
-            Some(TurnEnd::Failed { .. }) if self.ended_as_dry_run() => Exit::Done,
-            Some(TurnEnd::Failed { code, .. }) => Exit::from(*code),
-            Some(TurnEnd::Cancelled { .. }) => Exit::Interrupted,
-            Some(TurnEnd::LimitReached { .. }) => Exit::LimitReached,
-            None => Exit::Failed,
+            Some(TurnEnd::Completed) if self.denied => Ending::Denied,
+            Some(TurnEnd::Completed) if !verified => Ending::VerificationFailed,
+            Some(TurnEnd::Completed) => Ending::Done,
+            Some(TurnEnd::Failed { .. }) if self.ended_as_dry_run() => Ending::Done,
+            Some(TurnEnd::Failed { code, .. }) => Ending::Failed(*code),
+            Some(TurnEnd::Cancelled { .. }) => Ending::Cancelled,
+            Some(TurnEnd::LimitReached { .. }) => Ending::LimitReached,
+            None => Ending::Open,
         }
     }
 }
@@ -323,40 +338,43 @@ mod tests {
         assert!(progress.end().is_none());
         assert!(progress.apply(&started(2, "r-2")));
         assert!(progress.apply(&finished(r#"{"end":"completed"}"#)));
-        assert_eq!(progress.exit(), Exit::Done);
+        assert_eq!(progress.ending(), Ending::Done);
     }
 
     #[test]
     fn the_end_decides_the_exit_code() {
         for (end, exit) in [
-            (r#"{"end":"completed"}"#, Exit::Done),
+            (r#"{"end":"completed"}"#, Ending::Done),
             (
                 r#"{"end":"cancelled","reason":"ctrl-c"}"#,
-                Exit::Interrupted,
+                Ending::Cancelled,
             ),
             (
                 r#"{"end":"limit_reached","limit":"tokens"}"#,
-                Exit::LimitReached,
+                Ending::LimitReached,
             ),
             (
                 r#"{"end":"failed","code":"verification_failed","message":"","hint":""}"#,
-                Exit::VerificationFailed,
+                Ending::Failed(ErrorCode::VerificationFailed),
             ),
             (
                 r#"{"end":"failed","code":"provider_failed","message":"","hint":""}"#,
-                Exit::Failed,
+                Ending::Failed(ErrorCode::ProviderFailed),
             ),
             (
                 r#"{"end":"failed","code":"unavailable","message":"","hint":""}"#,
-                Exit::Unreachable,
+                Ending::Failed(ErrorCode::Unavailable),
             ),
             (
                 r#"{"end":"failed","code":"moon","message":"","hint":""}"#,
-                Exit::Failed,
+                Ending::Failed(ErrorCode::Internal),
             ),
-            (r#"{"end":"evaporated"}"#, Exit::Failed),
+            (
+                r#"{"end":"evaporated"}"#,
+                Ending::Failed(ErrorCode::Internal),
+            ),
         ] {
-            assert_eq!(after(&[finished(end)]).exit(), exit, "{end}");
+            assert_eq!(after(&[finished(end)]).ending(), exit, "{end}");
         }
     }
 
@@ -364,17 +382,17 @@ mod tests {
     fn the_last_verdict_counts_and_a_denial_outweighs_it() {
         let done = finished(r#"{"end":"completed"}"#);
         assert_eq!(
-            after(&[tool("failed"), done.clone()]).exit(),
-            Exit::VerificationFailed
+            after(&[tool("failed"), done.clone()]).ending(),
+            Ending::VerificationFailed
         );
         let repaired = after(&[tool("failed"), tool("passed"), done.clone()]);
-        assert_eq!(repaired.exit(), Exit::Done);
+        assert_eq!(repaired.ending(), Ending::Done);
         assert_eq!(repaired.report().changed_files.len(), 1);
         assert_eq!(repaired.report().tool_calls, 2);
         let mut denied = after(&[tool("skipped"), done]);
-        assert_eq!(denied.exit(), Exit::Done);
+        assert_eq!(denied.ending(), Ending::Done);
         denied.note_denied();
-        assert_eq!(denied.exit(), Exit::Denied);
+        assert_eq!(denied.ending(), Ending::Denied);
     }
 
     #[test]

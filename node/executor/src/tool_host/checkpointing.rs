@@ -1,6 +1,6 @@
 //! Puts a checkpoint around every call that may change the tree. A store that fails costs the checkpoint, not the call.
 
-use crate::environment::now_unix_ms;
+use crate::now_unix_ms;
 use aiex_checkpoints::{Checkpoints, Config, Retention};
 use aiex_tool_calls::RunTests;
 use aiex_tool_calls::headline;

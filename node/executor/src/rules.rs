@@ -14,15 +14,15 @@ const ANY_ARGUMENTS: [&str; 3] = ["test", "compile", "format"];
 
 /// A command, or a tool of an MCP server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct AllowRule {
+pub struct AllowRule {
     /// Made of what it allows.
-    pub(crate) id: String,
-    pub(crate) allows: String,
-    pub(crate) expires_unix_ms: Option<i64>,
+    pub id: String,
+    pub allows: String,
+    pub expires_unix_ms: Option<i64>,
 }
 
 impl AllowRule {
-    pub(crate) fn of_command(mut argv: Vec<String>) -> Self {
+    pub fn of_command(mut argv: Vec<String>) -> Self {
         if matches!(&argv[..], [mix, task, ..] if mix == "mix" && ANY_ARGUMENTS.contains(&task.as_str()))
         {
             argv.truncate(2);
@@ -31,7 +31,7 @@ impl AllowRule {
     }
 
     /// The rule that would allow a call. Edits have none, nor has a command with an environment of its own.
-    pub(crate) fn of_call(tool: &str, arguments: &str) -> Option<Self> {
+    pub fn of_call(tool: &str, arguments: &str) -> Option<Self> {
         let tool = Tool::parse(tool, arguments).ok()?;
         if let Tool::External(call) = &tool {
             return Some(Self::new(&call.name, call.name.clone()));
@@ -45,13 +45,13 @@ impl AllowRule {
             .then(|| Self::of_command(command.argv))
     }
 
-    pub(crate) fn is_in_force(&self, state: &ProjectState, now_unix_ms: i64) -> bool {
+    pub fn is_in_force(&self, state: &ProjectState, now_unix_ms: i64) -> bool {
         list(state, now_unix_ms)
             .iter()
             .any(|rule| rule.id == self.id && rule.allows == self.allows)
     }
 
-    pub(crate) fn store(&self, state: &ProjectState, now_unix_ms: i64) -> Result<(), Error> {
+    pub fn store(&self, state: &ProjectState, now_unix_ms: i64) -> Result<(), Error> {
         state.update(FILE, |rules: &mut Vec<Self>| {
             rules.retain(|rule| rule.id != self.id && rule.holds_at(now_unix_ms));
             if rules.len() >= RULES_MAX {
@@ -82,13 +82,13 @@ impl AllowRule {
 }
 
 /// The rules in force.
-pub(crate) fn list(state: &ProjectState, now_unix_ms: i64) -> Vec<AllowRule> {
+pub fn list(state: &ProjectState, now_unix_ms: i64) -> Vec<AllowRule> {
     let mut rules: Vec<AllowRule> = state.read(FILE).unwrap_or_default();
     rules.retain(|rule| rule.holds_at(now_unix_ms));
     rules
 }
 
-pub(crate) fn revoke(state: &ProjectState, id: &str) -> Result<AllowRule, Error> {
+pub fn revoke(state: &ProjectState, id: &str) -> Result<AllowRule, Error> {
     state.update(FILE, |rules: &mut Vec<AllowRule>| {
         let revoked = rules.extract_if(.., |rule| rule.id == id).next();
         revoked.ok_or_else(|| {

@@ -1,8 +1,8 @@
 //! What this program remembers of one working tree, outside the tree: the last session, file hashes, decisions.
 
+use crate::Decision;
 use crate::error::Error;
-use crate::hunks::PartialEdit;
-use crate::project::source_hashes::Hashes;
+use crate::source_hashes::Hashes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -16,7 +16,7 @@ const DECISIONS_MAX: usize = 10_000;
 
 /// The state directory of one project. Each file is replaced as a whole, except the decisions, which grow.
 #[derive(Debug, Clone)]
-pub(crate) struct ProjectState {
+pub struct ProjectState {
     dir: PathBuf,
 }
 
@@ -25,23 +25,12 @@ struct LastSession {
     session_id: String,
 }
 
-/// A person's answer about one tool call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Decision {
-    pub(crate) call_id: String,
-    pub(crate) granted: bool,
-    pub(crate) reason: String,
-    /// Set when only some hunks were agreed to.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) partial: Option<PartialEdit>,
-}
-
 impl ProjectState {
     /// Opens the directory, which is made for its owner only.
     ///
     /// # Errors
     /// When it cannot be made.
-    pub(crate) fn open(dir: &Path) -> Result<Self, Error> {
+    pub fn open(dir: &Path) -> Result<Self, Error> {
         create_private_dir(dir)?;
         Ok(Self {
             dir: dir.to_owned(),
@@ -49,18 +38,35 @@ impl ProjectState {
     }
 
     /// Where the executor keeps its ledger.
-    pub(crate) fn tools_dir(&self) -> PathBuf {
+    pub fn tools_dir(&self) -> PathBuf {
         self.dir.join("tools")
     }
 
+    pub(crate) fn turns_dir(&self) -> PathBuf {
+        self.dir.join("turns")
+    }
+
+    /// Tells this directory, and so its ledger, from every other.
+    pub(crate) fn name(&self) -> Result<String, Error> {
+        const FILE: &str = "name.json";
+        self.read(FILE).map_or_else(
+            || {
+                self.update(FILE, |name: &mut Option<String>| {
+                    Ok(name.get_or_insert_with(crate::request_id).clone())
+                })
+            },
+            Ok,
+        )
+    }
+
     /// The session this project used last.
-    pub(crate) fn last_session(&self) -> Option<String> {
+    pub fn last_session(&self) -> Option<String> {
         let last: LastSession = self.read("session.json")?;
         Some(last.session_id)
     }
 
     /// Remembers the session for `--continue`, `resume` and `undo`.
-    pub(crate) fn remember_session(&self, session_id: &str) -> Result<(), Error> {
+    pub fn remember_session(&self, session_id: &str) -> Result<(), Error> {
         self.write(
             "session.json",
             &LastSession {
@@ -70,7 +76,7 @@ impl ProjectState {
     }
 
     /// Goes back to an earlier session, or to none.
-    pub(crate) fn replace_session(&self, earlier: Option<&str>) -> Result<(), Error> {
+    pub fn replace_session(&self, earlier: Option<&str>) -> Result<(), Error> {
         match earlier {
             Some(session_id) => self.remember_session(session_id),
             None => {
@@ -81,27 +87,27 @@ impl ProjectState {
     }
 
     /// Hashes of the last walk; a damaged file only costs time.
-    pub(crate) fn hashes(&self) -> Hashes {
+    pub fn hashes(&self) -> Hashes {
         self.read("hashes.json").unwrap_or_default()
     }
 
-    pub(crate) fn remember_hashes(&self, hashes: &Hashes) -> Result<(), Error> {
+    pub fn remember_hashes(&self, hashes: &Hashes) -> Result<(), Error> {
         self.write("hashes.json", hashes)
     }
 
     /// The file with the calls that only the compiler saw, as [`aiex_analysis::TracedCalls`]; there after a trace.
-    pub(crate) fn traced_calls_file(&self) -> PathBuf {
+    pub fn traced_calls_file(&self) -> PathBuf {
         self.dir.join("traced-calls.json")
     }
 
     /// Replaces what an earlier trace found.
-    pub(crate) fn remember_traced_calls(&self, json: &[u8]) -> Result<(), Error> {
+    pub fn remember_traced_calls(&self, json: &[u8]) -> Result<(), Error> {
         replace_file(&self.traced_calls_file(), json)
     }
 
     /// The answer a person gave about this call before, so that nobody is asked twice and an applied change is
     /// never reported as denied.
-    pub(crate) fn decision(&self, call_id: &str) -> Option<Decision> {
+    pub fn decision(&self, call_id: &str) -> Option<Decision> {
         let file = File::open(self.dir.join("decisions.ndjson")).ok()?;
         BufReader::new(file)
             .lines()
@@ -113,7 +119,7 @@ impl ProjectState {
     }
 
     /// Makes an answer durable before it has any effect.
-    pub(crate) fn remember_decision(&self, decision: &Decision) -> Result<(), Error> {
+    pub fn remember_decision(&self, decision: &Decision) -> Result<(), Error> {
         let path = self.dir.join("decisions.ndjson");
         let mut line =
             serde_json::to_vec(decision).map_err(|error| Error::internal(error.to_string()))?;
@@ -127,29 +133,29 @@ impl ProjectState {
             file.write_all(&line)?;
             file.sync_data()
         };
-        append().map_err(|error| Error::file("write", &path, &error))
+        append().map_err(|error| Error::file("write", &path, error))
     }
 
     /// Reads one of its JSON files; a damaged one counts as missing.
-    pub(crate) fn read<T: for<'de> Deserialize<'de>>(&self, name: &str) -> Option<T> {
+    pub fn read<T: for<'de> Deserialize<'de>>(&self, name: &str) -> Option<T> {
         let bytes = fs::read(self.dir.join(name)).ok()?;
         serde_json::from_slice(&bytes).ok()
     }
 
     /// Changes one of its JSON files, while no other process does.
-    pub(crate) fn update<T: Default + Serialize + DeserializeOwned, R>(
+    pub fn update<T: Default + Serialize + DeserializeOwned, R>(
         &self,
         name: &str,
         change: impl FnOnce(&mut T) -> Result<R, Error>,
     ) -> Result<R, Error> {
         let locked = File::open(&self.dir).and_then(|dir| dir.lock().map(|()| dir));
-        let _lock = locked.map_err(|error| Error::file("lock", &self.dir, &error))?;
+        let _lock = locked.map_err(|error| Error::file("lock", &self.dir, error))?;
         let mut value = self.read(name).unwrap_or_default();
         let result = change(&mut value)?;
         self.write(name, &value).map(|()| result)
     }
 
-    pub(crate) fn write<T: Serialize>(&self, name: &str, value: &T) -> Result<(), Error> {
+    pub fn write<T: Serialize>(&self, name: &str, value: &T) -> Result<(), Error> {
         let bytes =
             serde_json::to_vec(value).map_err(|error| Error::internal(error.to_string()))?;
         replace_file(&self.dir.join(name), &bytes)
@@ -157,16 +163,16 @@ impl ProjectState {
 }
 
 /// Makes a directory and its parents, readable by the owner alone.
-pub(crate) fn create_private_dir(dir: &Path) -> Result<(), Error> {
+pub fn create_private_dir(dir: &Path) -> Result<(), Error> {
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
         .create(dir)
-        .map_err(|error| Error::file("create", dir, &error))
+        .map_err(|error| Error::file("create", dir, error))
 }
 
 /// Replaces a file as a whole, mode 0600: a crash leaves the old one or the new one. Of several writers the last one counts.
-pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
+pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     static WRITES: AtomicU64 = AtomicU64::new(0);
     let write = WRITES.fetch_add(1, Ordering::Relaxed);
     let fresh = path.with_extension(format!("new-{}-{write}", std::process::id()));
@@ -183,7 +189,7 @@ pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     };
     write().map_err(|error| {
         let _nothing_left_behind = fs::remove_file(&fresh);
-        Error::file("write", path, &error)
+        Error::file("write", path, error)
     })
 }
 
@@ -242,6 +248,7 @@ mod tests {
             call_id: "c-1".into(),
             granted,
             reason: String::new(),
+            plan: String::new(),
             partial: None,
         };
         assert_eq!(state.decision("c-1"), None);

@@ -4,9 +4,8 @@
 //! tools otherwise since is not called.
 
 use crate::error::Error;
-use crate::invocation::{Invocation, to_end};
 use crate::project_state::ProjectState;
-use crate::tool_host;
+use crate::tool_host::{self, ExecutorLocation};
 use aiex_contract::{EXTERNAL_TOOL_PREFIX, ExternalTool};
 use aiex_mcp::{McpClient, ToolReply};
 use aiex_proto::code::ErrorCode;
@@ -32,7 +31,7 @@ const TOOL_NAME_CHARS_MAX: usize = 64;
 /// How a server is reached.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum McpTransport {
+pub enum McpTransport {
     Url(String),
     Command {
         program: PathBuf,
@@ -43,15 +42,15 @@ pub(crate) enum McpTransport {
 
 /// A server, with its tools as they were when it was added.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PinnedServer {
-    pub(crate) name: String,
-    pub(crate) transport: McpTransport,
-    pub(crate) tools: Vec<ExternalTool>,
+pub struct PinnedServer {
+    pub name: String,
+    pub transport: McpTransport,
+    pub tools: Vec<ExternalTool>,
 }
 
 impl PinnedServer {
     /// The hash of its tools' names, descriptions and schemas.
-    pub(crate) fn pin(&self) -> String {
+    pub fn pin(&self) -> String {
         pin(&self.tools)
     }
 
@@ -69,24 +68,23 @@ impl PinnedServer {
     }
 }
 
-pub(crate) fn list(state: &ProjectState) -> Vec<PinnedServer> {
+pub fn list(state: &ProjectState) -> Vec<PinnedServer> {
     state.read(FILE).unwrap_or_default()
 }
 
 /// What sessions are to tell their models of; `None` in a project that never had a server.
-pub(crate) fn offer(state: &ProjectState) -> Option<Vec<ExternalTool>> {
+pub fn offer(state: &ProjectState) -> Option<Vec<ExternalTool>> {
     state.read::<Vec<_>>(FILE).as_deref().map(announced)
 }
 
 /// Asks a server for its tools and pins them, in place of those under the same name.
-pub(crate) fn add(
-    invocation: &Invocation,
+pub async fn add(
+    place: ExecutorLocation,
     name: String,
     transport: McpTransport,
 ) -> Result<PinnedServer, Error> {
-    let workplace = invocation.workplace()?;
-    let executor =
-        tool_host::open(invocation.tools_place(&workplace, &invocation.settings(None)?))?;
+    let state = place.state.clone();
+    let executor = tool_host::open(place)?;
     let listed = async {
         let tools = async { ServerLink::open(&executor, &transport).await?.tools().await }.await;
         let hint = "one with a URL must run on this machine; a program runs in the sandbox, without a network, and sees the project, /usr and read_outside";
@@ -98,13 +96,13 @@ pub(crate) fn add(
             )
         })
     };
-    let tools = to_end(invocation.interrupt.or(listed))?;
+    let tools = listed.await?;
     let server = PinnedServer {
         name,
         transport,
         tools,
     };
-    workplace.state.update(FILE, |servers: &mut Vec<PinnedServer>| {
+    state.update(FILE, |servers: &mut Vec<PinnedServer>| {
         servers.retain(|other| other.name != server.name);
         servers.push(server.clone());
         let all = announced(servers);
@@ -120,7 +118,7 @@ pub(crate) fn add(
     })
 }
 
-pub(crate) fn remove(state: &ProjectState, name: &str) -> Result<PinnedServer, Error> {
+pub fn remove(state: &ProjectState, name: &str) -> Result<PinnedServer, Error> {
     state.update(FILE, |servers: &mut Vec<PinnedServer>| {
         let removed = servers.extract_if(.., |server| server.name == name).next();
         removed.ok_or_else(|| {

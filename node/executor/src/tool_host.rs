@@ -6,37 +6,35 @@
 mod checkpointing;
 mod executor_location;
 mod grant_offer;
+mod workbench;
 
 use crate::error::Error;
-use crate::invocation::{Invocation, to_end};
-use crate::mcp_servers::Connections;
-use crate::session_calls::request_id;
-use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::{Effect, effect_of, needs_approval};
 use aiex_tools::{
-    CheckupLine, Executor, FileChange, Restrictions, ToolCall, ToolOutcome, ToolStatus,
+    CheckupLine, Executor, PreparedCall, Restrictions, ToolCall, ToolOutcome, ToolStatus,
 };
-pub(crate) use executor_location::{ExecutorLocation, open};
-pub(crate) use grant_offer::GrantOffer;
-use std::collections::HashMap;
+pub use executor_location::{ExecutorLocation, Variables, open};
+pub use grant_offer::GrantOffer;
 use std::sync::Arc;
 use std::sync::mpsc as blocking;
 use tokio::sync::{mpsc, oneshot, watch};
+pub use workbench::Preparation;
+pub(crate) use workbench::{HostRequest, Workbench};
 
 /// Calls that may wait; the node sends the calls of one model reply together.
 const CALLS_MAX: usize = 256;
 
 /// What this run lets tools do, beyond what the sandbox allows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Limits {
-    pub(crate) dry_run: bool,
-    pub(crate) read_only: bool,
-    pub(crate) denied_tools: Vec<String>,
+pub struct Limits {
+    pub dry_run: bool,
+    pub read_only: bool,
+    pub denied_tools: Vec<String>,
 }
 
 impl Limits {
     /// Why a tool may not run at all; `None` when it may.
-    pub(crate) fn refusal(&self, tool: &str) -> Option<String> {
+    pub fn refusal(&self, tool: &str) -> Option<String> {
         if self.denied_tools.iter().any(|denied| denied == tool) {
             return Some(format!("{tool} is denied by deny_tools in .aiex.toml"));
         }
@@ -51,64 +49,54 @@ impl Limits {
 }
 
 /// True for the tools that are there to change files.
-pub(crate) fn changes_files(tool: &str) -> bool {
+pub fn changes_files(tool: &str) -> bool {
     effect_of(tool) == Some(Effect::Write)
 }
 
 /// What the executor can do here.
 #[derive(Debug, Clone)]
-pub(crate) struct Capabilities {
-    pub(crate) tools: Vec<String>,
-    pub(crate) elixir_available: bool,
-    pub(crate) sandbox_tier: String,
+pub struct Capabilities {
+    pub tools: Vec<String>,
+    pub elixir_available: bool,
+    pub sandbox_tier: String,
     /// Why the tier is not the best one; empty when it is.
-    pub(crate) sandbox_note: String,
-}
-
-/// What the thread is asked for.
-#[derive(Debug)]
-enum HostRequest {
-    Run(ToolCall, Restrictions),
-    /// What became of a call of an earlier run.
-    Recall(ToolCall, oneshot::Sender<Option<ToolOutcome>>),
-    /// Files that an earlier run changed and did not come to verify.
-    LeftUnverified(oneshot::Sender<Vec<String>>),
-    Checkup(oneshot::Sender<Vec<CheckupLine>>),
+    pub sandbox_note: String,
 }
 
 /// What the thread has to say.
 #[derive(Debug)]
-pub(crate) enum HostEvent {
+pub enum HostEvent {
     Finished(Box<Finished>),
+    Prepared(String, Preparation),
+    /// The call was not carried out: a file is no longer as it was prepared for.
+    Outdated(String),
     /// The call that runs waits for the answer.
     Offer(GrantOffer),
 }
 
 /// A finished call.
 #[derive(Debug)]
-pub(crate) struct Finished {
-    pub(crate) call_id: String,
-    pub(crate) outcome: ToolOutcome,
+pub struct Finished {
+    pub call_id: String,
+    pub outcome: ToolOutcome,
     /// For the person, not the model.
-    pub(crate) warning: Option<String>,
+    pub warning: Option<String>,
 }
 
 /// The handle on the thread.
-pub(crate) struct ToolHost {
+pub struct ToolHost {
     calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<HostEvent>,
     /// Calls that were handed over and did not come back.
     running: usize,
-    /// What the policy says of the calls that have not run yet.
-    restrictions: HashMap<String, Restrictions>,
     executor: Arc<Executor>,
     /// What the running program said last.
-    pub(crate) progress: watch::Receiver<String>,
-    pub(crate) capabilities: Capabilities,
+    pub progress: watch::Receiver<String>,
+    pub capabilities: Capabilities,
 }
 
 /// A host whose executor is still probing the machine.
-pub(crate) struct Starting {
+pub struct Starting {
     progress: watch::Receiver<String>,
     calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<HostEvent>,
@@ -120,13 +108,13 @@ impl ToolHost {
     ///
     /// # Errors
     /// When the thread cannot be made.
-    pub(crate) fn start(place: ExecutorLocation) -> Result<Starting, Error> {
+    pub fn start(place: ExecutorLocation) -> Result<Starting, Error> {
         let (calls, queue) = blocking::sync_channel::<HostRequest>(CALLS_MAX);
         let (answers, finished) = mpsc::channel(CALLS_MAX);
         let (tell_ready, ready) = oneshot::channel();
         let (tell_progress, progress) = watch::channel(String::new());
         let work = move || {
-            let mut servers = Connections::new(place.servers.clone());
+            let servers = place.servers.clone();
             let checkpoints = place.checkpoints.clone().map(|(config, retention)| {
                 checkpointing::prune_in_background(config.clone(), retention);
                 config
@@ -148,9 +136,9 @@ impl ToolHost {
             if tell_ready.send(Ok(known)).is_err() {
                 return;
             }
+            let mut workbench = Workbench::new(Arc::clone(&executor), servers, checkpoints);
             for wanted in queue {
-                let finished = serve(&executor, &mut servers, checkpoints.as_ref(), wanted);
-                let event = finished.map(|it| HostEvent::Finished(Box::new(it)));
+                let event = workbench.serve(wanted);
                 if event.is_some_and(|event| answers.blocking_send(event).is_err()) {
                     break;
                 }
@@ -176,114 +164,67 @@ impl ToolHost {
     ///
     /// # Errors
     /// When more calls wait than a node may send, or the thread is gone.
-    pub(crate) fn run(&mut self, call: ToolCall) -> Result<(), Error> {
-        let restrictions = self.restrictions.remove(&call.call_id).unwrap_or_default();
-        self.ask(HostRequest::Run(call, restrictions))?;
+    pub fn run(&mut self, call: ToolCall) -> Result<(), Error> {
+        self.run_under(call, Restrictions::default(), None)
+    }
+
+    /// The same under what the policy says of the call; with `prepared`, exactly so or not at all.
+    ///
+    /// # Errors
+    /// As [`ToolHost::run`].
+    pub fn run_under(
+        &mut self,
+        call: ToolCall,
+        restrictions: Restrictions,
+        prepared: Option<Arc<PreparedCall>>,
+    ) -> Result<(), Error> {
+        self.ask(HostRequest::Run(call, restrictions, prepared))?;
+        self.running += 1;
+        Ok(())
+    }
+
+    pub(crate) fn prepare(
+        &mut self,
+        call: ToolCall,
+        restrictions: Restrictions,
+    ) -> Result<(), Error> {
+        self.ask(HostRequest::Prepare(call, restrictions))?;
         self.running += 1;
         Ok(())
     }
 
     /// What became of a call that an earlier run of the program began; `None` when nothing is known here.
-    pub(crate) async fn recall(&self, call: ToolCall) -> Result<Option<ToolOutcome>, Error> {
+    pub async fn recall(&self, call: ToolCall) -> Result<Option<ToolOutcome>, Error> {
         let (answer, answered) = oneshot::channel();
         self.ask(HostRequest::Recall(call, answer))?;
         answered.await.map_err(|_| thread_ended())
     }
 
     /// Files that an earlier run changed and did not come to verify; each change is told once.
-    pub(crate) async fn left_unverified(&self) -> Result<Vec<String>, Error> {
+    pub async fn left_unverified(&self) -> Result<Vec<String>, Error> {
         let (answer, answered) = oneshot::channel();
         self.ask(HostRequest::LeftUnverified(answer))?;
         answered.await.map_err(|_| thread_ended())
     }
 
-    /// Tries what a verdict needs; may ask the person for grants.
-    pub(crate) async fn checkup(
-        &mut self,
-        invocation: &Invocation,
-    ) -> Result<Vec<CheckupLine>, Error> {
-        let (answer, mut answered) = oneshot::channel();
-        self.ask(HostRequest::Checkup(answer))?;
-        loop {
-            tokio::select! {
-                lines = &mut answered => return lines.map_err(|_| thread_ended()),
-                Some(HostEvent::Offer(offer)) = self.next() => offer.ask(invocation).await?,
-            }
-        }
-    }
-
-    /// Keeps what came with a call. Rules that cannot be read are not ignored.
-    pub(crate) fn restrict(&mut self, call_id: &str, json: &str) -> Result<(), Error> {
-        if !json.is_empty() {
-            let unknown = |_| {
-                Error::refused(
-                    ErrorCode::PermissionDenied,
-                    "the policy has rules that this version cannot enforce",
-                    "upgrade aiex",
-                )
-            };
-            self.restrictions.insert(
-                call_id.to_owned(),
-                serde_json::from_str(json).map_err(unknown)?,
-            );
-        }
-        Ok(())
-    }
-
-    /// What an edit would make of its files; nothing for other calls.
-    pub(crate) fn preview(&self, call: &ToolCall) -> Vec<FileChange> {
-        self.executor.preview(call).unwrap_or_default()
-    }
-
-    /// Runs a call that belongs to no turn and shows its progress. An interruption waits until it has ended.
-    pub(crate) async fn call(
-        &mut self,
-        invocation: &Invocation,
-        name: &str,
-        arguments: String,
-    ) -> Result<ToolOutcome, Error> {
-        self.run(ToolCall {
-            call_id: request_id(),
-            name: name.to_owned(),
-            arguments,
-        })?;
-        let (mut progress, mut interrupt) = (self.progress.clone(), invocation.interrupt.clone());
-        let finished = loop {
-            tokio::select! {
-                event = self.next() => match event.ok_or_else(thread_ended)? {
-                    HostEvent::Finished(finished) => break finished,
-                    HostEvent::Offer(offer) => invocation.interrupt.or(offer.ask(invocation)).await?,
-                },
-                Ok(()) = progress.changed() => {
-                    let line = progress.borrow().clone();
-                    invocation.output.progress(&line);
-                }
-                () = interrupt.wanted() => if !interrupt.detaches() {
-                    self.cancel();
-                    self.idle().await;
-                    return Err(Error::Interrupted);
-                }
-            }
-        };
-        invocation.output.rest();
-        if let Some(warning) = &finished.warning {
-            invocation.output.warn(warning);
-        }
-        Ok(finished.outcome)
+    /// Tries what a verdict needs; offers of grants come from [`ToolHost::next`] meanwhile.
+    pub fn checkup(&self) -> Result<oneshot::Receiver<Vec<CheckupLine>>, Error> {
+        let (answer, answered) = oneshot::channel();
+        self.ask(HostRequest::Checkup(answer)).map(|()| answered)
     }
 
     /// True while a call has no outcome.
-    pub(crate) const fn is_running(&self) -> bool {
+    pub const fn is_running(&self) -> bool {
         self.running > 0
     }
 
     /// Waits until no call runs.
-    pub(crate) async fn idle(&mut self) {
-        while self.is_running() && self.finished().await.is_some() {}
+    pub async fn idle(&mut self) {
+        while self.is_running() && self.next().await.is_some() {}
     }
 
     /// Has the calls end soon, each with its outcome. The host runs nothing afterwards.
-    pub(crate) fn cancel(&self) {
+    pub fn cancel(&self) {
         self.executor.cancellation().cancel();
     }
 
@@ -297,7 +238,7 @@ impl ToolHost {
     }
 
     /// The next finished call; questions on the way stay unanswered. Cancel-safe.
-    pub(crate) async fn finished(&mut self) -> Option<Finished> {
+    pub async fn finished(&mut self) -> Option<Finished> {
         loop {
             if let HostEvent::Finished(finished) = self.next().await? {
                 return Some(*finished);
@@ -306,7 +247,7 @@ impl ToolHost {
     }
 
     /// Cancel-safe.
-    pub(crate) async fn next(&mut self) -> Option<HostEvent> {
+    pub async fn next(&mut self) -> Option<HostEvent> {
         let event = self.finished.recv().await;
         if !matches!(event, Some(HostEvent::Offer(_))) {
             self.running = self.running.saturating_sub(1);
@@ -320,13 +261,12 @@ impl Starting {
     ///
     /// # Errors
     /// When the executor cannot be opened.
-    pub(crate) async fn ready(self) -> Result<ToolHost, Error> {
+    pub async fn ready(self) -> Result<ToolHost, Error> {
         let (capabilities, executor) = self.ready.await.map_err(|_| thread_ended())??;
         Ok(ToolHost {
             calls: self.calls,
             finished: self.finished,
             running: 0,
-            restrictions: HashMap::new(),
             executor,
             progress: self.progress,
             capabilities,
@@ -334,61 +274,8 @@ impl Starting {
     }
 }
 
-/// Runs one call in the project, as far as its `.aiex.toml` allows. `programs` may run beside Mix and Elixir.
-pub(crate) fn run_once(
-    invocation: &Invocation,
-    name: &str,
-    arguments: String,
-    programs: &[String],
-) -> Result<ToolOutcome, Error> {
-    let workplace = invocation.workplace()?;
-    if let Some(reason) = workplace.limits().refusal(name) {
-        return Ok(denied(&reason));
-    }
-    let place = invocation.working_tree(&workplace, &invocation.settings(None)?);
-    let starting = ToolHost::start(ExecutorLocation {
-        programs: programs.to_vec(),
-        ..place
-    })?;
-    to_end(async {
-        starting
-            .ready()
-            .await?
-            .call(invocation, name, arguments)
-            .await
-    })
-}
-
-/// Does what the thread is asked for; gives back a finished call.
-fn serve(
-    executor: &Executor,
-    servers: &mut Connections,
-    checkpoints: Option<&aiex_checkpoints::Config>,
-    wanted: HostRequest,
-) -> Option<Finished> {
-    // nobody may wait for the other answers any more
-    match wanted {
-        HostRequest::Recall(call, answer) => drop(answer.send(executor.recall(&call))),
-        HostRequest::LeftUnverified(answer) => drop(answer.send(executor.left_unverified())),
-        HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
-        HostRequest::Run(call, restrictions) => {
-            let run = || {
-                servers
-                    .run(executor, &call)
-                    .unwrap_or_else(|| executor.execute_restricted(&call, &restrictions))
-            };
-            let (outcome, warning) = checkpointing::around(checkpoints, &call, run);
-            return Some(Finished {
-                call_id: call.call_id,
-                outcome,
-                warning,
-            });
-        }
-    }
-    None
-}
-
-fn thread_ended() -> Error {
+/// The error for a thread that is gone.
+pub fn thread_ended() -> Error {
     Error::internal("the thread for tools ended")
 }
 
@@ -407,13 +294,21 @@ fn capabilities(executor: &Executor) -> Capabilities {
 }
 
 /// The outcome of a call that was not run because somebody or some rule said no.
-pub(crate) fn denied(reason: &str) -> ToolOutcome {
+pub fn denied(reason: &str) -> ToolOutcome {
     ToolOutcome {
         status: ToolStatus::Denied,
         output: reason.to_owned(),
         accesses: Vec::new(),
         changes: Vec::new(),
         verdict: None,
+    }
+}
+
+/// The outcome of a call that was given up before it ran.
+pub(crate) fn failed(reason: &str) -> ToolOutcome {
+    ToolOutcome {
+        status: ToolStatus::Failed,
+        ..denied(reason)
     }
 }
 

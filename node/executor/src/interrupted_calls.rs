@@ -1,9 +1,9 @@
 //! Changes whose program ended before it told the session what became of them. The project's own records know: they are
 //! reported before an undo, so that it knows every change that was made.
 
-use super::driver::Driver;
 use crate::error::Error;
 use crate::tool_host::changes_files;
+use crate::{Driver, Frontend};
 use aiex_client::event_of;
 use aiex_contract::Event;
 use aiex_proto::v1::SessionDetail;
@@ -15,13 +15,13 @@ const RECORD_WAIT: Duration = Duration::from_secs(10);
 
 /// Calls of a session that change files and have no outcome, and whether their turn still waits for it.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct EarlierCalls {
-    pub(super) calls: Vec<ToolCall>,
-    pub(super) turn_runs: bool,
+pub struct EarlierCalls {
+    pub calls: Vec<ToolCall>,
+    pub turn_runs: bool,
 }
 
 impl EarlierCalls {
-    pub(super) fn of(detail: &SessionDetail) -> Self {
+    pub fn of(detail: &SessionDetail) -> Self {
         let state = detail.summary.as_ref().map(|summary| &*summary.state);
         let mut earlier = Self {
             calls: Vec::new(),
@@ -49,27 +49,28 @@ impl EarlierCalls {
     }
 }
 
-impl Driver<'_> {
+impl<F: Frontend> Driver<F> {
     /// Tells the session what became of them, as far as it is known here.
     ///
     /// # Errors
     /// As [`Driver::run`].
-    pub(super) async fn report(&mut self, earlier: EarlierCalls) -> Result<(), Error> {
+    pub async fn report(&mut self, earlier: EarlierCalls) -> Result<(), F::Error> {
         let mut turn_runs = earlier.turn_runs;
         for call in earlier.calls {
             let call_id = call.call_id.clone();
-            let Some(outcome) = self.host.recall(self.as_approved(call)).await? else {
+            let Some(outcome) = self.host.recall(self.calls.as_approved(call)).await? else {
                 continue;
             };
             if std::mem::take(&mut turn_runs) {
                 // whoever worked on it is gone, and nobody resumed it
                 self.stream.cancel_turn("its program ended");
             }
-            self.answer_call(&call_id, outcome)?;
+            self.calls.reply(&call_id, outcome);
         }
+        self.act()?;
         let recorded = async {
             while !self.is_recorded() {
-                let item = self.stream.next().await?;
+                let item = self.stream.next().await.map_err(Error::from)?;
                 self.item(item).await?;
             }
             Ok(())

@@ -1,10 +1,7 @@
 //! A question about grants, on its way from the thread for tools to the person and back.
 
 use super::HostEvent;
-use crate::approval::confirmed;
-use crate::error::Error;
-use crate::grants::{self, ProjectGrants};
-use crate::invocation::Invocation;
+use crate::grants::ProjectGrants;
 use crate::project_state::ProjectState;
 use aiex_tools::{Cancellation, Grant};
 use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
@@ -17,23 +14,14 @@ const PAUSES_MAX: usize = 3_000;
 
 /// Dropping it is no answer: the person is asked again another time.
 #[derive(Debug)]
-pub(crate) struct GrantOffer {
-    pub(crate) grants: Vec<Grant>,
+pub struct GrantOffer {
+    pub grants: Vec<Grant>,
     answer: SyncSender<bool>,
 }
 
 impl GrantOffer {
-    pub(crate) fn answer(self, is_granted: bool) {
+    pub fn answer(self, is_granted: bool) {
         let _too_late = self.answer.send(is_granted);
-    }
-
-    /// Asks the person of a command that has no turn.
-    pub(super) async fn ask(self, invocation: &Invocation) -> Result<(), Error> {
-        let preview = grants::preview(&self.grants);
-        if let Some(is_granted) = confirmed(invocation, grants::QUESTION, &preview).await? {
-            self.answer(is_granted);
-        }
-        Ok(())
     }
 }
 

@@ -13,24 +13,23 @@ const CONTEXT_LINES: usize = 3;
 /// runs must find the same.
 const COMPARED_LINES_MAX: usize = 20_000;
 /// What the outcome of a partial edit says.
-pub(crate) const DECLINED: &str =
-    "The person declined these parts of the change; do not make them again:";
+pub const DECLINED: &str = "The person declined these parts of the change; do not make them again:";
 
 /// Neighbouring changed lines of one file, with their context.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct DiffHunk {
-    pub(crate) path: String,
+pub struct DiffHunk {
+    pub path: String,
     /// "new file", "deleted" or nothing.
-    pub(crate) label: &'static str,
+    pub label: &'static str,
     /// The old lines that it replaces, from 0.
-    pub(crate) old: Range<usize>,
+    pub old: Range<usize>,
     /// Each with its line end.
-    pub(crate) lines: Vec<(ChangeTag, String)>,
+    pub lines: Vec<(ChangeTag, String)>,
 }
 
 /// What runs in place of a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PartialEdit {
+pub struct PartialEdit {
     /// Of `edit_files`.
     arguments: String,
     /// The places that stay as they were.
@@ -38,7 +37,7 @@ pub(crate) struct PartialEdit {
 }
 
 /// The hunks of all files, in order.
-pub(crate) fn hunks(changes: &[FileChange]) -> Vec<DiffHunk> {
+pub fn hunks(changes: &[FileChange]) -> Vec<DiffHunk> {
     changes.iter().flat_map(of_file).collect()
 }
 
@@ -88,7 +87,7 @@ fn of_file(change: &FileChange) -> Vec<DiffHunk> {
 
 impl PartialEdit {
     /// The edit with only the hunks of these numbers, counted from 1; `None` when that is none of them.
-    pub(crate) fn of(changes: &[FileChange], accepted: &[usize]) -> Option<Self> {
+    pub fn of(changes: &[FileChange], accepted: &[usize]) -> Option<Self> {
         let (taken, declined): (Vec<_>, Vec<_>) = (1..)
             .zip(hunks(changes))
             .partition(|(number, _)| accepted.contains(number));
@@ -114,7 +113,7 @@ impl PartialEdit {
         })
     }
 
-    pub(crate) fn call(&self, call_id: String) -> ToolCall {
+    pub fn call(&self, call_id: String) -> ToolCall {
         ToolCall {
             call_id,
             name: EditFiles::NAME.to_owned(),
@@ -122,8 +121,23 @@ impl PartialEdit {
         }
     }
 
+    /// What is left of the changes that it was made from.
+    pub(crate) fn of_changes(&self, changes: Vec<FileChange>) -> Vec<FileChange> {
+        let arguments: serde_json::Value =
+            serde_json::from_str(&self.arguments).unwrap_or_default();
+        let kept = changes.into_iter().filter_map(|change| {
+            let mut files = arguments["files"].as_array()?.iter();
+            let after = files.find(|file| file["path"] == change.path)?["content"].as_str();
+            Some(FileChange {
+                after: after.map(str::to_owned),
+                ..change
+            })
+        });
+        kept.collect()
+    }
+
     /// The places that were declined, in words.
-    pub(crate) fn declined(&self) -> String {
+    pub fn declined(&self) -> String {
         self.declined.join(", ")
     }
 }

@@ -1,40 +1,53 @@
 //! Opens the executor of a project, with what the person's settings allow.
 
-use crate::environment::Variables;
 use crate::error::Error;
 use crate::mcp_servers::PinnedServer;
 use crate::project_state::ProjectState;
 use aiex_checkpoints::Retention;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::{Config, Executor, Grant, OutsideDirectory, Policy, SyntaxCheck, SyntaxProblem};
+use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Where the executor works.
 #[derive(Debug, Clone)]
-pub(crate) struct ExecutorLocation {
-    pub(crate) project_root: PathBuf,
-    pub(crate) state_dir: PathBuf,
+pub struct ExecutorLocation {
+    pub project_root: PathBuf,
+    pub state_dir: PathBuf,
     /// This program's own directories: no part of any project.
-    pub(crate) own_directories: Vec<PathBuf>,
-    pub(crate) read_outside: Vec<PathBuf>,
-    pub(crate) allow_unsandboxed: bool,
-    pub(crate) limits: aiex_tools::CommandLimits,
-    pub(crate) search_path: Option<OsString>,
-    pub(crate) variables: Variables,
-    pub(crate) grants: Vec<Grant>,
-    pub(crate) declined: Vec<Grant>,
+    pub own_directories: Vec<PathBuf>,
+    pub read_outside: Vec<PathBuf>,
+    pub allow_unsandboxed: bool,
+    pub limits: aiex_tools::CommandLimits,
+    pub search_path: Option<OsString>,
+    pub variables: Variables,
+    pub grants: Vec<Grant>,
+    pub declined: Vec<Grant>,
     /// Keeps the answers about grants.
-    pub(crate) state: ProjectState,
-    pub(crate) allow_unchecked: bool,
-    pub(crate) share_test_database: bool,
+    pub state: ProjectState,
+    pub allow_unchecked: bool,
+    pub share_test_database: bool,
     /// Starts the project's VM ahead of the first change.
-    pub(crate) warms_up: bool,
+    pub warms_up: bool,
+    /// Nobody has agreed to anything yet: until somebody does, the project's code cannot write the tree.
+    pub awaits_yes: bool,
     /// What may run beside Mix and Elixir.
-    pub(crate) programs: Vec<String>,
-    pub(crate) checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
-    pub(crate) servers: Vec<PinnedServer>,
+    pub programs: Vec<String>,
+    pub checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
+    pub servers: Vec<PinnedServer>,
+}
+
+/// Environment variables by name. Their values are never printed.
+#[derive(Clone, Default)]
+pub struct Variables(pub BTreeMap<String, String>);
+
+impl fmt::Debug for Variables {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_list().entries(self.0.keys()).finish()
+    }
 }
 
 /// Lends the tools our parser, so that an edit is checked without running anything.
@@ -57,7 +70,7 @@ impl SyntaxCheck for ElixirSyntax {
     }
 }
 
-pub(crate) fn open(place: ExecutorLocation) -> Result<Executor, Error> {
+pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
     let outside = place
         .read_outside
         .into_iter()
@@ -90,6 +103,13 @@ pub(crate) fn open(place: ExecutorLocation) -> Result<Executor, Error> {
         variables: place.variables.0,
     };
     let opened = Executor::new(config).map(|it| if place.warms_up { it.warming_up() } else { it });
+    let opened = opened.map(|it| {
+        if place.awaits_yes {
+            it.before_any_yes()
+        } else {
+            it
+        }
+    });
     opened.map_err(|error| {
         Error::refused(
             ErrorCode::Internal,

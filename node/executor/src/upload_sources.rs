@@ -1,17 +1,16 @@
 //! Sends the sources of the project that the cluster does not have.
 
-use crate::environment::now_unix_ms;
+use crate::Notice;
 use crate::error::Error;
-use crate::invocation::Workplace;
-use crate::output::Output;
-use crate::project::source_hashes::{self, SourceFile, Tree};
+use crate::now_unix_ms;
 use crate::project_state::ProjectState;
+use crate::source_hashes::{self, SourceFile, Tree};
 use aiex_analysis::TRACED_CALLS_PATH;
 use aiex_client::Client;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{FileContent, FileEntry, SyncRequest};
 use std::collections::HashSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Bytes after which an upload is sent; far below the contract's limit, so that progress shows.
 const BATCH_BYTES_MAX: u64 = 16 << 20;
@@ -22,24 +21,35 @@ const WALKS_MAX: u32 = 3;
 /// Left-out files that are named; the rest is counted.
 const SKIPPED_NAMED_MAX: usize = 3;
 
+/// The working tree whose sources are sent.
+#[derive(Debug, Clone, Copy)]
+pub struct WorkingTree<'t> {
+    /// Its name across machines.
+    pub project: &'t str,
+    pub root: &'t Path,
+    /// Globs of what is left out.
+    pub exclude: &'t [String],
+    pub state: &'t ProjectState,
+}
+
 /// Declares the files, sends what is missing, and returns the name of the snapshot.
 ///
 /// # Errors
 /// What the walk or the cluster refused; `Conflict` when files keep changing under the walk.
-pub(crate) async fn send_sources(
+pub async fn send_sources(
     client: &Client,
-    workplace: &Workplace,
-    output: &Output,
+    place: WorkingTree<'_>,
+    tell: &impl Fn(Notice<'_>),
 ) -> Result<String, Error> {
     for walk in 0..WALKS_MAX {
-        output.progress("reading the project");
-        let tree = walk_tree(workplace).await?;
+        tell(Notice::Progress("reading the project"));
+        let tree = walk_tree(place).await?;
         if walk == 0 {
-            tell_skipped(&tree, output);
+            tell_skipped(&tree, tell);
         }
-        output.progress("comparing with the cluster");
+        tell(Notice::Progress("comparing with the cluster"));
         let request = SyncRequest {
-            project: workplace.project.name.clone(),
+            project: place.project.to_owned(),
             files: entries(&tree.files),
         };
         let reply = client.sync(request).await?;
@@ -50,10 +60,10 @@ pub(crate) async fn send_sources(
             .collect();
         if upload(
             client,
-            SourceLocations::new(workplace),
+            SourceLocations::new(place),
             &tree.files,
             missing,
-            output,
+            tell,
         )
         .await?
         {
@@ -67,10 +77,10 @@ pub(crate) async fn send_sources(
     ))
 }
 
-async fn walk_tree(workplace: &Workplace) -> Result<Tree, Error> {
-    let root = workplace.project.root.clone();
-    let exclude = workplace.settings.exclude.clone();
-    let state = workplace.state.clone();
+async fn walk_tree(place: WorkingTree<'_>) -> Result<Tree, Error> {
+    let root = place.root.to_owned();
+    let exclude = place.exclude.to_vec();
+    let state = place.state.clone();
     blocking(move || {
         let known = state.hashes();
         let now_ns = now_unix_ms().saturating_mul(1_000_000);
@@ -102,10 +112,10 @@ struct SourceLocations {
 }
 
 impl SourceLocations {
-    fn new(workplace: &Workplace) -> Self {
+    fn new(place: WorkingTree<'_>) -> Self {
         Self {
-            root: workplace.project.root.clone(),
-            traced_calls: workplace.state.traced_calls_file(),
+            root: place.root.to_owned(),
+            traced_calls: place.state.traced_calls_file(),
         }
     }
 
@@ -124,7 +134,7 @@ async fn upload(
     places: SourceLocations,
     files: &[SourceFile],
     mut missing: HashSet<[u8; 32]>,
-    output: &Output,
+    tell: &impl Fn(Notice<'_>),
 ) -> Result<bool, Error> {
     let wanted: Vec<SourceFile> = files
         .iter()
@@ -133,11 +143,11 @@ async fn upload(
         .collect();
     let mut sent = 0;
     for batch in batches(&wanted) {
-        output.progress(&format!(
+        tell(Notice::Progress(&format!(
             "sending {} of {} files",
             sent + batch.len(),
             wanted.len()
-        ));
+        )));
         sent += batch.len();
         let (places, batch) = (places.clone(), batch.to_vec());
         let Some(contents) = blocking(move || Ok(read_batch(&places, &batch))).await? else {
@@ -190,15 +200,18 @@ fn entries(files: &[SourceFile]) -> Vec<FileEntry> {
     files.iter().map(entry).collect()
 }
 
-fn tell_skipped(tree: &Tree, output: &Output) {
+fn tell_skipped(tree: &Tree, tell: &impl Fn(Notice<'_>)) {
     for skipped in tree.skipped.iter().take(SKIPPED_NAMED_MAX) {
-        output.warn(&format!("{} is left out: {}", skipped.path, skipped.reason));
+        tell(Notice::Warning(&format!(
+            "{} is left out: {}",
+            skipped.path, skipped.reason
+        )));
     }
     if tree.skipped.len() > SKIPPED_NAMED_MAX {
-        output.warn(&format!(
+        tell(Notice::Warning(&format!(
             "{} more files are left out",
             tree.skipped.len() - SKIPPED_NAMED_MAX
-        ));
+        )));
     }
 }
 

@@ -3,8 +3,7 @@
 //! Ignored files, dependencies, build output and symbolic links are never followed or sent. Hashes are kept by
 //! size and time of change, so that a second walk reads only what changed.
 
-use super::repository_name::is_worktree;
-use crate::config::PROJECT_FILE;
+use crate::PROJECT_FILE;
 use crate::error::Error;
 use aiex_proto::code::ErrorCode;
 use ignore::overrides::{Override, OverrideBuilder};
@@ -18,9 +17,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 /// Largest file that is sent.
-pub(crate) const FILE_BYTES_MAX: u64 = 4 << 20;
+pub const FILE_BYTES_MAX: u64 = 4 << 20;
 /// Most files of one project.
-pub(crate) const FILES_MAX: usize = 20_000;
+pub const FILES_MAX: usize = 20_000;
 /// Most directory entries looked at: a project opened in the wrong directory ends early.
 const ENTRIES_MAX: usize = 400_000;
 /// A file changed this shortly before the walk may change again within the same time stamp.
@@ -40,35 +39,35 @@ const SKIPPED_DIRECTORIES: [&str; 9] = [
 
 /// One file that is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct SourceFile {
+pub struct SourceFile {
     /// Relative to the root, forward slashes.
-    pub(crate) path: String,
-    pub(crate) hash: [u8; 32],
-    pub(crate) size_bytes: u64,
+    pub path: String,
+    pub hash: [u8; 32],
+    pub size_bytes: u64,
 }
 
 /// The outcome of a walk.
 #[derive(Debug, Default)]
-pub(crate) struct Tree {
+pub struct Tree {
     /// Sorted by path.
-    pub(crate) files: Vec<SourceFile>,
+    pub files: Vec<SourceFile>,
     /// Source files left out, each with its reason.
-    pub(crate) skipped: Vec<Skipped>,
+    pub skipped: Vec<Skipped>,
     /// Hashes to remember for the next walk.
-    pub(crate) hashes: Hashes,
+    pub hashes: Hashes,
 }
 
 /// A source file that is not sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Skipped {
-    pub(crate) path: String,
-    pub(crate) reason: String,
+pub struct Skipped {
+    pub path: String,
+    pub reason: String,
 }
 
 /// What is known of files that did not change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct Hashes(HashMap<String, CachedHash>);
+pub struct Hashes(HashMap<String, CachedHash>);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct CachedHash {
@@ -84,7 +83,7 @@ impl Tree {
     ///
     /// # Errors
     /// `Usage` for a glob that is not one; `LimitReached` when the directory holds too much to be a project.
-    pub(crate) fn walk(
+    pub fn walk(
         root: &Path,
         exclude: &[String],
         known: &Hashes,
@@ -154,7 +153,7 @@ impl Tree {
 }
 
 /// Walks what belongs to a project: not what is ignored, fetched or built, and through no symbolic link.
-pub(crate) fn walker(root: &Path) -> WalkBuilder {
+pub fn walker(root: &Path) -> WalkBuilder {
     let mut walk = WalkBuilder::new(root);
     walk.hidden(false)
         .follow_links(false)
@@ -164,13 +163,13 @@ pub(crate) fn walker(root: &Path) -> WalkBuilder {
 }
 
 /// Opens for reading without waiting for the other end of a pipe that stands in the place of a file.
-pub(crate) fn open(place: &Path) -> io::Result<File> {
+pub fn open(place: &Path) -> io::Result<File> {
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     Ok(File::from(rustix::fs::open(place, flags, Mode::empty())?))
 }
 
 /// Reads a regular file that is not too large.
-pub(crate) fn read(place: &Path) -> Result<Vec<u8>, String> {
+pub fn read(place: &Path) -> Result<Vec<u8>, String> {
     let mut file = open(place).map_err(|error| error.to_string())?;
     let metadata = file.metadata().map_err(|error| error.to_string())?;
     check_size(&metadata)?;
@@ -258,6 +257,15 @@ fn is_skipped_directory(entry: &DirEntry) -> bool {
             || is_worktree(entry.path()))
 }
 
+/// True where another working tree of a repository begins: its files are the same project a second time.
+pub fn is_worktree(directory: &Path) -> bool {
+    let git = directory.join(".git");
+    let is_file = fs::symlink_metadata(&git).is_ok_and(|metadata| metadata.is_file());
+    is_file
+        && fs::read_to_string(&git)
+            .is_ok_and(|text| text.starts_with("gitdir:") && text.contains("/worktrees/"))
+}
+
 fn relative(root: &Path, path: &Path) -> Option<String> {
     let path = path.strip_prefix(root).ok()?.to_str()?;
     (!path.is_empty()).then(|| path.to_owned())
@@ -270,14 +278,14 @@ fn overrides(root: &Path, exclude: &[String]) -> Result<Override, Error> {
         builder
             .add(&format!("!{}", glob.trim_start_matches('!')))
             .map_err(|error| {
-                Error::usage(
+                Error::settings(
                     format!("exclude holds '{glob}', which is not a glob: {error}"),
                     "see .aiex.toml in docs/cli.md",
                 )
             })?;
     }
     builder.build().map_err(|error| {
-        Error::usage(
+        Error::settings(
             format!("exclude cannot be used: {error}"),
             "see docs/cli.md",
         )

@@ -1,0 +1,185 @@
+//! What stands above a question: the plan of a call, or the grants that a check needs. Nothing of it is hidden or cut.
+
+use super::diff::painted;
+use super::preview::preview;
+use crate::output::printable;
+use crate::theme::Theme;
+use aiex_contract::{PLAN_DIGITS, PlannedChange, PlannedEffect};
+use aiex_tools::{Grant, ToolCall};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+/// The plan of a call; without one, as with programs of earlier releases, what its arguments say.
+pub(crate) fn plan_or_preview(
+    plan: Option<&PlannedEffect>,
+    call: &ToolCall,
+    theme: Theme,
+) -> String {
+    plan.map_or_else(
+        || preview(&call.name, &call.arguments, theme),
+        |plan| drawn(plan, theme),
+    )
+}
+
+/// Every file with its diff, or the exact command.
+pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
+    let lines = match plan {
+        PlannedEffect::Change { files } => {
+            let mut lines = Vec::from_iter(files.iter().map(|file| file_lines(file, theme)));
+            // the first ones may have left the screen
+            lines.extend((files.len() > 1).then(|| theme.strong(&summary(files).join("\n"))));
+            lines.join("\n")
+        }
+        PlannedEffect::Command { argv, env } => theme.strong(&command_line(argv, env)),
+        PlannedEffect::Call { name, arguments } => {
+            format!("{} {}", theme.strong(&one_line(name)), visible(arguments))
+        }
+    };
+    format!("  {}", lines.replace('\n', "\n  "))
+}
+
+/// All that would happen, in one line.
+pub(crate) fn title(plan: &PlannedEffect) -> String {
+    match plan {
+        PlannedEffect::Change { files } => summary(files).join("; "),
+        PlannedEffect::Command { argv, env } => format!("Run {}", command_line(argv, env)),
+        PlannedEffect::Call { name, arguments } => one_line(&format!("Call {name} {arguments}")),
+    }
+}
+
+/// A line for each thing that happens to files; deletions come last, next to the question.
+pub(crate) fn summary(files: &[PlannedChange]) -> Vec<String> {
+    let lines = ["Change", "Create", "Delete"]
+        .into_iter()
+        .filter_map(|wanted| {
+            let paths = files.iter().filter(|file| verb(file) == wanted);
+            let paths = Vec::from_iter(paths.map(|file| one_line(&file.path)));
+            (!paths.is_empty()).then(|| format!("{wanted} {}", paths.join(", ")))
+        });
+    lines.collect()
+}
+
+/// As a shell would take it: the words stay apart.
+pub(crate) fn command_line(argv: &[String], env: &BTreeMap<String, String>) -> String {
+    let quoted = |word: &String| {
+        let is_plain = |c: char| c.is_alphanumeric() || "_-./:=,+@%".contains(c);
+        if !word.is_empty() && word.chars().all(is_plain) {
+            return one_line(word);
+        }
+        format!("'{}'", one_line(word).replace('\'', r"'\''"))
+    };
+    let settings = env
+        .iter()
+        .map(|(name, value)| format!("{}={}", quoted(name), quoted(value)));
+    Vec::from_iter(settings.chain(argv.iter().map(quoted))).join(" ")
+}
+
+/// The command that approves exactly this plan; the digest is empty without one.
+pub(crate) fn approve_command(call_id: &str, digest: &str) -> String {
+    let plan = if digest.is_empty() {
+        String::new()
+    } else {
+        format!(" --plan {digest:.PLAN_DIGITS$}")
+    };
+    one_line(&format!("aiex approve call {call_id}{plan}"))
+}
+
+/// What the project's code would be allowed to do.
+pub(crate) fn grants_preview(grants: &[Grant]) -> String {
+    let lines = grants
+        .iter()
+        .map(|it| format!("\n    - {}", printable(&it.consequence())));
+    format!(
+        "  The project cannot be checked in the sandbox as it is. Its code would be allowed to:{}\n  \
+         The answer is kept for this project; see: aiex list grants",
+        lines.collect::<String>()
+    )
+}
+
+/// Writes `<U+202E>` for each character that would drive a terminal, reorder the text or show as nothing.
+pub(crate) fn visible(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_hidden) {
+        return Cow::Borrowed(text);
+    }
+    let mut shown = String::with_capacity(text.len());
+    for letter in text.replace("\r\n", "\n").chars() {
+        if is_hidden(letter) {
+            let _cannot_fail = write!(shown, "<U+{:04X}>", u32::from(letter));
+        } else {
+            shown.push(letter);
+        }
+    }
+    Cow::Owned(shown)
+}
+
+/// The same for what must not look like several lines.
+pub(crate) fn one_line(text: &str) -> String {
+    visible(&text.replace('\n', "<U+000A>").replace('\t', "<U+0009>")).into_owned()
+}
+
+const fn is_hidden(letter: char) -> bool {
+    matches!(letter,
+        '\0'..='\u{8}' | '\u{b}'..='\u{1f}' | '\u{7f}'..='\u{9f}' | '\u{ad}' | '\u{61c}' | '\u{180e}'
+        | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
+        | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
+}
+
+const fn verb(file: &PlannedChange) -> &'static str {
+    match (&file.before, &file.after) {
+        (None, _) => "Create",
+        (_, None) => "Delete",
+        _ => "Change",
+    }
+}
+
+fn file_lines(file: &PlannedChange, theme: Theme) -> String {
+    let path = one_line(&file.path);
+    let heading = match (&file.before, &file.after) {
+        (None, _) => theme.strong(&format!("{path} new file")),
+        (_, None) => theme.bad(&format!("{path} will be deleted")),
+        _ => theme.strong(&path),
+    };
+    match file.diff.as_deref() {
+        Some("") => heading,
+        Some(diff) => format!("{heading}\n{}", painted(diff, theme)),
+        None => format!(
+            "{heading}\n{}",
+            theme.warning("(its diff is not shown: the change is too large)")
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_plan_hides_nothing() {
+        let changes = [
+            (
+                "a\n.ex",
+                Some("one\r\n"),
+                Some("\u{202e}two\u{1b}[2K\rx\r\n"),
+            ),
+            ("empty", Some(""), None),
+        ];
+        let plan = aiex_tools::planned_changes(changes.into_iter());
+        let shown = drawn(&plan, Theme::default());
+        for wanted in [
+            "a<U+000A>.ex",
+            "-one\n",
+            "+<U+202E>two<U+001B>[2K<U+000D>",
+            "empty will be deleted",
+        ] {
+            assert!(shown.contains(wanted), "{wanted} in {shown}");
+        }
+        assert_eq!(title(&plan), "Change a<U+000A>.ex; Delete empty");
+        let argv = ["mix", "run", "-e", "IO.puts('a b')\n", ""].map(str::to_owned);
+        let env = [("MIX_ENV".to_owned(), "prod".to_owned())].into();
+        assert_eq!(
+            command_line(&argv, &env),
+            r"MIX_ENV=prod mix run -e 'IO.puts('\''a b'\'')<U+000A>' ''"
+        );
+    }
+}

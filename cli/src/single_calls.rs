@@ -1,0 +1,112 @@
+//! Calls that belong to no turn, with their progress and their questions about grants at the terminal.
+
+use crate::approval::{GRANT_QUESTION, confirmed};
+use crate::error::Error;
+use crate::invocation::{Invocation, to_end};
+use crate::present::plan::grants_preview;
+use aiex_executor::mcp_servers::{self, McpTransport, PinnedServer};
+use aiex_executor::request_id;
+use aiex_executor::tool_host::{
+    ExecutorLocation, GrantOffer, HostEvent, ToolHost, denied, thread_ended,
+};
+use aiex_tools::{CheckupLine, Restrictions, ToolCall, ToolOutcome};
+
+/// Runs a call that no policy has spoken of.
+pub(crate) async fn call(
+    host: &mut ToolHost,
+    invocation: &Invocation,
+    name: &str,
+    arguments: String,
+) -> Result<ToolOutcome, Error> {
+    let call = ToolCall {
+        call_id: request_id(),
+        name: name.to_owned(),
+        arguments,
+    };
+    call_under(host, invocation, call, Restrictions::default()).await
+}
+
+/// Runs a call and shows its progress. An interruption waits until it has ended.
+pub(crate) async fn call_under(
+    host: &mut ToolHost,
+    invocation: &Invocation,
+    call: ToolCall,
+    restrictions: Restrictions,
+) -> Result<ToolOutcome, Error> {
+    host.run_under(call, restrictions, None)?;
+    let (mut progress, mut interrupt) = (host.progress.clone(), invocation.interrupt.clone());
+    let finished = loop {
+        tokio::select! {
+            event = host.next() => match event.ok_or_else(thread_ended)? {
+                HostEvent::Finished(finished) => break finished,
+                HostEvent::Offer(offer) => invocation.interrupt.or(ask(offer, invocation)).await?,
+                HostEvent::Prepared(..) | HostEvent::Outdated(_) => {}
+            },
+            Ok(()) = progress.changed() => {
+                let line = progress.borrow().clone();
+                invocation.output.progress(&line);
+            }
+            () = interrupt.wanted() => if !interrupt.detaches() {
+                host.cancel();
+                host.idle().await;
+                return Err(Error::Interrupted);
+            }
+        }
+    };
+    invocation.output.rest();
+    if let Some(warning) = &finished.warning {
+        invocation.output.warn(warning);
+    }
+    Ok(finished.outcome)
+}
+
+/// Runs one call in the project, as far as its `.aiex.toml` allows. `programs` may run beside Mix and Elixir.
+pub(crate) fn run_once(
+    invocation: &Invocation,
+    name: &str,
+    arguments: String,
+    programs: &[String],
+) -> Result<ToolOutcome, Error> {
+    let workplace = invocation.workplace()?;
+    if let Some(reason) = workplace.limits().refusal(name) {
+        return Ok(denied(&reason));
+    }
+    let place = invocation.working_tree(&workplace, &invocation.settings(None)?);
+    let starting = ToolHost::start(ExecutorLocation {
+        programs: programs.to_vec(),
+        ..place
+    })?;
+    to_end(async { call(&mut starting.ready().await?, invocation, name, arguments).await })
+}
+
+/// Tries what a verdict needs; may ask the person for grants.
+pub(crate) async fn checkup(
+    host: &mut ToolHost,
+    invocation: &Invocation,
+) -> Result<Vec<CheckupLine>, Error> {
+    let mut answered = host.checkup()?;
+    loop {
+        tokio::select! {
+            lines = &mut answered => return Ok(lines.map_err(|_| thread_ended())?),
+            Some(HostEvent::Offer(offer)) = host.next() => ask(offer, invocation).await?,
+        }
+    }
+}
+
+/// Asks an MCP server for its tools and pins them.
+pub(crate) fn add_server(
+    invocation: &Invocation,
+    name: String,
+    transport: McpTransport,
+) -> Result<PinnedServer, Error> {
+    let place = invocation.tools_place(&invocation.workplace()?, &invocation.settings(None)?);
+    invocation.block_on(async { Ok(mcp_servers::add(place, name, transport).await?) })
+}
+
+async fn ask(offer: GrantOffer, invocation: &Invocation) -> Result<(), Error> {
+    let preview = grants_preview(&offer.grants);
+    if let Some(is_granted) = confirmed(invocation, GRANT_QUESTION, &preview).await? {
+        offer.answer(is_granted);
+    }
+    Ok(())
+}

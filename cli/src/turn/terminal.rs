@@ -1,0 +1,92 @@
+//! The executor's frontend for a terminal and for a served client: a view, questions, and Ctrl-C.
+
+use super::view::View;
+use crate::approval::Questioner;
+use crate::error::Error;
+use crate::interrupt::Interrupt;
+use crate::invocation::Invocation;
+use crate::local_node::LocalNode;
+use crate::output::printable;
+use aiex_client::Client;
+use aiex_executor::{Asking, Frontend, Input, Notice};
+
+pub(super) struct TerminalFrontend<'a> {
+    pub(super) view: View<'a>,
+    pub(super) questioner: Questioner<'a>,
+    interrupt: Interrupt,
+    /// Set when the cluster is the private node.
+    local: Option<LocalNode>,
+}
+
+impl<'a> TerminalFrontend<'a> {
+    pub(super) fn new(invocation: &'a Invocation, local: Option<LocalNode>) -> Self {
+        Self {
+            view: View::new(&invocation.output),
+            questioner: Questioner::new(invocation),
+            interrupt: invocation.interrupt.clone(),
+            local,
+        }
+    }
+}
+
+impl Frontend for TerminalFrontend<'_> {
+    type Error = Error;
+
+    fn show(&mut self, notice: Notice<'_>) -> Result<(), Error> {
+        let view = &mut self.view;
+        match notice {
+            Notice::Waiting => view.waiting(),
+            Notice::Recorded(recorded, payload) => view.recorded(recorded, payload)?,
+            Notice::Event(event, progress) => view.event(event, progress)?,
+            Notice::Delta(delta) => view.delta(delta)?,
+            Notice::AnswerRestarted { turn } => view.answer_restarted(turn)?,
+            Notice::Attached { node_id, again } => view.attached(node_id, again)?,
+            Notice::Reconnecting {
+                attempt,
+                waited_ms,
+                reason,
+            } => view.reconnecting(attempt, waited_ms, reason)?,
+            Notice::Progress(line) => view.output.progress(line),
+            Notice::Warning(text) => view.output.warn(&printable(text)),
+            Notice::Decided { tool, decision } => view.approval(tool, decision)?,
+            Notice::Refused { call, reason, plan } => view.refused(call, reason, plan),
+            Notice::Cancelling => view.cancelling(),
+        }
+        Ok(())
+    }
+
+    fn ask(&mut self, asking: &Asking) -> Result<(), Error> {
+        self.questioner.ask(asking)
+    }
+
+    fn withdraw(&mut self) {
+        self.questioner.withdraw();
+    }
+
+    async fn next(&mut self) -> Input {
+        tokio::select! {
+            (call_id, choice) = self.questioner.answered() => {
+                self.view.note_previewed(&call_id);
+                Input::Answer(choice)
+            }
+            () = self.interrupt.wanted() => if self.interrupt.detaches() { Input::Detach } else { Input::Cancel },
+        }
+    }
+
+    /// A private node that died is started again; the session goes on at its new address.
+    async fn before_reconnecting(&mut self, client: &Client) {
+        let Some(local) = self.local.clone() else {
+            return;
+        };
+        let started = tokio::task::spawn_blocking(move || local.start()).await;
+        // A start that fails shows in the reason of the next attempt; the deadline ends the wait.
+        if let Ok(Ok(started)) = started
+            && let Ok(endpoints) = LocalNode::endpoints(&started.record)
+        {
+            if started.fresh {
+                self.view.revived();
+            }
+            client.replace_endpoints(endpoints).await;
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! Turns `--yes`, rules and a person's choices into decisions. Each is stored before it has an effect, and holds for one
+//! plan of one call.
+
+use crate::hunks::PartialEdit;
+use crate::project_state::ProjectState;
+use crate::{CallQuestion, Error, now_unix_ms};
+use serde::{Deserialize, Serialize};
+
+/// How the reasons of grants begin that are no person's yes to the whole call. Other terminals read them.
+const BY_FLAG: &str = "approved with --yes";
+const BY_RULE: &str = "approved by the rule";
+const IN_PART: &str = "approved by the person, without";
+const IN_ADVANCE: &str = "approved in advance, with all of this turn";
+/// Given by 0.2.0.
+const DRY_RUN: &str = "a dry run";
+/// Characters of an instruction that a reason quotes.
+const QUOTED_CHARS_MAX: usize = 2_000;
+
+/// What a person says to a question.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Choice {
+    Yes,
+    /// Also to the later questions of the turn.
+    All,
+    /// Also to this command from now on.
+    Rule,
+    /// Only to the hunks of these numbers, counted from 1.
+    Hunks(Vec<usize>),
+    No,
+    /// No, and do this instead.
+    Instead(String),
+}
+
+/// The answer about one call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Decision {
+    pub call_id: String,
+    pub granted: bool,
+    pub reason: String,
+    /// The digest of the plan that was answered.
+    #[serde(default)]
+    pub plan: String,
+    /// Set when only some hunks were agreed to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial: Option<PartialEdit>,
+}
+
+/// The answers of one run.
+#[derive(Debug)]
+pub struct Approver {
+    state: ProjectState,
+    yes: bool,
+    has_person: bool,
+    /// The person said yes to the rest of the turn.
+    all: bool,
+}
+
+impl Approver {
+    /// `yes` answers every question about a call. Without it and without a person the answer is no.
+    pub const fn new(state: ProjectState, yes: bool, has_person: bool) -> Self {
+        Self {
+            state,
+            yes,
+            has_person,
+            all: false,
+        }
+    }
+
+    /// The decision, unless a person has to make it.
+    ///
+    /// # Errors
+    /// When it cannot be stored.
+    pub fn at_once(&self, question: &CallQuestion) -> Result<Option<Decision>, Error> {
+        let earlier = self.decision(&question.call.call_id);
+        if let Some(earlier) = earlier.filter(|it| !it.granted || it.plan == question.digest) {
+            return Ok(Some(earlier));
+        }
+        let rule = question.rule();
+        let (granted, reason) = match rule.filter(|it| it.is_in_force(&self.state, now_unix_ms())) {
+            Some(rule) => (true, format!("{BY_RULE} {}: {}", rule.id, rule.allows)),
+            None if self.yes => (true, BY_FLAG.to_owned()),
+            // what they saved meanwhile may be at stake
+            None if self.all && !question.is_repeated => (true, IN_ADVANCE.to_owned()),
+            None if self.has_person => return Ok(None),
+            None => (
+                false,
+                "denied: nobody to ask, and --yes was not given".to_owned(),
+            ),
+        };
+        self.store(question, granted, reason, None).map(Some)
+    }
+
+    /// The decision that a person's choice comes to; one that the question did not offer is a no.
+    ///
+    /// # Errors
+    /// When it cannot be stored.
+    pub fn decide(&mut self, question: &CallQuestion, choice: &Choice) -> Result<Decision, Error> {
+        const YES: &str = "approved by the person";
+        const NO: &str = "denied by the person";
+        let mut partial = None;
+        let granted = match choice {
+            Choice::Yes => Ok(YES.to_owned()),
+            Choice::All => {
+                self.all = true;
+                Ok(format!("{YES}, with the rest of this command"))
+            }
+            Choice::Rule => match question.rule() {
+                Some(rule) => {
+                    rule.store(&self.state, now_unix_ms())?;
+                    Ok(format!(
+                        "{YES}, who made the rule {}: {}",
+                        rule.id, rule.allows
+                    ))
+                }
+                None => Err(NO.to_owned()),
+            },
+            Choice::Hunks(numbers) => {
+                partial =
+                    PartialEdit::of(&question.changes, numbers).filter(|_| question.is_divisible());
+                let reason = partial
+                    .as_ref()
+                    .map(|it| format!("{IN_PART} {}", it.declined()));
+                reason.ok_or_else(|| NO.to_owned())
+            }
+            Choice::No => Err(NO.to_owned()),
+            Choice::Instead(text) => Err(format!("{NO}: {text:.QUOTED_CHARS_MAX$}")),
+        };
+        let is_granted = granted.is_ok();
+        self.store(
+            question,
+            is_granted,
+            granted.unwrap_or_else(|it| it),
+            partial,
+        )
+    }
+
+    /// What was decided about a call, in this run or an earlier one.
+    pub(crate) fn decision(&self, call_id: &str) -> Option<Decision> {
+        self.state.decision(call_id)
+    }
+
+    /// Makes an answer from another terminal this machine's own, unless it means something only where it was given.
+    pub(crate) fn adopt(&self, decision: &Decision, given_reason: &str) -> Result<(), Error> {
+        let local = [BY_FLAG, BY_RULE, IN_PART, IN_ADVANCE, DRY_RUN];
+        if local.iter().any(|start| given_reason.starts_with(start)) {
+            return Ok(());
+        }
+        self.state.remember_decision(decision)
+    }
+
+    fn store(
+        &self,
+        question: &CallQuestion,
+        granted: bool,
+        reason: String,
+        partial: Option<PartialEdit>,
+    ) -> Result<Decision, Error> {
+        let decision = Decision {
+            call_id: question.call.call_id.clone(),
+            granted,
+            reason,
+            plan: question.digest.clone(),
+            partial,
+        };
+        self.state.remember_decision(&decision)?;
+        Ok(decision)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use aiex_tools::ToolCall;
+
+    #[test]
+    fn a_yes_holds_for_its_plan_and_a_no_for_good() {
+        let dir = tempfile::tempdir().unwrap();
+        let state = ProjectState::open(dir.path()).unwrap();
+        for (yes, call_id, digest, is_granted) in [
+            (true, "a", "1", true),
+            (false, "a", "1", true),
+            (false, "a", "2", false),
+            (false, "b", "1", false),
+            (true, "b", "2", false),
+        ] {
+            let question = CallQuestion {
+                call: ToolCall {
+                    call_id: call_id.into(),
+                    name: "edit_file".into(),
+                    arguments: "{}".into(),
+                },
+                reason: String::new(),
+                plan: None,
+                digest: digest.into(),
+                changes: Vec::new(),
+                is_repeated: false,
+            };
+            let decision = Approver::new(state.clone(), yes, false).at_once(&question);
+            assert_eq!(
+                decision.unwrap().unwrap().granted,
+                is_granted,
+                "{yes} {call_id} {digest}"
+            );
+        }
+    }
+}

@@ -1,0 +1,325 @@
+//! Drives one turn: tells the frontend what comes, has calls planned, asked about and run, cancels when interrupted.
+//!
+//! It does not leave a call half done: before it ends, calls that run are brought to an outcome, and the session has it.
+
+mod actions;
+
+use crate::calls::Calls;
+use crate::left_turns::TurnMark;
+use crate::project_state::ProjectState;
+use crate::tool_host::{GrantOffer, HostEvent, Limits, ToolHost};
+use crate::turn_state::{Follow, Progress};
+use crate::{Approver, Asking, Error, Frontend, Input, Notice};
+use aiex_client::{Client, OpenSession, SessionStream, StreamItem, event_of};
+use aiex_contract::{Event, GRANTS_TERM, PLANS_TERM, RESTRICTIONS_TERM};
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{Executor, Prompt, SessionEvent};
+use aiex_tools::ToolCall;
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// How long a cancelled turn may take to end before this program leaves it to the cluster.
+const CANCEL_WAIT: Duration = Duration::from_secs(10);
+
+/// What a run needs to know.
+#[derive(Debug)]
+pub struct Config {
+    pub session_id: String,
+    pub beginning: Beginning,
+    /// Names this working tree of this user on this machine.
+    pub executor_id: String,
+    pub workspace_id: String,
+    pub reconnect_deadline_ms: Option<u64>,
+    pub state: ProjectState,
+    pub limits: Limits,
+    pub approver: Approver,
+    /// A yes from another terminal is not enough.
+    pub approve_here: bool,
+    /// Somebody would answer a question about grants.
+    pub asks_for_grants: bool,
+    pub allow_unchecked: bool,
+}
+
+/// Which turn a run follows.
+#[derive(Debug)]
+pub enum Beginning {
+    /// The one that a prompt with this id will start, after the event `last_seq`.
+    Request { request_id: String, last_seq: u64 },
+    /// The one that runs after these events.
+    Resume(Vec<SessionEvent>),
+}
+
+/// Why a run is over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stop {
+    /// The turn has ended, or the frontend has detached.
+    InGoodOrder,
+    /// The person did not wait for the end of a cancelled turn, or it did not come.
+    Abandoned,
+}
+
+/// An attached executor. Ends with [`Driver::run`].
+pub struct Driver<F> {
+    pub frontend: F,
+    pub(crate) client: Client,
+    pub(crate) stream: SessionStream,
+    pub(crate) host: ToolHost,
+    pub(crate) calls: Calls,
+    progress: Progress,
+    mark: TurnMark,
+    /// The first one is open.
+    questions: VecDeque<Asking>,
+    /// The check that waits for grants, by the id of its question.
+    offer: Option<(String, GrantOffer)>,
+    asks_for_grants: bool,
+    is_dry_run: bool,
+    /// Answers that may still be refused because somebody else's came first.
+    answers_in_doubt: usize,
+    /// True from a detach on: nothing new is begun.
+    is_leaving: bool,
+    /// Calls whose outcome was sent, and those whose outcome the session has.
+    answered: BTreeSet<String>,
+    recorded: BTreeSet<String>,
+}
+
+/// What happened next.
+enum DriverEvent {
+    Item(Result<StreamItem, aiex_client::Error>),
+    Tool(Option<HostEvent>),
+    Input(Input),
+    Progress,
+    CancelTimeout,
+}
+
+impl<F: Frontend> Driver<F> {
+    /// Attaches to a session with these tools.
+    ///
+    /// # Errors
+    /// What the cluster refused; a state directory that cannot be written.
+    pub async fn attach(
+        client: Client,
+        host: ToolHost,
+        frontend: F,
+        config: Config,
+    ) -> Result<Self, Error> {
+        let is_dry_run = config.limits.dry_run;
+        let mut calls = Calls::new(
+            config.approver,
+            config.limits,
+            config.approve_here,
+            config.state.name()?,
+        );
+        let (progress, last_seq) = match config.beginning {
+            Beginning::Request {
+                request_id,
+                last_seq,
+            } => (Progress::new(Follow::Request(request_id)), last_seq),
+            Beginning::Resume(events) => {
+                let mut progress = Progress::new(Follow::Latest);
+                for event in events.iter().filter_map(event_of) {
+                    progress.apply(&event);
+                    calls.earlier(&event);
+                }
+                (progress, events.last().map_or(0, |last| last.seq))
+            }
+        };
+        let mut open = OpenSession::new(config.session_id.clone(), last_seq);
+        open.reconnect_deadline_ms = config
+            .reconnect_deadline_ms
+            .unwrap_or(open.reconnect_deadline_ms);
+        let terms =
+            aiex_tool_calls::TERMS
+                .into_iter()
+                .chain([RESTRICTIONS_TERM, GRANTS_TERM, PLANS_TERM]);
+        open.executor = Some(Executor {
+            executor_id: config.executor_id,
+            tools: host.capabilities.tools.clone(),
+            workspace_id: config.workspace_id,
+            elixir_available: host.capabilities.elixir_available,
+            sandbox_tier: host.capabilities.sandbox_tier.clone(),
+            terms: terms.map(str::to_owned).collect(),
+        });
+        Ok(Self {
+            stream: SessionStream::open(&client, open).await?,
+            mark: TurnMark::hold(&config.state, &config.session_id)?,
+            progress: progress.allowing_unchecked(config.allow_unchecked),
+            asks_for_grants: config.asks_for_grants,
+            questions: VecDeque::new(),
+            offer: None,
+            answers_in_doubt: 0,
+            is_leaving: false,
+            answered: BTreeSet::new(),
+            recorded: BTreeSet::new(),
+            frontend,
+            client,
+            host,
+            calls,
+            is_dry_run,
+        })
+    }
+
+    /// Asks for the turn.
+    pub fn prompt(&mut self, prompt: Prompt) {
+        self.stream.prompt(prompt);
+    }
+
+    /// Files that an earlier run changed and did not come to verify; each change is told once.
+    ///
+    /// # Errors
+    /// When the thread for tools is gone.
+    pub async fn left_unverified(&self) -> Result<Vec<String>, Error> {
+        self.host.left_unverified().await
+    }
+
+    /// The turn so far.
+    pub const fn progress(&self) -> &Progress {
+        &self.progress
+    }
+
+    /// What the person said in place of a yes, when that ended the turn.
+    pub fn instead(&self) -> Option<&str> {
+        self.calls.instead.as_deref()
+    }
+
+    /// Goes on until the turn has ended and the session knows what became of its calls.
+    ///
+    /// # Errors
+    /// A refusal of the cluster, the loss of the session beyond the deadline, a failure of the frontend.
+    pub async fn run(&mut self) -> Result<Stop, F::Error> {
+        let ended = self.drive().await;
+        match ended {
+            Ok(Stop::InGoodOrder) => self.mark.remove(),
+            Ok(Stop::Abandoned) => {}
+            Err(_) => {
+                // the session or the terminal is lost, the files are not
+                self.host.cancel();
+                let _too_slow = tokio::time::timeout(CANCEL_WAIT, self.host.idle()).await;
+            }
+        }
+        ended
+    }
+
+    async fn drive(&mut self) -> Result<Stop, F::Error> {
+        let mut cancelled: Option<Instant> = None;
+        if self.progress.end().is_none() {
+            self.frontend.show(Notice::Waiting)?;
+        }
+        let mut progress = self.host.progress.clone();
+        while !self.is_over() {
+            if self.progress.end().is_some() && cancelled.is_none() {
+                // a limit, a denial or another client ended it while a call runs here
+                cancelled = Some(Instant::now());
+                self.host.cancel();
+            }
+            let cancel_deadline = cancelled.map(|since| since + CANCEL_WAIT);
+            let next = tokio::select! {
+                item = self.stream.next() => DriverEvent::Item(item),
+                event = self.host.next() => DriverEvent::Tool(event),
+                input = self.frontend.next() => DriverEvent::Input(input),
+                Ok(()) = progress.changed() => DriverEvent::Progress,
+                () = until(cancel_deadline) => DriverEvent::CancelTimeout,
+            };
+            match next {
+                DriverEvent::Item(Err(refusal))
+                    if self.answers_in_doubt > 0
+                        && matches!(refusal.code, ErrorCode::Conflict | ErrorCode::NotFound) =>
+                {
+                    self.answers_in_doubt -= 1;
+                }
+                DriverEvent::Progress => {
+                    let line = progress.borrow().clone();
+                    self.frontend.show(Notice::Progress(&line))?;
+                }
+                DriverEvent::Item(item) => self.item(item.map_err(Error::from)?).await?,
+                DriverEvent::Tool(Some(event)) => self.host_event(event)?,
+                DriverEvent::Tool(None) => {
+                    return Err(Error::internal("the thread for tools ended").into());
+                }
+                DriverEvent::Input(Input::Answer(choice)) => self.chosen(choice)?,
+                DriverEvent::Input(Input::Detach) => self.is_leaving = cancelled.is_none(),
+                DriverEvent::Input(Input::Cancel) if cancelled.is_none() => {
+                    cancelled = Some(Instant::now());
+                    self.frontend.show(Notice::Cancelling)?;
+                    self.stream.cancel_turn("interrupted by the person");
+                    self.host.cancel();
+                }
+                DriverEvent::Input(Input::Cancel) | DriverEvent::CancelTimeout => {
+                    return Ok(Stop::Abandoned);
+                }
+            }
+            self.act()?;
+        }
+        Ok(Stop::InGoodOrder)
+    }
+
+    fn is_over(&self) -> bool {
+        (self.is_leaving || self.progress.end().is_some())
+            && !self.host.is_running()
+            && self.is_recorded()
+    }
+
+    /// True when the session has every outcome that was sent.
+    pub(crate) fn is_recorded(&self) -> bool {
+        self.answered.is_subset(&self.recorded)
+    }
+
+    pub(crate) async fn item(&mut self, item: StreamItem) -> Result<(), F::Error> {
+        match item {
+            StreamItem::Event(recorded) => {
+                let payload = self.stream.take_payload(&recorded);
+                let event = Event::received(&payload);
+                self.frontend.show(Notice::Recorded(&recorded, payload))?;
+                let Some(event) = event else { return Ok(()) };
+                if let Event::ToolCallFinished { call_id, .. } = &event {
+                    self.recorded.insert(call_id.clone());
+                }
+                if self.progress.apply(&event) {
+                    self.frontend.show(Notice::Event(&event, &self.progress))?;
+                }
+                self.calls.event(&event)?;
+            }
+            StreamItem::ToolCall(_) | StreamItem::ApprovalRequest(_) if self.is_leaving => {}
+            StreamItem::Delta(delta) => self.frontend.show(Notice::Delta(&delta))?,
+            StreamItem::ToolCall(handed) => {
+                let call = ToolCall {
+                    call_id: handed.call_id,
+                    name: handed.name,
+                    arguments: handed.arguments_json,
+                };
+                self.calls.called(call, &handed.restrictions_json)?;
+            }
+            StreamItem::ApprovalRequest(request) => self.calls.requested(request)?,
+            StreamItem::AnswerRestarted { turn } => {
+                self.frontend.show(Notice::AnswerRestarted { turn })?
+            }
+            StreamItem::Attached { node_id, again, .. } => {
+                self.frontend.show(Notice::Attached {
+                    node_id: &node_id,
+                    again,
+                })?
+            }
+            StreamItem::CaughtUp { .. } => {}
+            StreamItem::Reconnecting {
+                attempt,
+                waited_ms,
+                reason,
+            } => {
+                self.frontend.show(Notice::Reconnecting {
+                    attempt,
+                    waited_ms,
+                    reason: &reason,
+                })?;
+                self.frontend.before_reconnecting(&self.client).await;
+            }
+        }
+        Ok(())
+    }
+}
+
+async fn until(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => tokio::time::sleep_until(deadline).await,
+        None => std::future::pending().await,
+    }
+}

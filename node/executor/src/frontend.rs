@@ -1,0 +1,137 @@
+//! What the executor needs of whoever shows a turn and answers its questions: a terminal, an editor, a worker.
+
+use crate::{Choice, Decision, Error, Progress, hunks::hunks, rules::AllowRule};
+use aiex_client::Client;
+use aiex_contract::{Event, PlannedEffect};
+use aiex_proto::v1::{Delta, SessionEvent};
+use aiex_tool_calls::Tool;
+use aiex_tools::{FileChange, Grant, ToolCall};
+use serde_json::Value;
+
+/// One question is open at a time.
+pub trait Frontend {
+    /// Its own failures, such as a reader that went away, end the turn here like the executor's.
+    type Error: From<Error>;
+
+    /// Tells what happened.
+    ///
+    /// # Errors
+    /// When it can show nothing any more.
+    fn show(&mut self, notice: Notice<'_>) -> Result<(), Self::Error>;
+
+    /// Puts a question, whose answer comes from [`Frontend::next`].
+    ///
+    /// # Errors
+    /// As [`Frontend::show`].
+    fn ask(&mut self, asking: &Asking) -> Result<(), Self::Error>;
+
+    /// The open question needs no answer any more.
+    fn withdraw(&mut self);
+
+    /// The next thing that the person says. Must be cancel-safe.
+    fn next(&mut self) -> impl Future<Output = Input>;
+
+    /// Called before each attempt to reach the session again.
+    fn before_reconnecting(&mut self, _client: &Client) -> impl Future<Output = ()> {
+        async {}
+    }
+}
+
+/// What a person says.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Input {
+    /// To the open question.
+    Answer(Choice),
+    /// Ends the turn; said twice, leaves at once.
+    Cancel,
+    /// Leaves the turn to the cluster.
+    Detach,
+}
+
+/// What a frontend is told.
+#[derive(Debug)]
+pub enum Notice<'n> {
+    /// The turn was asked for, or has no news yet.
+    Waiting,
+    /// A committed event as it came, whichever turn it belongs to.
+    Recorded(&'n SessionEvent, Value),
+    /// A committed event of the followed turn.
+    Event(&'n Event, &'n Progress),
+    Delta(&'n Delta),
+    AnswerRestarted {
+        turn: u32,
+    },
+    Attached {
+        node_id: &'n str,
+        again: bool,
+    },
+    Reconnecting {
+        attempt: u32,
+        waited_ms: u64,
+        reason: &'n str,
+    },
+    /// What the running program said last.
+    Progress(&'n str),
+    Warning(&'n str),
+    Decided {
+        tool: &'n str,
+        decision: &'n Decision,
+    },
+    /// A call that this run may not make, with what it would have done if that is known.
+    Refused {
+        call: &'n ToolCall,
+        reason: &'n str,
+        plan: Option<&'n PlannedEffect>,
+    },
+    Cancelling,
+}
+
+/// What needs an answer.
+#[derive(Debug, Clone)]
+pub enum Asking {
+    Call(Box<CallQuestion>),
+    /// A check waits for them.
+    Grants {
+        id: String,
+        grants: Vec<Grant>,
+    },
+}
+
+impl Asking {
+    /// What an answer names.
+    pub fn id(&self) -> &str {
+        match self {
+            Self::Call(question) => &question.call.call_id,
+            Self::Grants { id, .. } => id,
+        }
+    }
+}
+
+/// May this call do that?
+#[derive(Debug, Clone)]
+pub struct CallQuestion {
+    pub call: ToolCall,
+    /// Why the cluster asks; empty when only this executor does.
+    pub reason: String,
+    /// `None` only with a node of an earlier release, for a call that cannot be planned before it is handed over.
+    pub plan: Option<PlannedEffect>,
+    /// Empty without a plan.
+    pub digest: String,
+    /// The whole texts behind the plan's diffs, if it was made here.
+    pub changes: Vec<FileChange>,
+    /// It had a yes, and its files have changed since.
+    pub is_repeated: bool,
+}
+
+impl CallQuestion {
+    /// The rule that would allow it from now on.
+    pub fn rule(&self) -> Option<AllowRule> {
+        AllowRule::of_call(&self.call.name, &self.call.arguments)
+    }
+
+    /// True when single hunks can be taken. A refactoring proves itself as a whole, and an undo is byte for byte.
+    pub fn is_divisible(&self) -> bool {
+        let terms = Tool::of(&self.call).map(|tool| tool.terms());
+        terms.is_ok_and(|it| !it.put_back && !it.unverified) && hunks(&self.changes).len() > 1
+    }
+}

@@ -1,0 +1,33 @@
+//! The program at the working tree: it attaches to a session, plans and runs its calls, answers, and recovers.
+//!
+//! It knows no terminal and no command line. Whoever shows a turn and answers its questions is a [`Frontend`].
+
+mod approver;
+mod calls;
+mod clock;
+mod driver;
+mod error;
+mod frontend;
+pub mod grants;
+pub mod hunks;
+mod interrupted_calls;
+mod left_turns;
+pub mod mcp_servers;
+pub mod project_state;
+pub mod rules;
+pub mod source_hashes;
+pub mod tool_host;
+mod turn_state;
+pub mod upload_sources;
+
+pub use approver::{Approver, Choice, Decision};
+pub use clock::{now_unix_ms, request_id};
+pub use driver::{Beginning, Config, Driver, Stop};
+pub use error::Error;
+pub use frontend::{Asking, CallQuestion, Frontend, Input, Notice};
+pub use interrupted_calls::EarlierCalls;
+pub use left_turns::{forget_left_turn, left_turns};
+pub use turn_state::{Ending, Progress, ToolUse, TurnReport};
+
+/// A project's own settings, at its top.
+pub const PROJECT_FILE: &str = ".aiex.toml";

@@ -1,0 +1,103 @@
+//! What the thread for tools does with each request. Blocking.
+
+use super::{Finished, HostEvent, checkpointing};
+use crate::mcp_servers::{Connections, PinnedServer};
+use aiex_tools::{CheckupLine, Executor, PreparedCall, Restrictions, ToolCall, ToolOutcome};
+use std::sync::Arc;
+use tokio::sync::oneshot;
+
+/// What the thread is asked for.
+#[derive(Debug)]
+pub(crate) enum HostRequest {
+    Prepare(ToolCall, Restrictions),
+    Run(ToolCall, Restrictions, Option<Arc<PreparedCall>>),
+    /// What became of a call of an earlier run.
+    Recall(ToolCall, oneshot::Sender<Option<ToolOutcome>>),
+    /// Files that an earlier run changed and did not come to verify.
+    LeftUnverified(oneshot::Sender<Vec<String>>),
+    Checkup(oneshot::Sender<Vec<CheckupLine>>),
+}
+
+/// What a call would come to.
+#[derive(Debug)]
+pub enum Preparation {
+    Ready(Arc<PreparedCall>),
+    /// It would be refused, or fail.
+    Refused(Box<ToolOutcome>),
+    /// An earlier run began it.
+    Started,
+}
+
+/// The tools of one project, with its MCP servers and checkpoints.
+pub(crate) struct Workbench {
+    executor: Arc<Executor>,
+    servers: Connections,
+    checkpoints: Option<aiex_checkpoints::Config>,
+}
+
+impl Workbench {
+    pub(crate) fn new(
+        executor: Arc<Executor>,
+        servers: Vec<PinnedServer>,
+        checkpoints: Option<aiex_checkpoints::Config>,
+    ) -> Self {
+        Self {
+            executor,
+            servers: Connections::new(servers),
+            checkpoints,
+        }
+    }
+
+    /// `None` for a request that has its own way back.
+    pub(crate) fn serve(&mut self, wanted: HostRequest) -> Option<HostEvent> {
+        let executor = &*self.executor;
+        // nobody may wait for the other answers any more
+        match wanted {
+            HostRequest::Recall(call, answer) => drop(answer.send(executor.recall(&call))),
+            HostRequest::LeftUnverified(answer) => drop(answer.send(executor.left_unverified())),
+            HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
+            HostRequest::Prepare(call, _) if executor.has_started(&call) => {
+                return Some(HostEvent::Prepared(call.call_id, Preparation::Started));
+            }
+            HostRequest::Prepare(call, restrictions) => {
+                let prepared = executor.prepare(&call, &restrictions).map(Arc::new);
+                let preparation = prepared.map_or_else(Preparation::Refused, Preparation::Ready);
+                return Some(HostEvent::Prepared(call.call_id, preparation));
+            }
+            HostRequest::Run(call, restrictions, prepared) => {
+                return Some(self.run(call, &restrictions, prepared));
+            }
+        }
+        None
+    }
+
+    fn run(
+        &mut self,
+        call: ToolCall,
+        restrictions: &Restrictions,
+        prepared: Option<Arc<PreparedCall>>,
+    ) -> HostEvent {
+        let (executor, mut is_outdated) = (&*self.executor, false);
+        let run = || {
+            let outcome = self
+                .servers
+                .run(executor, &call)
+                .or_else(|| match prepared {
+                    Some(prepared) => executor.run_prepared(&call, restrictions, prepared),
+                    None => Some(executor.execute_restricted(&call, restrictions)),
+                });
+            is_outdated = outcome.is_none();
+            outcome.unwrap_or_else(|| super::failed("nothing was changed"))
+        };
+        let (outcome, warning) = checkpointing::around(self.checkpoints.as_ref(), &call, run);
+        let call_id = call.call_id;
+        if is_outdated {
+            return HostEvent::Outdated(call_id);
+        }
+        HostEvent::Finished(Box::new(Finished {
+            call_id,
+            outcome,
+            warning,
+        }))
+    }
+}
