@@ -85,8 +85,6 @@ impl Invocation {
         // they were read when the settings were loaded
         let everywhere = settings.grants().unwrap_or_default();
         ExecutorLocation {
-            project_root: workplace.project.root.clone(),
-            state_dir: workplace.state.tools_dir(),
             own_directories: self.environment.own_directories(),
             read_outside: settings.read_outside.clone(),
             limits: settings.limits,
@@ -95,14 +93,9 @@ impl Invocation {
             variables: self.environment.variables.clone(),
             grants: everywhere.into_iter().chain(own.granted).collect(),
             declined: own.declined.into_iter().collect(),
-            state: workplace.state.clone(),
             allow_unchecked: settings.allow_unchecked,
             share_test_database: settings.share_test_database,
-            warms_up: false,
-            awaits_yes: false,
-            programs: Vec::new(),
-            checkpoints: None,
-            servers: Vec::new(),
+            ..ExecutorLocation::new(workplace.project.root.clone(), workplace.state.clone())
         }
     }
 

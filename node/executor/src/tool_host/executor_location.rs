@@ -40,6 +40,32 @@ pub struct ExecutorLocation {
     pub servers: Vec<PinnedServer>,
 }
 
+impl ExecutorLocation {
+    /// With nothing granted, no Elixir, no checkpoints and no MCP servers.
+    pub fn new(project_root: PathBuf, state: ProjectState) -> Self {
+        Self {
+            state_dir: state.tools_dir(),
+            own_directories: Vec::new(),
+            read_outside: Vec::new(),
+            allow_unsandboxed: false,
+            limits: aiex_tools::CommandLimits::default(),
+            search_path: None,
+            variables: Variables::default(),
+            grants: Vec::new(),
+            declined: Vec::new(),
+            allow_unchecked: false,
+            share_test_database: false,
+            warms_up: false,
+            awaits_yes: false,
+            programs: Vec::new(),
+            checkpoints: None,
+            servers: Vec::new(),
+            project_root,
+            state,
+        }
+    }
+}
+
 /// Environment variables by name. Their values are never printed.
 #[derive(Clone, Default)]
 pub struct Variables(pub BTreeMap<String, String>);
