@@ -12,7 +12,6 @@ use crate::environment::Environment;
 use crate::error::Error;
 use aiex_analysis::{MIX_FILE, read_mix_file};
 use aiex_executor::project_state::ProjectState;
-use aiex_executor::source_hashes;
 use moved_directories::ProjectLocation;
 use repository_name::{Repository, origin_url, plain_url};
 use std::fs;
@@ -146,7 +145,7 @@ impl Project {
             entry.file_name() == MIX_FILE && entry.file_type().is_some_and(|kind| kind.is_file())
         };
         let is_set = || self.root.join(PROJECT_FILE).is_file();
-        let mut below = source_hashes::walker(&self.root).build().flatten();
+        let mut below = aiex_project_files::walker(&self.root).build().flatten();
         self.root.join(MIX_FILE).is_file() || is_set() && below.any(|entry| is_mix_file(&entry))
     }
 

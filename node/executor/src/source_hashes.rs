@@ -5,9 +5,9 @@
 
 use crate::PROJECT_FILE;
 use crate::error::Error;
+use aiex_project_files::walker;
 use aiex_proto::code::ErrorCode;
 use ignore::overrides::{Override, OverrideBuilder};
-use ignore::{DirEntry, WalkBuilder};
 use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -24,18 +24,6 @@ pub const FILES_MAX: usize = 20_000;
 const ENTRIES_MAX: usize = 400_000;
 /// A file changed this shortly before the walk may change again within the same time stamp.
 const FRESH_NS: i64 = 2_000_000_000;
-/// Directories that hold no source of the project.
-const SKIPPED_DIRECTORIES: [&str; 9] = [
-    ".git",
-    "deps",
-    "_build",
-    "node_modules",
-    ".elixir_ls",
-    ".lexical",
-    ".expert",
-    "cover",
-    ".hex",
-];
 
 /// One file that is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,16 +140,6 @@ impl Tree {
     }
 }
 
-/// Walks what belongs to a project: not what is ignored, fetched or built, and through no symbolic link.
-pub fn walker(root: &Path) -> WalkBuilder {
-    let mut walk = WalkBuilder::new(root);
-    walk.hidden(false)
-        .follow_links(false)
-        .require_git(false)
-        .filter_entry(|entry| !is_skipped_directory(entry));
-    walk
-}
-
 /// Opens for reading without waiting for the other end of a pipe that stands in the place of a file.
 pub fn open(place: &Path) -> io::Result<File> {
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
@@ -247,23 +225,6 @@ fn is_source(path: &str) -> bool {
 fn is_inner_settings(path: &str) -> bool {
     path.rsplit_once('/')
         .is_some_and(|(_, name)| name == PROJECT_FILE)
-}
-
-fn is_skipped_directory(entry: &DirEntry) -> bool {
-    let is_inner = entry.depth() > 0 && entry.file_type().is_some_and(|kind| kind.is_dir());
-    let name = entry.file_name().to_str();
-    is_inner
-        && (name.is_some_and(|name| SKIPPED_DIRECTORIES.contains(&name))
-            || is_worktree(entry.path()))
-}
-
-/// True where another working tree of a repository begins: its files are the same project a second time.
-pub fn is_worktree(directory: &Path) -> bool {
-    let git = directory.join(".git");
-    let is_file = fs::symlink_metadata(&git).is_ok_and(|metadata| metadata.is_file());
-    is_file
-        && fs::read_to_string(&git)
-            .is_ok_and(|text| text.starts_with("gitdir:") && text.contains("/worktrees/"))
 }
 
 fn relative(root: &Path, path: &Path) -> Option<String> {

@@ -1,11 +1,11 @@
-//! Walks a directory by descriptors, honouring `.gitignore`; what `list_files` and `search_text` see.
+//! Walks a directory by descriptors, as far as it belongs to the project; what `list_files` and `search_text` see.
 //!
-//! Symbolic links are reported, never followed. Build output and dependencies are entered only when
-//! the walk starts inside them.
+//! Symbolic links are reported, never followed. What is ignored, built or fetched is entered only when
+//! the walk starts inside it.
 
 use std::ffi::CStr;
 
-use ignore::gitignore::{Gitignore, GitignoreBuilder};
+use aiex_project_files::Directory;
 use rustix::fs::{Dir, FileType};
 
 use crate::{
@@ -18,16 +18,6 @@ use crate::{
 pub(crate) const WALK_ENTRIES_MAX: usize = 200_000;
 /// Deepest directory nesting a walk enters.
 const WALK_DEPTH_MAX: usize = 64;
-/// Directories a walk does not enter by itself.
-const SKIPPED: [&str; 7] = [
-    ".git",
-    "_build",
-    "deps",
-    "node_modules",
-    ".elixir_ls",
-    ".lexical",
-    ".expert",
-];
 
 /// What a walk found.
 #[derive(Debug, Default)]
@@ -56,27 +46,41 @@ pub(crate) fn walk(root: &Root, start: &WorkspacePath, scope: WalkFilter) -> Res
         root,
         scope,
         seen: 0,
-        ignores: Vec::new(),
         found: &mut found,
     };
-    if scope == WalkFilter::Sources {
-        walker.load_parent_ignores(start);
-    }
-    walker.enter(start, 0)?;
+    let rules = (scope == WalkFilter::Sources).then(|| rules_at(root, start));
+    walker.enter(start, rules.as_ref(), 0)?;
     found.files.sort();
     Ok(found)
+}
+
+/// A start outside of the project's files counts as a project of its own.
+fn rules_at(root: &Root, start: &WorkspacePath) -> Directory {
+    let mut names = start
+        .as_str()
+        .split('/')
+        .filter(|name| !matches!(*name, "" | "."));
+    names
+        .try_fold(Directory::top(root.location()), |above, name| {
+            above.enter(name.as_ref())
+        })
+        .unwrap_or_else(|| Directory::top(&root.location().join(start.as_str())))
 }
 
 struct Walker<'a> {
     root: &'a Root,
     scope: WalkFilter,
     seen: usize,
-    ignores: Vec<Gitignore>,
     found: &'a mut Walk,
 }
 
 impl Walker<'_> {
-    fn enter(&mut self, directory: &WorkspacePath, depth: usize) -> Result<()> {
+    fn enter(
+        &mut self,
+        directory: &WorkspacePath,
+        rules: Option<&Directory>,
+        depth: usize,
+    ) -> Result<()> {
         if depth > WALK_DEPTH_MAX {
             self.found.truncated = true;
             return Ok(());
@@ -93,7 +97,6 @@ impl Walker<'_> {
             }
             other => other?,
         };
-        let loaded = self.scope == WalkFilter::Sources && self.load_ignore(directory);
         let mut directories = Vec::new();
         for entry in Dir::new(handle).map_err(|errno| translate(errno, directory.for_kernel()))? {
             let entry = entry.map_err(|errno| translate(errno, directory.for_kernel()))?;
@@ -113,77 +116,30 @@ impl Walker<'_> {
             if kind != FileType::Symlink && WorkspacePath::root().child(name).is_protected() {
                 self.found.protected.push(path.clone());
             }
-            match kind {
-                FileType::Directory if self.enters(name, &path) => directories.push(path),
-                FileType::RegularFile if self.lists(name, &path) => self.found.files.push(path),
+            match (kind, rules) {
+                _ if self.leaves_out(name) => {}
+                (FileType::Directory, None) => directories.push((path, None)),
+                (FileType::Directory, Some(rules)) => {
+                    directories.extend(rules.enter(name.as_ref()).map(|rules| (path, Some(rules))));
+                }
+                (FileType::RegularFile, _) if rules.is_none_or(|it| it.has_file(name.as_ref())) => {
+                    self.found.files.push(path);
+                }
                 _ => {}
             }
         }
-        directories.sort();
-        for path in directories {
-            self.enter(&path, depth + 1)?;
-        }
-        if loaded {
-            self.ignores.pop();
+        directories.sort_by(|(one, _), (other, _)| one.cmp(other));
+        for (path, rules) in directories {
+            self.enter(&path, rules.as_ref(), depth + 1)?;
         }
         Ok(())
     }
 
-    fn enters(&self, name: &str, path: &WorkspacePath) -> bool {
-        match self.scope {
-            WalkFilter::Sources => !SKIPPED.contains(&name) && !self.is_ignored(path, true),
-            WalkFilter::AllBut(names) => !names.contains(&name),
-        }
-    }
-
-    fn lists(&self, name: &str, path: &WorkspacePath) -> bool {
+    fn leaves_out(&self, name: &str) -> bool {
         match self.scope {
             // our own temporaries after a crash are nobody's source
-            WalkFilter::Sources => {
-                let leftover = name.starts_with(".aiex-") && name.ends_with(".tmp");
-                !(leftover || self.is_ignored(path, false))
-            }
-            WalkFilter::AllBut(names) => !names.contains(&name),
-        }
-    }
-
-    fn is_ignored(&self, path: &WorkspacePath, is_directory: bool) -> bool {
-        for ignore in self.ignores.iter().rev() {
-            let matched = ignore.matched(path.as_str(), is_directory);
-            if !matched.is_none() {
-                return matched.is_ignore();
-            }
-        }
-        false
-    }
-
-    fn load_parent_ignores(&mut self, start: &WorkspacePath) {
-        let mut parents = Vec::new();
-        let mut place = start.clone();
-        while let Some((parent, _)) = place.split_last() {
-            parents.push(parent.clone());
-            place = parent;
-        }
-        for parent in parents.iter().rev() {
-            self.load_ignore(parent);
-        }
-    }
-
-    fn load_ignore(&mut self, directory: &WorkspacePath) -> bool {
-        // unreadable or odd ignore files hide nothing
-        let Ok(file) = self.root.read_text(&directory.child(".gitignore")) else {
-            return false;
-        };
-        let mut builder = GitignoreBuilder::new(directory.as_str());
-        for line in file.content.lines() {
-            builder.add_line(None, line).ok();
-        }
-        match builder.build() {
-            Ok(ignore) => {
-                self.ignores.push(ignore);
-                true
-            }
-            Err(_) => false,
+            WalkFilter::Sources => name.starts_with(".aiex-") && name.ends_with(".tmp"),
+            WalkFilter::AllBut(names) => names.contains(&name),
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use crate::error::Error;
 use aiex_analysis::{MIX_FILE, SourceText, read_mix_file};
-use aiex_executor::source_hashes::{self, FILE_BYTES_MAX, Skipped, walker};
+use aiex_executor::source_hashes::{self, FILE_BYTES_MAX, Skipped};
+use aiex_project_files::walker;
 use aiex_proto::code::ErrorCode;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
