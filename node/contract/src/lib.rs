@@ -16,6 +16,7 @@ mod session_change;
 mod task;
 mod tool_outcome;
 mod unknown_events;
+mod writers;
 
 pub use call_plan::{
     CallPlan, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedEffect, names_plan,
@@ -37,3 +38,4 @@ pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, UNCHECKED};
+pub use writers::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};

@@ -119,6 +119,8 @@ pub struct Executor {
     prepared: Option<Arc<PreparedCall>>,
     /// Where the present call runs the project's code, if not in the tree.
     check_copy: Option<Arc<Copy>>,
+    /// Of the last command.
+    writers: Arc<Mutex<Option<aiex_contract::Writers>>>,
     grants: Arc<Mutex<GrantAnswers>>,
     offer: Arc<Offer>,
 }
@@ -159,6 +161,7 @@ impl Executor {
             may_write: Arc::new(true.into()),
             prepared: None,
             check_copy: None,
+            writers: Arc::default(),
             workspace,
             config,
             toolchain: Arc::default(),

@@ -20,6 +20,7 @@ mod resident;
 mod seccomp;
 mod services;
 mod watchdog;
+mod write_watch;
 
 use std::{
     collections::BTreeMap,
@@ -51,6 +52,7 @@ pub(crate) use resident::ResidentProcess;
 use services::Services;
 pub(crate) use services::is_listening;
 use watchdog::Watchdog;
+pub(crate) use write_watch::WriteWatch;
 
 /// How well commands are fenced in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -336,7 +338,17 @@ impl Sandbox {
         };
         let mut command = self.command(job, openings)?;
         command.inherited.extend(way_out);
+        if let Some(socket) = job.write_watch.clone().filter(|_| self.can_watch_writes()) {
+            write_watch::announce_writes(&mut command.command, socket);
+        }
         Ok((command, services))
+    }
+
+    /// A watched program gains no privileges, which a setuid bubblewrap needs; a container's processes are not ours.
+    fn can_watch_writes(&self) -> bool {
+        let program = self.bubblewrap.as_ref().and_then(|it| it.metadata().ok());
+        let is_setuid = program.is_some_and(|it| it.permissions().mode() & libc::S_ISUID != 0);
+        self.tier == Tier::Landlock || self.tier == Tier::Bubblewrap && !is_setuid
     }
 
     fn command(&self, job: &Job, openings: Openings) -> Result<PreparedCommand> {

@@ -15,8 +15,10 @@ mod verification;
 mod warm_up;
 
 use std::path::Path;
+use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
+use aiex_contract::Writers;
 use aiex_tool_calls::RunCommand;
 
 use super::{Executor, outcome_builder::OutcomeBuilder};
@@ -27,7 +29,7 @@ use crate::{
     ledger::{CallKey, Intent},
     lock::Lock,
     path::WorkspacePath,
-    sandbox::{Finished, ServerProcess},
+    sandbox::{Finished, ServerProcess, WriteWatch},
     verification_plan::{mixfile::preferred_environment, obstacles},
 };
 use changed_files::Sources;
@@ -69,16 +71,20 @@ impl Executor {
         }
         let repeatable = is_repeatable(wanted);
         self.ledger.intend(key, &Intent::Command { repeatable })?;
+        let watch = WriteWatch::start(&self.config.project_root).ok();
         let before = Sources::take(self.workspace.project());
-        let finished = self.run_checked(wanted, &mut trail);
+        let finished = self.run_checked(wanted, watch.as_ref(), &mut trail);
+        let mut effects = before.compare(self.workspace.project());
+        let writers = watch.and_then(WriteWatch::finish);
+        self.memory().note(&effects.changes);
+        effects.attribute(writers.as_ref());
+        *self.last_writers() = writers;
         Ok(match finished {
             Ok(finished) => {
                 let text = finished.combined();
                 trail.allowed_with("execute", &line, self.tier_note(), text.len() as u64);
                 trail.extend(&finished.accesses);
-                let effects = before.compare(self.workspace.project());
                 effects.record(&mut trail);
-                self.memory().note(&effects.changes);
                 let output = format!("{}\n{}{text}", finished.end(), effects.summary());
                 let status = if finished.succeeded() {
                     ToolStatus::Ok
@@ -96,7 +102,21 @@ impl Executor {
         })
     }
 
-    fn run_checked(&self, wanted: &RunCommand, trail: &mut AccessLog) -> Result<Finished> {
+    /// Who wrote to the project while the last command ran, if the sandbox could watch it. Told once.
+    pub fn take_writers(&self) -> Option<Writers> {
+        self.last_writers().take()
+    }
+
+    fn last_writers(&self) -> MutexGuard<'_, Option<Writers>> {
+        self.writers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn run_checked(
+        &self,
+        wanted: &RunCommand,
+        watch: Option<&WriteWatch>,
+        trail: &mut AccessLog,
+    ) -> Result<Finished> {
         let root = WorkspacePath::root();
         let mixfile = self.workspace.project().read_text(&root.child("mix.exs"));
         let environment =
@@ -120,6 +140,7 @@ impl Executor {
         };
         let mut job = self.project_job(&start)?;
         job.env.extend(wanted.env.clone());
+        job.write_watch = watch.map(WriteWatch::socket);
         let exchange = Exchange::new(self.sandbox().place())?;
         if is_task {
             self.follow_build(&root, &environment)?;

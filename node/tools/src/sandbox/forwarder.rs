@@ -117,7 +117,8 @@ pub(crate) fn receive_listener(socket: &UnixStream) -> io::Result<TcpListener> {
     received.ok_or_else(|| io::Error::other("the forwarder sent no socket"))
 }
 
-fn send_socket(outside: &impl AsFd, port: u16, listener: &impl AsFd) -> io::Result<()> {
+/// Allocates nothing, so it can be called between fork and exec.
+pub(super) fn send_socket(outside: &impl AsFd, port: u16, listener: &impl AsFd) -> io::Result<()> {
     let sent = [listener.as_fd()];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = SendAncillaryBuffer::new(&mut space);

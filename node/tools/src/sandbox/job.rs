@@ -47,6 +47,8 @@ pub(crate) struct Job {
     pub(crate) env: Vec<(String, String)>,
     /// The unix socket to the egress broker; without it there is no network.
     pub(crate) broker: Option<Arc<OwnedFd>>,
+    /// The socket of a [`super::WriteWatch`], to which it announces its writes where the tier can do that.
+    pub(crate) write_watch: Option<Arc<OwnedFd>>,
     /// Ports of this machine's loopback that are forwarded.
     pub(crate) services: Vec<u16>,
     /// Sees the whole machine read-only and can open no socket: for asking a version manager.

@@ -1,6 +1,6 @@
 //! Starts a prepared command, collects its output in one loop, and ends it and its offspring.
 //!
-//! The only unsafe code of the crate is here: two settings between fork and exec, and taking an inherited descriptor.
+//! Its unsafe code: two settings between fork and exec, and taking an inherited descriptor.
 #![allow(unsafe_code)]
 
 use std::{

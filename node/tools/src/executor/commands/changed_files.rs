@@ -2,7 +2,9 @@
 //!
 //! Ignored files, build output and dependencies are not looked at.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::Path};
+
+use aiex_contract::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
 
 use crate::{
     FileChange,
@@ -17,6 +19,8 @@ const FILES_MAX: usize = 20_000;
 const BYTES_MAX: usize = 64 << 20;
 /// Bytes of changed text in one answer.
 const CHANGED_BYTES_MAX: usize = 2 << 20;
+/// Files of others that one answer names.
+const OF_OTHERS_MAX: usize = 20;
 
 /// The sources at one moment.
 pub(super) struct Sources {
@@ -28,6 +32,10 @@ pub(super) struct Sources {
 /// The difference of two moments.
 pub(super) struct Effects {
     pub(super) changes: Vec<FileChange>,
+    /// For each of the changes: nobody else wrote that file.
+    is_alone: Vec<bool>,
+    /// Changed meanwhile, and not by the command.
+    of_others: Vec<String>,
     left_out: usize,
     complete: bool,
     made_git: bool,
@@ -64,6 +72,8 @@ impl Sources {
         let after = Self::take(root);
         let mut effects = Effects {
             changes: Vec::new(),
+            is_alone: Vec::new(),
+            of_others: Vec::new(),
             left_out: 0,
             complete: self.complete && after.complete,
             made_git: after.has_git && !self.has_git,
@@ -72,7 +82,7 @@ impl Sources {
             // a file missing from a cut snapshot was not created or deleted
             return effects;
         }
-        let mut changed: Vec<FileChange> = Vec::new();
+        let changed = &mut effects.changes;
         for (path, text) in after.texts {
             match self.texts.remove(&path) {
                 Some(before) if before == text => {}
@@ -88,27 +98,42 @@ impl Sources {
             before: Some(text),
             after: None,
         }));
-        let mut bytes = 0;
-        for change in changed {
-            let size = |text: &Option<String>| text.as_ref().map_or(0, String::len);
-            bytes += size(&change.before) + size(&change.after);
-            if bytes > CHANGED_BYTES_MAX {
-                effects.left_out += 1;
-            } else {
-                effects.changes.push(change);
-            }
-        }
         effects
     }
 }
 
 impl Effects {
+    /// Keeps the changes that are the command's or may be, as far as they fit into an answer.
+    pub(super) fn attribute(&mut self, writers: Option<&Writers>) {
+        let mut bytes = 0;
+        for change in std::mem::take(&mut self.changes) {
+            let path = Path::new(&change.path);
+            if writers.is_some_and(|it| !it.may_have_written(path)) {
+                self.of_others.push(change.path);
+                continue;
+            }
+            let size = |text: &Option<String>| text.as_ref().map_or(0, String::len);
+            bytes += size(&change.before) + size(&change.after);
+            if bytes > CHANGED_BYTES_MAX {
+                self.left_out += 1;
+            } else {
+                self.is_alone
+                    .push(writers.is_some_and(|it| it.alone.contains(path)));
+                self.changes.push(change);
+            }
+        }
+    }
+
     /// One access record per changed file.
     pub(super) fn record(&self, trail: &mut AccessLog) {
-        for change in &self.changes {
-            let operation = operation(change);
+        for (change, is_alone) in self.changes.iter().zip(&self.is_alone) {
+            let reason = if *is_alone {
+                BY_COMMAND_ALONE
+            } else {
+                DURING_COMMAND
+            };
             let bytes = change.after.as_ref().map_or(0, String::len) as u64;
-            trail.allowed_with(operation, &change.path, "by the command".into(), bytes);
+            trail.allowed_with(operation(change), &change.path, reason.into(), bytes);
         }
     }
 
@@ -119,6 +144,9 @@ impl Effects {
             .iter()
             .map(|change| format!("[{} {}]\n", operation(change), change.path))
             .collect();
+        for path in self.of_others.iter().take(OF_OTHERS_MAX) {
+            lines.push_str(&format!("[somebody else changed {path} meanwhile]\n"));
+        }
         if self.left_out > 0 {
             lines.push_str(&format!(
                 "[{} more changed files are too large to record]\n",

@@ -1,0 +1,114 @@
+//! Tells which files of the project a command wrote, and whether somebody else wrote them meanwhile.
+//!
+//! The kernel announces each system call of the command that may change a file, and waits (seccomp's user notification).
+//! inotify reports what happens to those files, by anybody. An event that no announcement explains is somebody else's.
+//! This is evidence for undo and no boundary: every call goes on. The thread ends with [`WriteWatch::finish`].
+
+mod notifications;
+mod system_calls;
+mod tally;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    io,
+    os::{fd::OwnedFd, unix::net::UnixStream},
+    path::Path,
+    sync::Arc,
+    thread::JoinHandle,
+};
+
+use aiex_contract::Writers;
+use rustix::event::{PollFd, PollFlags, poll};
+
+use super::forwarder::receive_socket;
+pub(super) use notifications::announce_writes;
+use tally::WriteTally;
+
+/// Watches one command, from before it starts.
+#[derive(Debug)]
+pub(crate) struct WriteWatch {
+    /// The command's end of the socket over which its announcements are handed to the thread.
+    socket: Arc<OwnedFd>,
+    /// Closed to end the thread.
+    running: UnixStream,
+    thread: JoinHandle<Option<Writers>>,
+}
+
+impl WriteWatch {
+    /// # Errors
+    /// When the user may have no more descriptors, threads or inotify instances.
+    pub(crate) fn start(project: &Path) -> io::Result<Self> {
+        let tally = WriteTally::new(project)?;
+        let (socket, handed_over) = UnixStream::pair()?;
+        let (running, ended) = UnixStream::pair()?;
+        let thread = std::thread::Builder::new()
+            .name("aiex-write-watch".to_owned())
+            .spawn(move || watch(tally, &handed_over, &ended))?;
+        Ok(Self {
+            socket: Arc::new(socket.into()),
+            running,
+            thread,
+        })
+    }
+
+    /// For [`super::Job::write_watch`].
+    pub(crate) fn socket(&self) -> Arc<OwnedFd> {
+        Arc::clone(&self.socket)
+    }
+
+    /// `None` when the command ran unwatched: in a container, or where the kernel refuses.
+    pub(crate) fn finish(self) -> Option<Writers> {
+        drop(self.running);
+        self.thread.join().ok().flatten()
+    }
+}
+
+fn watch(mut tally: WriteTally, handed_over: &UnixStream, ended: &UnixStream) -> Option<Writers> {
+    let mut first = [handed_over, ended].map(|it| PollFd::new(it, PollFlags::IN));
+    wait(&mut first)?;
+    if first[0].revents().is_empty() {
+        return None;
+    }
+    let (_, listener) = receive_socket(handed_over).ok()??;
+    let mut has_processes = true;
+    loop {
+        let mut watched = [
+            PollFd::new(ended, PollFlags::IN),
+            PollFd::new(tally.events(), PollFlags::IN),
+            PollFd::new(&listener, PollFlags::IN),
+        ];
+        wait(&mut watched[..if has_processes { 3 } else { 2 }])?;
+        let [end, _, announced] = watched.map(|it| it.revents());
+        // first: what happened before a call is not explained by it
+        tally.read_events();
+        if !end.is_empty() {
+            return Some(tally.writers());
+        }
+        if announced.contains(PollFlags::IN) {
+            answer(&listener, &mut tally);
+        } else if !announced.is_empty() {
+            has_processes = false;
+        }
+    }
+}
+
+fn wait(watched: &mut [PollFd<'_>]) -> Option<()> {
+    rustix::io::retry_on_intr(|| poll(watched, None))
+        .ok()
+        .map(drop)
+}
+
+fn answer(listener: &OwnedFd, tally: &mut WriteTally) {
+    // it fails when a signal or death took the call back
+    let Ok(call) = notifications::receive(listener) else {
+        return;
+    };
+    let write = system_calls::read(&call);
+    let opened = write.as_ref().ok().and_then(|write| tally.expect(write));
+    match (notifications::let_go_on(listener, call.id), opened) {
+        (Ok(()), _) if write.is_err() => tally.note_gap(),
+        (Err(_), Some(path)) => tally.withdraw_open(&path),
+        _ => {}
+    }
+}
