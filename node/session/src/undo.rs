@@ -16,7 +16,8 @@ pub struct UndoStep {
 }
 
 /// Plans the undo of a turn; 0 means the last turn that changed files and was not undone.
-/// One step per path, from the content before the turn's first change to that after its last.
+/// One step per path, from the content before the turn's first change to that after its last. Where somebody
+/// saved the file between two of them, only the changes after that save are in it.
 ///
 /// # Errors
 /// [`Error::NothingToUndo`] when there is no such turn, it changed nothing or was undone;
@@ -50,6 +51,10 @@ fn plan(turn: &TurnChanges) -> Result<Vec<UndoStep>, Error> {
     for file in &turn.files {
         let first = (file.before.as_ref(), None);
         let ends = paths.entry(&file.path).or_insert(first);
+        // somebody saved the file between two changes; to go further back would take that away
+        if ends.1.map(Content::hash) != file.before.as_ref().map(Content::hash) {
+            ends.0 = file.before.as_ref();
+        }
         ends.1 = file.after.as_ref();
     }
     let mut steps = Vec::new();

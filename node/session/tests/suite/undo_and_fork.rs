@@ -50,12 +50,15 @@ fn a_plan_goes_from_the_last_content_to_the_first() {
             ("gone", Some("g"), None),
             ("same", Some("s"), Some("t")),
             ("same", Some("t"), Some("s")),
+            ("saved", Some("1"), Some("2")),
+            ("saved", Some("2 and mine"), Some("3 and mine")),
         ],
     );
     let wanted = vec![
         step("a", Some("3"), Some("1")),
         step("gone", None, Some("g")),
         step("new", Some("n"), None),
+        step("saved", Some("3 and mine"), Some("2 and mine")),
     ];
     assert_eq!(plan(&given, 1), Ok(wanted.clone()));
     assert_eq!(plan(&given, 0), Ok(wanted));
