@@ -285,7 +285,8 @@ pub(crate) struct Chat {
 
 /// Put the files of the last change back
 ///
-/// Works on the last session of this project, or on --session. A file that was changed since is not overwritten.
+/// Works on the last session of this project, or on --session. Takes back only Aiex's work: what you changed since, or
+/// while a command ran, stays.
 #[derive(Debug, Default, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -300,6 +301,9 @@ pub(crate) struct Undo {
         hide_default_value = true
     )]
     pub(crate) turn: u32,
+    /// Also take back what changed while a step ran and may be yours
+    #[arg(long)]
+    pub(crate) also_unknown: bool,
     #[command(flatten)]
     pub(crate) change: ChangeOptions,
 }

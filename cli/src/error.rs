@@ -169,7 +169,7 @@ impl From<aiex_checkpoints::Error> for Error {
         let code = match &error {
             Cause::Io { path, source } => return Self::file("use", path, source),
             Cause::BadTag(_) => return Self::usage(error.to_string(), error.hint()),
-            Cause::NotFound(_) => ErrorCode::NotFound,
+            Cause::NotFound(_) | Cause::NoTree => ErrorCode::NotFound,
             Cause::TooLarge { .. } => ErrorCode::LimitReached,
             Cause::Damaged { .. } => ErrorCode::Internal,
         };

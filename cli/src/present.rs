@@ -9,6 +9,7 @@ pub(crate) mod html_escape;
 pub(crate) mod plan;
 pub(crate) mod preview;
 pub(crate) mod table;
+pub(crate) mod take_back;
 pub(crate) mod team_events;
 pub(crate) mod transcript;
 pub(crate) mod unpriced_models;

@@ -81,8 +81,25 @@ struct TurnResult {
 /// # Errors
 /// Whatever kept the turn from ending: no cluster, a refusal, an interruption.
 pub(crate) fn run(invocation: &Invocation, order: Order) -> Result<Exit, Error> {
-    let ended = run_one(invocation, &order)?;
+    let ended = run_one(invocation, &order, None)?;
     go_on(invocation, ended, order.model, order.change)
+}
+
+/// Runs an undo whose call has `arguments` in the place of the node's. Also gives whether that call was carried out.
+///
+/// # Errors
+/// As [`run`].
+pub(crate) fn run_undo(
+    invocation: &Invocation,
+    order: Order,
+    arguments: String,
+) -> Result<(Exit, bool), Error> {
+    let ended = run_one(invocation, &order, Some(arguments))?;
+    let is_carried_out = ended.exit == Exit::Done && !order.change.dry_run;
+    Ok((
+        go_on(invocation, ended, order.model, order.change)?,
+        is_carried_out,
+    ))
 }
 
 /// Each further turn takes an answer of the person.
@@ -106,11 +123,15 @@ fn go_on(
             model: model.clone(),
             change,
         };
-        ended = run_one(invocation, &order)?;
+        ended = run_one(invocation, &order, None)?;
     }
 }
 
-fn run_one(invocation: &Invocation, order: &Order) -> Result<TurnResult, Error> {
+fn run_one(
+    invocation: &Invocation,
+    order: &Order,
+    undo_arguments: Option<String>,
+) -> Result<TurnResult, Error> {
     let workplace = invocation.workplace()?;
     let prepared = prepare(
         invocation,
@@ -170,6 +191,7 @@ fn run_one(invocation: &Invocation, order: &Order) -> Result<TurnResult, Error> 
                 driver.frontend.view.left_unverified(&files, session);
             }
         }
+        driver.undo_arguments = undo_arguments;
         driver.prompt(prompt);
         let ended = finish(invocation, &mut driver, &session_id).await;
         if !driver.progress().has_begun() && is_refusal(&ended) {

@@ -1,5 +1,7 @@
 //! Checkpoints, rewinding, comparing forks and replaying, by their verbs.
 
+mod whose_work;
+
 use crate::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};

@@ -56,7 +56,8 @@ pub(crate) enum CompareWhat {
 pub(crate) enum RestoreWhat {
     /// Make the files what they were at a checkpoint
     ///
-    /// What they are now is kept first, so this can be taken back.
+    /// That is the whole tree, with your own changes; they are listed apart. What the files are now is kept first,
+    /// so this can be taken back.
     Checkpoint {
         /// Number or tag
         checkpoint: String,
@@ -73,6 +74,7 @@ pub(crate) enum RestoreWhat {
 pub(crate) enum RewindWhat {
     /// Put files and conversation back to where they were before a turn
     ///
+    /// Only the session's work is taken out of the files; what you and others changed stays.
     /// The conversation goes on in a fork, and the present files become a checkpoint: nothing is lost.
     Session(RewindSession),
 }
@@ -87,6 +89,12 @@ pub(crate) struct RewindSession {
     /// Leave the other as it is
     #[arg(long, value_name = "WHAT")]
     pub(crate) only: Option<Rewound>,
+    /// Also take back what changed while a step ran and may be yours
+    #[arg(long, conflicts_with = "undo")]
+    pub(crate) also_unknown: bool,
+    /// Put all files back, also those that you or others changed
+    #[arg(long, conflicts_with = "also_unknown")]
+    pub(crate) whole_tree: bool,
     /// Take the last rewind back
     #[arg(long, conflicts_with_all = ["turn", "only", "id"])]
     pub(crate) undo: bool,

@@ -64,11 +64,7 @@ pub(super) fn show(invocation: &Invocation, name: &str) -> Result<Exit, Error> {
     })?;
     let document = json!({"checkpoint": found, "changes": changes});
     invocation.output.either(&document, |theme| {
-        format!(
-            "{}\n\n{}",
-            listed(&[found], theme),
-            text(&changes, true, theme)
-        )
+        format!("{}\n\n{}", listed(&[found], theme), text(&changes, theme))
     })?;
     Ok(Exit::Done)
 }
@@ -88,9 +84,7 @@ pub(super) fn compare(
     })?;
     invocation
         .output
-        .either(&json!({"changes": changes}), |theme| {
-            text(&changes, true, theme)
-        })?;
+        .either(&json!({"changes": changes}), |theme| text(&changes, theme))?;
     Ok(Exit::Done)
 }
 

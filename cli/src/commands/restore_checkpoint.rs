@@ -1,4 +1,4 @@
-//! `aiex restore checkpoint NAME`
+//! `aiex restore checkpoint NAME`, and the question that it shares with undo and rewind.
 
 use super::checkpoints::with_store;
 use crate::approval::confirm;
@@ -6,10 +6,17 @@ use crate::args::ChangeOptions;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::present::checkpoint_diff::{PathDiff, between, text};
-use aiex_checkpoints::ObjectId;
+use crate::present::take_back::{PlanView, Telling};
+use aiex_checkpoints::{Checkpoints, Plan};
 use aiex_proto::code::ErrorCode;
 use serde_json::json;
+
+/// A plan as it is shown and carried out.
+#[derive(Debug, Default)]
+pub(super) struct TakeBack {
+    pub(super) plan: Plan,
+    pub(super) view: PlanView,
+}
 
 pub(super) fn run(
     invocation: &Invocation,
@@ -18,24 +25,21 @@ pub(super) fn run(
     options: ChangeOptions,
 ) -> Result<Exit, Error> {
     let found = with_store(invocation, |store| Ok(store.find(name)?))?;
-    let (tree, flag) = if before {
-        (found.before, " --before")
+    let mut restore = TakeBack::plan(invocation, |store| store.plan_restore(&found, before))?;
+    restore.ask(invocation, options)?;
+    let flag = if before { " --before" } else { "" };
+    let (step, telling) = if options.dry_run {
+        (None, Telling::AheadWithPatches)
     } else {
-        (found.tree(), "")
+        let label = format!("restore checkpoint {}{flag}", found.number);
+        (restore.carry_out(invocation, &label)?, Telling::Done)
     };
-    let changes = agreed(invocation, tree, options)?;
-    let step = match options.dry_run {
-        true => None,
-        false => restore(
-            invocation,
-            tree,
-            &format!("restore checkpoint {}{flag}", found.number),
-        )?,
-    };
-    let document = json!({"changes": changes, "checkpoint": step, "dry_run": options.dry_run});
+    let document = restore
+        .view
+        .document(json!({"checkpoint": step, "dry_run": options.dry_run}));
     invocation
         .output
-        .either(&document, |theme| text(&changes, options.dry_run, theme))?;
+        .either(&document, |theme| restore.view.text(telling, theme))?;
     if let Some(number) = step {
         invocation.output.note(&format!(
             "take it back with: aiex restore checkpoint {number} --before"
@@ -44,42 +48,45 @@ pub(super) fn run(
     Ok(Exit::Done)
 }
 
-/// What a restore would change, once the person has agreed to it.
-pub(super) fn agreed(
-    invocation: &Invocation,
-    tree: ObjectId,
-    options: ChangeOptions,
-) -> Result<Vec<PathDiff>, Error> {
-    let changes = with_store(invocation, |store| {
-        let present = store.present(Some(tree))?;
-        between(store, present, tree)
-    })?;
-    let preview = text(&changes, false, invocation.output.side_theme);
-    if options.dry_run
-        || options.yes
-        || changes.is_empty()
-        || confirm(invocation, "restore", &preview)?
-    {
-        return Ok(changes);
+impl TakeBack {
+    pub(super) fn plan(
+        invocation: &Invocation,
+        plan: impl FnOnce(&mut Checkpoints<'_>) -> Result<Plan, aiex_checkpoints::Error>,
+    ) -> Result<Self, Error> {
+        with_store(invocation, |store| {
+            let plan = plan(store)?;
+            let view = PlanView::of(store, &plan)?;
+            Ok(Self { plan, view })
+        })
     }
-    Err(Error::refused(
-        ErrorCode::ApprovalDenied,
-        "no file was put back",
-        "see what would change with --dry-run, agree with --yes",
-    ))
-}
 
-/// Gives the number of the checkpoint that takes it back, if anything changed.
-pub(super) fn restore(
-    invocation: &Invocation,
-    tree: ObjectId,
-    label: &str,
-) -> Result<Option<u64>, Error> {
-    let restored = with_store(invocation, |store| Ok(store.restore(tree, label)?))?;
-    for path in &restored.kept {
-        invocation.output.warn(&format!(
-            "{path:?} stays: it is or holds something that checkpoints leave out"
-        ));
+    /// Ends well when the person agrees, or when nothing is going to change.
+    pub(super) fn ask(&self, invocation: &Invocation, options: ChangeOptions) -> Result<(), Error> {
+        let preview = self.view.text(Telling::Ahead, invocation.output.side_theme);
+        if options.dry_run
+            || options.yes
+            || self.plan.changes.is_empty()
+            || confirm(invocation, "restore", &preview)?
+        {
+            return Ok(());
+        }
+        Err(Error::refused(
+            ErrorCode::ApprovalDenied,
+            "the files were not put back",
+            "see what would change with --dry-run, agree with --yes",
+        ))
     }
-    Ok(restored.checkpoint.map(|step| step.number))
+
+    /// Gives the number of the checkpoint that takes it back, if anything changed.
+    pub(super) fn carry_out(
+        &mut self,
+        invocation: &Invocation,
+        label: &str,
+    ) -> Result<Option<u64>, Error> {
+        let restored = with_store(invocation, |store| {
+            Ok(store.carry_out(&self.plan, label, "")?)
+        })?;
+        self.view.leave(&restored.left);
+        Ok(restored.checkpoint.map(|step| step.number))
+    }
 }

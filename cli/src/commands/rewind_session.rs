@@ -1,15 +1,15 @@
 //! `aiex rewind session`: files by their checkpoints, the conversation by a fork.
 
-use super::checkpoints::with_store;
-use super::restore_checkpoint::{agreed, restore};
+use super::restore_checkpoint::TakeBack;
+use super::undo::session_work;
 use crate::args::{RewindSession, Rewound};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::present::checkpoint_diff::text;
+use crate::present::take_back::Telling;
 use crate::session_calls::{history, is_running, leave_note, request_id};
 use crate::turn::check_project;
-use aiex_checkpoints::{Checkpoint, ObjectId};
+use aiex_checkpoints::TakeBackScope;
 use aiex_contract::Event;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::ForkSessionRequest;
@@ -31,7 +31,7 @@ struct RewindPlan {
     /// Where the conversation goes on, or the parent of that.
     to_session: String,
     fork_at: Option<u64>,
-    tree: Option<ObjectId>,
+    files: TakeBack,
     /// "before turn 3".
     moment: String,
     /// What that turn was asked.
@@ -39,37 +39,50 @@ struct RewindPlan {
 }
 
 pub(super) fn run(invocation: &Invocation, args: &RewindSession) -> Result<Exit, Error> {
-    let plan = if args.undo {
-        plan_undo(invocation)?
-    } else {
-        plan_rewind(invocation, args)?
+    let scope = match (args.whole_tree, args.also_unknown) {
+        (true, _) => TakeBackScope::WholeTree,
+        (false, true) => TakeBackScope::AlsoUnknown,
+        (false, false) => TakeBackScope::Own,
     };
-    let changes = plan
-        .tree
-        .map_or(Ok(Vec::new()), |tree| agreed(invocation, tree, args.change))?;
+    let mut plan = if args.undo {
+        plan_undo(invocation, scope)?
+    } else {
+        plan_rewind(invocation, args, scope)?
+    };
+    plan.files.ask(invocation, args.change)?;
     let dry_run = args.change.dry_run;
     let session_id = if dry_run {
         plan.from_session.clone()
     } else {
-        carry_out(invocation, &plan)?
+        carry_out(invocation, &mut plan)?
     };
-    let document = json!({"session_id": session_id, "changes": changes, "asked": plan.asked, "dry_run": dry_run});
+    let view = &plan.files.view;
+    let document =
+        view.document(json!({"session_id": session_id, "asked": plan.asked, "dry_run": dry_run}));
     invocation.output.either(&document, |theme| {
-        let files = plan.tree.map_or("no file is changed".to_owned(), |_| {
-            text(&changes, dry_run, theme)
-        });
-        match dry_run {
-            true => format!("{files}\na dry run: nothing was changed"),
-            false => format!(
-                "{files}\nback {}; take that back with: aiex rewind session --undo",
-                plan.moment
-            ),
+        if dry_run {
+            let files = view.text(Telling::AheadWithPatches, theme);
+            return format!("{files}\na dry run: nothing was changed");
         }
+        let but = if view.leaves_any() {
+            ", but for what stays"
+        } else {
+            ""
+        };
+        format!(
+            "{}\nback {}{but}; take that back with: aiex rewind session --undo",
+            view.text(Telling::Done, theme),
+            plan.moment
+        )
     })?;
     Ok(Exit::Done)
 }
 
-fn plan_rewind(invocation: &Invocation, args: &RewindSession) -> Result<RewindPlan, Error> {
+fn plan_rewind(
+    invocation: &Invocation,
+    args: &RewindSession,
+    scope: TakeBackScope,
+) -> Result<RewindPlan, Error> {
     let session_id = invocation.session_id(args.session.id.as_deref())?;
     let (summary, events) = invocation.call(async |client| history(&client, &session_id).await)?;
     check_project(&summary, &invocation.workplace()?)?;
@@ -97,12 +110,25 @@ fn plan_rewind(invocation: &Invocation, args: &RewindSession) -> Result<RewindPl
             "see: aiex show session",
         )
     })?;
-    let tree = match args.only {
-        Some(Rewound::Conversation) => None,
-        _ => with_store(invocation, |store| {
-            tree_before(&events[at..], &store.list()?)
-        })?,
+    let mut files = if args.only == Some(Rewound::Conversation) {
+        TakeBack::default()
+    } else if invocation
+        .workplace()?
+        .project
+        .is_home(&invocation.environment)
+    {
+        refuse_changes_at_home(&events[at..])?
+    } else {
+        let work = session_work(invocation, &events)?;
+        TakeBack::plan(invocation, |store| store.plan_rewind(&work, wanted, scope))?
     };
+    let only = if args.only.is_some() {
+        " --only code"
+    } else {
+        ""
+    };
+    files.view.offer =
+        format!("aiex rewind session {session_id} --turn {wanted}{only} --also-unknown");
     let forks = args.only != Some(Rewound::Code);
     if forks && !summary.members.is_empty() {
         invocation
@@ -113,46 +139,27 @@ fn plan_rewind(invocation: &Invocation, args: &RewindSession) -> Result<RewindPl
         from_session: session_id.clone(),
         to_session: session_id,
         fork_at: forks.then_some(seq - 1),
-        tree,
+        files,
         moment: format!("before turn {wanted}"),
         asked,
     })
 }
 
-/// The files before the first of these events changed one; `None` when none did.
-fn tree_before(
-    events: &[(u64, Event)],
-    checkpoints: &[Checkpoint],
-) -> Result<Option<ObjectId>, Error> {
-    let is_among = |step: &&Checkpoint| {
-        events.iter().any(|(_, event)| matches!(event, Event::ToolCallIntended { call_id, .. } if *call_id == step.call_id))
-    };
-    let first_change = events.iter().find_map(|(_, event)| match event {
-        Event::ToolCallFinished {
-            call_id,
-            changes,
-            turn,
-            ..
-        } if !changes.is_empty() => Some((call_id, turn)),
+fn refuse_changes_at_home(events: &[(u64, Event)]) -> Result<TakeBack, Error> {
+    let changed = events.iter().rev().find_map(|(_, event)| match event {
+        Event::ToolCallFinished { changes, turn, .. } if !changes.is_empty() => Some(turn),
         _ => None,
     });
-    match first_change {
-        Some((call_id, turn)) if checkpoints.iter().all(|step| step.call_id != *call_id) => {
-            Err(Error::refused(
-                ErrorCode::NotFound,
-                format!(
-                    "no checkpoint here has what turn {turn} changed: it ran elsewhere, long ago, or on ignored files"
-                ),
-                format!(
-                    "aiex undo --turn {turn} works from the session's own record; --only conversation leaves the files"
-                ),
-            ))
-        }
-        _ => Ok(checkpoints.iter().find(is_among).map(|step| step.before)),
-    }
+    changed.map_or(Ok(TakeBack::default()), |turn| {
+        Err(Error::refused(
+            ErrorCode::NotFound,
+            "the home directory has no checkpoints",
+            format!("aiex undo --turn {turn} works from the session's own record; --only conversation leaves the files"),
+        ))
+    })
 }
 
-fn plan_undo(invocation: &Invocation) -> Result<RewindPlan, Error> {
+fn plan_undo(invocation: &Invocation, scope: TakeBackScope) -> Result<RewindPlan, Error> {
     let last: Option<LastRewind> = invocation.workplace()?.state.read(LAST_REWIND);
     let last = last.ok_or_else(|| {
         Error::refused(
@@ -161,23 +168,23 @@ fn plan_undo(invocation: &Invocation) -> Result<RewindPlan, Error> {
             "the files from before one that broke off are in: aiex list checkpoints",
         )
     })?;
-    let tree = last.checkpoint.map(|number| {
-        with_store(invocation, |store| {
-            Ok(store.find(&number.to_string())?.before)
+    let files = last.checkpoint.map(|number| {
+        TakeBack::plan(invocation, |store| {
+            store.plan_return(&store.find(&number.to_string())?, scope)
         })
     });
     Ok(RewindPlan {
         from_session: last.to_session,
         to_session: last.from_session,
         fork_at: None,
-        tree: tree.transpose()?,
+        files: files.transpose()?.unwrap_or_default(),
         moment: "before the last rewind".to_owned(),
         asked: String::new(),
     })
 }
 
 /// Gives the session to go on in. The cluster comes first: when it refuses, no file has changed.
-fn carry_out(invocation: &Invocation, plan: &RewindPlan) -> Result<String, Error> {
+fn carry_out(invocation: &Invocation, plan: &mut RewindPlan) -> Result<String, Error> {
     let to_session = invocation.call(async |client| {
         let session_id = plan.to_session.clone();
         if let Some(at_seq) = plan.fork_at {
@@ -189,11 +196,11 @@ fn carry_out(invocation: &Invocation, plan: &RewindPlan) -> Result<String, Error
             };
             return Ok(client.fork(request).await?.session_id);
         }
-        if plan.tree.is_some() && session_id == plan.from_session {
+        if !plan.files.plan.changes.is_empty() && session_id == plan.from_session {
             leave_note(
                 &client,
                 &session_id,
-                format!("I put the files back to how they were {}.", plan.moment),
+                format!("I took the changes to the files back, to {}.", plan.moment),
             )
             .await?;
         }
@@ -202,9 +209,8 @@ fn carry_out(invocation: &Invocation, plan: &RewindPlan) -> Result<String, Error
     let state = invocation.workplace()?.state;
     // after a restore that breaks off, `--undo` must not mean an older one
     state.write(LAST_REWIND, &())?;
-    let checkpoint = plan.tree.map_or(Ok(None), |tree| {
-        restore(invocation, tree, &format!("rewind to {}", plan.moment))
-    })?;
+    let label = format!("rewind to {}", plan.moment);
+    let checkpoint = plan.files.carry_out(invocation, &label)?;
     let done = LastRewind {
         from_session: plan.from_session.clone(),
         to_session,

@@ -1,18 +1,392 @@
 //! `aiex undo`
+//!
+//! What goes back is planned here, where the files and their checkpoints are. Texts are then written by a turn, so that
+//! the policy and the session see them; modes, links, binary files and directories by the store of checkpoints.
 
+use super::checkpoints::with_store;
+use super::restore_checkpoint::TakeBack;
 use crate::args::Undo;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::turn::{self, Order, Where};
-use aiex_contract::Task;
+use crate::present::take_back::{PlanView, Telling};
+use crate::session_calls::{history, is_running, leave_note};
+use crate::theme::Theme;
+use crate::turn::{self, Order, Where, check_project};
+use aiex_checkpoints::{
+    Checkpoints, PathChange, Planned, Reason, SessionWork, TakeBackScope, TreeEntry,
+};
+use aiex_contract::{Content, Event, FileChange, Task, ToolCall, TurnEnd};
+use aiex_executor::{TurnReport, tool_host};
+use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::content_hash;
+use aiex_tool_calls::edit::{Change, apply};
+use aiex_tools::WorkspacePath;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// Bytes of text in the call of an undo; the store puts back what is beyond.
+const CALL_BYTES_MAX: usize = 6 << 20;
+
+/// One undo of one session.
+struct Undoing<'a> {
+    invocation: &'a Invocation,
+    args: &'a Undo,
+    session_id: String,
+}
 
 pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
-    let order = Order {
-        task: Task::Undo { turn: args.turn },
-        place: Where::Session(invocation.session_id(None)?),
-        model: None,
-        change: args.change,
+    let undoing = Undoing {
+        session_id: invocation.session_id(None)?,
+        invocation,
+        args,
     };
-    turn::run(invocation, order)
+    let (summary, events) =
+        invocation.call(async |client| history(&client, &undoing.session_id).await)?;
+    let workplace = invocation.workplace()?;
+    check_project(&summary, &workplace)?;
+    let work = session_work(invocation, &events)?;
+    let is_outside = |text: &aiex_tools::FileChange| Path::new(&text.path).is_absolute();
+    if workplace.project.is_home(&invocation.environment) || summary.state == "archived" {
+        return turn::run(invocation, undoing.order(args.turn));
+    }
+    let scope = if args.also_unknown {
+        TakeBackScope::AlsoUnknown
+    } else {
+        TakeBackScope::Own
+    };
+    let turn = match args.turn {
+        0 => with_store(invocation, |store| Ok(store.turn_to_undo(&work, scope)?))?,
+        named => Some(named),
+    };
+    let turn = match turn {
+        Some(turn)
+            if (args.also_unknown || !work.is_undone(turn))
+                && !work.texts(turn).any(is_outside) =>
+        {
+            turn
+        }
+        None if work.last_recorded().is_some() => {
+            return undoing.failed(
+                "no change of this session is left to undo",
+                "a rewind has taken them back; if they are there again, name the turn with --turn",
+            );
+        }
+        // the node says why there is nothing to undo
+        other => return turn::run(invocation, undoing.order(other.unwrap_or(0))),
+    };
+    match TakeBack::plan(invocation, |store| store.plan_undo(&work, turn, scope)) {
+        Ok(planned) => undoing.as_planned(&work, turn, planned, is_running(&summary)),
+        // a project that is too large for checkpoints has only the session's record
+        Err(Error::Refused {
+            code: ErrorCode::LimitReached,
+            ..
+        }) => turn::run(invocation, undoing.order(turn)),
+        Err(error) => Err(error),
+    }
+}
+
+/// Also with the edits whose program ended before it told the session of them: the ledger here knows those.
+pub(super) fn session_work(
+    invocation: &Invocation,
+    events: &[(u64, Event)],
+) -> Result<SessionWork, Error> {
+    let mut open = BTreeMap::new();
+    for (_, event) in events {
+        match event.clone() {
+            Event::ToolCallIntended {
+                turn,
+                call_id,
+                name,
+                arguments,
+                ..
+            } if tool_host::changes_files(&name) => {
+                open.insert(
+                    call_id.clone(),
+                    (
+                        turn,
+                        ToolCall {
+                            call_id,
+                            name,
+                            arguments,
+                        },
+                    ),
+                );
+            }
+            Event::ToolCallFinished { call_id, .. } => drop(open.remove(&call_id)),
+            _ => {}
+        }
+    }
+    let mut recalled = Vec::new();
+    if !open.is_empty() {
+        let executor = tool_host::open(
+            invocation.tools_place(&invocation.workplace()?, &invocation.settings(None)?),
+        )?;
+        for (turn, call) in open.into_values() {
+            recalled.extend(
+                executor
+                    .recall(&call)
+                    .map(|outcome| Event::ToolCallFinished {
+                        turn,
+                        call_id: call.call_id,
+                        status: outcome.status.as_str().to_owned(),
+                        output: Content::Inline(outcome.output),
+                        accesses: outcome.accesses,
+                        changes: outcome.changes.into_iter().map(inline).collect(),
+                        verdict: None,
+                    }),
+            );
+        }
+    }
+    Ok(SessionWork::of(
+        events.iter().map(|(_, event)| event).chain(&recalled),
+    ))
+}
+
+impl Undoing<'_> {
+    fn as_planned(
+        &self,
+        work: &SessionWork,
+        turn: u32,
+        mut planned: TakeBack,
+        turn_runs: bool,
+    ) -> Result<Exit, Error> {
+        planned.view.offer = format!("aiex undo --turn {turn} --also-unknown");
+        let (output, TakeBack { plan, view }) = (&self.invocation.output, &planned);
+        if output.json {
+            output.line(&view.document(json!({"type": "undo_plan", "turn": turn})))?;
+        }
+        let conflicts = plan
+            .left
+            .iter()
+            .filter(|it| it.reason == Reason::ChangedSince);
+        let conflicts = Vec::from_iter(
+            conflicts.map(|it| it.path.display().to_string().escape_debug().to_string()),
+        );
+        if !conflicts.is_empty() {
+            return self.failed(
+                &format!("the files were not put back: {} changed since turn {turn}, and the changes cannot be merged", conflicts.join(", ")),
+                &format!("leave those and take back the rest of this and all later turns with: aiex rewind session --turn {turn} --only code"),
+            );
+        }
+        for remark in view.remarks(Theme::default()).lines() {
+            output.warn(remark);
+        }
+        if plan.changes.is_empty() {
+            return self.failed(
+                &format!("the files hold nothing of turn {turn} that can be taken back"),
+                "`aiex show session` lists the turns and their changes; name one with --turn",
+            );
+        }
+        let texts = with_store(self.invocation, |store| {
+            text_edits(store, &plan.changes, work, turn)
+        })?;
+        if texts.is_empty() || work.is_undone(turn) {
+            return self.without_turn(turn, planned, turn_runs);
+        }
+        if output.text {
+            output.note(&view.changes_text(Telling::Ahead, output.side_theme));
+        }
+        let arguments =
+            json!({"files": Vec::from_iter(texts.values()), "verify": false}).to_string();
+        let named = if work.last_recorded() == Some(turn) {
+            self.args.turn
+        } else {
+            turn
+        };
+        let (exit, is_carried_out) = turn::run_undo(self.invocation, self.order(named), arguments)?;
+        if is_carried_out {
+            self.finish(turn, planned, &texts)?;
+        }
+        Ok(exit)
+    }
+
+    fn order(&self, turn: u32) -> Order {
+        Order {
+            task: Task::Undo { turn },
+            place: Where::Session(self.session_id.clone()),
+            model: None,
+            change: self.args.change,
+        }
+    }
+
+    /// The yes to the texts covers their modes and directories. Anything else is asked about.
+    fn finish(
+        &self,
+        turn: u32,
+        planned: TakeBack,
+        texts: &BTreeMap<PathBuf, Value>,
+    ) -> Result<(), Error> {
+        let is_covered =
+            |it: &Planned| texts.contains_key(&it.change.path) || it.change.is_of_directory();
+        let mut plan = planned.plan;
+        let mut rest = aiex_checkpoints::Plan::default();
+        rest.changes
+            .extend(plan.changes.iter().filter(|it| !is_covered(it)).cloned());
+        let agreed =
+            TakeBack::plan(self.invocation, |_| Ok(rest))?.ask(self.invocation, self.args.change);
+        plan.changes.retain(|it| agreed.is_ok() || is_covered(it));
+        let (_, events) = self
+            .invocation
+            .call(async |client| history(&client, &self.session_id).await)?;
+        let call_id = events.iter().rev().find_map(|(_, event)| match event {
+            Event::ToolCallIntended { call_id, .. } => Some(call_id.as_str()),
+            _ => None,
+        });
+        let label = format!("undo turn {turn}");
+        let mut restored = with_store(self.invocation, |store| {
+            Ok(store.carry_out(&plan, &label, call_id.unwrap_or_default())?)
+        })?;
+        // the call has merged what was saved into those
+        restored.left.retain(|it| !texts.contains_key(&it.path));
+        let mut view = PlanView::default();
+        view.leave(&restored.left);
+        for remark in view.remarks(Theme::default()).lines() {
+            self.invocation.output.warn(remark);
+        }
+        agreed
+    }
+
+    /// For changes that the session's record does not have.
+    fn without_turn(
+        &self,
+        turn: u32,
+        mut planned: TakeBack,
+        turn_runs: bool,
+    ) -> Result<Exit, Error> {
+        let (invocation, options) = (self.invocation, self.args.change);
+        if turn_runs {
+            return self.failed("a turn still runs", "end it with: aiex cancel turn");
+        }
+        if invocation.workplace()?.limits().read_only {
+            return Err(Error::refused(
+                ErrorCode::ApprovalDenied,
+                "the files were not put back",
+                "read_only is set in .aiex.toml",
+            ));
+        }
+        planned.ask(invocation, options)?;
+        let mut report = TurnReport::default();
+        let mut telling = Telling::AheadWithPatches;
+        if !options.dry_run {
+            let note = format!("I took back the changes of turn {turn}.");
+            invocation.call(async |client| leave_note(&client, &self.session_id, note).await)?;
+            planned.carry_out(invocation, &format!("undo turn {turn}"))?;
+            let changed = planned
+                .plan
+                .changes
+                .iter()
+                .map(|it| it.change.path.display().to_string());
+            report.changed_files.extend(changed);
+            telling = Telling::Done;
+        }
+        let result = result_line(Exit::Done, &TurnEnd::Completed, &report);
+        invocation
+            .output
+            .either(&result, |theme| planned.view.changes_text(telling, theme))?;
+        Ok(Exit::Done)
+    }
+
+    /// Ends as a turn that failed does.
+    fn failed(&self, message: &str, hint: &str) -> Result<Exit, Error> {
+        let (output, code) = (&self.invocation.output, ErrorCode::Conflict);
+        let end = TurnEnd::Failed {
+            code,
+            message: message.to_owned(),
+            hint: hint.to_owned(),
+        };
+        if output.json {
+            output.document(&result_line(code.into(), &end, &TurnReport::default()))?;
+        }
+        output.failure(code.as_str(), message, hint);
+        Ok(code.into())
+    }
+}
+
+/// The changes that an edit makes byte for byte, as its arguments. Only of paths that the node's policy sees in the turn.
+fn text_edits(
+    store: &Checkpoints<'_>,
+    changes: &[Planned],
+    work: &SessionWork,
+    turn: u32,
+) -> Result<BTreeMap<PathBuf, Value>, Error> {
+    let recorded = BTreeSet::from_iter(work.texts(turn).map(|text| Path::new(&text.path)));
+    let is_there = BTreeSet::from_iter(
+        changes
+            .iter()
+            .filter(|it| it.change.before.is_some())
+            .map(|it| &*it.change.path),
+    );
+    let (mut edits, mut bytes) = (BTreeMap::new(), 0);
+    for Planned { change, .. } in changes
+        .iter()
+        .filter(|it| recorded.contains(&*it.change.path))
+    {
+        let is_writable =
+            WorkspacePath::parse(&change.path.to_string_lossy()).is_ok_and(|it| !it.is_protected());
+        // a file or link may stand where its directory is to be
+        let is_blocked =
+            change.before.is_none() && change.path.ancestors().any(|it| is_there.contains(it));
+        let edit = text_edit(store, change)?.filter(|_| is_writable && !is_blocked);
+        bytes += edit
+            .as_ref()
+            .and_then(|it| it["content"].as_str())
+            .map_or(0, str::len);
+        edits.extend(
+            edit.filter(|_| bytes <= CALL_BYTES_MAX)
+                .map(|edit| (change.path.clone(), edit)),
+        );
+    }
+    Ok(edits)
+}
+
+fn text_edit(store: &Checkpoints<'_>, change: &PathChange) -> Result<Option<Value>, Error> {
+    let mut texts = [None, None];
+    for (entry, text) in [&change.before, &change.after].into_iter().zip(&mut texts) {
+        let bytes = entry
+            .as_ref()
+            .and_then(TreeEntry::content)
+            .map(|id| store.content(id));
+        *text = bytes
+            .transpose()?
+            .and_then(|bytes| String::from_utf8(bytes).ok());
+        let is_text =
+            |text: &String| !text.contains('\0') && text.len() as u64 <= aiex_tools::TEXT_BYTES_MAX;
+        if entry.is_some() && !text.as_ref().is_some_and(is_text) {
+            return Ok(None);
+        }
+    }
+    let path = &change.path;
+    Ok(match texts {
+        [Some(now), None] => {
+            Some(json!({"path": path, "delete": true, "expected_hash": content_hash(&now)}))
+        }
+        [None, Some(wanted)] => Some(json!({"path": path, "content": wanted})),
+        [Some(now), Some(wanted)] => {
+            // an edit keeps the line ends that the file has
+            let is_exact =
+                apply(&now, &Change::Whole(wanted.clone())).is_ok_and(|it| it.content == wanted);
+            is_exact.then(
+                || json!({"path": path, "content": wanted, "expected_hash": content_hash(&now)}),
+            )
+        }
+        [None, None] => None,
+    })
+}
+
+fn result_line(exit: Exit, end: &TurnEnd, report: &TurnReport) -> Value {
+    let mut line = json!(report);
+    line["type"] = "result".into();
+    line["exit_code"] = exit.code().into();
+    line["end"] = json!(end);
+    line
+}
+
+fn inline(change: aiex_tools::FileChange) -> FileChange {
+    FileChange {
+        path: change.path,
+        before: change.before.map(Content::Inline),
+        after: change.after.map(Content::Inline),
+    }
 }

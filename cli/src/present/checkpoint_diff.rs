@@ -10,12 +10,29 @@ use serde::Serialize;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct PathDiff {
-    path: String,
-    /// "created", "changed" or "deleted".
-    change: &'static str,
+    pub(super) path: String,
+    pub(super) change: Change,
     /// What no patch shows: a mode, a link, that it is binary.
-    detail: String,
-    diff: String,
+    pub(super) detail: String,
+    pub(super) diff: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Change {
+    Created,
+    Changed,
+    Deleted,
+}
+
+impl Change {
+    pub(super) const fn verb(self) -> &'static str {
+        match self {
+            Self::Created => "created",
+            Self::Changed => "changed",
+            Self::Deleted => "deleted",
+        }
+    }
 }
 
 pub(crate) fn between(
@@ -30,43 +47,46 @@ pub(crate) fn between(
         .collect()
 }
 
-pub(crate) fn text(diffs: &[PathDiff], with_patches: bool, theme: Theme) -> String {
+pub(crate) fn text(diffs: &[PathDiff], theme: Theme) -> String {
     let parts = diffs.iter().map(|it| {
         let heading = format!(
             "{} {} {}",
-            it.change,
+            it.change.verb(),
             it.path.escape_debug(),
             printable(&it.detail)
         );
-        match with_patches && !it.diff.is_empty() {
-            true => format!(
-                "{}\n{}",
-                theme.strong(heading.trim_end()),
-                painted(&it.diff, theme)
-            ),
-            false => heading.trim_end().to_owned(),
+        if it.diff.is_empty() {
+            return heading.trim_end().to_owned();
         }
+        format!(
+            "{}\n{}",
+            theme.strong(heading.trim_end()),
+            painted(&it.diff, theme)
+        )
     });
     parts
         .reduce(|all, next| all + "\n" + &next)
         .unwrap_or_else(|| "no file differs".to_owned())
 }
 
-fn of_path(store: &Checkpoints<'_>, change: &PathChange) -> Result<PathDiff, Error> {
+pub(super) fn of_path(store: &Checkpoints<'_>, change: &PathChange) -> Result<PathDiff, Error> {
     let path = change.path.display().to_string();
     let (before, after) = (
         FileVersion::of(store, change.before.as_ref())?,
         FileVersion::of(store, change.after.as_ref())?,
     );
     let (verb, detail) = match (&change.before, &change.after) {
-        (None, _) => ("created", after.kind),
-        (_, None) => ("deleted", before.kind),
-        _ if before.kind != after.kind => ("changed", format!("{} to {}", before.kind, after.kind)),
+        (None, _) => (Change::Created, after.kind),
+        (_, None) => (Change::Deleted, before.kind),
+        _ if before.kind != after.kind => (
+            Change::Changed,
+            format!("{} to {}", before.kind, after.kind),
+        ),
         _ if before.mode != after.mode => (
-            "changed",
+            Change::Changed,
             format!("mode {:o} to {:o}", before.mode, after.mode),
         ),
-        _ => ("changed", after.kind),
+        _ => (Change::Changed, after.kind),
     };
     Ok(PathDiff {
         diff: unified_diff(&path, before.text.as_deref(), after.text.as_deref()),

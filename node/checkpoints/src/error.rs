@@ -12,6 +12,10 @@ pub enum Error {
     Damaged { path: PathBuf },
     #[error("there is no checkpoint {0}")]
     NotFound(String),
+    #[error(
+        "no checkpoint here has the whole tree as it was: that turn ran elsewhere, or long ago"
+    )]
+    NoTree,
     #[error("{0:?} cannot be a tag")]
     BadTag(String),
     #[error("the project has more than {limit} {what}")]
@@ -27,6 +31,7 @@ impl Error {
                 "check the disk and remove this file; checkpoints that need it are lost"
             }
             Self::NotFound(_) => "see: aiex list checkpoints",
+            Self::NoTree => "without --whole-tree, the session's own edits are taken back",
             Self::BadTag(_) => "a tag begins with a letter, has no blank and at most 64 bytes",
             Self::TooLarge { .. } => "name what is generated in .gitignore",
         }

@@ -1,13 +1,17 @@
 //! The numbered checkpoints of one working tree, and all that can be done with them.
 
+use crate::authors::{Authors, Evidence};
 use crate::error::{AtPath as _, Error};
 use crate::object_store::{ObjectId, Objects, replace};
 use crate::restore::restore;
 use crate::retention::Retention;
 use crate::scan::scan;
 use crate::stat_cache::StatCache;
-use crate::tree::{self, PathChange, TreeEntry};
+use crate::take_back::Reverts;
+use crate::tree::{self, PathChange};
+use aiex_project_files::Head;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
@@ -17,6 +21,8 @@ const PRUNE_EVERY_MS: i64 = 60 * 60 * 1_000;
 const OBJECTS: &str = "objects";
 const RECORDS: &str = "records";
 const STAT_CACHE: &str = "stat-cache";
+/// Names the contents of the latest plan.
+pub(crate) const PLANNED: &str = "planned";
 
 /// A working tree and the place of its checkpoints.
 #[derive(Debug, Clone)]
@@ -39,6 +45,14 @@ pub struct Checkpoint {
     pub before: ObjectId,
     /// `None` while the step runs, and for ever when its program died.
     pub after: Option<ObjectId>,
+    /// Where Git's `HEAD` was when the step began.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub head: Option<Head>,
+    /// `None` until the step has ended, and in checkpoints of 0.2.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authors: Option<Authors>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverts: Option<Reverts>,
 }
 
 impl Checkpoint {
@@ -48,20 +62,11 @@ impl Checkpoint {
     }
 }
 
-/// What a restore came to.
-#[derive(Debug)]
-pub struct Restored {
-    /// The restore as a step, to take it back; `None` when nothing differed.
-    pub checkpoint: Option<Checkpoint>,
-    /// Left as they are: something is there that checkpoints leave out.
-    pub kept: Vec<PathBuf>,
-}
-
 /// The store, locked against other processes until it is dropped.
 #[derive(Debug)]
 pub struct Checkpoints<'a> {
-    config: &'a Config,
-    objects: Objects,
+    pub(crate) config: &'a Config,
+    pub(crate) objects: Objects,
     now_unix_ms: i64,
     _lock: File,
 }
@@ -89,22 +94,38 @@ impl<'a> Checkpoints<'a> {
 
     /// Stores the tree as it is, with all that `also` has. Unless a checkpoint names it, it lasts until the next pruning.
     pub fn present(&mut self, also: Option<ObjectId>) -> Result<ObjectId, Error> {
-        let path = self.config.store.join(STAT_CACHE);
-        let mut cache = StatCache::load(&path, self.now_unix_ms);
-        let id = scan(self.config, &mut self.objects, &mut cache, also)?;
-        cache.save(&path).map(|()| id)
+        self.present_with(also, &BTreeSet::new())
     }
 
-    /// Makes the tree durable before a step may change it.
-    pub fn begin(&mut self, label: &str, call_id: &str) -> Result<Checkpoint, Error> {
-        let before = self.present(None)?;
-        self.add(label, call_id, before, None)
+    /// Makes the tree durable before a step may change it. The `paths` that it names are kept also when they are ignored.
+    pub fn begin(
+        &mut self,
+        label: &str,
+        call_id: &str,
+        paths: &BTreeSet<PathBuf>,
+    ) -> Result<Checkpoint, Error> {
+        let before = self.present_with(None, paths)?;
+        self.write(self.next(label, call_id, before)?)
     }
 
-    /// Records what a step made of the tree; one that changed nothing leaves no checkpoint.
-    pub fn finish(&mut self, begun: &Checkpoint) -> Result<Option<Checkpoint>, Error> {
-        let after = self.present(None)?;
-        self.conclude(begun.number, after)
+    /// Records what became of the tree during a step, and by whom; when nothing changed, no checkpoint is left.
+    pub fn finish(
+        &mut self,
+        begun: &Checkpoint,
+        evidence: Evidence<'_>,
+    ) -> Result<Option<Checkpoint>, Error> {
+        let after = self.present_with(Some(begun.before), &evidence.paths().collect())?;
+        let sides = [begun.before, after];
+        // a repeated call is answered with the texts of its first run
+        let is_earlier_run =
+            |it: &Checkpoint| it.call_id == begun.call_id && it.number < begun.number;
+        if self.changes(begun.before, after)?.is_empty()
+            && (evidence.texts.is_empty() || self.list()?.iter().any(is_earlier_run))
+        {
+            return self.conclude(begun.number, sides, Authors::default());
+        }
+        let found = evidence.attribute(&mut self.objects, sides, true)?;
+        self.conclude(begun.number, [found.before, found.after], found.authors)
     }
 
     /// Keeps the tree as it is; its changes are those since the checkpoint before.
@@ -116,12 +137,10 @@ impl<'a> Checkpoints<'a> {
             .pop()
             .map(|number| self.read(number))
             .transpose()?;
-        let created = self.add(
-            label,
-            "",
-            last.map_or(after, |last| last.tree()),
-            Some(after),
-        )?;
+        let created = self.write(Checkpoint {
+            after: Some(after),
+            ..self.next(label, "", last.map_or(after, |last| last.tree()))?
+        })?;
         tag.map_or_else(|| Ok(created.clone()), |tag| self.tag(created.number, tag))
     }
 
@@ -174,26 +193,6 @@ impl<'a> Checkpoints<'a> {
         self.objects.get(id)
     }
 
-    /// Makes the working tree what `target` was. What it is now becomes a checkpoint first.
-    pub fn restore(&mut self, target: ObjectId, label: &str) -> Result<Restored, Error> {
-        let before = self.present(Some(target))?;
-        // damage on the way there or back shows before anything changes
-        for change in self.changes(before, target)? {
-            for entry in change.before.iter().chain(&change.after) {
-                if let TreeEntry::File { content, .. } = entry {
-                    self.content(*content)?;
-                }
-            }
-        }
-        let begun = self.add(label, "", before, None)?;
-        let kept = restore(&self.objects, &self.config.root, Some(before), target)?;
-        let after = self.present(Some(target))?;
-        Ok(Restored {
-            checkpoint: self.conclude(begun.number, after)?,
-            kept,
-        })
-    }
-
     /// Writes a tree into a new directory.
     pub fn export(&self, tree: ObjectId, directory: &Path) -> Result<(), Error> {
         fs::create_dir(directory).at(directory)?;
@@ -209,7 +208,10 @@ impl<'a> Checkpoints<'a> {
         if last.is_some_and(|last| (0..PRUNE_EVERY_MS).contains(&(self.now_unix_ms - last))) {
             return Ok(());
         }
-        let (dropped, live) = retention.apply(&self.objects, &self.list()?, self.now_unix_ms)?;
+        let (dropped, mut live) =
+            retention.apply(&self.objects, &self.list()?, self.now_unix_ms)?;
+        let planned = fs::read(self.config.store.join(PLANNED)).unwrap_or_default();
+        live.extend(serde_json::from_slice::<Vec<ObjectId>>(&planned).unwrap_or_default());
         dropped
             .into_iter()
             .try_for_each(|number| self.remove(number))?;
@@ -218,32 +220,52 @@ impl<'a> Checkpoints<'a> {
         fs::write(&mark, self.now_unix_ms.to_string()).at(&mark)
     }
 
-    fn add(
+    pub(crate) fn present_with(
+        &mut self,
+        also: Option<ObjectId>,
+        paths: &BTreeSet<PathBuf>,
+    ) -> Result<ObjectId, Error> {
+        let path = self.config.store.join(STAT_CACHE);
+        let mut cache = StatCache::load(&path, self.now_unix_ms);
+        let id = scan(self.config, &mut self.objects, &mut cache, also, paths)?;
+        cache.save(&path).map(|()| id)
+    }
+
+    /// The record of a step that begins now.
+    pub(crate) fn next(
         &self,
         label: &str,
         call_id: &str,
         before: ObjectId,
-        after: Option<ObjectId>,
     ) -> Result<Checkpoint, Error> {
-        self.write(Checkpoint {
+        Ok(Checkpoint {
             number: self.numbers()?.pop().unwrap_or(0) + 1,
             at_unix_ms: self.now_unix_ms,
             label: label.to_owned(),
             call_id: call_id.to_owned(),
             tags: Vec::new(),
             before,
-            after,
+            after: None,
+            head: Head::of(&self.config.root),
+            authors: None,
+            reverts: None,
         })
     }
 
-    fn conclude(&self, number: u64, after: ObjectId) -> Result<Option<Checkpoint>, Error> {
-        let begun = self.read(number)?;
-        if self.changes(begun.before, after)?.is_empty() {
+    pub(crate) fn conclude(
+        &self,
+        number: u64,
+        [before, after]: [ObjectId; 2],
+        authors: Authors,
+    ) -> Result<Option<Checkpoint>, Error> {
+        if self.changes(before, after)?.is_empty() {
             return self.remove(number).map(|()| None);
         }
         self.write(Checkpoint {
+            before,
             after: Some(after),
-            ..begun
+            authors: Some(authors),
+            ..self.read(number)?
         })
         .map(Some)
     }
@@ -267,7 +289,7 @@ impl<'a> Checkpoints<'a> {
         serde_json::from_slice(&fs::read(&path).at(&path)?).map_err(|_| Error::Damaged { path })
     }
 
-    fn write(&self, checkpoint: Checkpoint) -> Result<Checkpoint, Error> {
+    pub(crate) fn write(&self, checkpoint: Checkpoint) -> Result<Checkpoint, Error> {
         let path = self.record(checkpoint.number);
         replace(&path, &serde_json::to_vec(&checkpoint).at(&path)?).map(|()| checkpoint)
     }

@@ -14,6 +14,12 @@ const SYNCED_SINGLY_MAX: usize = 32;
 #[serde(into = "String", try_from = "String")]
 pub struct ObjectId(blake3::Hash);
 
+impl ObjectId {
+    pub(crate) fn of(bytes: &[u8]) -> Self {
+        Self(blake3::hash(bytes))
+    }
+}
+
 impl From<ObjectId> for String {
     fn from(id: ObjectId) -> Self {
         id.0.to_hex().as_str().to_owned()
@@ -48,7 +54,7 @@ impl Objects {
     }
 
     pub(crate) fn put(&mut self, bytes: &[u8]) -> Result<ObjectId, Error> {
-        let id = ObjectId(blake3::hash(bytes));
+        let id = ObjectId::of(bytes);
         if !self.staged.contains(&id) && !self.path(id).exists() {
             let path = self.staged_path(id);
             fs::write(&path, bytes).at(&path)?;
@@ -57,7 +63,7 @@ impl Objects {
         Ok(id)
     }
 
-    /// Makes what was put durable and readable.
+    /// Makes what was put durable.
     pub(crate) fn commit(&mut self) -> Result<(), Error> {
         let staged = std::mem::take(&mut self.staged);
         match staged.len() {
@@ -74,7 +80,11 @@ impl Objects {
     }
 
     pub(crate) fn get(&self, id: ObjectId) -> Result<Vec<u8>, Error> {
-        let path = self.path(id);
+        let path = if self.staged.contains(&id) {
+            self.staged_path(id)
+        } else {
+            self.path(id)
+        };
         let bytes = fs::read(&path).at(&path)?;
         (blake3::hash(&bytes) == id.0)
             .then_some(bytes)

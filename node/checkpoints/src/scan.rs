@@ -5,29 +5,21 @@ use crate::history::Config;
 use crate::object_store::{ObjectId, Objects};
 use crate::stat_cache::StatCache;
 use crate::tree::{self, Entries, TreeEntry};
-use ignore::gitignore::Gitignore;
+use aiex_project_files::Directory;
 use rustix::fs::{Mode, OFlags};
-use std::ffi::{OsStr, OsString};
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind, Read as _};
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const ENTRIES_MAX: u64 = 100_000;
 const MIB_MAX: u64 = 1_024;
 const DEPTH_MAX: usize = 64;
 const FILE_BYTES_MAX: u64 = 16 << 20;
-/// Other tools make these anew, or own them.
-const LEFT_OUT: [&str; 8] = [
-    ".git",
-    ".aiex.toml",
-    "_build",
-    "deps",
-    "node_modules",
-    ".elixir_ls",
-    ".lexical",
-    ".expert",
-];
+/// No restore may change these.
+const NEVER_KEPT: [&str; 2] = [".git", ".aiex.toml"];
 
 enum Found {
     File(Metadata),
@@ -36,21 +28,28 @@ enum Found {
     LeftOut,
 }
 
-/// Gives the id of the tree. What `also` has is taken even where `.gitignore` names it now: a restore is about to overwrite it.
+/// Gives the id of the tree. What `also` has, and `paths`, are taken even where they do not belong to the project: they
+/// are about to be written.
 pub(crate) fn scan(
     config: &Config,
     objects: &mut Objects,
     cache: &mut StatCache,
     also: Option<ObjectId>,
+    paths: &BTreeSet<PathBuf>,
 ) -> Result<ObjectId, Error> {
     let mut lister = Lister {
         config,
         objects,
-        ignores: Vec::new(),
+        named: paths
+            .iter()
+            .flat_map(|it| it.ancestors())
+            .map(|it| config.root.join(it))
+            .collect(),
+        depth: 0,
         entries: 0,
         bytes: 0,
     };
-    let found = lister.list(&config.root, also)?;
+    let found = lister.list(&config.root, Some(&Directory::top(&config.root)), also)?;
     let id = store(objects, cache, &config.root, found)?;
     objects.commit().map(|()| id)
 }
@@ -58,27 +57,26 @@ pub(crate) fn scan(
 struct Lister<'a> {
     config: &'a Config,
     objects: &'a Objects,
-    /// One for each directory from the root to here.
-    ignores: Vec<Option<Gitignore>>,
+    /// Taken whatever the rules say, with the directories above them.
+    named: BTreeSet<PathBuf>,
+    depth: usize,
     entries: u64,
     bytes: u64,
 }
 
 impl Lister<'_> {
+    /// Without `rules` nothing in the directory belongs to the project.
     fn list(
         &mut self,
         directory: &Path,
+        rules: Option<&Directory>,
         also: Option<ObjectId>,
     ) -> Result<Vec<(OsString, Found)>, Error> {
         let also = tree::read(self.objects, also)?;
         let entries = fs::read_dir(directory)
             .and_then(Iterator::collect::<io::Result<Vec<_>>>)
             .at(directory)?;
-        let rules = entries.iter().find(|entry| {
-            entry.file_name() == ".gitignore" && entry.file_type().is_ok_and(|kind| kind.is_file())
-        });
-        self.ignores
-            .push(rules.map(|entry| Gitignore::new(entry.path()).0));
+        self.depth += 1;
         let found = entries
             .iter()
             .map(|entry| {
@@ -86,18 +84,18 @@ impl Lister<'_> {
                 let wanted = also
                     .get(&name)
                     .filter(|entry| **entry != TreeEntry::LeftOut);
-                let found = unless_out_of_reach(self.look_at(entry, &name, wanted))?;
+                let found = unless_out_of_reach(self.look_at(entry, rules, wanted))?;
                 Ok((name, found.unwrap_or(Found::LeftOut)))
             })
             .collect();
-        self.ignores.pop();
+        self.depth -= 1;
         found
     }
 
     fn look_at(
         &mut self,
         entry: &fs::DirEntry,
-        name: &OsStr,
+        rules: Option<&Directory>,
         wanted: Option<&TreeEntry>,
     ) -> Result<Found, Error> {
         self.entries += 1;
@@ -112,14 +110,20 @@ impl Lister<'_> {
         let path = entry.path();
         let metadata = entry.metadata().at(&path)?;
         let is_ours = || path == self.config.store || self.config.hidden.contains(&path);
-        let is_left_out = LEFT_OUT.iter().any(|left| name == *left)
-            || (metadata.is_dir() && (is_ours() || self.ignores.len() >= DEPTH_MAX))
-            || (wanted.is_none() && self.is_ignored(&path, metadata.is_dir()));
+        let name = entry.file_name();
+        let inside = rules
+            .filter(|_| metadata.is_dir())
+            .and_then(|it| it.enter(&name));
+        let belongs =
+            inside.is_some() || !metadata.is_dir() && rules.is_some_and(|it| it.has_file(&name));
+        let is_left_out = NEVER_KEPT.iter().any(|never| name == *never)
+            || (metadata.is_dir() && (is_ours() || self.depth >= DEPTH_MAX))
+            || !(belongs || wanted.is_some() || self.named.contains(&path));
         Ok(match metadata.file_type() {
             _ if is_left_out => Found::LeftOut,
             kind if kind.is_dir() => Found::Directory(
                 metadata,
-                self.list(&path, wanted.and_then(TreeEntry::entries))?,
+                self.list(&path, inside.as_ref(), wanted.and_then(TreeEntry::entries))?,
             ),
             kind if kind.is_symlink() => Found::Symlink,
             kind if kind.is_file() && metadata.len() <= FILE_BYTES_MAX => {
@@ -128,18 +132,6 @@ impl Lister<'_> {
             }
             _ => Found::LeftOut,
         })
-    }
-
-    fn is_ignored(&self, path: &Path, is_directory: bool) -> bool {
-        let mut matches = self
-            .ignores
-            .iter()
-            .rev()
-            .flatten()
-            .map(|rules| rules.matched(path, is_directory));
-        matches
-            .find(|matched| !matched.is_none())
-            .is_some_and(|matched| matched.is_ignore())
     }
 }
 
@@ -173,11 +165,7 @@ fn store(
         };
         entries.insert(name, entry.unwrap_or(TreeEntry::LeftOut));
     }
-    objects.put(
-        &postcard::to_stdvec(&entries)
-            .map_err(io::Error::other)
-            .at(directory)?,
-    )
+    tree::write(objects, &entries)
 }
 
 fn store_file(

@@ -1,9 +1,15 @@
-//! A real directory with its store, and single cases; `fidelity` has the random histories.
+//! A real directory with its store, and single cases; `fidelity` and `whose_work` have the random histories.
 
 mod fidelity;
+mod session;
+mod take_back;
+mod whose_work;
 
-use crate::{Checkpoint, Checkpoints, Config, Error, Retention, TreeEntry};
+use crate::{
+    Checkpoint, Checkpoints, Config, Error, Evidence, ObjectId, Restored, Retention, TreeEntry,
+};
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::fs;
 
 /// So late that every file counts as settled.
@@ -66,6 +72,16 @@ impl Project {
     }
 }
 
+impl Checkpoints<'_> {
+    /// Makes the working tree what `tree` was, and tells all that stays.
+    fn restore(&mut self, tree: ObjectId, label: &str) -> Result<Restored, Error> {
+        let plan = self.plan_restore(&self.next(label, "", tree)?, true)?;
+        let mut restored = self.carry_out(&plan, label, "")?;
+        restored.left.extend(plan.left);
+        Ok(restored)
+    }
+}
+
 #[test]
 fn what_no_checkpoint_has_is_never_lost() {
     let project = Project::new();
@@ -77,7 +93,10 @@ fn what_no_checkpoint_has_is_never_lost() {
     project.write("notes", "second");
     project.write("vendor/.git/HEAD", "main");
     let restored = project.at(0).restore(first.tree(), "").unwrap();
-    assert_eq!(restored.kept, [std::path::Path::new("vendor")]);
+    assert_eq!(
+        Vec::from_iter(restored.left.iter().flat_map(|it| it.path.to_str())),
+        ["vendor"]
+    );
     assert_eq!(
         [".env", "notes", "vendor/.git/HEAD"].map(|path| project.read(path).unwrap()),
         ["secret", "first", "main"]
@@ -98,15 +117,31 @@ fn a_change_stores_its_file_and_the_directories_above() {
             &number.to_string(),
         );
     }
-    let begun = project.at(LATER_MS).begin("", "").unwrap();
+    let begun = project
+        .at(LATER_MS)
+        .begin("", "", &BTreeSet::new())
+        .unwrap();
     project.write("_build/a.beam", "");
-    assert_eq!(project.at(LATER_MS).finish(&begun).unwrap(), None);
+    assert_eq!(
+        project
+            .at(LATER_MS)
+            .finish(&begun, Evidence::default())
+            .unwrap(),
+        None
+    );
     let (begun, known) = (
-        project.at(LATER_MS).begin("", "").unwrap(),
+        project
+            .at(LATER_MS)
+            .begin("", "", &BTreeSet::new())
+            .unwrap(),
         project.objects(),
     );
     project.write("lib/7/7", "seven");
-    project.at(LATER_MS).finish(&begun).unwrap().unwrap();
+    project
+        .at(LATER_MS)
+        .finish(&begun, Evidence::default())
+        .unwrap()
+        .unwrap();
     assert_eq!(project.objects() - known, 4);
 }
 

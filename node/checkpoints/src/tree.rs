@@ -1,6 +1,6 @@
 //! A stored directory, and how two of them differ. Equal parts have equal ids and are never opened.
 
-use crate::error::Error;
+use crate::error::{AtPath as _, Error};
 use crate::object_store::{ObjectId, Objects};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +35,29 @@ impl TreeEntry {
             _ => None,
         }
     }
+
+    /// The content of a file.
+    pub const fn content(&self) -> Option<ObjectId> {
+        match self {
+            Self::File { content, .. } => Some(*content),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn empty_directory(mode: u32) -> Self {
+        Self::Directory {
+            mode,
+            entries: empty(),
+        }
+    }
+
+    /// Without what is in it, where each path is looked at by itself.
+    pub(crate) fn alone(self) -> Self {
+        match self {
+            Self::Directory { mode, .. } => Self::empty_directory(mode),
+            other => other,
+        }
+    }
 }
 
 /// One path in two trees; `None` where it is not.
@@ -45,9 +68,29 @@ pub struct PathChange {
     pub after: Option<TreeEntry>,
 }
 
+impl PathChange {
+    /// True when neither side is a file or a link.
+    pub fn is_of_directory(&self) -> bool {
+        self.before
+            .iter()
+            .chain(&self.after)
+            .all(|it| it.entries().is_some())
+    }
+}
+
+/// The id of a directory without entries, which is stored as their number.
+pub(crate) fn empty() -> ObjectId {
+    ObjectId::of(&[0])
+}
+
+pub(crate) fn write(objects: &mut Objects, entries: &Entries) -> Result<ObjectId, Error> {
+    let bytes = postcard::to_stdvec(entries).map_err(std::io::Error::other);
+    objects.put(&bytes.at(Path::new("a directory"))?)
+}
+
 /// Reads a directory; none is an empty one.
 pub(crate) fn read(objects: &Objects, id: Option<ObjectId>) -> Result<Entries, Error> {
-    let Some(id) = id else {
+    let Some(id) = id.filter(|id| *id != empty()) else {
         return Ok(Entries::new());
     };
     postcard::from_bytes(&objects.get(id)?).map_err(|_| Error::Damaged {
@@ -96,6 +139,33 @@ pub(crate) fn changes(
             }),
         }
         all.extend(changes(objects, &path, before, after)?);
+    }
+    Ok(all)
+}
+
+/// The paths that `wanted` has and at which `present` has something that is left out.
+pub(crate) fn out_of_reach(
+    objects: &Objects,
+    at: &Path,
+    present: ObjectId,
+    wanted: ObjectId,
+) -> Result<Vec<PathBuf>, Error> {
+    use TreeEntry::{Directory, LeftOut};
+    let mut all = Vec::new();
+    for change in differences(objects, Some(present), Some(wanted))? {
+        let path = at.join(&change.path);
+        match (change.before, change.after) {
+            (Some(LeftOut), Some(_)) => all.push(path),
+            (
+                Some(Directory {
+                    entries: present, ..
+                }),
+                Some(Directory { entries, .. }),
+            ) => {
+                all.extend(out_of_reach(objects, &path, present, entries)?);
+            }
+            _ => {}
+        }
     }
     Ok(all)
 }

@@ -62,6 +62,8 @@ pub enum Stop {
 /// An attached executor. Ends with [`Driver::run`].
 pub struct Driver<F> {
     pub frontend: F,
+    /// For the one call of an undo that was planned against the files as they are. The node knows only its record.
+    pub undo_arguments: Option<String>,
     pub(crate) client: Client,
     pub(crate) stream: SessionStream,
     pub(crate) host: ToolHost,
@@ -147,6 +149,7 @@ impl<F: Frontend> Driver<F> {
             asks_for_grants: config.asks_for_grants,
             questions: VecDeque::new(),
             offer: None,
+            undo_arguments: None,
             answers_in_doubt: 0,
             is_leaving: false,
             answered: BTreeSet::new(),
@@ -253,6 +256,13 @@ impl<F: Frontend> Driver<F> {
         Ok(Stop::InGoodOrder)
     }
 
+    fn arguments(&self, of_node: String) -> String {
+        let planned = self.undo_arguments.clone();
+        planned
+            .filter(|_| self.progress.has_begun())
+            .unwrap_or(of_node)
+    }
+
     fn is_over(&self) -> bool {
         (self.is_leaving || self.progress.end().is_some())
             && !self.host.is_running()
@@ -285,11 +295,14 @@ impl<F: Frontend> Driver<F> {
                 let call = ToolCall {
                     call_id: handed.call_id,
                     name: handed.name,
-                    arguments: handed.arguments_json,
+                    arguments: self.arguments(handed.arguments_json),
                 };
                 self.calls.called(call, &handed.restrictions_json)?;
             }
-            StreamItem::ApprovalRequest(request) => self.calls.requested(request)?,
+            StreamItem::ApprovalRequest(mut request) => {
+                request.arguments_json = self.arguments(request.arguments_json);
+                self.calls.requested(request)?;
+            }
             StreamItem::AnswerRestarted { turn } => {
                 self.frontend.show(Notice::AnswerRestarted { turn })?
             }

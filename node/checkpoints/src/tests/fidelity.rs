@@ -3,10 +3,10 @@
 //! `PROPTEST_CASES=10000` runs more than the usual 256 histories; a failure prints its seed.
 
 use super::{CRASH_AFTER, Project};
-use crate::{ObjectId, Retention};
+use crate::{Evidence, ObjectId, Retention};
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::{self, Permissions};
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Mode with the kind of file, and content or target, by path.
-type Picture = BTreeMap<PathBuf, (u32, Vec<u8>)>;
+pub(super) type Picture = BTreeMap<PathBuf, (u32, Vec<u8>)>;
 
 #[derive(Debug, Clone)]
 enum Action {
@@ -97,7 +97,7 @@ fn act(root: &Path, path: &Path, action: &Action) -> std::io::Result<()> {
     }
 }
 
-fn picture(directory: &Path) -> Picture {
+pub(super) fn picture(directory: &Path) -> Picture {
     let mut all = Picture::new();
     for entry in fs::read_dir(directory).unwrap().flatten() {
         let (path, metadata) = (entry.path(), entry.metadata().unwrap());
@@ -130,11 +130,11 @@ fn play(
     CRASH_AFTER.set(*crash);
     let played = catch_unwind(AssertUnwindSafe(|| match (next, &target) {
         (Move::Change(actions), _) => {
-            let begun = open().begin("", "").unwrap();
+            let begun = open().begin("", "", &BTreeSet::new()).unwrap();
             for (path, action) in actions {
                 act(root, path, action).ok();
             }
-            open().finish(&begun).unwrap();
+            open().finish(&begun, Evidence::default()).unwrap();
         }
         (_, Some((tree, _))) => drop(open().restore(*tree, "").unwrap()),
         _ => open().prune(Retention::default()).unwrap(),

@@ -82,14 +82,20 @@ impl Workbench {
             let outcome = self
                 .servers
                 .run(executor, &call)
-                .or_else(|| match prepared {
+                .or_else(|| match prepared.clone() {
                     Some(prepared) => executor.run_prepared(&call, restrictions, prepared),
                     None => Some(executor.execute_restricted(&call, restrictions)),
                 });
             is_outdated = outcome.is_none();
             outcome.unwrap_or_else(|| super::failed("nothing was changed"))
         };
-        let (outcome, warning) = checkpointing::around(self.checkpoints.as_ref(), &call, run);
+        let (outcome, warning) = checkpointing::around(
+            self.checkpoints.as_ref(),
+            executor,
+            &call,
+            prepared.as_deref(),
+            run,
+        );
         let call_id = call.call_id;
         if is_outdated {
             return HostEvent::Outdated(call_id);

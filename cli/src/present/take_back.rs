@@ -1,0 +1,188 @@
+//! The plan of an undo, a rewind or a restore: whose work goes, what stays and why, and whether `HEAD` has moved.
+
+use super::checkpoint_diff::{Change, PathDiff, of_path};
+use super::diff::painted;
+use crate::error::Error;
+use crate::output::printable;
+use crate::theme::Theme;
+use aiex_checkpoints::{Author, Checkpoints, HeadMoved, Left, Plan, Reason};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+/// Paths that stay and are named in the text; the JSON has all.
+const LEFT_NAMED_MAX: usize = 200;
+
+/// A plan with its diffs. Its fields are part of the JSON of the three commands.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct PlanView {
+    changes: Vec<OwnedDiff>,
+    left: Vec<LeftPath>,
+    head_moved: Option<HeadMoved>,
+    /// How to take back also what has no known author.
+    #[serde(skip)]
+    pub(crate) offer: String,
+}
+
+#[derive(Debug, Serialize)]
+struct OwnedDiff {
+    #[serde(flatten)]
+    diff: PathDiff,
+    takes_from: Author,
+}
+
+#[derive(Debug, Serialize)]
+struct LeftPath {
+    path: String,
+    reason: Reason,
+}
+
+/// How the changes are told.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Telling {
+    Ahead,
+    AheadWithPatches,
+    Done,
+}
+
+impl PlanView {
+    pub(crate) fn of(store: &Checkpoints<'_>, plan: &Plan) -> Result<Self, Error> {
+        let mut view = Self {
+            head_moved: plan.head_moved.clone(),
+            ..Self::default()
+        };
+        view.leave(&plan.left);
+        for planned in &plan.changes {
+            view.changes.push(OwnedDiff {
+                diff: of_path(store, &planned.change)?,
+                takes_from: planned.takes_from,
+            });
+        }
+        Ok(view)
+    }
+
+    /// Adds paths that stay, also when they were planned to change.
+    pub(crate) fn leave(&mut self, left: &[Left]) {
+        for Left { path, reason } in left {
+            let path = path.display().to_string();
+            self.changes.retain(|it| it.diff.path != path);
+            self.left.push(LeftPath {
+                path,
+                reason: *reason,
+            });
+        }
+    }
+
+    pub(crate) const fn leaves_any(&self) -> bool {
+        !self.left.is_empty()
+    }
+
+    /// An object with these fields and those of `more`.
+    pub(crate) fn document(&self, more: Value) -> Value {
+        let mut document = json!(self);
+        if let (Value::Object(all), Value::Object(more)) = (&mut document, more) {
+            all.extend(more);
+        }
+        document
+    }
+
+    pub(crate) fn text(&self, telling: Telling, theme: Theme) -> String {
+        let parts = [self.changes_text(telling, theme), self.remarks(theme)];
+        parts.join("\n").trim_end().to_owned()
+    }
+
+    pub(crate) fn changes_text(&self, telling: Telling, theme: Theme) -> String {
+        let mut lines = Vec::new();
+        for (author, heading) in [
+            (Author::Aiex, theme.strong("Aiex's work:")),
+            (
+                Author::Unknown,
+                theme.warning("Not known to be Aiex's work; it may be yours:"),
+            ),
+            (
+                Author::Others,
+                theme.warning("Changed by you or others, wholly or in part:"),
+            ),
+        ] {
+            let mut group = self
+                .changes
+                .iter()
+                .filter(|it| it.takes_from == author)
+                .peekable();
+            lines.extend(group.peek().map(|_| heading));
+            lines.extend(group.map(|it| line(&it.diff, telling, theme)));
+        }
+        if lines.is_empty() {
+            return "no file is changed".to_owned();
+        }
+        lines.join("\n")
+    }
+
+    /// What stays, and that `HEAD` has moved; empty when there is nothing to say.
+    pub(crate) fn remarks(&self, theme: Theme) -> String {
+        let mut lines = Vec::new();
+        for LeftPath { path, reason } in self.left.iter().take(LEFT_NAMED_MAX) {
+            lines.push(theme.warning(&format!("{} stays: {}", path.escape_debug(), why(*reason))));
+        }
+        if self.left.len() > LEFT_NAMED_MAX {
+            lines.push(format!(
+                "{} more stay; --json names them",
+                self.left.len() - LEFT_NAMED_MAX
+            ));
+        }
+        if self
+            .left
+            .iter()
+            .any(|it| it.reason == Reason::AuthorUnknown)
+        {
+            lines.push(format!(
+                "if that is not your work, take it back with: {}",
+                self.offer
+            ));
+        }
+        if let Some(HeadMoved { from, to }) = &self.head_moved {
+            let takes_others = self
+                .changes
+                .iter()
+                .any(|it| it.takes_from == Author::Others);
+            let follows = if takes_others {
+                "the commits stay, and the files lose what they brought"
+            } else {
+                "the commits stay"
+            };
+            lines.push(theme.warning(&format!(
+                "Git's HEAD has moved since, from {from} to {to}; {follows}"
+            )));
+        }
+        lines.join("\n")
+    }
+}
+
+fn line(diff: &PathDiff, telling: Telling, theme: Theme) -> String {
+    let (path, verb, detail) = (
+        diff.path.escape_debug(),
+        diff.change.verb(),
+        printable(&diff.detail),
+    );
+    let line = match telling {
+        Telling::Done => format!("  {verb} {path} {detail}"),
+        Telling::Ahead | Telling::AheadWithPatches => format!("  {path} will be {verb} {detail}"),
+    };
+    let line = match diff.change {
+        Change::Deleted => theme.bad(line.trim_end()),
+        Change::Created | Change::Changed => line.trim_end().to_owned(),
+    };
+    if telling == Telling::AheadWithPatches && !diff.diff.is_empty() {
+        return format!("{line}\n{}", painted(&diff.diff, theme));
+    }
+    line
+}
+
+const fn why(reason: Reason) -> &'static str {
+    match reason {
+        Reason::ChangedSince => "it was changed since, and the two changes cannot be merged",
+        Reason::AuthorUnknown => "it changed while a step ran, and that may be your work",
+        Reason::SavedMeanwhile => "somebody else saved it while a command ran",
+        Reason::MayBeRenamed => "it may be the new name of a file that cannot be put back",
+        Reason::NotKept => "it is or holds something that checkpoints leave out",
+    }
+}
