@@ -4,6 +4,7 @@
 //! a field that changes here breaks programs and data of earlier versions.
 
 mod call_plan;
+mod closed_files;
 mod error_code;
 mod event;
 mod event_type_versions;
@@ -21,6 +22,7 @@ mod writers;
 pub use call_plan::{
     CallPlan, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedEffect, names_plan,
 };
+pub use closed_files::{CLOSED_FILES_PATH, ClosedFiles};
 pub use error_code::ErrorCode;
 pub use event::{
     Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Obstacle, Recorded, Shown,

@@ -2,9 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use aiex_contract::{PathRule, Restrictions};
+use aiex_contract::{ClosedFiles, PathRule, Restrictions};
 
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    path::WorkspacePath,
+};
 
 /// Restrictions with the project that their paths are relative to.
 #[derive(Debug, Default)]
@@ -28,6 +31,21 @@ impl FileRules {
     pub(crate) fn check_write(&self, place: &Path) -> Result<()> {
         self.check(&self.restrictions.unwritable, place, "written")?;
         self.check(&self.restrictions.unreadable, place, "written")
+    }
+
+    /// Which of the files beneath a root may not be read.
+    pub(crate) fn closed<'p>(
+        &self,
+        root: &Path,
+        files: impl Iterator<Item = &'p WorkspacePath>,
+    ) -> ClosedFiles {
+        let rules = &self.restrictions.unreadable;
+        if rules.is_empty() {
+            return ClosedFiles::default();
+        }
+        let places = Vec::from_iter(files.map(|file| root.join(file.as_str())));
+        let paths = places.iter().flat_map(|it| it.strip_prefix(&self.project));
+        ClosedFiles::among(paths.filter_map(Path::to_str), rules)
     }
 
     fn check(&self, rules: &[PathRule], place: &Path, deed: &'static str) -> Result<()> {

@@ -1,5 +1,9 @@
 //! The seam to a parser: this crate brings none, the caller lends one.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::FileChange;
+
 /// A place where a text is not well-formed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyntaxProblem {
@@ -14,4 +18,15 @@ pub struct SyntaxProblem {
 pub trait SyntaxCheck: Send + Sync {
     /// Lists what is wrong; empty when the text parses, or is of a kind the checker does not know.
     fn check(&self, path: &str, text: &str) -> Vec<SyntaxProblem>;
+
+    /// Lists each of the `unseen` files with every module or function that it uses and the changes remove. `project`
+    /// reads all sources.
+    fn left_behind(
+        &self,
+        _changes: &[FileChange],
+        _unseen: &[&str],
+        _project: &dyn Fn() -> BTreeMap<String, String>,
+    ) -> BTreeSet<(String, String)> {
+        BTreeSet::new()
+    }
 }

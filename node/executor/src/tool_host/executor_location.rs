@@ -6,7 +6,7 @@ use crate::project_state::ProjectState;
 use aiex_checkpoints::Retention;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::{Config, Executor, Grant, OutsideDirectory, Policy, SyntaxCheck, SyntaxProblem};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fmt;
 use std::path::PathBuf;
@@ -93,6 +93,15 @@ impl SyntaxCheck for ElixirSyntax {
             .into_iter()
             .map(problem)
             .collect()
+    }
+
+    fn left_behind(
+        &self,
+        changes: &[aiex_tools::FileChange],
+        unseen: &[&str],
+        project: &dyn Fn() -> BTreeMap<String, String>,
+    ) -> BTreeSet<(String, String)> {
+        aiex_analysis::refactor::left_behind(changes, unseen, project)
     }
 }
 

@@ -120,11 +120,14 @@ impl Executor {
         if matches.truncated {
             lines.push("[more matches; raise `limit` or narrow the search]".into());
         }
-        Ok(if lines.is_empty() {
-            format!("no matches in {} files", matches.files_searched)
-        } else {
-            lines.join("\n")
-        })
+        if lines.is_empty() {
+            lines.push(format!("no matches in {} files", matches.files_searched));
+        }
+        let meant = found.files.iter();
+        let meant = meant.filter(|path| pattern.as_ref().is_none_or(|it| glob_matches(it, path)));
+        let closed = self.rules.closed(place.root.location(), meant);
+        lines.extend(closed.remark().map(|remark| format!("[{remark}]")));
+        Ok(lines.join("\n"))
     }
 }
 

@@ -82,8 +82,13 @@ fn file_tools_judge_the_path_that_is_really_used() {
     check("edit_files", json!({"patch": patch}), "write ci/job");
     let found = project.run_under(&rules(), "search_text", json!({"pattern": "s3|open"}));
     assert!(
-        found.output.lines().count() == 4 && !found.output.contains("s3cret"),
+        found.output.lines().count() == 5 && !found.output.contains("s3cret"),
         "{found:?}"
+    );
+    check_outcome(
+        &found,
+        ToolStatus::Ok,
+        "reading is ask the lead: locked/in/c.pem, ",
     );
     let later = project.run("read_file", json!({"path": "key"}));
     check_outcome(&later, ToolStatus::Ok, "s3cret");

@@ -5,6 +5,7 @@
 mod affected_projects;
 mod affected_tests;
 mod broken_project;
+mod closed_sources;
 mod compile;
 mod failed_tests;
 mod format;
@@ -115,6 +116,7 @@ impl Executor {
             Some(blocked) => stop_at(&mut verdict.steps, blocked.obstacle),
             None => {}
         }
+        self.with_closed_sources(&changes, &mut verdict);
         verdict
     }
 

@@ -13,6 +13,9 @@ use crate::{
     },
 };
 
+/// What the reason begins with for which the compile step is skipped.
+pub(super) const AS_BEFORE: &str = "the project did not compile before, either";
+
 /// What the files that do compile say.
 enum PartialBuild {
     /// The change brought this.
@@ -120,7 +123,5 @@ impl Executor {
 }
 
 fn as_before(reason: &str) -> Stopped {
-    Stopped::AsBefore(format!(
-        "the project did not compile before, either ({reason})"
-    ))
+    Stopped::AsBefore(format!("{AS_BEFORE} ({reason})"))
 }
