@@ -233,6 +233,7 @@ impl LookUp<'_> {
         if more > 0 {
             text.push_str(&format!("and {more} more: `list_files` names them\n"));
         }
+        let text = index.closed().noted(text);
         (!paths.is_empty()).then(|| {
             item(
                 seen_files::LIST,

@@ -71,7 +71,8 @@ pub(crate) fn of_task(
 
 fn explained(index: &ProjectIndex, target: &Target) -> String {
     let explanation = explain(index.graph(), &IndexedSources(index), target);
-    render_markdown(&explanation).trim_end().to_owned()
+    let facts = index.closed().noted(render_markdown(&explanation));
+    facts.trim_end().to_owned()
 }
 
 /// Who calls what is in no single file: a question about it gets the facts of the module that it means.

@@ -7,9 +7,11 @@ use crate::ranking::{Chunks, Features, Question, RankedFile, measured, rank};
 use crate::text_cache::{TextRead, Texts};
 use aiex_graph::{CodeGraph, TRACED_CALLS_PATH, TracedCalls};
 use aiex_reading::module_facts::FileAnalysis;
+use aiex_session::{CLOSED_FILES_PATH, ClosedFiles};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Span};
 use metrics::histogram;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -51,6 +53,7 @@ pub struct ProjectIndex {
     workspace_id: String,
     files: Vec<ProjectFile>,
     graph: CodeGraph,
+    closed: ClosedFiles,
     texts: Arc<Texts>,
 }
 
@@ -63,7 +66,8 @@ impl ProjectIndex {
         texts: Arc<Texts>,
         earlier: Option<&Self>,
     ) -> Self {
-        let traced = traced_calls(&mut files, &texts);
+        let traced: TracedCalls = take_json(TRACED_CALLS_PATH, &mut files, &texts);
+        let closed = take_json(CLOSED_FILES_PATH, &mut files, &texts);
         let analyses: Vec<Arc<FileAnalysis>> = files
             .iter()
             .filter_map(|file| Some(Arc::clone(&file.indexed.as_ref()?.analysis)))
@@ -83,6 +87,7 @@ impl ProjectIndex {
             workspace_id: workspace_id.to_owned(),
             files,
             graph,
+            closed,
             texts,
         }
     }
@@ -95,6 +100,11 @@ impl ProjectIndex {
     /// Gives the graph over all Elixir files.
     pub const fn graph(&self) -> &CodeGraph {
         &self.graph
+    }
+
+    /// Gives what the policy kept out of the workspace.
+    pub const fn closed(&self) -> &ClosedFiles {
+        &self.closed
     }
 
     /// Gives all paths in order, also of files that are not Elixir.
@@ -179,19 +189,20 @@ impl ProjectIndex {
     }
 }
 
-/// Takes what the compiler saw out of the files.
-fn traced_calls(files: &mut Vec<ProjectFile>, texts: &Texts) -> TracedCalls {
-    let Some(at) = files.iter().position(|file| file.path == TRACED_CALLS_PATH) else {
-        return TracedCalls::new();
+/// Takes out of the files one that is no source, but travels with them.
+fn take_json<T>(path: &str, files: &mut Vec<ProjectFile>, texts: &Texts) -> T
+where
+    T: DeserializeOwned + Default,
+{
+    let Some(at) = files.iter().position(|file| file.path == path) else {
+        return T::default();
     };
-    let file = files.remove(at);
-    let text = match texts.read(&file.hash) {
-        Ok(TextRead::Text(text)) => text,
-        _ => return TracedCalls::new(),
+    let Ok(TextRead::Text(text)) = texts.read(&files.remove(at).hash) else {
+        return T::default();
     };
     serde_json::from_str(&text).unwrap_or_else(|error| {
-        tracing::warn!(%error, "the calls that the compiler saw cannot be read");
-        TracedCalls::new()
+        tracing::warn!(%error, path, "a file of the workspace cannot be read");
+        T::default()
     })
 }
 

@@ -22,11 +22,12 @@ mod undo;
 mod unified_diff;
 
 pub use aiex_contract::{
-    ApprovalTerms, Content, ContentBlock, EVENT_TYPES, EXTERNAL_TOOL_PREFIX, ErrorCode, Event,
-    ExternalTool, FileAccess, FileChange, ForkPoint, GRANTS_TERM, INLINE_BYTES_MAX, Message,
-    Obstacle, Operation, Participant, RESTRICTIONS_TERM, Recorded, Refactoring, Restrictions, Role,
-    Seq, SessionAccess, SessionChange, SessionId, SessionRole, Shown, StopReason, Task, TurnEnd,
-    TurnNumber, Usage, Verdict, VerdictStep, schema_version,
+    ApprovalTerms, CLOSED_FILES_PATH, ClosedFiles, Content, ContentBlock, EVENT_TYPES,
+    EXTERNAL_TOOL_PREFIX, ErrorCode, Event, ExternalTool, FileAccess, FileChange, ForkPoint,
+    GRANTS_TERM, INLINE_BYTES_MAX, Message, Obstacle, Operation, Participant, PathRule,
+    RESTRICTIONS_TERM, Recorded, Refactoring, Restrictions, Role, Seq, SessionAccess,
+    SessionChange, SessionId, SessionRole, Shown, StopReason, Task, TurnEnd, TurnNumber, Usage,
+    Verdict, VerdictStep, schema_version,
 };
 pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};

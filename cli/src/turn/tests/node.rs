@@ -281,6 +281,7 @@ impl Workspaces for Node {
         let missing = missing.map(|file| file.hash.clone()).collect();
         memory.files = files;
         Ok(Response::new(SyncReply {
+            closed_json: String::new(),
             workspace_id: "w-1".into(),
             missing,
         }))

@@ -17,5 +17,6 @@ pub(super) fn run(index: &ProjectIndex, question: &str) -> String {
                 .map(|(chunk, _)| (chunk.clone(), hit.score))
         })
         .collect();
-    offline_answer(index.graph(), &IndexedSources(index), &hits, question)
+    let answer = offline_answer(index.graph(), &IndexedSources(index), &hits, question);
+    index.closed().noted(answer)
 }

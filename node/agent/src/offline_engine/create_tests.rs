@@ -6,7 +6,7 @@
 mod report;
 
 use super::create_module::first_line;
-use super::path_dependencies::or_outside;
+use super::path_dependencies::{check_open, not_found};
 use super::resumable_procedure::{Halt, Replay, ToolRequest, ToolResult};
 use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
@@ -146,17 +146,13 @@ fn write(
 
 /// The one module a target means.
 pub(crate) fn module_of(index: &ProjectIndex, target: &str) -> Result<String, EngineRefusal> {
+    check_open(index, target)?;
     let resolved = index
         .graph()
         .resolve(target)
         .map_err(|unresolved: Unresolved| {
-            EngineRefusal::new(
-                unresolved.to_string(),
-                or_outside(
-                    index,
-                    "name a module (Shop.Cart) or a file (lib/shop/cart.ex)",
-                ),
-            )
+            let hint = "name a module (Shop.Cart) or a file (lib/shop/cart.ex)";
+            not_found(index, unresolved.to_string(), hint)
         })?;
     match resolved {
         Target::Module { name } => Ok(name),

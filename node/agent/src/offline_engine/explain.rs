@@ -1,6 +1,6 @@
 //! Explains a file, a module or a function from the syntax tree.
 
-use super::path_dependencies::or_outside;
+use super::path_dependencies::{check_open, not_found};
 use super::{EngineRefusal, IndexedSources};
 use aiex_analysis::refactor::target_at;
 use aiex_analysis::{Target, explain, render_markdown};
@@ -9,21 +9,17 @@ use aiex_context::ProjectIndex;
 pub(super) fn run(index: &ProjectIndex, target: &str) -> Result<String, EngineRefusal> {
     let resolved = resolve(index, target)?;
     let explanation = explain(index.graph(), &IndexedSources(index), &resolved);
-    Ok(render_markdown(&explanation))
+    Ok(index.closed().noted(render_markdown(&explanation)))
 }
 
 /// What a target names in the project.
 pub(crate) fn resolve(index: &ProjectIndex, target: &str) -> Result<Target, EngineRefusal> {
+    check_open(index, target)?;
     if let Some(found) = target_at(index.graph(), &IndexedSources(index), target) {
         return Ok(found);
     }
     index.graph().resolve(target).map_err(|unresolved| {
-        EngineRefusal::new(
-            unresolved.to_string(),
-            or_outside(
-                index,
-                "name a file (lib/shop/cart.ex), a module (Shop.Cart) or a function (Shop.Cart.total/1)",
-            ),
-        )
+        let hint = "name a file (lib/shop/cart.ex), a module (Shop.Cart) or a function (Shop.Cart.total/1)";
+        not_found(index, unresolved.to_string(), hint)
     })
 }

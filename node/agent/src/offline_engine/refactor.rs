@@ -2,7 +2,7 @@
 
 use super::create_module::first_line;
 use super::edits_as_byte_ranges;
-use super::path_dependencies::or_outside;
+use super::path_dependencies::{check_open, not_found};
 use super::resumable_procedure::{Halt, Replay, ToolRequest, ToolResult};
 use super::search_replace_edits::unique_edits;
 use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
@@ -39,14 +39,18 @@ pub(super) fn run(
     replay: &mut Replay,
 ) -> Result<String, Halt> {
     let sources = IndexedSources(index);
+    check_open(index, &request.target)?;
     let mut plan = plan(index.graph(), &sources, request).map_err(|error| {
-        let hint = if error.names_nothing() {
-            or_outside(index, error.hint())
+        if error.names_nothing() {
+            not_found(index, error.to_string(), error.hint())
         } else {
-            error.hint().to_owned()
-        };
-        EngineRefusal::new(error.to_string(), hint)
+            refused(error)
+        }
     })?;
+    let describe = |plan: &Plan| match request.operation.description().operands.reach_callers() {
+        true => index.closed().noted(describe(plan)),
+        false => describe(plan),
+    };
     let unproved = |plan: &Plan| plan.unproved(index.graph(), &sources).map_err(refused);
     if dry_run {
         plan.warnings.extend(unproved(&plan)?);

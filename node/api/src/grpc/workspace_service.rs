@@ -10,6 +10,7 @@ use aiex_context::{FILES_MAX, ManifestEntry, Question};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, workspaces_server::Workspaces};
 use aiex_security::{Permit, WorkspaceRead, WorkspaceWrite};
+use aiex_session::{CLOSED_FILES_PATH, ClosedFiles, PathRule};
 use bytes::Bytes;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -54,13 +55,7 @@ impl Workspaces for WorkspaceService {
             &wanted.project,
             policy.record_of("", &ruling).details.into(),
         );
-        // what may not be read is never sent, indexed or shown to a model
-        let unreadable = &ruling.restrictions.unreadable;
-        wanted.files.retain(|file| match &*file.path {
-            // it tells of the calls in all files
-            aiex_context::TRACED_CALLS_PATH => unreadable.is_empty(),
-            path => !unreadable.iter().any(|rule| rule.covers(path)),
-        });
+        let closed = leave_out(&mut wanted.files, &ruling.restrictions.unreadable);
         let manifest = wanted
             .files
             .iter()
@@ -68,7 +63,13 @@ impl Workspaces for WorkspaceService {
             .collect::<Result<Vec<_>, _>>()?;
         let workspaces = Arc::clone(&self.services.workspaces);
         let project = wanted.project.clone();
-        let here = blocking(move || workspaces.sync(&project, &manifest));
+        let list = closed.clone();
+        let here = blocking(move || {
+            if let Some(list) = list {
+                workspaces.put(blake3::hash(&list.content).as_bytes(), &list.content)?;
+            }
+            workspaces.sync(&project, &manifest)
+        });
         let (here, elsewhere) = tokio::join!(here, self.copies.declare(&caller, &wanted));
         let here = here??;
         audit::describe(|record| {
@@ -77,9 +78,17 @@ impl Workspaces for WorkspaceService {
         let missing_here = here.missing.iter().map(|hash| Bytes::copy_from_slice(hash));
         let mut missing: BTreeSet<Bytes> = missing_here.collect();
         missing.extend(elsewhere);
+        // the caller does not have this one
+        if let Some(list) = closed.as_ref().filter(|list| missing.remove(&list.hash)) {
+            let mut copies = self.copies.upload(&caller, &self.services);
+            copies.pass(list).await;
+            copies.finish().await;
+        }
+        let closed = closed.unwrap_or_default().content;
         Ok(Response::new(v1::SyncReply {
             workspace_id: here.workspace_id,
             missing: missing.into_iter().collect(),
+            closed_json: String::from_utf8_lossy(&closed).into_owned(),
         }))
     }
 
@@ -183,6 +192,28 @@ impl WorkspaceService {
             .check_workspace(&permit.principal().user, workspace_id)
             .await
     }
+}
+
+/// Takes out what may not be read: it is never sent, indexed or shown to a model. A list of it takes its place, whose
+/// content is returned.
+fn leave_out(files: &mut Vec<v1::FileEntry>, unreadable: &[PathRule]) -> Option<v1::FileContent> {
+    // it tells of the calls in all files
+    files.retain(|file| file.path != aiex_context::TRACED_CALLS_PATH || unreadable.is_empty());
+    // a node that passes a workspace on has made the list already
+    let paths = files.iter().map(|file| file.path.as_str());
+    let closed = ClosedFiles::among(paths.filter(|it| *it != CLOSED_FILES_PATH), unreadable);
+    if closed.is_empty() {
+        return None;
+    }
+    files.retain(|file| file.path != CLOSED_FILES_PATH && closed.explanation(&file.path).is_none());
+    let content = Bytes::from(json!(closed).to_string());
+    let hash = Bytes::copy_from_slice(blake3::hash(&content).as_bytes());
+    files.push(v1::FileEntry {
+        path: CLOSED_FILES_PATH.to_owned(),
+        hash: hash.clone(),
+        size_bytes: content.len() as u64,
+    });
+    Some(v1::FileContent { hash, content })
 }
 
 /// Runs file and analysis work off the async workers.
