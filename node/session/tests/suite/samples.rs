@@ -278,30 +278,23 @@ fn model_events() -> Vec<(&'static str, Event)> {
         },
         ContentBlock::Other { value: other },
     ];
-    let intended = Event::ModelCallIntended {
+    let intending = |shown| Event::ModelCallIntended {
         turn,
         call_id: call_id.clone(),
         model: text("default"),
         prompt_tokens: 1234,
         prompt_digest: text("ab12"),
-        shown: Vec::new(),
+        shown,
         worked_ms: 0,
     };
-    let showing = Event::ModelCallIntended {
-        turn,
-        call_id: call_id.clone(),
-        model: text("default"),
-        prompt_tokens: 1234,
-        prompt_digest: text("ab12"),
-        shown: vec![Shown {
-            kind: text("file"),
-            source: text("lib/a.ex"),
-            version: text("cd34"),
-            reason: text("named in the request"),
-            text: Content::Inline(text("defmodule A do\nend\n")),
-        }],
-        worked_ms: 0,
-    };
+    let intended = intending(Vec::new());
+    let showing = intending(vec![Shown {
+        kind: text("file"),
+        source: text("lib/a.ex"),
+        version: text("cd34"),
+        reason: text("named in the request"),
+        text: Content::Inline(text("defmodule A do\nend\n")),
+    }]);
     let replied = Event::ModelReplied {
         turn,
         call_id: call_id.clone(),
