@@ -81,6 +81,7 @@ const PEOPLE_MAY_SEE: &[&str] = &[
     "aiex-analysis",
     "aiex-secret",
     "aiex-audit",
+    "aiex-policy",
 ];
 
 /// Outside package and the only crates that may name it.
