@@ -18,6 +18,7 @@ mod local_node;
 mod output;
 mod present;
 mod project;
+mod rulings;
 mod served_commands;
 mod session_calls;
 mod single_calls;

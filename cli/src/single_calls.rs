@@ -63,12 +63,12 @@ pub(crate) async fn call_under(
 /// Runs one call in the project, as far as its `.aiex.toml` allows. `programs` may run beside Mix and Elixir.
 pub(crate) fn run_once(
     invocation: &Invocation,
-    name: &str,
-    arguments: String,
+    call: ToolCall,
+    restrictions: Restrictions,
     programs: &[String],
 ) -> Result<ToolOutcome, Error> {
     let workplace = invocation.workplace()?;
-    if let Some(reason) = workplace.limits().refusal(name) {
+    if let Some(reason) = workplace.limits().refusal(&call.name) {
         return Ok(denied(&reason));
     }
     let place = invocation.working_tree(&workplace, &invocation.settings(None)?);
@@ -76,7 +76,7 @@ pub(crate) fn run_once(
         programs: programs.to_vec(),
         ..place
     })?;
-    to_end(async { call(&mut starting.ready().await?, invocation, name, arguments).await })
+    to_end(async { call_under(&mut starting.ready().await?, invocation, call, restrictions).await })
 }
 
 /// Tries what a verdict needs; may ask the person for grants.

@@ -3,6 +3,7 @@
 //! Prepares (project, tools, connection, files), then drives: events are shown, tools run here, approvals are
 //! asked for, and a lost node is followed to wherever the session goes on.
 
+mod closed_sources;
 mod follower;
 mod terminal;
 #[cfg(test)]
@@ -17,7 +18,7 @@ use crate::invocation::{Invocation, Route, Workplace, to_end};
 use crate::output::{Output, printable};
 use crate::session_calls;
 use aiex_client::Client;
-use aiex_contract::{SessionChange, Task};
+use aiex_contract::{ClosedFiles, SessionChange, Task};
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::{ExecutorLocation, Limits, Starting, ToolHost};
 use aiex_executor::upload_sources::{self, WorkingTree};
@@ -144,7 +145,7 @@ fn run_one(
         let client = invocation.interrupt.or(prepared.route.connect()).await?;
         let workspace_id = invocation
             .interrupt
-            .or(prepared.send_sources(&client))
+            .or(prepared.send_sources_for(&client, &order.task))
             .await?;
         let state = prepared.workplace.state.clone();
         let before = state.last_session();
@@ -232,7 +233,7 @@ pub(crate) async fn send_sources(
     client: &Client,
     workplace: &Workplace,
     output: &Output,
-) -> Result<String, Error> {
+) -> Result<(String, ClosedFiles), Error> {
     let tree = WorkingTree {
         project: &workplace.project.name,
         root: &workplace.project.root,
@@ -360,7 +361,19 @@ impl<'a> PreparedTurn<'a, Starting> {
 
 impl<Tools> PreparedTurn<'_, Tools> {
     async fn send_sources(&self, client: &Client) -> Result<String, Error> {
-        send_sources(client, &self.workplace, &self.invocation.output).await
+        Ok(
+            send_sources(client, &self.workplace, &self.invocation.output)
+                .await?
+                .0,
+        )
+    }
+
+    /// Also refuses a task that needs files which the policy keeps from the cluster.
+    async fn send_sources_for(&self, client: &Client, task: &Task) -> Result<String, Error> {
+        let (workplace, output) = (&self.workplace, &self.invocation.output);
+        let (workspace_id, closed) = send_sources(client, workplace, output).await?;
+        closed_sources::check(client, workplace, output, task, &closed).await?;
+        Ok(workspace_id)
     }
 
     async fn choose_session(

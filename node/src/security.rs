@@ -89,6 +89,7 @@ pub(crate) async fn open(
                 Arc::clone(&tokens),
                 workspaces,
                 Arc::clone(&trail),
+                config.agent.approval.clone(),
             )),
             trail,
             sinks: sinks(&config)?,

@@ -20,7 +20,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateIndex) -> Result<Exit, E
     let route = invocation.route(&settings)?;
     let (workspace_id, index) = invocation.block_on(async {
         let client = route.connect().await?;
-        let workspace_id = send_sources(&client, &workplace, &invocation.output).await?;
+        let (workspace_id, _) = send_sources(&client, &workplace, &invocation.output).await?;
         invocation.output.progress("indexing");
         let request = IndexRequest {
             workspace_id: workspace_id.clone(),

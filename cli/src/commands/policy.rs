@@ -39,6 +39,9 @@ pub(super) fn set(invocation: &Invocation, args: &SetPolicy) -> Result<Exit, Err
 pub(super) fn show(invocation: &Invocation, version: Option<u32>) -> Result<Exit, Error> {
     let policy = get(invocation, version)?;
     invocation.output.note(&printable(&match policy.version {
+        0 if !policy.node_rules.is_empty() => {
+            "no policy is set, and commands have no network".to_owned()
+        }
         0 => "no rules: the roles alone decide, and commands have no network".to_owned(),
         version => format!(
             "version {version}, set by {} at {}",
@@ -49,6 +52,13 @@ pub(super) fn show(invocation: &Invocation, version: Option<u32>) -> Result<Exit
     invocation.output.either(&document(&policy), |_| {
         printable(policy.source.trim_end()).into_owned()
     })?;
+    // apart from the source, which people save, change and set again
+    if !policy.node_rules.is_empty() {
+        invocation.output.note(&printable(&format!(
+            "these rules hold too, from [[agent.approval]] in the node's settings:\n{}",
+            policy.node_rules.trim_end()
+        )));
+    }
     Ok(Exit::Done)
 }
 
@@ -108,5 +118,8 @@ fn get(invocation: &Invocation, version: Option<u32>) -> Result<PolicyInfo, Erro
 }
 
 fn document(policy: &PolicyInfo) -> Value {
-    json!({"version": policy.version, "source": policy.source, "set_by": policy.set_by, "set_unix_ms": policy.set_unix_ms})
+    json!({
+        "version": policy.version, "source": policy.source, "set_by": policy.set_by, "set_unix_ms": policy.set_unix_ms,
+        "node_rules": policy.node_rules,
+    })
 }

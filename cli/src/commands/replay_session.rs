@@ -2,12 +2,16 @@
 
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
 use crate::invocation::to_end;
+use crate::invocation::{Invocation, Workplace};
 use crate::output::printable;
-use aiex_contract::{Content, Event, FileChange, Verdict};
+use crate::rulings::{self, Door};
+use crate::single_calls::call_under;
+use aiex_contract::{Content, Event, FileChange, Restrictions, ToolCall, Verdict};
 use aiex_executor::hunks::DECLINED;
-use aiex_executor::tool_host::{ExecutorLocation, ToolHost};
+use aiex_executor::request_id;
+use aiex_executor::tool_host::{ExecutorLocation, ToolHost, denied};
+use aiex_policy::Deed;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::EditFiles;
 use aiex_tool_calls::headline;
@@ -29,10 +33,12 @@ struct RecordedCall {
     status: String,
     changes: Vec<FileChange>,
     verdict: Option<Verdict>,
+    /// What it runs under now, or why it does not run.
+    ruling: Result<Restrictions, String>,
 }
 
 pub(super) fn run(invocation: &Invocation, file: &Path) -> Result<Exit, Error> {
-    let calls = recorded_calls(read(&invocation.environment.cwd.join(file))?);
+    let mut calls = recorded_calls(read(&invocation.environment.cwd.join(file))?);
     if calls.is_empty() {
         return Err(Error::usage(
             "the session has no edit and no command to replay",
@@ -41,6 +47,9 @@ pub(super) fn run(invocation: &Invocation, file: &Path) -> Result<Exit, Error> {
     }
     let workplace = invocation.workplace()?;
     workplace.project.check_mix()?;
+    for call in &mut calls {
+        call.ruling = ruling(invocation, &workplace, call)?;
+    }
     let scratch = tempfile::tempdir()
         .map_err(|error| Error::file("create a copy in", &std::env::temp_dir(), &error))?;
     let place = ExecutorLocation {
@@ -94,6 +103,30 @@ pub(super) fn run(invocation: &Invocation, file: &Path) -> Result<Exit, Error> {
     })
 }
 
+/// Edits stay in the copy, but a command reaches the services that the person has granted: the policy decides it.
+fn ruling(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    call: &RecordedCall,
+) -> Result<Result<Restrictions, String>, Error> {
+    if effect_of(&call.name) != Some(Effect::Execute) {
+        return Ok(Ok(Restrictions::default()));
+    }
+    let deed = Deed::of_call(&call.name, &call.arguments);
+    match rulings::permission(invocation, workplace, Door::Replay, deed) {
+        Ok(permission) => Ok(Ok(Restrictions {
+            hosts: Vec::new(),
+            ..permission.restrictions
+        })),
+        Err(Error::Refused {
+            code: ErrorCode::PermissionDenied,
+            message,
+            ..
+        }) => Ok(Err(message)),
+        Err(error) => Err(error),
+    }
+}
+
 /// Gives the differences of each call.
 async fn replay(
     invocation: &Invocation,
@@ -122,11 +155,16 @@ async fn replay(
             )
             .await?;
         }
-        found.push(differences(
-            call,
-            &crate::single_calls::call(&mut host, invocation, &call.name, call.arguments.clone())
-                .await?,
-        ));
+        let again = ToolCall {
+            call_id: request_id(),
+            name: call.name.clone(),
+            arguments: call.arguments.clone(),
+        };
+        let outcome = match call.ruling.clone() {
+            Ok(restrictions) => call_under(&mut host, invocation, again, restrictions).await?,
+            Err(refusal) => denied(&refusal),
+        };
+        found.push(differences(call, &outcome));
     }
     Ok(found)
 }
@@ -202,6 +240,7 @@ fn recorded_calls(events: Vec<Event>) -> Vec<RecordedCall> {
                     );
                 }
                 (effect_of(&name)? != Effect::Read).then_some(RecordedCall {
+                    ruling: Ok(Restrictions::default()),
                     name,
                     arguments,
                     status,

@@ -6,9 +6,10 @@ use crate::invocation::Invocation;
 use crate::output::printable;
 use crate::session_calls::leave_note;
 use crate::single_calls::run_once;
+use aiex_executor::request_id;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunCommand;
-use aiex_tools::{Policy, ToolStatus};
+use aiex_tools::{Policy, Restrictions, ToolCall, ToolStatus};
 use serde_json::json;
 
 /// Of the command and of its output; together they fit a note.
@@ -20,12 +21,13 @@ pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Erro
     let by_path = argv[0].contains('/').then(|| "env".to_owned());
     let argv: Vec<String> = by_path.into_iter().chain(argv.iter().cloned()).collect();
     let arguments = json!({"argv": argv, "timeout_ms": Policy::COMMAND_MAX.as_secs() * 1_000});
-    let outcome = run_once(
-        invocation,
-        RunCommand::NAME,
-        arguments.to_string(),
-        &argv[..1],
-    )?;
+    let call = ToolCall {
+        call_id: request_id(),
+        name: RunCommand::NAME.to_owned(),
+        arguments: arguments.to_string(),
+    };
+    // the policy binds agents; this is the person's own command
+    let outcome = run_once(invocation, call, Restrictions::default(), &argv[..1])?;
     if outcome.status == ToolStatus::Denied {
         return Err(Error::refused(
             ErrorCode::PermissionDenied,

@@ -1,22 +1,28 @@
 //! `aiex serve mcp`: this project's code graph and verified edits for another agent, which does its own asking.
+//!
+//! Each call is decided by the cluster's policy and recorded, as one of a session is.
 
 use super::{graph_of, list_budgets};
 use crate::args::{self, Global};
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Workplace};
 use crate::output::served_reply::WriteLine;
+use crate::rulings::{self, Door, Permission};
 use crate::served_commands::{InFlight, Manner, Requests};
 use crate::session_calls::request_id;
 use crate::single_calls::run_once;
 use crate::turn::send_sources;
-use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
+use aiex_contract::{ClosedFiles, Event, ToolCall};
+use aiex_mcp::code_tools::{self, BUDGET, CREATE_TESTS, HITS_MAX, SEARCH, listed};
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
+use aiex_policy::{Deed, refusal_of_terms};
 use aiex_proto::v1::SearchRequest;
 use aiex_tool_calls::{EditFiles, Verify, WriteFile};
 use aiex_tools::ToolStatus;
+use serde::Deserialize as _;
 use serde_json::Value;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// Our agent's own tools that others get as they are.
 const LENT: [&str; 4] = ["edit_file", EditFiles::NAME, WriteFile::NAME, Verify::NAME];
@@ -61,7 +67,7 @@ impl Toolbox for ProjectTools {
         if !self.read_only {
             tools.extend(lent.map(|spec| writing(spec.name, spec.description, spec.input_schema)));
             tools.push(writing(
-                "create_tests",
+                CREATE_TESTS,
                 "Writes ExUnit tests for a module, runs them and keeps those that pass.",
                 code_tools::target_schema(),
             ));
@@ -71,10 +77,18 @@ impl Toolbox for ProjectTools {
 
     async fn call(&self, name: &str, arguments: Value) -> ToolReply {
         let (tell, mut ended) = tokio::sync::mpsc::channel(1);
+        let running = CancelOnDrop(&self.requests.in_flight, request_id().into());
+        let (in_flight, id, unmet) = (running.0.clone(), running.1.clone(), OnceLock::new());
         let write: WriteLine = Arc::new(move |line| {
             let line: Value = serde_json::from_str(line).unwrap_or_default();
-            if line.get("exit_code").is_some() {
-                let _may_be_cancelled = tell.try_send(line);
+            // a turn would wait for people who do not know of it
+            if let Some(refusal) = refusal_of_wait(&line) {
+                unmet.get_or_init(|| refusal);
+                in_flight.cancel(&id);
+            }
+            if let Some(code) = line.get("exit_code") {
+                let refusal = unmet.get().filter(|_| code != 0).cloned();
+                let _may_be_cancelled = tell.try_send(refusal.map_or_else(|| reply(&line), Err));
             }
             Ok(())
         });
@@ -85,31 +99,44 @@ impl Toolbox for ProjectTools {
                 ..Manner::default()
             },
         );
-        let running = CancelOnDrop(&self.requests.in_flight, request_id().into());
         let work = move |invocation: &Invocation| answer(invocation, &name, &arguments);
         self.requests
             .start_with(running.1.clone(), Global::default(), manner, write, work)
             .map_err(|error| error.to_string())?;
-        let last = ended.recv().await.unwrap_or_default();
-        let parts = [
-            &last["text"],
-            &last["error"]["message"],
-            &last["error"]["hint"],
-        ];
-        let mut text = Vec::from_iter(parts.into_iter().filter_map(Value::as_str)).join("\n");
-        for file in last["result"]["changed_files"]
-            .as_array()
-            .into_iter()
-            .flatten()
-        {
-            text += &format!("\nchanged: {file}");
-        }
-        if last["exit_code"] == 0 {
-            Ok(text)
-        } else {
-            Err(text)
-        }
+        let broke_off = || Err("the call ended without an answer".to_owned());
+        ended.recv().await.unwrap_or_else(broke_off)
     }
+}
+
+/// What the last line of a request comes to.
+fn reply(last: &Value) -> ToolReply {
+    let parts = [
+        &last["text"],
+        &last["error"]["message"],
+        &last["error"]["hint"],
+    ];
+    let mut text = Vec::from_iter(parts.into_iter().filter_map(Value::as_str)).join("\n");
+    for file in last["result"]["changed_files"]
+        .as_array()
+        .into_iter()
+        .flatten()
+    {
+        text += &format!("\nchanged: {file}");
+    }
+    if last["exit_code"] == 0 {
+        Ok(text)
+    } else {
+        Err(text)
+    }
+}
+
+/// Why a turn cannot go on, when the line says that it waits for other people.
+fn refusal_of_wait(line: &Value) -> Option<String> {
+    let Ok(Event::ApprovalRequested { terms, .. }) = Event::deserialize(&line["event"]["event"])
+    else {
+        return None;
+    };
+    refusal_of_terms(&terms).map(|(message, hint)| format!("{message}\n{hint}"))
 }
 
 struct CancelOnDrop<'a>(&'a InFlight, Value);
@@ -122,13 +149,23 @@ impl Drop for CancelOnDrop<'_> {
 
 fn answer(invocation: &Invocation, name: &str, arguments: &Value) -> Result<Exit, Error> {
     let wrong = |message: String| Error::usage(message, "");
+    let (workplace, written) = (invocation.workplace()?, arguments.to_string());
+    let deed = Deed::of_call(name, &written);
+    let permission = rulings::permission(invocation, &workplace, Door::Mcp, deed)?;
+    let closed = || {
+        let (paths, rules) = (
+            workplace.source_paths()?,
+            &permission.restrictions.unreadable,
+        );
+        Ok::<_, Error>(ClosedFiles::among(paths.iter().map(String::as_str), rules))
+    };
     let text = match name {
         BUDGET => return list_budgets::run(invocation),
-        SEARCH => search(
-            invocation,
-            code_tools::text(arguments, "query").map_err(wrong)?,
-        )?,
-        "create_tests" => {
+        SEARCH => {
+            let query = code_tools::text(arguments, "query").map_err(wrong)?;
+            closed()?.noted(search(invocation, &workplace, query)?)
+        }
+        CREATE_TESTS => {
             let target = code_tools::text(arguments, "target").map_err(wrong)?;
             let cli =
                 args::parse(["aiex", "create", "tests", "--yes", "--", target].map(Into::into));
@@ -137,27 +174,46 @@ fn answer(invocation: &Invocation, name: &str, arguments: &Value) -> Result<Exit
                 cli.map_err(|error| wrong(error.to_string()))?.command,
             );
         }
-        _ if LENT.contains(&name) => {
-            let outcome = run_once(invocation, name, arguments.to_string(), &[])?;
-            invocation.output.result(&outcome.output)?;
-            return Ok(if outcome.status == ToolStatus::Ok {
-                Exit::Done
-            } else {
-                Exit::Failed
-            });
-        }
+        _ if LENT.contains(&name) => return run_lent(invocation, name, written, &permission),
         _ => {
-            let sources = invocation.workplace()?.elixir_sources()?;
-            code_tools::answer(name, arguments, &graph_of(&sources), &sources).map_err(wrong)?
+            let (mut sources, closed) = (workplace.elixir_sources()?, closed()?);
+            let rules = &permission.restrictions.unreadable;
+            sources.retain(|path, _| !rules.iter().any(|rule| rule.covers(path)));
+            code_tools::answer(name, arguments, &graph_of(&sources), &sources, &closed)
+                .map_err(wrong)?
         }
     };
     invocation.output.result(&text).map(|()| Exit::Done)
 }
 
-fn search(invocation: &Invocation, query: &str) -> Result<String, Error> {
-    let workplace = invocation.workplace()?;
+fn run_lent(
+    invocation: &Invocation,
+    name: &str,
+    arguments: String,
+    permission: &Permission,
+) -> Result<Exit, Error> {
+    let call = ToolCall {
+        call_id: permission.call_id.clone(),
+        name: name.to_owned(),
+        arguments,
+    };
+    let outcome = run_once(invocation, call, permission.restrictions.clone(), &[])?;
+    let reported = permission.report(invocation, &outcome);
+    invocation.output.result(&outcome.output)?;
+    if let Err(error) = reported {
+        let told = format!("this outcome is missing from the audit log: {error}");
+        invocation.output.result(&told)?;
+    }
+    Ok(if outcome.status == ToolStatus::Ok {
+        Exit::Done
+    } else {
+        Exit::Failed
+    })
+}
+
+fn search(invocation: &Invocation, workplace: &Workplace, query: &str) -> Result<String, Error> {
     invocation.call(async |client| {
-        let workspace_id = send_sources(&client, &workplace, &invocation.output).await?;
+        let (workspace_id, _) = send_sources(&client, workplace, &invocation.output).await?;
         let request = SearchRequest {
             workspace_id,
             query: query.to_owned(),

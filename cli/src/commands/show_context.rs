@@ -26,7 +26,7 @@ pub(super) fn run(invocation: &Invocation, args: ShowContext) -> Result<Exit, Er
     let route = invocation.route(&settings)?;
     let reply = invocation.block_on(async {
         let client = route.connect().await?;
-        let workspace_id = send_sources(&client, &workplace, &invocation.output).await?;
+        let (workspace_id, _) = send_sources(&client, &workplace, &invocation.output).await?;
         let request = ShowContextRequest {
             session_id,
             prompt,

@@ -1,6 +1,6 @@
 //! The limits of a turn. Each is named in `TurnEnd::LimitReached` when it is met.
 
-use crate::approval_policy::ApprovalPolicy;
+use aiex_policy::ApprovalSetting;
 use serde::{Deserialize, Serialize};
 
 /// Limits and defaults of the agent.
@@ -25,9 +25,9 @@ pub struct Config {
     pub idle_ms_max: u64,
     /// What differs for the models of some routes.
     pub route: Vec<RouteLimits>,
-    /// Calls that need more than the first yes.
+    /// Calls that need more than the first yes. The enforcer has them as rules of the policy.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub approval: Vec<ApprovalPolicy>,
+    pub approval: Vec<ApprovalSetting>,
 }
 
 /// What the model behind a route takes; absent settings are those of [`Config`].

@@ -5,9 +5,7 @@
 
 mod agent;
 mod answer_checks;
-mod approval_policy;
 mod attachment;
-mod call_accesses;
 mod calls_in_text;
 mod check_against_project;
 mod client_frames;
@@ -40,7 +38,6 @@ mod tests;
 
 pub use agent::{Agent, Dependencies, SESSIONS_AT_WORK_MAX, ShardOf};
 pub use aiex_tool_calls::is_tool;
-pub use approval_policy::{ApprovalPolicy, Risk};
 pub use attachment::{Attachment, AttachmentSender};
 pub use client_frames::{
     AttachmentId, DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, PresentClient, Prompt,

@@ -1,14 +1,14 @@
 //! The port to the cluster's policy.
 
 use crate::Error;
-use aiex_policy::{AccessKind, Ruling};
+use aiex_policy::{Deed, Ruling};
 use aiex_session::SessionId;
 use futures_util::future::BoxFuture;
 
 /// Knows the policy in force, and people's roles and teams.
 pub trait PolicyEnforcer: Send + Sync + 'static {
     /// Decides as of now; cheap.
-    fn decide(&self, user: &str, project: &str, accesses: Vec<(AccessKind, String)>) -> Ruling;
+    fn decide(&self, user: &str, project: &str, deed: Deed) -> Ruling;
 
     /// Commits a decision about a tool call to the audit log.
     fn record<'a>(

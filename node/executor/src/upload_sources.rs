@@ -7,6 +7,7 @@ use crate::project_state::ProjectState;
 use crate::source_hashes::{self, SourceFile, Tree};
 use aiex_analysis::TRACED_CALLS_PATH;
 use aiex_client::Client;
+use aiex_contract::ClosedFiles;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{FileContent, FileEntry, SyncRequest};
 use std::collections::HashSet;
@@ -32,7 +33,8 @@ pub struct WorkingTree<'t> {
     pub state: &'t ProjectState,
 }
 
-/// Declares the files, sends what is missing, and returns the name of the snapshot.
+/// Declares the files, sends what is missing, and returns the name of the snapshot and the files that the policy kept
+/// out of it.
 ///
 /// # Errors
 /// What the walk or the cluster refused; `Conflict` when files keep changing under the walk.
@@ -40,7 +42,7 @@ pub async fn send_sources(
     client: &Client,
     place: WorkingTree<'_>,
     tell: &impl Fn(Notice<'_>),
-) -> Result<String, Error> {
+) -> Result<(String, ClosedFiles), Error> {
     for walk in 0..WALKS_MAX {
         tell(Notice::Progress("reading the project"));
         let tree = walk_tree(place).await?;
@@ -67,7 +69,8 @@ pub async fn send_sources(
         )
         .await?
         {
-            return Ok(reply.workspace_id);
+            let closed = serde_json::from_str(&reply.closed_json).unwrap_or_default();
+            return Ok((reply.workspace_id, closed));
         }
     }
     Err(Error::refused(

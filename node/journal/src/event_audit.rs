@@ -103,18 +103,8 @@ fn describe(event: &Event) -> (&str, &str, Value) {
             changes,
             ..
         } => {
-            let first = accesses.first().map_or("", target);
-            (
-                status,
-                first,
-                listed(
-                    call_id,
-                    changes
-                        .iter()
-                        .map(changed)
-                        .chain(accesses.iter().map(accessed)),
-                ),
-            )
+            let (resource, details) = files_of_call(call_id, accesses, changes.iter().map(digests));
+            (status, resource, details)
         }
         Event::ApprovalRequested { call_id, terms, .. } => (
             "ok",
@@ -155,6 +145,19 @@ fn answered(call_id: &str, by: &str, plan: Option<&str>) -> Value {
     details
 }
 
+/// The resource and the details of a finished tool call's record. The changes have digests in the place of texts.
+pub fn files_of_call<'a>(
+    call_id: &str,
+    accesses: &'a [FileAccess],
+    changes: impl IntoIterator<Item = FileChange<String>>,
+) -> (&'a str, Value) {
+    let changed = changes.into_iter().map(|change| {
+        json!({"operation": "change", "path": change.path, "decision": "allowed", "before": change.before, "after": change.after})
+    });
+    let files = changed.chain(accesses.iter().map(accessed));
+    (accesses.first().map_or("", target), listed(call_id, files))
+}
+
 const fn outcome_of(end: &TurnEnd) -> &'static str {
     match end {
         TurnEnd::Completed => "ok",
@@ -186,9 +189,13 @@ fn target(access: &FileAccess) -> &str {
 }
 
 /// Not by BLAKE3: who knows that hash of a file can declare it in a workspace, and read it.
-fn changed(change: &FileChange) -> Value {
+fn digests(change: &FileChange) -> FileChange<String> {
     let hash = |content: &Option<Content>| Some(digest(content.as_ref()?.text()?.as_bytes()));
-    json!({"operation": "change", "path": change.path, "decision": "allowed", "before": hash(&change.before), "after": hash(&change.after)})
+    FileChange {
+        path: change.path.clone(),
+        before: hash(&change.before),
+        after: hash(&change.after),
+    }
 }
 
 fn listed(call_id: &str, files: impl Iterator<Item = Value>) -> Value {

@@ -21,6 +21,7 @@ mod shard_machine;
 
 pub use cluster_keys::ClusterKeys;
 pub use error::Error;
+pub use event_audit::files_of_call;
 pub use record_key::scope_of;
 pub use session_store::{GARBAGE_AGE, KeyUse, LoggedRecord, Rotation, SessionStore, audit_entry};
 pub use shard_machine::SessionMachine;

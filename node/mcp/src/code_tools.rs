@@ -3,6 +3,7 @@
 use crate::{OfferedTool, ToolReply};
 use aiex_analysis::refactor::target_at;
 use aiex_analysis::{Chunk, CodeGraph, SourceText, Target, explain, findings, render_markdown};
+use aiex_contract::ClosedFiles;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -10,6 +11,8 @@ use std::collections::BTreeSet;
 pub const SEARCH: &str = "search_code";
 /// Answered by whoever knows the caller.
 pub const BUDGET: &str = "budget";
+/// Offered by whoever has the working tree.
+pub const CREATE_TESTS: &str = "create_tests";
 /// Hits of one search.
 pub const HITS_MAX: u32 = 20;
 
@@ -66,6 +69,11 @@ pub fn tools() -> Vec<OfferedTool> {
         .into()
 }
 
+/// True for the name of a tool that only other agents have.
+pub fn is_tool(name: &str) -> bool {
+    name == CREATE_TESTS || tools().iter().any(|tool| tool.name == name)
+}
+
 /// Reads an argument that must be a text.
 ///
 /// # Errors
@@ -86,8 +94,24 @@ pub fn listed(lines: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-/// Answers any of [`tools`] but [`SEARCH`] and [`BUDGET`].
+/// Answers any of [`tools`] but [`SEARCH`] and [`BUDGET`], from a graph without the `closed` files.
 pub fn answer(
+    name: &str,
+    arguments: &Value,
+    graph: &CodeGraph,
+    sources: &dyn SourceText,
+    closed: &ClosedFiles,
+) -> ToolReply {
+    let named = arguments["target"].as_str().or(arguments["path"].as_str());
+    if let Some(denial) = named.and_then(|named| closed.denial(named)) {
+        return Err(denial);
+    }
+    from_graph(name, arguments, graph, sources)
+        .map(|answer| closed.noted(answer))
+        .map_err(|failure| closed.noted(failure))
+}
+
+fn from_graph(
     name: &str,
     arguments: &Value,
     graph: &CodeGraph,

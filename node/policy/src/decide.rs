@@ -1,13 +1,13 @@
 //! What a policy says to one request.
 
+use crate::approval::{Approvals, among, refusal_of_terms};
+use crate::deed::{Deed, Risk};
 use crate::rules::{AccessKind, PolicyRule, RuleEffect, TeamPolicy};
 use crate::schedule::is_within;
 use aiex_contract::{GrantRule, PathRule, Restrictions, path_matches, wildcard_matches};
 use aiex_tool_calls::RunCommand;
 use serde::{Deserialize, Serialize};
 
-/// People who must agree unless a rule names their number.
-const PEOPLE: u32 = 2;
 /// Characters of a path or command that a denial repeats.
 const SHOWN_CHARS_MAX: usize = 200;
 
@@ -19,14 +19,15 @@ pub struct AccessRequest {
     /// Empty for calls through the gateway.
     pub project: String,
     pub at_unix_ms: i64,
-    pub accesses: Vec<(AccessKind, String)>,
+    #[serde(flatten)]
+    pub deed: Deed,
 }
 
 /// Whether it may be done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PolicyDecision {
     Allow,
-    Approve { people: u32, explanation: String },
+    Approve(Approvals),
     Deny { explanation: String },
 }
 
@@ -44,7 +45,9 @@ impl Ruling {
         let decision = match &self.decision {
             PolicyDecision::Deny { .. } => return "denied".to_owned(),
             PolicyDecision::Allow => "allowed".to_owned(),
-            PolicyDecision::Approve { people, .. } => format!("needs approval by {people}"),
+            PolicyDecision::Approve(wanted) => {
+                format!("needs approval by {}{}", wanted.people, among(&wanted.from))
+            }
         };
         match &self.restrictions.hosts[..] {
             [] => decision,
@@ -56,9 +59,19 @@ impl Ruling {
     pub fn explanation(&self) -> &str {
         match &self.decision {
             PolicyDecision::Allow => "",
-            PolicyDecision::Approve { explanation, .. } | PolicyDecision::Deny { explanation } => {
-                explanation
+            PolicyDecision::Approve(Approvals { explanation, .. })
+            | PolicyDecision::Deny { explanation } => explanation,
+        }
+    }
+
+    /// Message and hint for a call outside of a session; `None` when it may run.
+    pub fn refusal_outside_of_sessions(&self) -> Option<(String, &'static str)> {
+        match &self.decision {
+            PolicyDecision::Allow => None,
+            PolicyDecision::Deny { explanation } => {
+                Some((explanation.clone(), "see: aiex show policy"))
             }
+            PolicyDecision::Approve(wanted) => refusal_of_terms(&wanted.terms(0)),
         }
     }
 }
@@ -66,7 +79,8 @@ impl Ruling {
 impl TeamPolicy {
     /// Decides; the order of the rules chooses only which of several explains a denial.
     pub fn decide(&self, request: AccessRequest) -> Ruling {
-        let (mut denial, mut approval, mut restrictions) = (None, None, Restrictions::default());
+        let (mut denial, mut approving, mut restrictions) =
+            (None, Vec::new(), Restrictions::default());
         for rule in self.rules.iter().filter(|rule| self.binds(rule, &request)) {
             let hit = rule.first_hit(&request);
             match (rule.effect, &hit) {
@@ -74,8 +88,10 @@ impl TeamPolicy {
                     _ = denial.get_or_insert(format!("{what} is denied by {}", rule.explanation()));
                 }
                 (RuleEffect::Approve, Some(_)) => {
-                    approval =
-                        approval.max(Some((rule.people.unwrap_or(PEOPLE), rule.explanation())));
+                    let what = rule
+                        .first_risk(&request)
+                        .map(|it| format!(" for {}", it.plural()));
+                    approving.push((rule, rule.explanation() + &what.unwrap_or_default()));
                 }
                 (RuleEffect::Allow, _) if rule.opens_for(&request) => {
                     restrictions.hosts.extend(rule.on.iter().cloned());
@@ -96,13 +112,10 @@ impl TeamPolicy {
         }
         restrictions.hosts.sort();
         restrictions.hosts.dedup();
-        let decision = match (denial, approval) {
-            (Some(explanation), _) => PolicyDecision::Deny { explanation },
-            (None, Some((people, explanation))) => PolicyDecision::Approve {
-                people,
-                explanation,
-            },
-            (None, None) => PolicyDecision::Allow,
+        let decision = match denial.map_or_else(|| Approvals::of(&approving), Err) {
+            Err(explanation) => PolicyDecision::Deny { explanation },
+            Ok(_) if approving.is_empty() => PolicyDecision::Allow,
+            Ok(wanted) => PolicyDecision::Approve(wanted),
         };
         Ruling {
             request,
@@ -130,9 +143,20 @@ impl TeamPolicy {
 }
 
 impl PolicyRule {
+    fn first_risk(&self, request: &AccessRequest) -> Option<Risk> {
+        let names = |risk: &Risk| {
+            any_matches(&self.on, risk.name()) && !any_matches(&self.except, risk.name())
+        };
+        let risk = request.deed.risks.iter().copied().find(names);
+        risk.filter(|_| self.action == AccessKind::Risk)
+    }
+
     /// The first access of the request that the rule names, in words.
     fn first_hit(&self, request: &AccessRequest) -> Option<String> {
         use AccessKind::{Command, Connect, Grant, Model, Project, Read, Tool, Write};
+        if let Some(risk) = self.first_risk(request) {
+            return Some(format!("a call that counts among {}", risk.plural()));
+        }
         let fits = match self.action {
             Read | Write => path_matches,
             Project => project_matches,
@@ -141,6 +165,7 @@ impl PolicyRule {
         let any = |patterns: &[String], name| patterns.iter().any(|pattern| fits(pattern, name));
         let project = (!request.project.is_empty()).then_some((Project, &*request.project));
         let mut accesses = request
+            .deed
             .accesses
             .iter()
             .map(|(kind, name)| (*kind, &**name))
@@ -159,6 +184,7 @@ impl PolicyRule {
             Connect => "connecting to",
             Project => "the project",
             Grant => "the grant",
+            AccessKind::Risk => "the risk",
         };
         Some(format!("{verb} `{name:.SHOWN_CHARS_MAX$}`"))
     }
@@ -168,10 +194,11 @@ impl PolicyRule {
         let is_other_tool = |(kind, name): &(AccessKind, String)| {
             *kind == AccessKind::Tool && name != RunCommand::NAME
         };
-        if request.accesses.iter().any(is_other_tool) {
+        if request.deed.accesses.iter().any(is_other_tool) {
             return false;
         }
         let mut commands = request
+            .deed
             .accesses
             .iter()
             .filter(|(kind, _)| *kind == AccessKind::Command);

@@ -4,11 +4,15 @@
 //! commands is closed until a rule opens it. A decision depends on its [`AccessRequest`] alone, which the audit log
 //! keeps, so a new policy can be tried on what happened.
 
+mod approval;
 mod decide;
+mod deed;
 mod rules;
 mod schedule;
 #[cfg(test)]
 mod tests;
 
+pub use approval::{ApprovalSetting, Approvals, check_approver, refusal_of_terms};
 pub use decide::{AccessRequest, PolicyDecision, Ruling};
+pub use deed::{Deed, Risk};
 pub use rules::{AccessKind, Error, POLICY_BYTES_MAX, TeamPolicy};

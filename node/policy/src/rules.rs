@@ -1,5 +1,7 @@
 //! A policy as people write it, and what is refused in it: a rule that cannot work must not look as if it did.
 
+use crate::approval::{ApprovalSetting, check_approver};
+use crate::deed::Risk;
 use crate::schedule::{Hours, UtcOffset, Weekday};
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +29,8 @@ pub enum AccessKind {
     Project,
     /// What a person gives project code: `service localhost:5432`, `variable NAME`, `prefix WORDS`.
     Grant,
+    /// A kind of call: see [`Risk`].
+    Risk,
 }
 
 /// A checked policy; the default has no rules.
@@ -69,15 +73,17 @@ pub(crate) struct PolicyRule {
     #[serde(default)]
     pub(crate) commands: Vec<String>,
     pub(crate) people: Option<u32>,
+    pub(crate) from: Option<Vec<String>>,
+    pub(crate) within_ms: Option<u64>,
 }
 
 impl TeamPolicy {
-    /// Reads TOML. `roles` are those that exist.
-    pub fn parse(source: &str, roles: &[&str]) -> Result<Self, Error> {
+    /// Reads TOML that a cluster has accepted.
+    pub fn read(source: &str) -> Result<Self, Error> {
         if source.len() > POLICY_BYTES_MAX {
             return Err(Error(format!("it is larger than {POLICY_BYTES_MAX} bytes")));
         }
-        let policy: Self = toml::from_str(source).map_err(|error| {
+        toml::from_str(source).map_err(|error| {
             let before = error
                 .span()
                 .and_then(|span| source.get(..span.start))
@@ -87,19 +93,40 @@ impl TeamPolicy {
                 before.split('\n').count(),
                 error.message()
             ))
-        })?;
+        })
+    }
+
+    /// Reads TOML, and checks the rules. `roles` are those that exist.
+    pub fn parse(source: &str, roles: &[&str]) -> Result<Self, Error> {
+        let policy = Self::read(source)?;
         for (at, rule) in policy.rules.iter().enumerate() {
             let is_repeated = policy.rules[..at]
                 .iter()
                 .any(|other| other.name == rule.name);
             if let Some(flaw) = rule
-                .flaw(roles)
+                .unknown_subject(roles)
+                .or_else(|| rule.flaw())
                 .or_else(|| is_repeated.then(|| "two rules have this name".to_owned()))
             {
                 return Err(Error(format!("rule {:?}: {flaw}", rule.name)));
             }
         }
         Ok(policy)
+    }
+
+    /// Adds the rules that a node's `[[agent.approval]]` stand for.
+    #[must_use]
+    pub fn with_settings(mut self, settings: &[ApprovalSetting]) -> Self {
+        let rules = settings.iter().zip(1..).map(|(it, number)| it.rule(number));
+        self.rules.extend(rules);
+        self
+    }
+
+    /// True when a rule has `risk`, `from` or `within_ms`, which nodes before 0.3.0 cannot read.
+    pub fn names_terms(&self) -> bool {
+        self.rules
+            .iter()
+            .any(|rule| rule.action == AccessKind::Risk || rule.has_terms())
     }
 
     /// Names of tools in its rules that fit none of `known`. Patterns are not judged.
@@ -132,24 +159,34 @@ impl TeamPolicy {
 }
 
 impl PolicyRule {
-    fn flaw(&self, roles: &[&str]) -> Option<String> {
-        use AccessKind::{Command, Connect, Read, Write};
+    fn unknown_subject(&self, roles: &[&str]) -> Option<String> {
         let is_subject = |subject: &&String| match subject.split_once(':') {
             Some(("role", role)) => roles.contains(&role),
             Some(("user" | "team", name)) => !name.is_empty(),
             _ => false,
         };
-        if let Some(wrong) = self
-            .who
+        if let Some(flaw) = self
+            .from
             .iter()
-            .chain(&self.except_who)
-            .find(|it| !is_subject(it))
+            .flatten()
+            .find_map(|it| check_approver(it).err())
         {
-            return Some(format!(
-                "{wrong:?} is not user:NAME, team:NAME or role:{}",
-                roles.join("|")
-            ));
+            return Some(flaw);
         }
+        let mut subjects = self.who.iter().chain(&self.except_who);
+        let wrong = subjects.find(|it| !is_subject(it))?;
+        Some(format!(
+            "{wrong:?} is not user:NAME, team:NAME or role:{}",
+            roles.join("|")
+        ))
+    }
+
+    const fn has_terms(&self) -> bool {
+        self.from.is_some() || self.within_ms.is_some()
+    }
+
+    fn flaw(&self) -> Option<String> {
+        use AccessKind::{Command, Connect, Read, Write};
         let (connects, approves) = (self.action == Connect, self.effect == RuleEffect::Approve);
         let all =
             |is_sound: fn(&str) -> bool| self.on.iter().chain(&self.except).all(|it| is_sound(it));
@@ -163,12 +200,20 @@ impl PolicyRule {
                 "`allow` and `connect` go together: commands have no network, and all else is allowed already",
             ),
             (
-                approves && !matches!(self.action, Write | Command),
-                "only `write` and `command` can wait for approvals",
+                approves && !matches!(self.action, Write | Command | AccessKind::Risk),
+                "only `write`, `command` and `risk` can wait for approvals",
             ),
             (
                 self.people.is_some_and(|people| !approves || people == 0),
                 "`people` goes with `approve` and is at least 1",
+            ),
+            (
+                self.has_terms() && (!approves || self.within_ms == Some(0)),
+                "`from` and `within_ms` go with `approve`, and `within_ms` is at least 1",
+            ),
+            (
+                self.action == AccessKind::Risk && !all(is_risk),
+                "a risk is `migration`, `deletion`, `network`, `command` or `edit`",
             ),
             (
                 !connects && !self.commands.is_empty(),
@@ -205,6 +250,10 @@ impl PolicyRule {
             .unwrap_or_default();
         format!("the policy's rule {:?}{reason}", self.name)
     }
+}
+
+fn is_risk(pattern: &str) -> bool {
+    pattern == "*" || Risk::ALL.iter().any(|risk| risk.name() == pattern)
 }
 
 fn is_grant(pattern: &str) -> bool {

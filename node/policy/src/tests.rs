@@ -38,7 +38,7 @@ fn the_example_decides_by_path_person_project_and_time() {
             who: vec![who.into()],
             project: project.into(),
             at_unix_ms: hour * HOUR_MS,
-            accesses: vec![(kind, name.into())],
+            deed: vec![(kind, name.into())].into(),
         };
         let ruling = policy.decide(request);
         assert_eq!(ruling.summary(), expected, "{ruling:?}");
@@ -50,7 +50,7 @@ fn only_a_tool_that_can_have_a_network_is_said_to_reach_a_host() {
     let policy = TeamPolicy::parse(EXAMPLE, &ROLES).unwrap();
     for (tool, hosts) in [("run_command", 1), ("verify", 0)] {
         let request = AccessRequest {
-            accesses: vec![(Tool, tool.into()), (Command, "mix deps.get".into())],
+            deed: vec![(Tool, tool.into()), (Command, "mix deps.get".into())].into(),
             ..AccessRequest::default()
         };
         assert_eq!(policy.decide(request).restrictions.hosts.len(), hosts);

@@ -68,10 +68,10 @@ actions! {
     SessionExport = "session.export" ["Sessions/Export"];
     /// Brings a session's document in.
     SessionImport = "session.import" ["Sessions/Import"];
-    /// Declares and uploads a project's files.
-    WorkspaceWrite = "workspace.write" ["Workspaces/Sync", "Workspaces/Upload"];
+    /// Declares and uploads a project's files, and changes them outside of a session.
+    WorkspaceWrite = "workspace.write" ["Workspaces/Sync", "Workspaces/Upload", "Policies/ReportCall"];
     /// Indexes and searches a project's files.
-    WorkspaceRead = "workspace.read" ["Workspaces/Index", "Workspaces/Search"];
+    WorkspaceRead = "workspace.read" ["Workspaces/Index", "Workspaces/Search", "Policies/DecideCall"];
     /// Sees nodes and shards.
     ClusterRead = "cluster.read" ["Cluster/ShowNode", "Cluster/ListNodes", "Cluster/ListShards", "Cluster/ShowCluster"];
     /// Drains and decommissions nodes, and changes what holds for all.

@@ -26,6 +26,10 @@ unary! {
     once PoliciesClient.set_policy(SetPolicyRequest) -> PolicyInfo;
     /// Says which recorded decisions a policy would change.
     idempotent PoliciesClient.try_policy(TryPolicyRequest) -> TryPolicyReply;
+    /// Has the policy decide a tool call outside of a session.
+    idempotent PoliciesClient.decide_call(DecideCallRequest) -> DecideCallReply;
+    /// Has its outcome recorded.
+    idempotent PoliciesClient.report_call(ReportCallRequest) -> ReportCallReply;
     /// Begins a sign-on.
     idempotent SignOnClient.begin_sign_on(BeginSignOnRequest) -> BeginSignOnReply;
     /// Ends it, or finds that the person has not.

@@ -2,13 +2,12 @@
 
 use super::SessionActor;
 use super::steps::not_run;
-use crate::call_accesses::accesses;
 use crate::error::Error;
 use crate::offline_fallback::speaker;
 use crate::policy_enforcer::PolicyEnforcer;
 use crate::session_operations::read_all;
 use aiex_llm::OFFLINE;
-use aiex_policy::{PolicyDecision, Ruling};
+use aiex_policy::{Approvals, Deed, PolicyDecision, Ruling};
 use aiex_session::{Actor, Command, ErrorCode, Event, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
 
 const TOO_OLD: &str =
@@ -29,7 +28,7 @@ impl SessionActor {
             let ruling = enforcer.decide(
                 driver,
                 &self.state.project,
-                accesses(&call.name, &call.arguments),
+                Deed::of_call(&call.name, &call.arguments),
             );
             let known = self.rulings.insert(call.call_id.clone(), ruling.clone());
             let is_new = known.is_none_or(|known| {
@@ -43,11 +42,13 @@ impl SessionActor {
             }
             let reason = match ruling.decision {
                 PolicyDecision::Deny { explanation } => explanation,
-                PolicyDecision::Approve {
-                    people,
-                    explanation,
-                } if is_new && self.was_put_to_fewer(call, people).await? => {
-                    format!("{explanation} wants more approvals by now; ask again")
+                PolicyDecision::Approve(wanted)
+                    if is_new && self.was_put_to_fewer(call, &wanted).await? =>
+                {
+                    format!(
+                        "{} wants other approvals by now; ask again",
+                        wanted.explanation
+                    )
                 }
                 _ if self.cannot_enforce(call) => TOO_OLD.to_owned(),
                 _ => continue,
@@ -77,17 +78,17 @@ impl SessionActor {
         user: &str,
         ruling: &Ruling,
     ) -> Ruling {
-        let mut accesses = ruling.request.accesses.clone();
-        for (_, name) in &mut accesses {
+        let mut deed = ruling.request.deed.clone();
+        for (_, name) in &mut deed.accesses {
             if let Some(hidden) = self.dependencies.gateway.without_secrets(user, name) {
                 *name = hidden;
             }
         }
-        if accesses == ruling.request.accesses {
+        if deed == ruling.request.deed {
             return ruling.clone();
         }
         // anew, as an explanation quotes the request; a rule that is about the secret itself keeps its own
-        let hidden = enforcer.decide(user, &self.state.project, accesses);
+        let hidden = enforcer.decide(user, &self.state.project, deed);
         match hidden.summary() == ruling.summary() {
             true => hidden,
             false => Ruling {
@@ -97,24 +98,23 @@ impl SessionActor {
         }
     }
 
-    /// True when the call's terms were set, or it was granted, before so many people had to agree.
-    async fn was_put_to_fewer(&self, call: &OpenToolCall, people: u32) -> Result<bool, Error> {
-        if call.approval.is_none() {
-            return Ok(self
-                .state
-                .access
-                .approvals
-                .get(&call.call_id)
-                .is_some_and(|it| it.terms.people < people));
+    /// True when the call's terms were set, or it was granted, before these people had to agree.
+    async fn was_put_to_fewer(
+        &self,
+        call: &OpenToolCall,
+        wanted: &Approvals,
+    ) -> Result<bool, Error> {
+        if call.approval.is_none() && !self.state.access.approvals.contains_key(&call.call_id) {
+            return Ok(false);
         }
         let events = read_all(&self.dependencies, self.session).await?;
-        let asked = events.iter().filter_map(|recorded| match &recorded.event {
-            Event::ApprovalRequested { call_id, terms, .. } if *call_id == call.call_id => {
-                Some(terms.people)
+        let was_asked = events.iter().any(|recorded| match &recorded.event {
+            Event::ApprovalRequested { call_id, terms, .. } => {
+                *call_id == call.call_id && wanted.are_met_by(terms)
             }
-            _ => None,
+            _ => false,
         });
-        Ok(asked.max().unwrap_or(1) < people)
+        Ok(!was_asked && (wanted.people > 1 || !wanted.from.is_empty()))
     }
 
     /// True when the executor that would get the call would ignore its restrictions.

@@ -2,10 +2,10 @@
 
 use super::SessionActor;
 use super::append_events::rejected;
-use crate::approval_policy::{self, check_subject};
 use crate::error::Error;
 use crate::offline_fallback::speaker;
 use aiex_llm::OFFLINE;
+use aiex_policy::{PolicyDecision, check_approver};
 use aiex_session::{
     Actor, ErrorCode, Event, Participant, Seq, SessionChange, SessionRole, decide_change, need_role,
 };
@@ -52,7 +52,6 @@ impl SessionActor {
     pub(super) async fn apply_approval_policy(&mut self) -> Result<bool, Error> {
         let has_denied = self.apply_rulings().await?;
         let (turn, now) = (self.state.turns, self.dependencies.clock.now_unix_ms());
-        let policies = &self.dependencies.config.approval;
         let open = self
             .state
             .turn
@@ -62,34 +61,26 @@ impl SessionActor {
             .filter(|call| call.approval.is_none())
             .filter_map(|call| {
                 let call_id = call.call_id.clone();
-                let reason = match self.state.access.approvals.get(&call_id) {
-                    Some(waiting) if waiting.terms.expires_unix_ms > now => return None,
-                    Some(_) => "it was not approved in time".to_owned(),
-                    None => {
-                        match approval_policy::terms(policies, &call.name, &call.arguments, now) {
-                            Ok(terms) => {
-                                let terms = approval_policy::with_ruling(
-                                    terms,
-                                    self.rulings.get(&call_id),
-                                    now,
-                                );
-                                return Some(Event::ApprovalRequested {
-                                    turn,
-                                    call_id,
-                                    terms: terms?,
-                                });
-                            }
-                            Err(reason) => reason,
+                if let Some(waiting) = self.state.access.approvals.get(&call_id) {
+                    return (waiting.terms.expires_unix_ms <= now).then(|| {
+                        Event::ApprovalDecided {
+                            turn,
+                            call_id,
+                            granted: false,
+                            by: Actor::Node.to_string(),
+                            plan: None,
+                            reason: "it was not approved in time".to_owned(),
                         }
-                    }
+                    });
+                }
+                let PolicyDecision::Approve(wanted) = &self.rulings.get(&call_id)?.decision else {
+                    return None;
                 };
-                Some(Event::ApprovalDecided {
+                let terms = wanted.terms(now);
+                Some(Event::ApprovalRequested {
                     turn,
                     call_id,
-                    granted: false,
-                    by: Actor::Node.to_string(),
-                    plan: None,
-                    reason,
+                    terms,
                 })
             })
             .collect();
@@ -119,7 +110,7 @@ impl SessionActor {
         };
         subjects
             .iter()
-            .try_for_each(|subject| check_subject(subject))
+            .try_for_each(|subject| check_approver(subject))
             .map_err(|message| Error::Rejected {
                 code: ErrorCode::InvalidArgument,
                 message,

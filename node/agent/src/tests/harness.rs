@@ -1,6 +1,7 @@
 //! What the tests stand on: a store that can fail, a model that reads a script, a client that does as told.
 
 mod client;
+mod enforcer;
 mod engine;
 mod faulty_store;
 mod scripted_model;
@@ -114,7 +115,7 @@ impl World {
             providers.push(Arc::new(engine::Engine::new(&self.workspaces)));
         }
         let gateway = Gateway::with_providers(config, providers).unwrap();
-        let dependencies = Dependencies::new(
+        let mut dependencies = Dependencies::new(
             self.config.clone(),
             Arc::clone(&store) as _,
             Arc::new(gateway),
@@ -122,6 +123,8 @@ impl World {
             Arc::clone(&self.clock) as _,
         )
         .unwrap();
+        let policy = aiex_policy::TeamPolicy::default().with_settings(&self.config.approval);
+        dependencies.enforcer = Some(Arc::new(enforcer::Enforcer(policy)));
         let level = self.feature_level;
         (
             Agent::new(dependencies.at_feature_level(move || level)),

@@ -1,4 +1,4 @@
-//! The team's policy on the wire, and its dry run.
+//! The team's policy on the wire, its dry run, and its decisions about tool calls outside of sessions.
 
 use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
@@ -6,17 +6,25 @@ use crate::layers::audit;
 use crate::security::policy_in_force::{StoredPolicy, parse, unusable};
 use crate::security::{audit_search, need_level, now_unix_ms};
 use crate::services::Services;
+use aiex_agent::PolicyEnforcer as _;
+use aiex_audit_trail::Durability;
+use aiex_contract::ToolOutcome;
 use aiex_coordinator::{NodeState, PlacementTable};
-use aiex_policy::TeamPolicy;
+use aiex_journal::files_of_call;
+use aiex_mcp::code_tools;
+use aiex_policy::{AccessKind, ApprovalSetting, Deed, TeamPolicy};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, policies_server::Policies};
-use aiex_security::{PolicyRead, PolicyWrite, Scope, SessionRead};
-use serde_json::json;
+use aiex_security::{PolicyRead, PolicyWrite, Scope, SessionRead, WorkspaceRead, WorkspaceWrite};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
 const CHANGES_MAX: usize = 1_000;
+/// The feature level from which every node reads the terms of approvals in a policy.
+const TERMS_LEVEL: u32 = 4;
 
 /// Serves `aiex.v1.Policies`.
 pub(crate) struct PolicyService(pub(crate) Arc<Services>);
@@ -38,9 +46,8 @@ impl Policies for PolicyService {
                 format!("the newest is {newest}"),
             )
         };
-        Ok(Response::new(to_wire(
-            policy.stored(version).await?.ok_or_else(unknown)?,
-        )))
+        let stored = policy.stored(version).await?.ok_or_else(unknown)?;
+        Ok(Response::new(to_wire(stored, &policy.settings)))
     }
 
     async fn set_policy(
@@ -50,8 +57,12 @@ impl Policies for PolicyService {
         let set_by = permit(&request, PolicyWrite)?.principal().user.clone();
         need_level(&self.0)?;
         let (source, policy) = (request.into_inner().source, &self.0.security.policy);
-        if checked(&source)?.names_grants() {
-            need_nodes_with_grants(&self.0.coordinator.table())?;
+        let (rules, table) = (checked(&source)?, self.0.coordinator.table());
+        if rules.names_grants() {
+            need_nodes_with_grants(&table)?;
+        }
+        if rules.names_terms() {
+            need_level_for_terms(&table)?;
         }
         let next = StoredPolicy {
             version: policy.newest_version().await? + 1,
@@ -64,7 +75,7 @@ impl Policies for PolicyService {
             json!({"source": next.source}),
         );
         policy.store(&next).await?;
-        Ok(Response::new(to_wire(next)))
+        Ok(Response::new(to_wire(next, &policy.settings)))
     }
 
     async fn try_policy(
@@ -77,7 +88,7 @@ impl Policies for PolicyService {
         let sees_sessions =
             permit(&request, SessionRead).is_ok_and(|permit| permit.scope() == Scope::Any);
         let (policy, mut reply, mut changes) = (
-            checked(&request.get_ref().source)?,
+            checked(&request.get_ref().source)?.with_settings(&self.0.security.policy.settings),
             v1::TryPolicyReply::default(),
             BTreeMap::new(),
         );
@@ -123,14 +134,88 @@ impl Policies for PolicyService {
         }
         Ok(Response::new(reply))
     }
+
+    async fn decide_call(
+        &self,
+        request: Request<v1::DecideCallRequest>,
+    ) -> Result<Response<v1::DecideCallReply>, Status> {
+        let user = permit(&request, WorkspaceRead)?.principal().user.clone();
+        let (call, policy) = (request.get_ref(), &self.0.security.policy);
+        let deed: Deed = read_json(&call.deed_json)?;
+        if deed
+            .accesses
+            .iter()
+            .any(|(kind, _)| matches!(kind, AccessKind::Write | AccessKind::Command))
+        {
+            permit(&request, WorkspaceWrite)?;
+        }
+        let ruling = policy.decide(&user, &call.project, deed);
+        let decided = policy.record_of("policy.decision", &ruling);
+        audit::describe(|record| record.action = decided.action);
+        audit::about(&decided.resource, decided.details.into());
+        audit::describe(|record| record.add(named(&call.call_id, &call.door)));
+        if let Some((message, hint)) = ruling.refusal_outside_of_sessions() {
+            return Err(Refusal::new(ErrorCode::PermissionDenied, message, hint).into());
+        }
+        let restrictions_json = json!(ruling.restrictions).to_string();
+        Ok(Response::new(v1::DecideCallReply { restrictions_json }))
+    }
+
+    async fn report_call(
+        &self,
+        request: Request<v1::ReportCallRequest>,
+    ) -> Result<Response<v1::ReportCallReply>, Status> {
+        permit(&request, WorkspaceWrite)?;
+        let call = request.get_ref();
+        let outcome: ToolOutcome = read_json(&call.outcome_json)?;
+        let (resource, files) = files_of_call("", &outcome.accesses, outcome.changes);
+        let mut record = audit::of_success().unwrap_or_default();
+        record.action = "event.tool_call_finished".to_owned();
+        record.outcome = outcome.status.as_str().to_owned();
+        record.resource = format!("{resource:.256}");
+        record.add(files);
+        record.add(named(&call.call_id, &call.door));
+        let recorded = self.0.security.trail.record(record, Durability::Synced);
+        recorded.await.map_err(Refusal::from)?;
+        Ok(Response::new(v1::ReportCallReply {}))
+    }
+}
+
+fn read_json<T: DeserializeOwned>(text: &str) -> Result<T, Refusal> {
+    serde_json::from_str(text).map_err(|error| {
+        Refusal::invalid(
+            format!("the call cannot be read: {error}"),
+            "the client may be newer than the node; upgrade the node",
+        )
+    })
+}
+
+fn named(call_id: &str, door: &str) -> Value {
+    json!({"call_id": format!("{call_id:.64}"), "door": format!("{door:.64}")})
 }
 
 fn checked(source: &str) -> Result<TeamPolicy, Refusal> {
     let policy = parse(source)?;
-    match policy.unknown_tools(aiex_agent::is_tool).first() {
+    match policy
+        .unknown_tools(|name| aiex_agent::is_tool(name) || code_tools::is_tool(name))
+        .first()
+    {
         Some(name) => Err(unusable(format!("there is no tool {name:?}"))),
         None => Ok(policy),
     }
+}
+
+fn need_level_for_terms(table: &PlacementTable) -> Result<(), Refusal> {
+    if table.feature_level >= TERMS_LEVEL {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        ErrorCode::Conflict,
+        format!("rules with `risk`, `from` or `within_ms` need feature level {TERMS_LEVEL}"),
+        format!(
+            "when all nodes are upgraded for good: aiex set cluster --feature-level {TERMS_LEVEL}"
+        ),
+    ))
 }
 
 /// A node that cannot read the policy would go on with the one before.
@@ -163,11 +248,13 @@ fn to_wire(
         set_by,
         set_unix_ms,
     }: StoredPolicy,
+    settings: &[ApprovalSetting],
 ) -> v1::PolicyInfo {
     v1::PolicyInfo {
         version,
         source,
         set_by,
         set_unix_ms,
+        node_rules: ApprovalSetting::as_policy(settings),
     }
 }

@@ -15,6 +15,7 @@ use aiex_audit::AuditRecord;
 use aiex_audit_trail::Durability;
 use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
+use aiex_policy::AccessKind;
 use aiex_security::{
     Action, BudgetRead, Principal, SessionList, SessionRead, WorkspaceRead, authorize,
 };
@@ -104,11 +105,9 @@ impl NodeTools {
             Some(named) => named.to_owned(),
             None => self.last_workspace().await?,
         };
-        let security = &self.services.security;
-        security
-            .policy
-            .check_workspace(&self.principal.user, &workspace)
-            .await?;
+        let (security, user) = (&self.services.security, &self.principal.user);
+        let project = security.policy.open_project(user, &workspace).await?;
+        let decided = self.decide(&project, &name)?;
         // tools run in a task of their own, out of the reach of the request's record
         let mut record = AuditRecord {
             user: self.principal.user.clone(),
@@ -116,6 +115,7 @@ impl NodeTools {
             resource: workspace_name(&workspace),
             ..AuditRecord::new(Action::WorkspaceRead.name(), now_unix_ms())
         };
+        record.add(decided.details.into());
         record.add(json!({"tool": format!("{name:.64}")}));
         security.trail.record(record, Durability::Synced).await?;
         let workspaces = Arc::clone(&self.services.workspaces);
@@ -127,18 +127,30 @@ impl NodeTools {
                     &arguments,
                     index.graph(),
                     &IndexedSources(&index),
+                    index.closed(),
                 ));
             }
             let hits = code_tools::text(&arguments, "query")
                 .map(|query| index.search(query, HITS_MAX as usize));
             Ok(hits.map(|hits| {
-                listed(
-                    hits.iter()
-                        .map(|hit| format!("{}:{} {}", hit.path, hit.span.start_line, hit.title)),
-                )
+                index
+                    .closed()
+                    .noted(listed(hits.iter().map(|hit| {
+                        format!("{}:{} {}", hit.path, hit.span.start_line, hit.title)
+                    })))
             }))
         })
         .await?
+    }
+
+    /// Holds a tool to the policy; gives the record of the decision.
+    fn decide(&self, project: &str, tool: &str) -> Result<AuditRecord, Refusal> {
+        let (policy, tool) = (
+            &self.services.security.policy,
+            (AccessKind::Tool, tool.to_owned()),
+        );
+        let ruling = policy.require(&self.principal.user, project, vec![tool])?;
+        Ok(policy.record_of("policy.decision", &ruling))
     }
 
     async fn last_workspace(&self) -> Result<String, Refusal> {
@@ -163,6 +175,7 @@ impl NodeTools {
 
     async fn budgets(&self) -> Result<String, Refusal> {
         let permit = authorize(&self.principal, BudgetRead)?;
+        self.services.security.trail.note(self.decide("", BUDGET)?);
         let standings = self.services.budgets.list().await?.into_iter();
         let visible = standings.filter(|standing| is_visible(&permit, standing.name.subject()));
         Ok(listed(visible.map(|standing| {

@@ -76,7 +76,7 @@ impl AuditedMeter {
         let ruling = self.policy.decide(
             &payer.user,
             &payer.project,
-            vec![(AccessKind::Model, target.clone())],
+            vec![(AccessKind::Model, target.clone())].into(),
         );
         let mut record = AuditRecord {
             outcome: "intended".to_owned(),

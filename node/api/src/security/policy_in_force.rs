@@ -11,10 +11,12 @@ use aiex_audit_trail::AuditTrail;
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::Handle;
 use aiex_journal::SessionStore;
-use aiex_policy::{AccessKind, AccessRequest, PolicyDecision, Ruling, TeamPolicy};
+use aiex_policy::{
+    AccessKind, AccessRequest, ApprovalSetting, Deed, PolicyDecision, Ruling, TeamPolicy,
+};
 use aiex_proto::code::ErrorCode;
 use aiex_security::AccessRole;
-use aiex_session::{Event, EventStore as _, SessionId, StoreError};
+use aiex_session::{CLOSED_FILES_PATH, Event, EventStore as _, SessionId, StoreError};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -42,26 +44,31 @@ pub struct PolicyInForce {
     tokens: Arc<TokenDirectory>,
     workspaces: Arc<WorkspaceStore>,
     pub(super) trail: Arc<AuditTrail>,
+    /// This node's `[[agent.approval]]`, which count among the rules of every version.
+    pub(crate) settings: Vec<ApprovalSetting>,
     policy: watch::Sender<(u32, TeamPolicy)>,
     teams: watch::Sender<HashMap<Vec<u8>, Vec<u8>>>,
 }
 
 impl PolicyInForce {
-    /// Has no rules until it has read the register, which is before any token is believed.
+    /// Has only the rules of `settings` until it has read the register, which is before any token is believed.
     pub fn new(
         coordinator: Handle,
         journal: Arc<SessionStore>,
         tokens: Arc<TokenDirectory>,
         workspaces: Arc<WorkspaceStore>,
         trail: Arc<AuditTrail>,
+        settings: Vec<ApprovalSetting>,
     ) -> Self {
+        let policy = TeamPolicy::default().with_settings(&settings);
         Self {
             coordinator,
             journal,
             tokens,
             workspaces,
             trail,
-            policy: watch::Sender::default(),
+            settings,
+            policy: watch::Sender::new((0, policy)),
             teams: watch::Sender::default(),
         }
     }
@@ -132,7 +139,7 @@ impl PolicyInForce {
         project: &str,
         accesses: Vec<(AccessKind, String)>,
     ) -> Result<Ruling, Refusal> {
-        let ruling = self.decide(user, project, accesses);
+        let ruling = self.decide(user, project, accesses.into());
         let PolicyDecision::Deny { explanation } = &ruling.decision else {
             return Ok(ruling);
         };
@@ -182,7 +189,7 @@ impl PolicyInForce {
     }
 
     pub(crate) fn is_closed(&self, user: &str, project: &str) -> bool {
-        self.decide(user, project, Vec::new()).decision != PolicyDecision::Allow
+        self.decide(user, project, Deed::default()).decision != PolicyDecision::Allow
     }
 
     /// Who knows a workspace's id may still not see more of it than of its project.
@@ -194,6 +201,15 @@ impl PolicyInForce {
         if workspace_id.is_empty() || !self.guards_projects() {
             return Ok(());
         }
+        self.open_project(user, workspace_id).await.map(drop)
+    }
+
+    /// The same whatever the rules are about; gives the workspace's project.
+    pub(crate) async fn open_project(
+        &self,
+        user: &str,
+        workspace_id: &str,
+    ) -> Result<String, Refusal> {
         let (workspaces, workspace_id) =
             (Arc::clone(&self.workspaces), format!("{workspace_id:.80}"));
         let listed = blocking(move || {
@@ -206,16 +222,14 @@ impl PolicyInForce {
             .require(user, &listed.project, Vec::new())?
             .restrictions
             .unreadable;
-        match listed
-            .files
-            .into_iter()
-            .find(|file| hidden.iter().any(|rule| rule.covers(&file.path)))
-        {
-            Some(file) => self
-                .require(user, &listed.project, vec![(AccessKind::Read, file.path)])
-                .map(drop),
-            None => Ok(()),
+        let mut paths = listed.files.into_iter().map(|file| file.path);
+        let is_hidden = |path: &String| {
+            path != CLOSED_FILES_PATH && hidden.iter().any(|rule| rule.covers(path))
+        };
+        if let Some(path) = paths.find(is_hidden) {
+            self.require(user, &listed.project, vec![(AccessKind::Read, path)])?;
         }
+        Ok(listed.project)
     }
 
     /// A record with all that is needed to decide again.
@@ -233,6 +247,7 @@ impl PolicyInForce {
             resource: format!(
                 "{:.256}",
                 request
+                    .deed
                     .accesses
                     .last()
                     .map_or(&request.project, |(_, name)| name)
@@ -253,7 +268,7 @@ impl PolicyInForce {
     }
 
     fn adopt(&self, stored: &StoredPolicy) -> Result<(), Refusal> {
-        let policy = parse(&stored.source)?;
+        let policy = parse(&stored.source)?.with_settings(&self.settings);
         self.policy.send_modify(|known| {
             if known.0 < stored.version {
                 *known = (stored.version, policy);
@@ -264,7 +279,7 @@ impl PolicyInForce {
 }
 
 impl PolicyEnforcer for PolicyInForce {
-    fn decide(&self, user: &str, project: &str, accesses: Vec<(AccessKind, String)>) -> Ruling {
+    fn decide(&self, user: &str, project: &str, deed: Deed) -> Ruling {
         let roles = self
             .tokens
             .roles_of(user)
@@ -278,7 +293,7 @@ impl PolicyEnforcer for PolicyInForce {
             who: who.collect(),
             project: format!("{project:.256}"),
             at_unix_ms: now_unix_ms(),
-            accesses,
+            deed,
         };
         self.policy.borrow().1.decide(request)
     }

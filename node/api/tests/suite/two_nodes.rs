@@ -239,6 +239,7 @@ fn services(
         tokens.clone(),
         workspaces.clone(),
         trail.clone(),
+        Vec::new(),
     );
     Arc::new(Services {
         client_tls: None,
