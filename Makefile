@@ -23,7 +23,7 @@ FIRST_RELEASE := 52246a3
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
-.PHONY: test-verdicts bench-release kubernetes test-kubernetes image release screens advisories
+.PHONY: test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -126,6 +126,10 @@ test-verdicts: ## 500 random edits: the VM that stays and a fresh mix test agree
 	@tests/setup test
 	PATH="$(AIEX_CACHE)/elixirs/1.19/bin:$$PATH" AIEX_EDITS=500 AIEX_SEED=$(or $(SEED),1) \
 		cargo test --workspace --locked --test random_edits -- --nocapture
+
+test-approvals: ## 10,000 random histories of calls, saves, crashes, undo and rewind; SEED=N draws others
+	@tests/setup test
+	AIEX_HISTORIES=10000 AIEX_SEED=$(or $(SEED),1) cargo test --workspace --locked --lib calls::tests::histories -- --nocapture
 
 upgrade: ## a cluster goes from each earlier release to this one, node by node, under use
 	@tests/setup test

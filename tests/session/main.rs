@@ -9,6 +9,7 @@ mod chat;
 mod database;
 mod editors;
 mod elixir_package;
+mod executor;
 mod first_start;
 mod harness;
 mod local;

@@ -73,7 +73,12 @@ impl ApprovalDialog {
                 "Its files changed after the last answer; nothing was written.".to_owned(),
             );
         }
+        let mut hunks = hunks(&Vec::deserialize(&line["changes"]).unwrap_or_default());
+        for hunk in hunks.iter_mut().filter(|it| it.label == "deleted") {
+            hunk.label = "will be deleted";
+        }
         Some(Self {
+            hunks,
             summary,
             plan: text("plan").filter(|it| !it.is_empty()),
             call_id: text("call_id")?,
@@ -83,7 +88,6 @@ impl ApprovalDialog {
             is_armed: false,
             name: text("name")?,
             preview: text("preview").unwrap_or_default(),
-            hunks: hunks(&Vec::deserialize(&line["changes"]).unwrap_or_default()),
             is_divisible: line["by_hunk"] == true,
             rule: text("rule"),
             choices: None,

@@ -118,6 +118,7 @@ fn size_of_event(event: &Event) -> usize {
                 .flat_map(|change| change.before.iter().chain(&change.after));
             size(output) + changed.map(size).sum::<usize>() + accesses.len() * FRAME_BYTES
         }
+        Event::CallPlanned { plan, .. } => size(plan),
         Event::ToolCallIntended { arguments, .. } => arguments.len(),
         Event::NoteAdded { text, .. } | Event::TurnSteered { text, .. } => text.len(),
         Event::ModelReplied { content, .. } => content.iter().map(size_of_block).sum(),

@@ -117,6 +117,48 @@ impl Team {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_colleague_is_asked_with_the_plan_and_a_new_plan_needs_both_again() {
+    let team = Team::of(guarded()).await;
+    let tools = ExecutorInfo {
+        terms: vec![aiex_contract::PLANS_TERM.to_owned()],
+        ..Default::default()
+    };
+    let mut ana = Client::attach(&team.agent, team.world.session, 0, Some(tools)).await;
+    ana.ask("r1").await;
+    let call = ana.approval().await;
+    team.share("ana", "lea", Some(Approve)).await.unwrap();
+    let mut lea = team.join("lea").await;
+    for task in ["one", "two"] {
+        let plan =
+            json!({"made_by": "e", "kind": "command", "argv": [task], "env": {}}).to_string();
+        ana.send(Incoming::PlanOffer {
+            call_id: call.clone(),
+            plan: plan.clone(),
+        })
+        .await;
+        let shown = lea.until(|frame| match frame {
+            Outgoing::ApprovalRequest { plan, .. } => Some(plan.clone().expect("a plan")),
+            _ => None,
+        });
+        let shown = shown.await;
+        assert_eq!(shown.text.shown(), plan);
+        let yes = |plan: &str| SessionChange::ApprovePlan {
+            call_id: call.clone(),
+            plan: plan.to_owned(),
+            reason: String::new(),
+        };
+        assert_eq!(
+            team.change("lea", yes("0123456789ab")).await,
+            Err(ErrorCode::Conflict)
+        );
+        team.change("ana", yes(&shown.digest)).await.unwrap();
+        assert_eq!(team.world.types().await.last(), Some(&"approval_given"));
+        team.change("lea", yes(&shown.digest)).await.unwrap();
+        assert_eq!(ana.tool_call().await.0, call);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_watcher_sees_all_changes_nothing_and_can_be_sent_away() {
     let team = Team::of(migrating()).await;
     assert_eq!(team.reads("bob", team.world.session).await, DENIED);
