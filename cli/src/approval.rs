@@ -6,7 +6,7 @@ use crate::invocation::Invocation;
 use crate::output::Output;
 use crate::output::printable;
 use crate::present::plan::{grants_preview, one_line, plan_or_preview};
-use aiex_executor::{Asking, CallQuestion, Choice};
+use aiex_executor::{Asking, CallQuestion, PersonChoice};
 use aiex_tool_calls::{Effect, effect_of};
 use rustix::termios::{QueueSelector, tcflush};
 use serde_json::{Value, json};
@@ -177,7 +177,7 @@ impl<'a> Questioner<'a> {
     }
 
     /// The id of the open question and its answer; never while nothing is asked. Cancel-safe.
-    pub(crate) async fn answered(&mut self) -> (String, Choice) {
+    pub(crate) async fn answered(&mut self) -> (String, PersonChoice) {
         loop {
             if self.reader.is_none() && self.open.is_none() {
                 std::future::pending::<()>().await;
@@ -235,7 +235,7 @@ fn drop_typed_text() {
 }
 
 /// Only a whole word agrees. A sentence that a person types is a no with that instruction.
-fn choice(words: &str, is_typed: bool) -> Choice {
+fn choice(words: &str, is_typed: bool) -> PersonChoice {
     let words = words.trim();
     let numbers = |list: &str| {
         list.split(' ')
@@ -244,15 +244,15 @@ fn choice(words: &str, is_typed: bool) -> Choice {
             .ok()
     };
     match &*words.to_lowercase() {
-        "y" | "yes" => Choice::Yes,
-        "a" | "all" => Choice::All,
-        "r" | "rule" => Choice::Rule,
+        "y" | "yes" => PersonChoice::Yes,
+        "a" | "all" => PersonChoice::All,
+        "r" | "rule" => PersonChoice::Rule,
         other => match other.strip_prefix("hunks ").and_then(numbers) {
-            Some(numbers) => Choice::Hunks(numbers),
+            Some(numbers) => PersonChoice::Hunks(numbers),
             None if is_typed && words.contains(char::is_whitespace) => {
-                Choice::Instead(words.to_owned())
+                PersonChoice::Instead(words.to_owned())
             }
-            None => Choice::No,
+            None => PersonChoice::No,
         },
     }
 }
@@ -263,13 +263,13 @@ mod tests {
 
     #[test]
     fn only_a_whole_word_agrees() {
-        let instead = |text: &str| Choice::Instead(text.to_owned());
+        let instead = |text: &str| PersonChoice::Instead(text.to_owned());
         for (words, expected) in [
-            ("Y\n", Choice::Yes),
-            ("all", Choice::All),
-            ("hunks 1 3", Choice::Hunks(vec![1, 3])),
-            ("", Choice::No),
-            ("yep", Choice::No),
+            ("Y\n", PersonChoice::Yes),
+            ("all", PersonChoice::All),
+            ("hunks 1 3", PersonChoice::Hunks(vec![1, 3])),
+            ("", PersonChoice::No),
+            ("yep", PersonChoice::No),
             ("yes, but keep B\n", instead("yes, but keep B")),
             ("hunks 1 are wrong", instead("hunks 1 are wrong")),
         ] {

@@ -7,8 +7,8 @@ use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::{ExecutorLocation, Limits, ToolHost};
 use aiex_executor::upload_sources::{WorkingTree, send_sources};
 use aiex_executor::{
-    Approver, Asking, Beginning, Choice, Config, Driver, Ending, Error, Frontend, Input, Notice,
-    request_id,
+    Approver, Asking, Beginning, Config, Driver, Ending, Error, Frontend, Notice, PersonChoice,
+    PersonInput, request_id,
 };
 use aiex_proto::v1::{CreateSessionRequest, Prompt};
 use aiex_scripted_provider::{Script, Step};
@@ -46,11 +46,11 @@ impl Frontend for Agreeing {
         self.is_open = false;
     }
 
-    async fn next(&mut self) -> Input {
+    async fn next(&mut self) -> PersonInput {
         if !std::mem::take(&mut self.is_open) {
             std::future::pending::<()>().await;
         }
-        Input::Answer(Choice::Yes)
+        PersonInput::Answer(PersonChoice::Yes)
     }
 }
 
@@ -65,7 +65,7 @@ async fn turn(world: &World) -> Result<(String, Driver<Agreeing>)> {
         exclude: &[],
         state: &state,
     };
-    let workspace_id = send_sources(&client, tree, &|_| {}).await?;
+    let (workspace_id, _) = send_sources(&client, tree, &|_| {}).await?;
     let request = CreateSessionRequest {
         request_id: request_id(),
         title: "notes".into(),

@@ -207,7 +207,7 @@ async fn waiting_in(
             }
             Event::ApprovalDecided { call_id, .. } => drop(decided.insert(call_id)),
             Event::ToolCallFinished { call_id, .. } => {
-                calls.retain(|(call, _)| call.call_id != call_id)
+                calls.retain(|(call, _)| call.call_id != call_id);
             }
             Event::TurnFinished { .. } => calls.clear(),
             _ => {}

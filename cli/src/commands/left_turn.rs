@@ -36,7 +36,7 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
             Command::Resume(_) if is_meant => {}
             Command::Undo(args) if is_meant && !args.change.dry_run => end(invocation, &summary)?,
             Command::Ask(args) if can_ask && !args.change.yes && !args.change.dry_run => {
-                ask(invocation, &summary)?
+                ask(invocation, &summary)?;
             }
             // it resumes the session that it opens
             Command::Chat(args)

@@ -8,7 +8,7 @@ use crate::invocation::Invocation;
 use crate::local_node::LocalNode;
 use crate::output::printable;
 use aiex_client::Client;
-use aiex_executor::{Asking, Frontend, Input, Notice};
+use aiex_executor::{Asking, Frontend, Notice, PersonInput};
 
 pub(super) struct TerminalFrontend<'a> {
     pub(super) view: View<'a>,
@@ -63,13 +63,13 @@ impl Frontend for TerminalFrontend<'_> {
         self.questioner.withdraw();
     }
 
-    async fn next(&mut self) -> Input {
+    async fn next(&mut self) -> PersonInput {
         tokio::select! {
             (call_id, choice) = self.questioner.answered() => {
                 self.view.note_previewed(&call_id);
-                Input::Answer(choice)
+                PersonInput::Answer(choice)
             }
-            () = self.interrupt.wanted() => if self.interrupt.detaches() { Input::Detach } else { Input::Cancel },
+            () = self.interrupt.wanted() => if self.interrupt.detaches() { PersonInput::Detach } else { PersonInput::Cancel },
         }
     }
 

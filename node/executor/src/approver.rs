@@ -18,7 +18,7 @@ const QUOTED_CHARS_MAX: usize = 2_000;
 
 /// What a person says to a question.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Choice {
+pub enum PersonChoice {
     Yes,
     /// Also to the later questions of the turn.
     All,
@@ -94,17 +94,21 @@ impl Approver {
     ///
     /// # Errors
     /// When it cannot be stored.
-    pub fn decide(&mut self, question: &CallQuestion, choice: &Choice) -> Result<Decision, Error> {
+    pub fn decide(
+        &mut self,
+        question: &CallQuestion,
+        choice: &PersonChoice,
+    ) -> Result<Decision, Error> {
         const YES: &str = "approved by the person";
         const NO: &str = "denied by the person";
         let mut partial = None;
         let granted = match choice {
-            Choice::Yes => Ok(YES.to_owned()),
-            Choice::All => {
+            PersonChoice::Yes => Ok(YES.to_owned()),
+            PersonChoice::All => {
                 self.all = true;
                 Ok(format!("{YES}, with the rest of this command"))
             }
-            Choice::Rule => match question.rule() {
+            PersonChoice::Rule => match question.rule() {
                 Some(rule) => {
                     rule.store(&self.state, now_unix_ms())?;
                     Ok(format!(
@@ -114,7 +118,7 @@ impl Approver {
                 }
                 None => Err(NO.to_owned()),
             },
-            Choice::Hunks(numbers) => {
+            PersonChoice::Hunks(numbers) => {
                 partial =
                     PartialEdit::of(&question.changes, numbers).filter(|_| question.is_divisible());
                 let reason = partial
@@ -122,8 +126,8 @@ impl Approver {
                     .map(|it| format!("{IN_PART} {}", it.declined()));
                 reason.ok_or_else(|| NO.to_owned())
             }
-            Choice::No => Err(NO.to_owned()),
-            Choice::Instead(text) => Err(format!("{NO}: {text:.QUOTED_CHARS_MAX$}")),
+            PersonChoice::No => Err(NO.to_owned()),
+            PersonChoice::Instead(text) => Err(format!("{NO}: {text:.QUOTED_CHARS_MAX$}")),
         };
         let is_granted = granted.is_ok();
         self.store(

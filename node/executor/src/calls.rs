@@ -9,7 +9,7 @@ mod steps;
 mod tests;
 
 use crate::tool_host::{Limits, Preparation, denied};
-use crate::{Approver, CallQuestion, Choice, Decision, Error};
+use crate::{Approver, CallQuestion, Decision, Error, PersonChoice};
 use aiex_contract::{CallPlan, Event, PlannedEffect, Restrictions};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ApprovalRequest, PlanOffer};
@@ -196,7 +196,7 @@ impl Calls {
                 };
             }
             Preparation::Refused(_) if queued.restrictions.is_none() => {
-                queued.plan = OwnPlan::Postponed
+                queued.plan = OwnPlan::Postponed;
             }
             Preparation::Refused(outcome) => self.reply(call_id, *outcome),
             // the ledger has its outcome, or completes it
@@ -214,7 +214,7 @@ impl Calls {
     }
 
     /// The person answered the open question.
-    pub(crate) fn chosen(&mut self, call_id: &str, choice: Choice) -> Result<(), Error> {
+    pub(crate) fn chosen(&mut self, call_id: &str, choice: PersonChoice) -> Result<(), Error> {
         let Some(question) = self.take_question(call_id) else {
             return Ok(());
         };
@@ -222,7 +222,7 @@ impl Calls {
         let ends_turn = self
             .queued(call_id)
             .is_some_and(|it| matches!(it.standing, Standing::Answer(_)));
-        if let (Choice::Instead(text), true) = (choice, ends_turn) {
+        if let (PersonChoice::Instead(text), true) = (choice, ends_turn) {
             self.instead = Some(text);
         }
         self.carry_out(decision);

@@ -9,7 +9,7 @@ use crate::left_turns::TurnMark;
 use crate::project_state::ProjectState;
 use crate::tool_host::{GrantOffer, HostEvent, Limits, ToolHost};
 use crate::turn_state::{Follow, Progress};
-use crate::{Approver, Asking, Error, Frontend, Input, Notice};
+use crate::{Approver, Asking, Error, Frontend, Notice, PersonInput};
 use aiex_client::{Client, OpenSession, SessionStream, StreamItem, event_of};
 use aiex_contract::{Event, GRANTS_TERM, PLANS_TERM, RESTRICTIONS_TERM};
 use aiex_proto::code::ErrorCode;
@@ -89,7 +89,7 @@ pub struct Driver<F> {
 enum DriverEvent {
     Item(Result<StreamItem, aiex_client::Error>),
     Tool(Option<HostEvent>),
-    Input(Input),
+    Input(PersonInput),
     Progress,
     CancelTimeout,
 }
@@ -239,15 +239,15 @@ impl<F: Frontend> Driver<F> {
                 DriverEvent::Tool(None) => {
                     return Err(Error::internal("the thread for tools ended").into());
                 }
-                DriverEvent::Input(Input::Answer(choice)) => self.chosen(choice)?,
-                DriverEvent::Input(Input::Detach) => self.is_leaving = cancelled.is_none(),
-                DriverEvent::Input(Input::Cancel) if cancelled.is_none() => {
+                DriverEvent::Input(PersonInput::Answer(choice)) => self.chosen(choice)?,
+                DriverEvent::Input(PersonInput::Detach) => self.is_leaving = cancelled.is_none(),
+                DriverEvent::Input(PersonInput::Cancel) if cancelled.is_none() => {
                     cancelled = Some(Instant::now());
                     self.frontend.show(Notice::Cancelling)?;
                     self.stream.cancel_turn("interrupted by the person");
                     self.host.cancel();
                 }
-                DriverEvent::Input(Input::Cancel) | DriverEvent::CancelTimeout => {
+                DriverEvent::Input(PersonInput::Cancel) | DriverEvent::CancelTimeout => {
                     return Ok(Stop::Abandoned);
                 }
             }
@@ -304,13 +304,13 @@ impl<F: Frontend> Driver<F> {
                 self.calls.requested(request)?;
             }
             StreamItem::AnswerRestarted { turn } => {
-                self.frontend.show(Notice::AnswerRestarted { turn })?
+                self.frontend.show(Notice::AnswerRestarted { turn })?;
             }
             StreamItem::Attached { node_id, again, .. } => {
                 self.frontend.show(Notice::Attached {
                     node_id: &node_id,
                     again,
-                })?
+                })?;
             }
             StreamItem::CaughtUp { .. } => {}
             StreamItem::Reconnecting {

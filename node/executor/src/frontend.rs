@@ -1,6 +1,6 @@
 //! What the executor needs of whoever shows a turn and answers its questions: a terminal, an editor, a worker.
 
-use crate::{Choice, Decision, Error, Progress, hunks::hunks, rules::AllowRule};
+use crate::{Decision, Error, PersonChoice, Progress, hunks::hunks, rules::AllowRule};
 use aiex_client::Client;
 use aiex_contract::{Event, PlannedEffect};
 use aiex_proto::v1::{Delta, SessionEvent};
@@ -29,7 +29,7 @@ pub trait Frontend {
     fn withdraw(&mut self);
 
     /// The next thing that the person says. Must be cancel-safe.
-    fn next(&mut self) -> impl Future<Output = Input>;
+    fn next(&mut self) -> impl Future<Output = PersonInput>;
 
     /// Called before each attempt to reach the session again.
     fn before_reconnecting(&mut self, _client: &Client) -> impl Future<Output = ()> {
@@ -39,9 +39,9 @@ pub trait Frontend {
 
 /// What a person says.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Input {
+pub enum PersonInput {
     /// To the open question.
-    Answer(Choice),
+    Answer(PersonChoice),
     /// Ends the turn; said twice, leaves at once.
     Cancel,
     /// Leaves the turn to the cluster.

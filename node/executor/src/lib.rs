@@ -20,11 +20,11 @@ pub mod tool_host;
 mod turn_state;
 pub mod upload_sources;
 
-pub use approver::{Approver, Choice, Decision};
+pub use approver::{Approver, Decision, PersonChoice};
 pub use clock::{now_unix_ms, request_id};
 pub use driver::{Beginning, Config, Driver, Stop};
 pub use error::Error;
-pub use frontend::{Asking, CallQuestion, Frontend, Input, Notice};
+pub use frontend::{Asking, CallQuestion, Frontend, Notice, PersonInput};
 pub use interrupted_calls::EarlierCalls;
 pub use left_turns::{forget_left_turn, left_turns};
 pub use turn_state::{Ending, Progress, ToolUse, TurnReport};

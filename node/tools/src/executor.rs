@@ -25,13 +25,13 @@ use std::{
     },
 };
 
-use aiex_tool_calls::{Effect, Tool, ToolSpec, specs};
+use aiex_tool_calls::{Tool, ToolSpec, specs};
 
 use crate::{
-    Cancellation, FileChange, Grant, ToolCall, ToolOutcome,
+    Cancellation, Grant, ToolCall, ToolOutcome,
     access_log::AccessLog,
     allowed_roots::Workspace,
-    content_store::{Contents, Keep},
+    content_store::Contents,
     error::{Error, Result},
     file_rules::FileRules,
     ledger::{CallKey, CallRecord, Intent, Ledger},
@@ -210,26 +210,13 @@ impl Executor {
         self
     }
 
-    /// What a write would make of its files, before formatting. `None` for other calls, and for one that would fail.
-    pub fn preview(&self, call: &ToolCall) -> Option<Vec<FileChange>> {
-        let tool = Tool::of(call)
+    /// The real paths of the files that a write would change; none for other calls, and for one that would fail.
+    pub fn paths_to_write(&self, call: &ToolCall) -> Vec<String> {
+        let planned = Tool::of(call)
             .ok()
-            .filter(|it| it.effect() == Effect::Write)?;
-        let planned = self.plan(tool, &mut AccessLog::default()).ok()?.files;
-        for before in planned.iter().filter_map(|file| file.before.as_ref()) {
-            // the base of a merge, if a part of this is written after the file moved on
-            self.contents.put(before, Keep::IfPossible).ok()?;
-        }
-        Some(
-            planned
-                .into_iter()
-                .map(|file| FileChange {
-                    path: file.path,
-                    before: file.before,
-                    after: file.after,
-                })
-                .collect(),
-        )
+            .and_then(|tool| self.plan(tool, &mut AccessLog::default()).ok());
+        let files = planned.into_iter().flat_map(|plan| plan.files);
+        files.map(|file| file.path).collect()
     }
 
     /// Carries out a call, or gives the recorded answer when the id was carried out before.

@@ -3,7 +3,7 @@
 mod desk;
 mod histories;
 
-use crate::Choice;
+use crate::PersonChoice;
 use aiex_contract::Event;
 use desk::{Desk, NodeKind};
 use serde_json::json;
@@ -21,7 +21,7 @@ fn what_was_saved_while_a_question_was_open_is_asked_about_also_after_all() {
         )]);
         desk.settle();
         desk.save("a.txt", Some("one\nmine\n"));
-        desk.answer(Choice::All);
+        desk.answer(PersonChoice::All);
         desk.settle();
         let again = desk.question.as_ref().expect("a second question");
         assert!(again.is_repeated && format!("{:?}", again.plan).contains("-mine"));
@@ -48,7 +48,7 @@ fn a_call_is_planned_after_the_one_before_and_under_its_real_path() {
                 (&*change.path, change.before.as_deref()),
                 ("in/a.txt", Some(before))
             );
-            desk.answer(Choice::Yes);
+            desk.answer(PersonChoice::Yes);
         }
         desk.settle();
         assert_eq!(desk.files()["in/a.txt"], "three\n");
@@ -81,7 +81,7 @@ fn a_yes_to_an_earlier_plan_does_not_count() {
     desk.settle();
     let first = desk.question.as_ref().unwrap().digest.clone();
     desk.save("a.txt", Some("mine\n"));
-    desk.answer(Choice::Yes);
+    desk.answer(PersonChoice::Yes);
     desk.settle();
     assert!(!desk.colleague_approves(Some(first)) && !desk.colleague_approves(None));
     let second = desk.question.as_ref().unwrap().digest.clone();
@@ -102,7 +102,7 @@ fn an_approved_call_is_not_run_again_from_another_state_directory() {
         desk.save("a.txt", Some("one\n"));
         desk.model_asks(vec![call]);
         desk.settle();
-        desk.answer(Choice::Yes);
+        desk.answer(PersonChoice::Yes);
         while desk.runs == 0 {
             assert!((0..3).any(|line| desk.deliver(line)));
         }

@@ -3,7 +3,7 @@
 use super::Driver;
 use crate::calls::CallAction;
 use crate::tool_host::HostEvent;
-use crate::{Asking, Choice, Decision, Frontend, Notice, request_id};
+use crate::{Asking, Decision, Frontend, Notice, PersonChoice, request_id};
 use aiex_proto::v1::{ApprovalAnswer, PlanApproval, ToolResult};
 use aiex_tools::ToolOutcome;
 
@@ -15,7 +15,7 @@ impl<F: Frontend> Driver<F> {
                     if self.is_leaving => {}
                 CallAction::Prepare(call, restrictions) => self.host.prepare(call, restrictions)?,
                 CallAction::Run(call, restrictions, prepared) => {
-                    self.host.run_under(call, restrictions, prepared)?
+                    self.host.run_under(call, restrictions, prepared)?;
                 }
                 CallAction::Offer(offer) => self.stream.offer_plan(offer),
                 CallAction::Ask(question) => self.ask(Asking::Call(question))?,
@@ -70,12 +70,12 @@ impl<F: Frontend> Driver<F> {
         Ok(())
     }
 
-    pub(super) fn chosen(&mut self, choice: Choice) -> Result<(), F::Error> {
+    pub(super) fn chosen(&mut self, choice: PersonChoice) -> Result<(), F::Error> {
         match self.questions.pop_front() {
             Some(Asking::Call(question)) => self.calls.chosen(&question.call.call_id, choice)?,
             Some(Asking::Grants { .. }) => {
                 if let Some((_, offer)) = self.offer.take() {
-                    offer.answer(matches!(choice, Choice::Yes | Choice::All));
+                    offer.answer(matches!(choice, PersonChoice::Yes | PersonChoice::All));
                 }
             }
             None => return Ok(()),

@@ -26,8 +26,11 @@ pub(super) fn around(
     };
     let open = || Checkpoints::open(config, now_unix_ms());
     // what an edit writes is kept also when it is ignored
-    let planned = prepared.map(PreparedCall::changes).unwrap_or_default();
-    let paths = planned.into_iter().map(|file| file.path.into()).collect();
+    let paths = prepared.map_or_else(
+        || executor.paths_to_write(call),
+        |it| it.changes().into_iter().map(|file| file.path).collect(),
+    );
+    let paths = paths.into_iter().map(Into::into).collect();
     let label = headline(&call.name, &call.arguments);
     let begun = open().and_then(|mut store| store.begin(&label, &call.call_id, &paths));
     let outcome = run();

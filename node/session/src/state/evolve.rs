@@ -73,7 +73,7 @@ impl State {
                 ..
             } => self.external_tools.clear(),
             Event::CallPlanned { .. } | Event::ApprovalRequested { .. } => {
-                self.question_changed(recorded)
+                self.question_changed(recorded);
             }
             Event::SessionShared { .. } | Event::ApprovalGiven { .. } => {}
         }

@@ -154,7 +154,18 @@ fn run(commands: Vec<(Command, Option<u8>)>) -> Given {
             user: given.state.owner.clone(),
             roles: Vec::new(),
         };
-        if let Some(kind) = change
+        if change == Some(5)
+            && let Some(turn) = &given.state.turn
+            && let Some(call) = turn.open_tool_calls.first()
+        {
+            let events = aiex_session::decide_plan(
+                &given.state,
+                &call.call_id,
+                format!("plan {}", given.state.head % 2),
+                0,
+            );
+            given.add(events, &Actor::Node.to_string());
+        } else if let Some(kind) = change
             && let Ok(events) =
                 decide_change(&given.state, team_change(kind, &given.state), &owner, 0)
         {
@@ -171,7 +182,7 @@ fn run(commands: Vec<(Command, Option<u8>)>) -> Given {
 }
 
 fn runs() -> impl Strategy<Value = Given> {
-    let step = (command(), proptest::option::weighted(0.3, 0..5u8));
+    let step = (command(), proptest::option::weighted(0.3, 0..6u8));
     proptest::collection::vec(step, 0..COMMANDS_MAX).prop_map(run)
 }
 

@@ -1,3 +1,5 @@
+//! What every tool has to hold to.
+
 use super::*;
 use crate::content_hash;
 use serde_json::json;

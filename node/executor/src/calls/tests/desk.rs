@@ -4,7 +4,7 @@
 use crate::calls::{CallAction, Calls};
 use crate::project_state::ProjectState;
 use crate::tool_host::{HostEvent, HostRequest, Limits, Workbench};
-use crate::{Approver, CallQuestion, Choice};
+use crate::{Approver, CallQuestion, PersonChoice};
 use aiex_contract::{
     CallPlan, Content, Event, Participant, PlannedEffect, Recorded, SessionChange, Task, ToolCall,
     ToolOutcome, TurnEnd,
@@ -154,19 +154,19 @@ impl Desk {
     }
 
     /// The person answers what is on their screen.
-    pub(super) fn answer(&mut self, choice: Choice) {
+    pub(super) fn answer(&mut self, choice: PersonChoice) {
         let Some(question) = self.question.take() else {
             return;
         };
         let mut files = hashed(question.plan.as_ref());
         match &choice {
-            Choice::Yes | Choice::All => {}
-            Choice::Hunks(numbers) => {
+            PersonChoice::Yes | PersonChoice::All => {}
+            PersonChoice::Hunks(numbers) => {
                 let hunks = (1..).zip(crate::hunks::hunks(&question.changes));
                 let taken = Vec::from_iter(hunks.filter(|(number, _)| numbers.contains(number)));
                 files.retain(|(path, ..)| taken.iter().any(|(_, hunk)| hunk.path == *path));
             }
-            Choice::Rule | Choice::No | Choice::Instead(_) => files.clear(),
+            PersonChoice::Rule | PersonChoice::No | PersonChoice::Instead(_) => files.clear(),
         }
         self.agreed.push((question.call.call_id.clone(), files));
         self.calls.chosen(&question.call.call_id, choice).unwrap();
@@ -249,7 +249,7 @@ impl Desk {
         for action in self.calls.actions().unwrap() {
             match action {
                 CallAction::Prepare(call, rules) => {
-                    self.to_host.push_back(HostRequest::Prepare(call, rules))
+                    self.to_host.push_back(HostRequest::Prepare(call, rules));
                 }
                 CallAction::Run(call, rules, prepared) => self
                     .to_host
@@ -397,7 +397,7 @@ impl Desk {
                             call_id,
                             name,
                             ..Default::default()
-                        }))
+                        }));
                 }
                 Some(it) if it.granted && self.handed.insert(call_id.clone()) => {
                     self.to_executor.push_back(ToExecutor::Call(ToolCall {

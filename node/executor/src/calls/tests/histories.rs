@@ -4,8 +4,8 @@
 
 use super::EVERY_NODE;
 use super::desk::{Desk, PATHS};
-use crate::Choice;
-use aiex_checkpoints::{Checkpoints, Scope, SessionWork};
+use crate::PersonChoice;
+use aiex_checkpoints::{Checkpoints, SessionWork, TakeBackScope};
 use aiex_contract::{Event, PlannedEffect};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -55,10 +55,10 @@ impl RandomHistory {
             }
             14..19 => self.desk.settle(),
             19..27 => {
-                let choice = [Choice::No, Choice::Hunks(vec![1])]
+                let choice = [PersonChoice::No, PersonChoice::Hunks(vec![1])]
                     .into_iter()
                     .nth(self.below(10));
-                self.desk.answer(choice.unwrap_or(Choice::Yes));
+                self.desk.answer(choice.unwrap_or(PersonChoice::Yes));
             }
             27..33 => self.save(),
             33 => {
@@ -164,8 +164,8 @@ impl RandomHistory {
         let turn = 1 + self.below(self.desk.state.turns as usize + 1) as u32;
         let mut store = Checkpoints::open(&config, crate::now_unix_ms()).unwrap();
         let plan = match self.below(2) {
-            0 => store.plan_undo(&work, turn, Scope::Own),
-            _ => store.plan_rewind(&work, turn, Scope::Own),
+            0 => store.plan_undo(&work, turn, TakeBackScope::Own),
+            _ => store.plan_rewind(&work, turn, TakeBackScope::Own),
         };
         let plan = plan.unwrap();
         if self.below(3) == 0 {
