@@ -135,7 +135,7 @@ async fn what_a_turn_has_used_counts_for_the_next_owner() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_time_of_a_turn_runs_on_while_nobody_owns_it() {
+async fn the_time_of_a_turn_stands_still_while_nobody_owns_it() {
     let world = writing();
     let (old, store) = world.node_with_session().await;
     let mut before = world.work(&old, 0).await;
@@ -146,8 +146,8 @@ async fn the_time_of_a_turn_runs_on_while_nobody_owns_it() {
     world.pass_ms(60 * 60 * 1000 + 1);
     let (next, _) = world.node();
     let mut after = world.work(&next, last_seen(&before)).await;
-    let limit = "time".to_owned();
-    assert_eq!(after.turn_end().await, TurnEnd::LimitReached { limit });
+    let end = after.serve(&mut Ledger::default()).await;
+    assert_eq!(end, Some(TurnEnd::Completed));
 }
 
 /// Waiting costs no task: the session is put away with its turn, and whoever comes takes it up.
