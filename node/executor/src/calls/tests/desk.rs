@@ -354,7 +354,8 @@ impl Desk {
     }
 
     fn command(&mut self, command: Command) {
-        let events = decide(&self.state, command, &Actor::User("ana".into()));
+        let by = |actor| decide(&self.state, command.clone(), &actor);
+        let events = by(Actor::Node).or_else(|_| by(Actor::User("ana".into())));
         self.commit(events.unwrap_or_default());
     }
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::process::Command;
 
-const STEPS: usize = 60;
+const STEPS: usize = 120;
 /// A file of at most so many lines is one hunk.
 const LINES_MAX: usize = 6;
 
