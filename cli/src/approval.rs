@@ -37,6 +37,7 @@ pub(crate) async fn confirmed(
     match person {
         Person::Nobody => return Ok(None),
         Person::Terminal => {
+            drop_typed_text();
             output.question(&format!("{preview}\n{}? [y]es, [N]o: ", wording(name)));
         }
         Person::Client(_) => output.line(
@@ -153,9 +154,7 @@ impl<'a> Questioner<'a> {
                 ("question".into(), asking.id().into(), name.into());
             return self.output.line(&line);
         }
-        if line["repeated"] == true {
-            drop_typed_text();
-        }
+        drop_typed_text();
         let question = self
             .output
             .side_theme
@@ -176,8 +175,8 @@ impl<'a> Questioner<'a> {
         self.reader.is_some()
     }
 
-    /// The id of the open question and its answer; never while nothing is asked. Cancel-safe.
-    pub(crate) async fn answered(&mut self) -> (String, PersonChoice) {
+    /// The answer to the open question; never while nothing is asked. Cancel-safe.
+    pub(crate) async fn answered(&mut self) -> PersonChoice {
         loop {
             if self.reader.is_none() && self.open.is_none() {
                 std::future::pending::<()>().await;
@@ -195,8 +194,8 @@ impl<'a> Questioner<'a> {
                 };
                 is_typed || said.as_ref().is_none_or(names_it)
             };
-            if let Some((id, _)) = self.open.take_if(is_meant) {
-                return (id, choice(&said.unwrap_or_default().words, is_typed));
+            if self.open.take_if(is_meant).is_some() {
+                return choice(&said.unwrap_or_default().words, is_typed);
             }
         }
     }
@@ -229,8 +228,8 @@ fn options(question: &CallQuestion) -> String {
     format!("[a]ll of this command, {}", rule.unwrap_or_default())
 }
 
-/// A half-typed yes is not for the next question.
-fn drop_typed_text() {
+/// What was typed before a question is on the screen is no answer to it.
+pub(crate) fn drop_typed_text() {
     let _may_be_gone = tcflush(std::io::stdin(), QueueSelector::IFlush);
 }
 

@@ -167,3 +167,19 @@ fn a_sentence_at_a_question_is_a_no_and_the_next_request() -> Result<()> {
     ensure!(world.read("NOTES.md").is_err());
     Ok(())
 }
+
+#[test]
+fn neither_text_typed_ahead_nor_the_yes_of_another_command_answers_a_question() -> Result<()> {
+    let world = World::scripted_shop(writes_notes(&["one\n"]))?;
+    let terminal = Terminal::open(world.cli()?, 120, 40)?;
+    terminal.press(
+        &["aiex ask --model scripted notes", "Enter", "y", "Enter"],
+        "[y]es",
+    )?;
+    world
+        .run(&["ask", "--continue", "--yes", "something else"])?
+        .expect(1)?;
+    terminal.enter("n", "denied by the person")?;
+    ensure!(world.read("NOTES.md").is_err());
+    Ok(())
+}

@@ -138,7 +138,7 @@ fn approve(
         None => {
             let mut questioner = Questioner::new(invocation);
             questioner.ask(&Asking::Call(Box::new(question.clone())))?;
-            let (_, choice) = invocation.block_on(async { Ok(questioner.answered().await) })?;
+            let choice = invocation.block_on(async { Ok(questioner.answered().await) })?;
             approver.decide(&question, &choice)?
         }
     };

@@ -1,7 +1,7 @@
 //! Before a command that works in the project: a turn whose program was killed is resumed, undone or ended.
 
 use super::{resume_session, undo};
-use crate::approval::Person;
+use crate::approval::{Person, drop_typed_text};
 use crate::args::{ChangeOptions, Command, Undo};
 use crate::chat::slash_commands::runs_a_turn;
 use crate::error::Error;
@@ -51,6 +51,7 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
 fn ask(invocation: &Invocation, summary: &SessionSummary) -> Result<(), Error> {
     let question =
         "[r]esume it, [u]ndo its changes, [e]nd it and keep them, or [L]eave it for now: ";
+    drop_typed_text();
     invocation
         .output
         .question(&format!("{}.\n{question}", what_happened(summary)));

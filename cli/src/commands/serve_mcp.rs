@@ -18,14 +18,19 @@ use aiex_mcp::code_tools::{self, BUDGET, CREATE_TESTS, HITS_MAX, SEARCH, listed}
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
 use aiex_policy::{Deed, refusal_of_terms};
 use aiex_proto::v1::SearchRequest;
-use aiex_tool_calls::{EditFiles, Verify, WriteFile};
+use aiex_tool_calls::{EditFile, EditFiles, Verify, WriteFile};
 use aiex_tools::ToolStatus;
 use serde::Deserialize as _;
 use serde_json::Value;
 use std::sync::{Arc, OnceLock};
 
 /// Our agent's own tools that others get as they are.
-const LENT: [&str; 4] = ["edit_file", EditFiles::NAME, WriteFile::NAME, Verify::NAME];
+const LENT: [&str; 4] = [
+    EditFile::NAME,
+    EditFiles::NAME,
+    WriteFile::NAME,
+    Verify::NAME,
+];
 
 pub(super) fn run(invocation: &Invocation, read_only: bool) -> Result<Exit, Error> {
     let requests = Requests::new(invocation.environment.clone(), invocation.global.clone());

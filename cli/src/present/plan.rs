@@ -10,6 +10,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+/// Changed or created files that a summary names; more are counted. Deleted ones are always named.
+const NAMED_MAX: usize = 40;
+
 /// The plan of a call; without one, as with programs of earlier releases, what its arguments say.
 pub(crate) fn plan_or_preview(
     plan: Option<&PlannedEffect>,
@@ -55,6 +58,9 @@ pub(crate) fn summary(files: &[PlannedChange]) -> Vec<String> {
         .filter_map(|wanted| {
             let paths = files.iter().filter(|file| verb(file) == wanted);
             let paths = Vec::from_iter(paths.map(|file| one_line(&file.path)));
+            if paths.len() > NAMED_MAX && wanted != "Delete" {
+                return Some(format!("{wanted} {} files", paths.len()));
+            }
             (!paths.is_empty()).then(|| format!("{wanted} {}", paths.join(", ")))
         });
     lines.collect()
@@ -120,9 +126,9 @@ pub(crate) fn one_line(text: &str) -> String {
 
 const fn is_hidden(letter: char) -> bool {
     matches!(letter,
-        '\0'..='\u{8}' | '\u{b}'..='\u{1f}' | '\u{7f}'..='\u{9f}' | '\u{ad}' | '\u{61c}' | '\u{180e}'
+        '\0'..='\u{8}' | '\u{b}'..='\u{1f}' | '\u{7f}'..='\u{9f}' | '\u{ad}' | '\u{34f}' | '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}' | '\u{61c}' | '\u{180e}'
         | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
-        | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
+        | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e01ef}')
 }
 
 const fn verb(file: &PlannedChange) -> &'static str {

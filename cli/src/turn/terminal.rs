@@ -56,6 +56,7 @@ impl Frontend for TerminalFrontend<'_> {
     }
 
     fn ask(&mut self, asking: &Asking) -> Result<(), Error> {
+        self.view.note_previewed(asking.id());
         self.questioner.ask(asking)
     }
 
@@ -65,10 +66,7 @@ impl Frontend for TerminalFrontend<'_> {
 
     async fn next(&mut self) -> PersonInput {
         tokio::select! {
-            (call_id, choice) = self.questioner.answered() => {
-                self.view.note_previewed(&call_id);
-                PersonInput::Answer(choice)
-            }
+            choice = self.questioner.answered() => PersonInput::Answer(choice),
             () = self.interrupt.wanted() => if self.interrupt.detaches() { PersonInput::Detach } else { PersonInput::Cancel },
         }
     }

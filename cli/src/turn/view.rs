@@ -8,7 +8,7 @@ use crate::exit_code::Exit;
 use crate::output::{Output, printable};
 use crate::present::diff::{file_diff, summary};
 use crate::present::failed_call::explained;
-use crate::present::plan::drawn;
+use crate::present::plan::{drawn, one_line};
 use crate::present::team_events;
 use crate::present::verification_line::ladder;
 use crate::theme::Theme;
@@ -337,7 +337,7 @@ pub(crate) fn activity(event: &Event) -> Option<String> {
         Event::ModelCallIntended { model, .. } => Some(format!("{} is working", printable(model))),
         Event::ToolCallIntended {
             name, arguments, ..
-        } => Some(printable(&headline(name, arguments)).into_owned()),
+        } => Some(one_line(&headline(name, arguments))),
         Event::ToolCallFinished { .. } => Some("going on".to_owned()),
         _ => None,
     }
@@ -365,7 +365,7 @@ pub(crate) fn step(
                 || call_id.clone(),
                 |used| headline(&used.name, &used.arguments),
             );
-            let line = printable(&line).into_owned();
+            let line = one_line(&line);
             let tool = used.map_or("", |used| &used.name);
             let text = output.text().unwrap_or_default();
             let (ended, text) = match status.as_str() {

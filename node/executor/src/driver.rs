@@ -289,7 +289,9 @@ impl<F: Frontend> Driver<F> {
                 }
                 self.calls.event(&event)?;
             }
-            StreamItem::ToolCall(_) | StreamItem::ApprovalRequest(_) if self.is_leaving => {}
+            // before its own turn has begun, these are of another one, which this run's `--yes` is not about
+            StreamItem::ToolCall(_) | StreamItem::ApprovalRequest(_)
+                if self.is_leaving || !self.progress.has_begun() => {}
             StreamItem::Delta(delta) => self.frontend.show(Notice::Delta(&delta))?,
             StreamItem::ToolCall(handed) => {
                 let call = ToolCall {

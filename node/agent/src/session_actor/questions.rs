@@ -35,23 +35,16 @@ impl SessionActor {
         }
     }
 
-    /// Records a plan of the executor that has the call or would get it; another one's is out of date.
+    /// Records a plan of one of the driver's executors; a newer one may have attached while it was made.
     pub(super) async fn plan_offered(
         &mut self,
         from: AttachmentId,
         call_id: &str,
         plan: String,
     ) -> Result<(), Error> {
-        let open = self.open_calls(&[call_id.to_owned()]);
-        let holds = self
-            .dispatched
-            .get(call_id)
-            .is_some_and(|it| it.holder == from);
-        if !holds
-            && !open
-                .iter()
-                .any(|call| self.planner_for(&call.name) == Some(from))
-        {
+        let driver = self.state.access.driver(&self.state.owner);
+        let client = self.clients.get(&from);
+        if !client.is_some_and(|it| it.executor.is_some() && it.person.user == driver) {
             return Ok(());
         }
         serde_json::from_str::<CallPlan>(&plan).map_err(|error| Error::Rejected {
