@@ -94,7 +94,10 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
         &["C-c", "Run the whole suite", "Enter"],
         "Run this command?",
     )?;
-    first.enter("Then drop the sample test", "steered: Then drop")?;
+    first.enter(
+        "/steer turn Then drop the sample test",
+        "steered: Then drop",
+    )?;
     first.keep("5-steer")?;
     first.enter("/share session --with lea", "lea may watch")?;
     let screen = first.wait_for("waiting for you")?;
