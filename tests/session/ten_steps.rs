@@ -90,15 +90,7 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
     change_and_rewind(&first)?;
     ensure!(fs::read_to_string(project.join(PRICE))? == repaired);
 
-    first.press(
-        &["C-c", "Run the whole suite", "Enter"],
-        "Run this command?",
-    )?;
-    first.enter(
-        "/steer turn Then drop the sample test",
-        "steered: Then drop",
-    )?;
-    first.keep("5-steer")?;
+    steer_at_a_question(&first)?;
     first.enter("/share session --with lea", "lea may watch")?;
     let screen = first.wait_for("waiting for you")?;
     let leader = (1..=3)
@@ -136,6 +128,18 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
     second
         .enter("/list rules", "revoked      mix test")
         .map(drop)
+}
+
+fn steer_at_a_question(terminal: &Terminal) -> Result<()> {
+    terminal.press(
+        &["C-c", "Run the whole suite", "Enter"],
+        "Run this command?",
+    )?;
+    terminal.enter(
+        "/steer turn Then drop the sample test",
+        "steered: Then drop",
+    )?;
+    terminal.keep("5-steer")
 }
 
 fn build_and_repair(terminal: &Terminal) -> Result<()> {
