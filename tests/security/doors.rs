@@ -195,7 +195,11 @@ fn a_session_has_the_same_terms_and_records_by_either_way_of_writing() -> Result
             decided["decision"],
             decided["explanation"]
         ]);
-        Ok((seen, text(&ana.json("show policy")?["node_rules"])?))
+        let policy = ana.json("show policy")?;
+        Ok((
+            seen,
+            policy["node_rules"].as_str().unwrap_or_default().to_owned(),
+        ))
     };
     let (by_setting, as_rules) = waiting(SETTING, "# no rules")?;
     assert_eq!(

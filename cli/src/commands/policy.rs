@@ -118,8 +118,11 @@ fn get(invocation: &Invocation, version: Option<u32>) -> Result<PolicyInfo, Erro
 }
 
 fn document(policy: &PolicyInfo) -> Value {
-    json!({
+    let mut document = json!({
         "version": policy.version, "source": policy.source, "set_by": policy.set_by, "set_unix_ms": policy.set_unix_ms,
-        "node_rules": policy.node_rules,
-    })
+    });
+    if !policy.node_rules.is_empty() {
+        document["node_rules"] = policy.node_rules.as_str().into();
+    }
+    document
 }
