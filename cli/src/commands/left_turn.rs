@@ -26,6 +26,10 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
             ..Default::default()
         };
         let summary = invocation.call(async |client| Ok(client.get(request).await))?;
+        // nothing is known of the turn yet, so the next command looks again
+        if summary.as_ref().is_err_and(|error| error.retryable) {
+            continue;
+        }
         forget_left_turn(&state, &session_id);
         let Some(summary) = summary.ok().and_then(|it| it.summary).filter(is_running) else {
             continue;

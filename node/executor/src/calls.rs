@@ -359,7 +359,7 @@ impl Calls {
 }
 
 /// Rules that cannot be read are not ignored.
-pub(crate) fn restrictions(json: &str) -> Result<Restrictions, Error> {
+fn restrictions(json: &str) -> Result<Restrictions, Error> {
     if json.is_empty() {
         return Ok(Restrictions::default());
     }
