@@ -36,9 +36,9 @@ pub(crate) use keys_and_templates::{
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
 pub(crate) use security::{EraseWhat, ListAudit, ProveWhat, SetPolicy, VerifyAudit, VerifyWhat};
 pub(crate) use session::{
-    Archive, ArchiveWhat, Export, ExportSession, ExportWhat, Fork, ForkSession, ForkWhat, Import,
-    ImportSession, ImportWhat, ListSessions, Resume, ResumeSession, ResumeWhat, SessionId,
-    ShowSession,
+    Archive, ArchiveWhat, CompactSession, CompactStrategy, CompactWhat, Export, ExportSession,
+    ExportWhat, Fork, ForkSession, ForkWhat, Import, ImportSession, ImportWhat, ListSessions,
+    Resume, ResumeSession, ResumeWhat, SessionId, ShowSession, UnarchiveWhat,
 };
 use std::ffi::OsString;
 pub(crate) use team::{
@@ -183,6 +183,10 @@ pub(crate) enum Command {
     Import(Import),
     /// Put something away
     Archive(Archive),
+    #[command(subcommand)]
+    Unarchive(UnarchiveWhat),
+    #[command(subcommand)]
+    Compact(CompactWhat),
     #[command(subcommand)]
     Erase(EraseWhat),
     /// Remove a budget, a hold, or a person from their team

@@ -8,6 +8,7 @@ mod archive_session;
 mod ask;
 mod attach_session;
 mod checkpoints;
+mod compact_session;
 mod compare_session;
 mod complete;
 mod create_backup;
@@ -92,11 +93,12 @@ mod verify_audit;
 mod version;
 
 use crate::args::{
-    AnalyzeWhat, ArchiveWhat, AttachWhat, CancelWhat, Command, CompareWhat, CreateWhat,
-    DecommissionWhat, DrainWhat, EraseWhat, ExplainWhat, ExportWhat, ForkWhat, ImportWhat,
-    ListWhat, ProveWhat, RefactorWhat, ReleaseWhat, RemoveWhat, RenameWhat, ReplayWhat, ReportWhat,
-    RequestWhat, RestoreWhat, ResumeWhat, ReviewWhat, RevokeWhat, RewindWhat, RotateWhat, RunWhat,
-    ServeWhat, SetWhat, ShareWhat, ShowWhat, SteerWhat, TagWhat, UpdateWhat, VerifyWhat,
+    AnalyzeWhat, ArchiveWhat, AttachWhat, CancelWhat, Command, CompactWhat, CompareWhat,
+    CreateWhat, DecommissionWhat, DrainWhat, EraseWhat, ExplainWhat, ExportWhat, ForkWhat,
+    ImportWhat, ListWhat, ProveWhat, RefactorWhat, ReleaseWhat, RemoveWhat, RenameWhat, ReplayWhat,
+    ReportWhat, RequestWhat, RestoreWhat, ResumeWhat, ReviewWhat, RevokeWhat, RewindWhat,
+    RotateWhat, RunWhat, ServeWhat, SetWhat, ShareWhat, ShowWhat, SteerWhat, TagWhat,
+    UnarchiveWhat, UpdateWhat, VerifyWhat,
 };
 use crate::chat;
 use crate::error::Error;
@@ -118,6 +120,10 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             update_session::rename(invocation, &title)
         }
         Command::Steer(SteerWhat::Turn { text }) => update_session::steer(invocation, &text),
+        Command::Compact(CompactWhat::Session(args)) => compact_session::run(invocation, &args),
+        Command::Unarchive(UnarchiveWhat::Session(args)) => {
+            update_session::unarchive(invocation, &args)
+        }
         Command::Cancel(CancelWhat::Turn) => update_session::cancel(invocation),
         Command::Approve(call) => approvals::decide(invocation, call, true),
         Command::Deny(call) => approvals::decide(invocation, call, false),

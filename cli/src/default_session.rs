@@ -6,31 +6,22 @@ use crate::invocation::{Invocation, Workplace};
 use crate::output::printable;
 use crate::present::table::time;
 use crate::project::Project;
+use crate::session_history;
 use aiex_client::Client;
-use aiex_proto::v1::{ListSessionsRequest, SessionSummary, WhoAmIRequest};
+use aiex_proto::v1::find_sessions_request::Relation;
+use aiex_proto::v1::{FindSessionsRequest, SessionSummary};
 
-/// Sessions that are looked at for the newest one of a person.
-const NEWEST_AMONG_MAX: u32 = 1_000;
+/// Names of a project that a list takes at most.
+const NAMES_MAX: usize = 16;
 
-/// Lists the sessions of a project, newest first, with those that are stored under its earlier names.
-pub(crate) async fn list(
-    client: &Client,
-    project: &Project,
-    include_archived: bool,
-    limit: u32,
-) -> Result<Vec<SessionSummary>, Error> {
-    let mut found = Vec::new();
-    for name in std::iter::once(&project.name).chain(&project.earlier_names) {
-        let request = ListSessionsRequest {
-            include_archived,
-            limit,
-            project: name.clone(),
-        };
-        found.extend(client.list(request).await?.sessions);
+/// Asks for the open sessions of a project, with those that are stored under its earlier names.
+pub(crate) fn of_project(project: &Project, limit: u32) -> FindSessionsRequest {
+    let names = std::iter::once(&project.name).chain(&project.earlier_names);
+    FindSessionsRequest {
+        projects: names.take(NAMES_MAX).cloned().collect(),
+        limit,
+        ..Default::default()
     }
-    found.sort_by_key(|session| std::cmp::Reverse(session.updated_unix_ms));
-    found.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
-    Ok(found)
 }
 
 /// The session that this directory used last; in a moved or fresh one the person's newest of the project, which is told.
@@ -67,7 +58,13 @@ async fn newest_of_caller(
     client: &Client,
     workplace: &Workplace,
 ) -> Result<Option<SessionSummary>, Error> {
-    let user = client.who_am_i(WhoAmIRequest {}).await?.user;
-    let sessions = list(client, &workplace.project, false, NEWEST_AMONG_MAX).await?;
-    Ok(sessions.into_iter().find(|session| session.owner == user))
+    let wanted = FindSessionsRequest {
+        relation: Relation::Owned.into(),
+        ..of_project(&workplace.project, 1)
+    };
+    Ok(session_history::find(client, wanted)
+        .await?
+        .0
+        .sessions
+        .pop())
 }

@@ -21,6 +21,7 @@ mod project;
 mod rulings;
 mod served_commands;
 mod session_calls;
+mod session_history;
 mod single_calls;
 mod standard_input;
 mod stored_login;

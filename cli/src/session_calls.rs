@@ -1,28 +1,10 @@
 //! The calls about a session that several commands make.
 
 use crate::error::Error;
-use aiex_client::{Client, event_of};
-use aiex_contract::{Event, SessionChange};
+use aiex_client::Client;
+use aiex_contract::SessionChange;
 pub(crate) use aiex_executor::request_id;
-use aiex_proto::v1::{AddNoteRequest, GetSessionRequest, SessionSummary, UpdateSessionRequest};
-
-/// A session with those of its events that this program knows, each with its number.
-pub(crate) async fn history(
-    client: &Client,
-    session_id: &str,
-) -> Result<(SessionSummary, Vec<(u64, Event)>), Error> {
-    let request = GetSessionRequest {
-        session_id: session_id.to_owned(),
-        include_events: true,
-        ..Default::default()
-    };
-    let detail = client.get(request).await?;
-    let events = detail
-        .events
-        .iter()
-        .filter_map(|event| Some((event.seq, event_of(event)?)));
-    Ok((detail.summary.unwrap_or_default(), events.collect()))
-}
+use aiex_proto::v1::{AddNoteRequest, SessionSummary, UpdateSessionRequest};
 
 /// Makes a change; gives the number of the last event afterwards.
 pub(crate) async fn update(

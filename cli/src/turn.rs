@@ -17,6 +17,7 @@ use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Route, Workplace, to_end};
 use crate::output::{Output, printable};
 use crate::session_calls;
+use crate::session_history;
 use aiex_client::Client;
 use aiex_contract::{ClosedFiles, SessionChange, Task};
 use aiex_executor::project_state::ProjectState;
@@ -25,8 +26,7 @@ use aiex_executor::upload_sources::{self, WorkingTree};
 use aiex_executor::{Approver, Beginning, Driver, EarlierCalls, Ending, Notice, Stop, mcp_servers};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
-    ArchiveSessionRequest, CreateSessionRequest, GetSessionRequest, Prompt, SessionDetail,
-    SessionSummary,
+    ArchiveSessionRequest, CreateSessionRequest, Prompt, SessionEvent, SessionSummary,
 };
 use aiex_tool_calls::EditFile;
 pub(crate) use follower::follow;
@@ -274,11 +274,11 @@ async fn put_away(
 /// As [`run`]; also when the session belongs to another project.
 pub(crate) fn resume(
     invocation: &Invocation,
-    detail: SessionDetail,
+    summary: SessionSummary,
+    events: Vec<SessionEvent>,
     change: ChangeOptions,
 ) -> Result<Exit, Error> {
     let workplace = invocation.workplace()?;
-    let summary = detail.summary.unwrap_or_default();
     check_project(&summary, &workplace)?;
     let prepared = prepare(invocation, workplace, None, change, true)?;
     let ended = to_end(async move {
@@ -289,12 +289,7 @@ pub(crate) fn resume(
             .await?;
         let prepared = invocation.interrupt.or(prepared.with_tools()).await?;
         let session_id = summary.session_id.clone();
-        let attached = prepared.attach(
-            client,
-            summary,
-            workspace_id,
-            Beginning::Resume(detail.events),
-        );
+        let attached = prepared.attach(client, summary, workspace_id, Beginning::Resume(events));
         let mut driver = invocation.interrupt.or(attached).await?;
         finish(invocation, &mut driver, &session_id).await
     })?;
@@ -393,17 +388,9 @@ impl<Tools> PreparedTurn<'_, Tools> {
                 client.create(request).await?
             }
             Where::Session(session_id) => {
-                let undoes = matches!(order.task, Task::Undo { .. });
-                let request = GetSessionRequest {
-                    session_id: session_id.clone(),
-                    include_events: undoes,
-                    ..Default::default()
-                };
-                let detail = client.get(request).await?;
-                if undoes {
-                    earlier = EarlierCalls::of(&detail);
-                }
-                let summary = detail.summary.unwrap_or_default();
+                let summary;
+                (summary, earlier) =
+                    session_history::before_turn(client, session_id, &order.task).await?;
                 check_project(&summary, &self.workplace)?;
                 summary
             }

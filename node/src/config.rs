@@ -204,6 +204,15 @@ impl Config {
                 "audit.retain_days is not 0 to 36600",
             ),
             (
+                ![
+                    self.agent.archive_after_days,
+                    self.agent.erase_archived_after_days,
+                ]
+                .iter()
+                .all(|days| (0.0..=36_600.0).contains(days)),
+                "agent.archive_after_days or agent.erase_archived_after_days is not 0 to 36600",
+            ),
+            (
                 self.audit.checkpoint_ms < 100,
                 "audit.checkpoint_ms is below 100",
             ),

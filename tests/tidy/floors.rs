@@ -82,6 +82,7 @@ const PEOPLE_MAY_SEE: &[&str] = &[
     "aiex-secret",
     "aiex-audit",
     "aiex-policy",
+    "aiex-session",
 ];
 
 /// Outside package and the only crates that may name it.

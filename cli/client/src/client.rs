@@ -10,6 +10,7 @@ use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::admin_client::AdminClient;
 use aiex_proto::v1::budgets_client::BudgetsClient;
 use aiex_proto::v1::cluster_client::ClusterClient;
+use aiex_proto::v1::history_client::HistoryClient;
 use aiex_proto::v1::keys_client::KeysClient;
 use aiex_proto::v1::sessions_client::SessionsClient;
 use aiex_proto::v1::templates_client::TemplatesClient;
@@ -30,11 +31,11 @@ use aiex_proto::v1::{
     WhoAmIReply, WhoAmIRequest,
 };
 use aiex_proto::v1::{
-    ClusterKeyReply, GetTemplateRequest, InspectNodeReply, InspectNodeRequest, KeyInfo,
-    ListKeysReply, ListKeysRequest, ListTemplatesReply, ListTemplatesRequest, RemoveKeyReply,
-    RemoveKeyRequest, RotateClusterKeyReply, RotateClusterKeyRequest, SetKeyRequest,
-    SetTemplateRequest, ShowClusterKeyRequest, TemplateInfo, UpdateSessionReply,
-    UpdateSessionRequest,
+    ClusterKeyReply, FindSessionsReply, FindSessionsRequest, GetTemplateRequest, InspectNodeReply,
+    InspectNodeRequest, KeyInfo, ListKeysReply, ListKeysRequest, ListTemplatesReply,
+    ListTemplatesRequest, ReadEventsReply, ReadEventsRequest, RemoveKeyReply, RemoveKeyRequest,
+    RotateClusterKeyReply, RotateClusterKeyRequest, SetKeyRequest, SetTemplateRequest,
+    ShowClusterKeyRequest, TemplateInfo, UpdateSessionReply, UpdateSessionRequest,
 };
 use bytes::Bytes;
 use futures_util::stream::FuturesUnordered;
@@ -299,6 +300,10 @@ unary! {
     idempotent SessionsClient.list(ListSessionsRequest) -> ListSessionsReply;
     /// Reads one session, now or as it was.
     idempotent SessionsClient.get(GetSessionRequest) -> SessionDetail;
+    /// Gives one page of the sessions that match. Nodes before 0.3.0 refuse it.
+    idempotent HistoryClient.find_sessions(FindSessionsRequest) -> FindSessionsReply;
+    /// Gives a session's summary and the first events of a range. Nodes before 0.3.0 refuse it.
+    idempotent HistoryClient.read_events(ReadEventsRequest) -> ReadEventsReply;
     /// Makes a new session from the events of another.
     idempotent SessionsClient.fork(ForkSessionRequest) -> SessionSummary;
     /// Puts a session away; it can still be read.

@@ -1,8 +1,8 @@
 //! Options of every verb that do nothing for the one that was typed: told, so that nobody counts on them.
 
 use super::{
-    ArchiveWhat, AttachWhat, Cli, Command, CompareWhat, CreateWhat, ExportWhat, ForkWhat, ListWhat,
-    ResumeWhat, RewindWhat, ShareWhat, ShowWhat,
+    ArchiveWhat, AttachWhat, Cli, Command, CompactWhat, CompareWhat, CreateWhat, ExportWhat,
+    ForkWhat, ListWhat, ResumeWhat, RewindWhat, ShareWhat, ShowWhat, UnarchiveWhat,
 };
 
 impl Cli {
@@ -71,6 +71,8 @@ impl Command {
                 | Self::Request(_)
                 | Self::Rewind(_)
                 | Self::Archive(_)
+                | Self::Unarchive(_)
+                | Self::Compact(_)
         );
         changes && self.session_argument().is_none()
     }
@@ -97,6 +99,8 @@ impl Command {
             | Self::Resume(_)
             | Self::Fork(_)
             | Self::Archive(_)
+            | Self::Unarchive(_)
+            | Self::Compact(_)
             | Self::Serve(_) => true,
             Self::Create(args) => matches!(
                 args.what,
@@ -118,6 +122,8 @@ impl Command {
             Self::Attach(AttachWhat::Session(args)) => &args.session,
             Self::Share(ShareWhat::Session(args)) => &args.session,
             Self::Rewind(RewindWhat::Session(args)) => &args.session,
+            Self::Compact(CompactWhat::Session(args)) => &args.session,
+            Self::Unarchive(UnarchiveWhat::Session(session)) => session,
             Self::Resume(args) => match &args.what {
                 ResumeWhat::Session(args) => &args.session,
             },

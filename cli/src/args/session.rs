@@ -1,7 +1,7 @@
 //! The verbs of sessions.
 
 use super::ChangeOptions;
-use clap::{Args, Subcommand, ValueHint};
+use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use std::path::PathBuf;
 
 /// Which session a verb is about.
@@ -133,6 +133,43 @@ pub(crate) enum ArchiveWhat {
     Session(SessionId),
 }
 
+/// Open an archived session again
+#[derive(Debug, Subcommand)]
+pub(crate) enum UnarchiveWhat {
+    /// Open an archived session again, so that it takes questions
+    Session(SessionId),
+}
+
+/// Shorten what a model is sent of a conversation
+#[derive(Debug, Subcommand)]
+pub(crate) enum CompactWhat {
+    /// Replace the conversation so far by a summary in later prompts
+    ///
+    /// The session keeps every message, and 'aiex show session' shows them. A conversation is also compacted by itself
+    /// when it fills two fifths of the model's context window.
+    Session(CompactSession),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CompactSession {
+    #[command(flatten)]
+    pub(crate) session: SessionId,
+    /// What later prompts keep
+    #[arg(long, value_enum, default_value_t)]
+    pub(crate) strategy: CompactStrategy,
+}
+
+#[derive(Debug, Clone, Copy, Default, ValueEnum)]
+pub(crate) enum CompactStrategy {
+    /// What you and the model said, and the state of files and tests
+    #[default]
+    Summary,
+    /// The same without the model's answers
+    Requests,
+    /// Only the newest steps, as they are
+    Window,
+}
+
 /// List the sessions of this project
 #[derive(Debug, Args)]
 pub(crate) struct ListSessions {
@@ -148,6 +185,9 @@ pub(crate) struct ListSessions {
     /// Most sessions to list
     #[arg(long, value_name = "NUMBER", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) limit: u32,
+    /// The next page: the cursor that the list before ended with
+    #[arg(long, value_name = "CURSOR")]
+    pub(crate) after: Option<String>,
 }
 
 /// Show what was said and done in a session

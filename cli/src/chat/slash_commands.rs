@@ -30,6 +30,7 @@ pub(super) const COMMANDS: &[CommandHelp] = &[
     ),
     named("refactor code", "HOW TARGET …: renames, extracts, moves"),
     named("show context", "what the next question would carry"),
+    named("compact", "[summary|requests|window]: shortens the prompt"),
     named("show usage", "what was used and what it cost"),
     named("list sessions", "the sessions of this project"),
     named("attach session", "ID: opens another session"),
@@ -78,6 +79,10 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
         ["history"] => return Ok(SlashCommand::History),
         ["quit" | "exit" | "q" | "detach"] => return Ok(SlashCommand::Quit),
         ["model", name] => return Ok(SlashCommand::Model(name.to_owned())),
+        ["compact"] => return verb(&["compact", "session"]),
+        ["compact", strategy] if strategy != "session" && !strategy.starts_with('-') => {
+            return verb(&["compact", "session", "--strategy", strategy]);
+        }
         ["model"] => return read("list models"),
         _ => {}
     }

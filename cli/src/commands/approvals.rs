@@ -9,14 +9,14 @@ use crate::output::printable;
 use crate::present::plan::{approve_command, plan_or_preview};
 use crate::present::table::pairs;
 use crate::present::team_events::{name, needed};
-use crate::session_calls::{self, history};
 use crate::theme::Theme;
+use crate::{session_calls, session_history};
 use aiex_client::Client;
 use aiex_contract::{
     CallPlan, Event, OpenApproval, Participant, PlannedEffect, SessionAccess, SessionChange,
 };
 use aiex_proto::code::ErrorCode;
-use aiex_proto::v1::{ListSessionsRequest, WhoAmIRequest};
+use aiex_proto::v1::WhoAmIRequest;
 use aiex_tool_calls::needs_approval;
 use aiex_tools::ToolCall;
 use serde::Serialize;
@@ -156,10 +156,10 @@ async fn caller(client: &Client) -> Result<Participant, Error> {
 
 async fn waiting(client: &Client) -> Result<Vec<WaitingCall>, Error> {
     let (person, mut calls) = (caller(client).await?, Vec::new());
-    for session in client.list(ListSessionsRequest::default()).await?.sessions {
+    for session in session_history::waiting(client).await? {
         let is_member = session.owner == person.user
             || session.members.keys().any(|subject| person.is(subject));
-        if session.state == "waiting" && (is_member || !session.awaited_calls.is_empty()) {
+        if is_member || !session.awaited_calls.is_empty() {
             calls.extend(waiting_in(client, &session.session_id, &person).await?);
         }
     }
@@ -171,7 +171,8 @@ async fn waiting_in(
     session_id: &str,
     person: &Participant,
 ) -> Result<Vec<WaitingCall>, Error> {
-    let (session, events) = history(client, session_id).await?;
+    let recent = session_history::since_turn(client, session_id, None).await?;
+    let (session, events) = (recent.summary, recent.events);
     let mut access = SessionAccess::default();
     // with whether a plan is still to come
     let mut calls: Vec<(ToolCall, bool)> = Vec::new();
@@ -213,6 +214,13 @@ async fn waiting_in(
             _ => {}
         }
     }
+    // it may have been shared long before this turn
+    let members = session.members.iter();
+    access.members = members
+        .filter_map(|(subject, role)| {
+            Some((subject.clone(), serde_json::from_value(json!(role)).ok()?))
+        })
+        .collect();
     let waiting = calls.into_iter().filter_map(|(call, awaits_plan)| {
         let (plan, approval) = (
             plans.remove(&call.call_id),

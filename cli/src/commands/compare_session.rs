@@ -6,7 +6,7 @@ use crate::invocation::Invocation;
 use crate::present::amounts::dollars;
 use crate::present::diff::painted;
 use crate::present::table::table;
-use crate::session_calls::history;
+use crate::session_history::{known, whole};
 use crate::theme::Theme;
 use aiex_contract::{Content, Event, FileChange, TurnEnd, Usage};
 use aiex_proto::v1::{ListModelsRequest, ListPricesRequest, ModelInfo, Price};
@@ -43,8 +43,8 @@ pub(super) fn run(
     ];
     let (mut logs, routes, prices) = invocation.call(async |client| {
         let logs = [
-            history(&client, &ids[0]).await?.1,
-            history(&client, &ids[1]).await?.1,
+            known(&whole(&client, &ids[0], 0).await?.1),
+            known(&whole(&client, &ids[1], 0).await?.1),
         ];
         let routes = client.list_models(ListModelsRequest {}).await?.models;
         Ok((

@@ -8,9 +8,10 @@ use crate::error::Error;
 use crate::invocation::Invocation;
 use crate::present::plan::one_line;
 use crate::session_calls::{self, is_running};
+use crate::session_history;
 use aiex_contract::SessionChange;
 use aiex_executor::{forget_left_turn, left_turns};
-use aiex_proto::v1::{GetSessionRequest, SessionSummary};
+use aiex_proto::v1::SessionSummary;
 
 /// Asks where a person can answer; else says once which commands do it.
 pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Error> {
@@ -21,17 +22,14 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
         return Ok(());
     };
     for session_id in left_turns(&state) {
-        let request = GetSessionRequest {
-            session_id: session_id.clone(),
-            ..Default::default()
-        };
-        let summary = invocation.call(async |client| Ok(client.get(request).await))?;
+        let summary = invocation
+            .call(async |client| Ok(session_history::summary(&client, &session_id).await))?;
         // nothing is known of the turn yet, so the next command looks again
         if summary.as_ref().is_err_and(|error| error.retryable) {
             continue;
         }
         forget_left_turn(&state, &session_id);
-        let Some(summary) = summary.ok().and_then(|it| it.summary).filter(is_running) else {
+        let Some(summary) = summary.ok().filter(is_running) else {
             continue;
         };
         let is_meant = invocation.session_id(None).is_ok_and(|it| it == session_id);

@@ -7,45 +7,36 @@ use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
+use crate::output::printable;
 use crate::present::table::{table, time};
 use crate::project::Project;
-use aiex_proto::v1::ListSessionsRequest;
+use crate::session_history;
+use aiex_proto::v1::FindSessionsRequest;
 use serde_json::json;
-
-/// The newest sessions that a search looks at.
-const SEARCHED_MAX: u32 = 1_000;
 
 pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, Error> {
     let project = match args.everywhere {
         true => None,
         false => Some(Project::find(&invocation.environment)?),
     };
-    let limit = if args.search.is_empty() {
-        args.limit
-    } else {
-        SEARCHED_MAX
+    let of_project = project
+        .as_ref()
+        .map(|it| default_session::of_project(it, args.limit));
+    let wanted = FindSessionsRequest {
+        words: args.search.clone(),
+        include_archived: args.archived,
+        limit: args.limit,
+        cursor: args.after.clone().unwrap_or_default(),
+        ..of_project.unwrap_or_default()
     };
-    let mut sessions = invocation.call(async |client| match &project {
-        Some(project) => default_session::list(&client, project, args.archived, limit).await,
-        None => {
-            let request = ListSessionsRequest {
-                include_archived: args.archived,
-                limit,
-                project: String::new(),
-            };
-            Ok(client.list(request).await?.sessions)
-        }
-    })?;
-    sessions.retain(|it| {
-        let text =
-            format!("{} {} {} {}", it.title, it.preview, it.owner, it.project).to_lowercase();
-        args.search
-            .iter()
-            .all(|word| text.contains(&word.to_lowercase()))
-    });
-    sessions.truncate(args.limit as usize);
-    let document =
+    let (page, is_complete) =
+        invocation.call(async |client| session_history::find(&client, wanted).await)?;
+    let sessions = page.sessions;
+    let mut document =
         json!({"sessions": sessions.iter().map(json_replies::session).collect::<Vec<_>>()});
+    if !page.next_cursor.is_empty() {
+        document["next_cursor"] = page.next_cursor.clone().into();
+    }
     invocation.output.either(&document, |theme| {
         let zone = time_zone();
         let rows: Vec<[String; 5]> = sessions
@@ -75,5 +66,13 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
             theme,
         )
     })?;
+    if !page.next_cursor.is_empty() {
+        let cursor = page.next_cursor;
+        invocation.output.note(&printable(&format!(
+            "there are more; for the next ones add: --after {cursor}"
+        )));
+    } else if !is_complete {
+        invocation.output.note("there may be more: a node before 0.3.0 has no next page, and looks at its newest 1,000 only");
+    }
     Ok(Exit::Done)
 }

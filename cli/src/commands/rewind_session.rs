@@ -7,7 +7,8 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::take_back::Telling;
-use crate::session_calls::{history, is_running, leave_note, request_id};
+use crate::session_calls::{is_running, leave_note, request_id};
+use crate::session_history::{RecentEvents, since_turn};
 use crate::turn::check_project;
 use aiex_checkpoints::TakeBackScope;
 use aiex_contract::Event;
@@ -84,7 +85,9 @@ fn plan_rewind(
     scope: TakeBackScope,
 ) -> Result<RewindPlan, Error> {
     let session_id = invocation.session_id(args.session.id.as_deref())?;
-    let (summary, events) = invocation.call(async |client| history(&client, &session_id).await)?;
+    let RecentEvents {
+        summary, events, ..
+    } = invocation.call(async |client| since_turn(&client, &session_id, args.turn).await)?;
     check_project(&summary, &invocation.workplace()?)?;
     if is_running(&summary) {
         return Err(Error::refused(

@@ -7,8 +7,7 @@ use crate::present::amounts::of_budget;
 use crate::present::table::pairs;
 use aiex_client::Client;
 use aiex_proto::v1::{
-    ListBudgetsRequest, ListModelsRequest, ListSessionsRequest, ListTeamsRequest, WhoAmIReply,
-    WhoAmIRequest,
+    ListBudgetsRequest, ListModelsRequest, ListTeamsRequest, WhoAmIReply, WhoAmIRequest,
 };
 use serde_json::json;
 use std::time::Instant;
@@ -25,7 +24,7 @@ pub(super) fn run(invocation: &Invocation, model: Option<&str>) -> Result<Exit, 
         let lag_ms = asked.elapsed().as_millis();
         let model = settings.model.unwrap_or(models.default_model);
         let left = budget_left(&client, &caller, &model).await;
-        let sessions = client.list(ListSessionsRequest::default()).await.unwrap_or_default().sessions;
+        let sessions = crate::session_history::waiting(&client).await.unwrap_or_default();
         let waiting: Vec<_> = sessions.into_iter().flat_map(|session| session.awaited_calls).collect();
         let document = json!({"user": caller.user, "model": model, "lag_ms": lag_ms, "budget_left": left, "awaited_calls": waiting});
         let rows = [

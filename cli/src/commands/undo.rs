@@ -10,7 +10,8 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::take_back::{PlanView, Telling};
-use crate::session_calls::{history, is_running, leave_note};
+use crate::session_calls::{is_running, leave_note};
+use crate::session_history::{RecentEvents, holds_turn, recent, since_turn};
 use crate::theme::Theme;
 use crate::turn::{self, Order, Where, check_project};
 use aiex_checkpoints::{
@@ -42,20 +43,32 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
         invocation,
         args,
     };
-    let (summary, events) =
-        invocation.call(async |client| history(&client, &undoing.session_id).await)?;
     let workplace = invocation.workplace()?;
-    check_project(&summary, &workplace)?;
-    let work = session_work(invocation, &events)?;
-    let is_outside = |text: &aiex_tools::FileChange| Path::new(&text.path).is_absolute();
-    if workplace.project.is_home(&invocation.environment) || summary.state == "archived" {
-        return turn::run(invocation, undoing.order(args.turn));
-    }
     let scope = if args.also_unknown {
         TakeBackScope::AlsoUnknown
     } else {
         TakeBackScope::Own
     };
+    let is_home = workplace.project.is_home(&invocation.environment);
+    let hold_the_turn = |events: &[(u64, Event)]| {
+        let work = SessionWork::of(events.iter().map(|(_, event)| event));
+        let turn = match args.turn {
+            _ if is_home => Some(u32::MAX),
+            0 => with_store(invocation, |store| Ok(store.turn_to_undo(&work, scope)?))?,
+            named => Some(named),
+        };
+        Ok(turn.is_some_and(|turn| holds_turn(events, turn)))
+    };
+    let RecentEvents {
+        summary, events, ..
+    } = invocation
+        .call(async |client| recent(&client, &undoing.session_id, hold_the_turn).await)?;
+    check_project(&summary, &workplace)?;
+    let work = session_work(invocation, &events)?;
+    let is_outside = |text: &aiex_tools::FileChange| Path::new(&text.path).is_absolute();
+    if is_home || summary.state == "archived" {
+        return turn::run(invocation, undoing.order(args.turn));
+    }
     let turn = match args.turn {
         0 => with_store(invocation, |store| Ok(store.turn_to_undo(&work, scope)?))?,
         named => Some(named),
@@ -227,9 +240,9 @@ impl Undoing<'_> {
         let agreed =
             TakeBack::plan(self.invocation, |_| Ok(rest))?.ask(self.invocation, self.args.change);
         plan.changes.retain(|it| agreed.is_ok() || is_covered(it));
-        let (_, events) = self
+        let RecentEvents { events, .. } = self
             .invocation
-            .call(async |client| history(&client, &self.session_id).await)?;
+            .call(async |client| since_turn(&client, &self.session_id, None).await)?;
         let call_id = events.iter().rev().find_map(|(_, event)| match event {
             Event::ToolCallIntended { call_id, .. } => Some(call_id.as_str()),
             _ => None,

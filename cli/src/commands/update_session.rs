@@ -1,11 +1,12 @@
-//! `aiex share session`, `rename session`, `steer turn` and `cancel turn`: one change of a session each.
+//! `aiex share session`, `rename session`, `unarchive session`, `steer turn` and `cancel turn`: one change of a session each.
 
-use crate::args::{ShareSession, SharedRole};
+use crate::args::{SessionId, ShareSession, SharedRole};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::team_events;
-use crate::session_calls::{self, history, is_running, request_id};
+use crate::session_calls::{self, is_running, request_id};
+use crate::session_history;
 use aiex_contract::{Event, SessionChange, SessionRole};
 use serde_json::json;
 
@@ -51,6 +52,12 @@ pub(super) fn rename(invocation: &Invocation, title: &[String]) -> Result<Exit, 
     )
 }
 
+pub(super) fn unarchive(invocation: &Invocation, args: &SessionId) -> Result<Exit, Error> {
+    let session_id = invocation.session_id(args.id.as_deref())?;
+    let told = format!("unarchived {session_id}");
+    update(invocation, &session_id, &SessionChange::Unarchive, &told)
+}
+
 pub(super) fn steer(invocation: &Invocation, text: &[String]) -> Result<Exit, Error> {
     let change = SessionChange::Steer {
         request_id: request_id(),
@@ -66,7 +73,8 @@ pub(super) fn steer(invocation: &Invocation, text: &[String]) -> Result<Exit, Er
 
 pub(super) fn cancel(invocation: &Invocation) -> Result<Exit, Error> {
     let session_id = invocation.session_id(None)?;
-    let (summary, _) = invocation.call(async |client| history(&client, &session_id).await)?;
+    let summary = invocation
+        .call(async |client| Ok(session_history::summary(&client, &session_id).await?))?;
     let told = if is_running(&summary) {
         "cancelled"
     } else {

@@ -132,6 +132,20 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
             }
         },
         Event::SessionArchived => Some(theme.faint("archived")),
+        Event::SessionUnarchived => Some(theme.faint("unarchived")),
+        Event::ConversationCompacted(compaction) => Some(theme.faint(&compaction_line(compaction))),
         other => super::team_events::line(other, theme),
+    }
+}
+
+/// `compacted the conversation (summary): 48210 to 9120 tokens`.
+pub(crate) fn compaction_line(compaction: &aiex_contract::Compaction) -> String {
+    let line = format!(
+        "compacted the conversation ({})",
+        compaction.strategy.as_str()
+    );
+    match (compaction.tokens_before, compaction.tokens_after) {
+        (0, _) => line,
+        (before, after) => format!("{line}: {before} to {after} tokens"),
     }
 }

@@ -206,18 +206,14 @@ fn a_turn_left_by_another_terminal_is_finished_here() {
         memory.append(json!({"type": "turn_started", "turn": 1, "request_id": "elsewhere", "task": {}, "model": "m", "workspace_id": ""}));
         memory.append(json!({"type": "tool_call_intended", "turn": 1, "call_id": "call-1", "name": "edit_file", "arguments": edit().to_string()}));
     }
-    let request = GetSessionRequest {
-        session_id: SESSION.into(),
-        include_events: true,
-        ..Default::default()
-    };
-    let detail = scene
+    let recent = scene
         .invocation
-        .call(async |client| Ok(client.get(request).await?))
+        .call(async |client| session_history::since_turn(&client, SESSION, None).await)
         .expect("the session");
     let exit = resume(
         &scene.invocation,
-        detail,
+        recent.summary,
+        recent.received,
         ChangeOptions {
             allow_unchecked: false,
             dry_run: false,

@@ -1,25 +1,23 @@
 //! The agent: which sessions are at work on this node, and the door to each.
 
+mod dependencies;
+
 use crate::attachment::Attachment;
 use crate::client_frames::{AttachmentNumbers, ExecutorInfo};
-use crate::clock::Clock;
-use crate::config::{Config, PromptLimits};
+use crate::config::Config;
 use crate::error::Error;
 use crate::frame_queue::frame_queue;
-use crate::learned_context_windows::Windows;
-use crate::policy_enforcer::PolicyEnforcer;
 use crate::session_actor::{
     ActorMessage, ActorParts, MAILBOX_MAX, NewNote, Note, NoteAdded, SessionActor,
 };
 use crate::session_operations::{denied, participant};
 use crate::tasks;
-use aiex_context::WorkspaceStore;
-use aiex_llm::{Gateway, OFFLINE, Templates};
+use aiex_llm::Templates;
 use aiex_security::{Marker, Permit, SessionArchive, SessionCreate, SessionWrite};
 use aiex_session::{
-    Actor, Append, Command, ErrorCode, Event, EventStore, ExpectedSeq, Seq, SessionChange,
-    SessionId, State, Task, UNCLAIMED,
+    Actor, Append, Command, ExpectedSeq, Seq, SessionChange, SessionId, State, UNCLAIMED,
 };
+pub use dependencies::{Dependencies, ShardOf};
 use std::collections::BTreeMap;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,121 +27,6 @@ use tokio_util::task::TaskTracker;
 
 /// Most sessions at work on one node at a time.
 pub const SESSIONS_AT_WORK_MAX: usize = 10_000;
-
-/// What the agent stands on.
-pub struct Dependencies {
-    pub config: Config,
-    pub store: Arc<dyn EventStore>,
-    pub gateway: Arc<Gateway>,
-    pub workspaces: Arc<WorkspaceStore>,
-    pub clock: Arc<dyn Clock>,
-    /// `None`: there is no policy.
-    pub enforcer: Option<Arc<dyn PolicyEnforcer>>,
-    pub(crate) templates: Templates,
-    pub(crate) windows: Windows,
-    shard_of: Option<ShardOf>,
-    feature_level: Box<dyn Fn() -> u32 + Send + Sync>,
-}
-
-/// Tells the number of the shard that keeps a session, for logs and traces.
-pub type ShardOf = Arc<dyn Fn(SessionId) -> u32 + Send + Sync>;
-
-impl Dependencies {
-    /// Puts the parts together.
-    ///
-    /// # Errors
-    /// When a built-in template does not parse, which its own tests exclude.
-    pub fn new(
-        config: Config,
-        store: Arc<dyn EventStore>,
-        gateway: Arc<Gateway>,
-        workspaces: Arc<WorkspaceStore>,
-        clock: Arc<dyn Clock>,
-    ) -> Result<Self, aiex_llm::Error> {
-        Ok(Self {
-            config,
-            store,
-            gateway,
-            workspaces,
-            clock,
-            templates: Templates::built_in()?,
-            windows: Windows::default(),
-            shard_of: None,
-            enforcer: None,
-            feature_level: Box::new(|| u32::MAX),
-        })
-    }
-
-    /// What a prompt for the route may have, as far as is known by now.
-    pub(crate) fn limits_of(&self, model: &str) -> PromptLimits {
-        self.config.of_route(model, self.windows.of(model))
-    }
-
-    /// Lets logs and traces name the shard of a session.
-    #[must_use]
-    pub fn naming_shards(mut self, shard_of: ShardOf) -> Self {
-        self.shard_of = Some(shard_of);
-        self
-    }
-
-    /// Keeps events out of the log that not every node of the cluster can read.
-    #[must_use]
-    pub fn at_feature_level(mut self, level: impl Fn() -> u32 + Send + Sync + 'static) -> Self {
-        self.feature_level = Box::new(level);
-        self
-    }
-
-    pub(crate) fn records_plans(&self) -> bool {
-        (self.feature_level)() >= aiex_contract::PLANS_LEVEL
-    }
-
-    pub(crate) fn check_feature_level<'a>(
-        &self,
-        events: impl Iterator<Item = &'a Event>,
-    ) -> Result<(), Error> {
-        let needed = events.map(Event::feature_level).max().unwrap_or(0);
-        if needed == 0 || needed <= (self.feature_level)() {
-            return Ok(());
-        }
-        Err(Error::Rejected {
-            code: ErrorCode::Conflict,
-            message: format!(
-                "sharing, steering, approvals by others and MCP tools need feature level {needed}"
-            ),
-            hint: format!(
-                "when all nodes are upgraded for good: aiex set cluster --feature-level {needed}"
-            ),
-        })
-    }
-
-    pub(crate) fn shard_of(&self, session: SessionId) -> Option<u32> {
-        self.shard_of.as_ref().map(|shard_of| shard_of(session))
-    }
-
-    /// The route a task runs on: what was asked for, the default, or the offline engine for what only it does.
-    ///
-    /// # Errors
-    /// [`Error::Rejected`] for a model no route has.
-    pub(crate) fn model_for(&self, task: &Task, wanted: &str) -> Result<String, Error> {
-        match task {
-            Task::RenameFunction { .. } | Task::Refactor { .. } | Task::Undo { .. } => {
-                return Ok(OFFLINE.to_owned());
-            }
-            _ if wanted.is_empty() => return Ok(self.gateway.default_model().to_owned()),
-            _ => {}
-        }
-        let models = self.gateway.models();
-        if models.iter().any(|route| route.model == wanted) {
-            return Ok(wanted.to_owned());
-        }
-        let known: Vec<&str> = models.iter().map(|route| route.model.as_str()).collect();
-        Err(Error::Rejected {
-            code: ErrorCode::NotFound,
-            message: format!("there is no model {wanted:?}"),
-            hint: format!("models of this cluster: {}", known.join(", ")),
-        })
-    }
-}
 
 /// The cheap handle to the agent.
 #[derive(Clone)]
@@ -215,6 +98,8 @@ impl Agent {
             actor: actor.to_string(),
             at_unix_ms: dependencies.clock.now_unix_ms(),
             events,
+            origins: Vec::new(),
+            decisions: Vec::new(),
         };
         Ok(dependencies.store.append(append).await?.last_seq)
     }
@@ -269,7 +154,7 @@ impl Agent {
         }
     }
 
-    /// Closes a session for good. A repeat changes nothing.
+    /// Closes a session. A repeat changes nothing.
     ///
     /// # Errors
     /// A refusal for somebody else's session, the aggregate's (a running turn), the store's.
@@ -279,12 +164,25 @@ impl Agent {
         session: SessionId,
     ) -> Result<(), Error> {
         self.check_owner(permit, session).await?;
-        let user = permit.principal().user.clone();
+        self.archive_as(Actor::User(permit.principal().user.clone()), session)
+            .await
+    }
+
+    /// Archives in somebody's name, or in the node's for a session that has been left alone for too long.
+    ///
+    /// # Errors
+    /// The aggregate's refusal (a running turn), the store's.
+    pub async fn archive_as(&self, actor: Actor, session: SessionId) -> Result<(), Error> {
         let message = |reply| ActorMessage::Archive {
-            user: user.clone(),
+            actor: actor.clone(),
             reply,
         };
-        self.ask(session, message).await.map(|_| ())
+        self.ask(session, message).await.map(drop)
+    }
+
+    /// The limits and defaults in force.
+    pub fn config(&self) -> &Config {
+        &self.inner.dependencies.config
     }
 
     /// Leaves a note in a session, exactly once for its request id.

@@ -109,7 +109,7 @@ impl Attachment {
         if self.replayed.is_empty() && self.position < self.head {
             let page = self
                 .store
-                .read(self.session, self.position, REPLAY_PAGE_EVENTS)
+                .read_page(self.session, self.position, REPLAY_PAGE_EVENTS)
                 .await?;
             if page.is_empty() {
                 return Err(Error::Damaged(format!(

@@ -23,6 +23,10 @@ pub struct Config {
     pub tool_call_ms_max: u64,
     /// A session without clients and work is put away after this long.
     pub idle_ms_max: u64,
+    /// A session that has not changed for this long is archived; 0: never.
+    pub archive_after_days: f64,
+    /// An archived session is erased after this long, unless a legal hold keeps it; 0: never.
+    pub erase_archived_after_days: f64,
     /// What differs for the models of some routes.
     pub route: Vec<RouteLimits>,
     /// Calls that need more than the first yes. The enforcer has them as rules of the policy.
@@ -104,6 +108,8 @@ impl Default for Config {
             output_tokens_max: 16_000,
             tool_call_ms_max: 10 * 60 * 1000,
             idle_ms_max: 60 * 1000,
+            archive_after_days: 0.0,
+            erase_archived_after_days: 0.0,
             route: Vec::new(),
             approval: Vec::new(),
         }

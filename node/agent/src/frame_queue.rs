@@ -1,7 +1,6 @@
 //! Frames on their way to one client: bounded in number and in bytes, never waited for.
 
 use crate::client_frames::Outgoing;
-use aiex_session::{Content, ContentBlock, Event};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::mpsc;
@@ -84,7 +83,7 @@ impl FrameReceiver {
 /// Roughly what a frame takes in memory.
 fn size_of_frame(frame: &Outgoing) -> usize {
     let texts = match frame {
-        Outgoing::Event(recorded) => size_of_event(&recorded.event),
+        Outgoing::Event(recorded) => recorded.event.text_bytes(),
         Outgoing::Delta { text, .. } => text.len(),
         Outgoing::ToolCall { arguments, .. } => arguments.len(),
         Outgoing::ApprovalRequest {
@@ -102,38 +101,6 @@ fn size_of_frame(frame: &Outgoing) -> usize {
         }
     };
     FRAME_BYTES + texts
-}
-
-fn size_of_event(event: &Event) -> usize {
-    let size = |content: &Content| content.text().map_or(0, str::len);
-    match event {
-        Event::ToolCallFinished {
-            output,
-            accesses,
-            changes,
-            ..
-        } => {
-            let changed = changes
-                .iter()
-                .flat_map(|change| change.before.iter().chain(&change.after));
-            size(output) + changed.map(size).sum::<usize>() + accesses.len() * FRAME_BYTES
-        }
-        Event::CallPlanned { plan, .. } => size(plan),
-        Event::ToolCallIntended { arguments, .. } => arguments.len(),
-        Event::NoteAdded { text, .. } | Event::TurnSteered { text, .. } => text.len(),
-        Event::ModelReplied { content, .. } => content.iter().map(size_of_block).sum(),
-        Event::TurnStarted { task, .. } => task.instruction().len(),
-        _ => 0,
-    }
-}
-
-fn size_of_block(block: &ContentBlock) -> usize {
-    match block {
-        ContentBlock::Text { text } | ContentBlock::Thinking { text, .. } => text.len(),
-        ContentBlock::ToolUse { arguments, .. } => arguments.len(),
-        ContentBlock::ToolResult { output, .. } => output.len(),
-        _ => FRAME_BYTES,
-    }
 }
 
 #[cfg(test)]

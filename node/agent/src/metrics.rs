@@ -1,6 +1,6 @@
 //! Names of what the agent measures, and the only places that write them. No label names a session or a person.
 
-use aiex_session::TurnEnd;
+use aiex_session::{Compaction, TurnEnd};
 use metrics::{Unit, describe_counter, describe_gauge, describe_histogram};
 use std::time::Duration;
 
@@ -18,6 +18,10 @@ pub(crate) const ATTACHMENTS: &str = "aiex_agent_attachments";
 pub(crate) const SESSIONS_AT_WORK: &str = "aiex_agent_sessions_at_work";
 /// Counter by `reason` ("slow", "gone", "overdue"): clients that a session let go.
 pub(crate) const LET_GO_TOTAL: &str = "aiex_agent_let_go_total";
+/// Counter by `strategy`: conversations compacted.
+const COMPACTIONS_TOTAL: &str = "aiex_agent_compactions_total";
+/// Counter by `strategy`: tokens by which compactions made the next prompt shorter.
+const COMPACTION_SAVED_TOKENS_TOTAL: &str = "aiex_agent_compaction_saved_tokens_total";
 
 /// Describes the metrics to the recorder; once, after it is installed.
 pub fn describe_metrics() {
@@ -36,6 +40,20 @@ pub fn describe_metrics() {
     describe_gauge!(ATTACHMENTS, "Clients attached to sessions");
     describe_gauge!(SESSIONS_AT_WORK, "Sessions at work on this node");
     describe_counter!(LET_GO_TOTAL, "Clients that a session let go, by reason");
+    describe_counter!(COMPACTIONS_TOTAL, "Conversations compacted, by strategy");
+    describe_counter!(
+        COMPACTION_SAVED_TOKENS_TOTAL,
+        "Tokens by which compactions shortened the next prompt, by strategy"
+    );
+}
+
+pub(crate) fn compacted(compaction: &Compaction) {
+    let strategy = compaction.strategy.as_str();
+    let saved = compaction
+        .tokens_before
+        .saturating_sub(compaction.tokens_after);
+    metrics::counter!(COMPACTIONS_TOTAL, "strategy" => strategy).increment(1);
+    metrics::counter!(COMPACTION_SAVED_TOKENS_TOTAL, "strategy" => strategy).increment(saved);
 }
 
 pub(crate) fn turn_started() {

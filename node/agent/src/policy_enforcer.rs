@@ -2,7 +2,7 @@
 
 use crate::Error;
 use aiex_policy::{Deed, Ruling};
-use aiex_session::SessionId;
+use aiex_session::{AuditRecord, SessionId};
 use futures_util::future::BoxFuture;
 
 /// Knows the policy in force, and people's roles and teams.
@@ -10,13 +10,11 @@ pub trait PolicyEnforcer: Send + Sync + 'static {
     /// Decides as of now; cheap.
     fn decide(&self, user: &str, project: &str, deed: Deed) -> Ruling;
 
-    /// Commits a decision about a tool call to the audit log.
-    fn record<'a>(
-        &'a self,
-        session: SessionId,
-        call_id: &'a str,
-        ruling: &'a Ruling,
-    ) -> BoxFuture<'a, Result<(), Error>>;
+    /// What the audit log says of a decision about a tool call.
+    fn audit_record(&self, session: SessionId, call_id: &str, ruling: &Ruling) -> AuditRecord;
+
+    /// Commits such a record by itself, when there is no event that it goes with.
+    fn record(&self, session: SessionId, record: AuditRecord) -> BoxFuture<'_, Result<(), Error>>;
 
     /// Refuses a workspace of whose project or files the user may not see everything.
     fn open_workspace<'a>(

@@ -5,13 +5,20 @@
 use crate::agent::Dependencies;
 use crate::calls_in_text::as_written;
 use crate::config::Tools;
+use crate::learned_token_ratios::TokenRatio;
 use crate::offline_fallback;
 use crate::prompt_context::{LookUp, Seen, ShownWith, take_standing};
 use crate::proposed_tests::{self, Proposed};
 use crate::session_actor::ModelFailure;
-use aiex_context::{AssembleInput, Assembled, Budget, ProjectIndex, Rules, Tokenizer, assemble};
+use crate::session_memory::SessionMemory;
+use aiex_context::{
+    AssembleInput, Assembled, Budget, Earlier, ProjectIndex, Rules, Tokenizer, assemble,
+};
 use aiex_llm::{ModelRequest, OFFLINE, Payer, ToolSpec};
-use aiex_session::{ErrorCode, ExternalTool, Message, Shown, State, Task};
+use aiex_session::{
+    Compaction, CompactionStrategy, Conversation, ErrorCode, ExternalTool, Message, Shown, State,
+    Task,
+};
 use std::sync::Arc;
 
 /// A request ready to be sent, with what is recorded about it.
@@ -22,6 +29,23 @@ pub(crate) struct PreparedCall {
     pub(crate) digest: String,
     /// What the turn's request stands with from this call on.
     pub(crate) shown: Vec<Shown>,
+    /// `prompt_tokens` as our tokenizer counts them.
+    pub(crate) counted_tokens: u64,
+    pub(crate) compacted: Option<Compacted>,
+}
+
+/// A prompt, and what must be recorded for later ones to begin like it.
+pub(crate) struct MadePrompt {
+    pub(crate) assembled: Assembled,
+    shown: Vec<Shown>,
+    counted_tokens: u64,
+    compacted: Option<Compacted>,
+}
+
+/// A compaction to record, and what it comes to, with its summary written already.
+pub(crate) struct Compacted {
+    pub(crate) compaction: Compaction,
+    pub(crate) earlier: Arc<Earlier>,
 }
 
 /// What one call is made from.
@@ -30,6 +54,8 @@ pub(crate) struct PromptInput {
     pub(crate) model: String,
     pub(crate) task: Task,
     pub(crate) workspace_id: String,
+    /// What is kept of the messages before `messages`.
+    pub(crate) earlier: Arc<Earlier>,
     pub(crate) messages: Vec<Message>,
     /// Index in `messages` of the running turn's prompt.
     pub(crate) turn_begins: usize,
@@ -45,37 +71,40 @@ pub(crate) struct PromptInput {
 
 impl PromptInput {
     /// The call the running turn makes next; `None` when no turn runs.
-    pub(crate) fn of_turn(state: &State, call_id: String) -> Option<Self> {
-        let turn = state.turn.as_ref()?;
-        let mut call = Self {
+    pub(crate) fn of_turn(state: &State, earlier: &Arc<Earlier>, call_id: String) -> Option<Self> {
+        let (turn, messages) = (state.turn.as_ref()?, state.turn_messages());
+        let (mut model, mut task) = (offline_fallback::speaker(turn), turn.task.clone());
+        let mut engine_begins = offline_fallback::begins(turn, messages).unwrap_or(0);
+        // the offline engine judges the tests that a model proposed
+        if let Some(Proposed { text, judged_from }) = proposed_tests::of_turn(turn, messages) {
+            if let Task::CreateTests { proposed, .. } = &mut task {
+                *proposed = text;
+            }
+            model = OFFLINE;
+            engine_begins += judged_from;
+        }
+        let conversation = if model == OFFLINE {
+            Conversation {
+                messages: messages.get(engine_begins..).unwrap_or_default().to_vec(),
+                ..Conversation::default()
+            }
+        } else {
+            state.conversation()
+        };
+        Some(Self {
             call_id,
-            model: offline_fallback::speaker(turn).to_owned(),
-            task: turn.task.clone(),
+            model: model.to_owned(),
+            task,
             workspace_id: turn.workspace_id.clone(),
-            messages: state.messages.clone(),
-            turn_begins: turn.first_message,
+            earlier: Arc::clone(earlier),
+            messages: conversation.messages,
+            turn_begins: conversation.turn_begins.unwrap_or_default(),
             project: state.project.clone(),
             payer: state.access.driver(&state.owner).to_owned(),
-            shown: state.shown.clone(),
+            shown: conversation.shown,
             is_first: turn.model_calls == 0,
             external_tools: state.external_tools.clone(),
-        };
-        let messages = state.turn_messages();
-        call.turn_begins += offline_fallback::begins(turn, messages).unwrap_or(0);
-        Some(match proposed_tests::of_turn(turn, messages) {
-            None => call,
-            Some(proposed) => call.judging(proposed),
         })
-    }
-
-    /// The same work, done by the offline engine with the tests that a model proposed.
-    fn judging(mut self, by_model: Proposed) -> Self {
-        if let Task::CreateTests { proposed, .. } = &mut self.task {
-            *proposed = by_model.text;
-        }
-        OFFLINE.clone_into(&mut self.model);
-        self.turn_begins += by_model.judged_from;
-        self
     }
 }
 
@@ -89,7 +118,12 @@ pub(crate) fn prepare(
     }
     let limits = dependencies.limits_of(&call.model);
     let tools = announced(limits.tools, &call.external_tools);
-    let (assembled, shown) = assembled(dependencies, &call)?;
+    let MadePrompt {
+        assembled,
+        shown,
+        counted_tokens,
+        compacted,
+    } = assembled(dependencies, &call)?;
     let prompt_tokens = u64::from(assembled.total_tokens);
     let messages = match limits.tools {
         Tools::None => as_written(assembled.messages),
@@ -117,80 +151,158 @@ pub(crate) fn prepare(
         digest: digest(&request),
         request,
         shown,
+        counted_tokens,
+        compacted,
     })
 }
 
-/// Puts the prompt of a call together, item by item, and gives what the turn's request is shown with from now on.
+/// Puts the prompt of a call together, item by item; it compacts the conversation when that is due.
 pub(crate) fn assembled(
     dependencies: &Dependencies,
     call: &PromptInput,
-) -> Result<(Assembled, Vec<Shown>), ModelFailure> {
-    let tokenizer = Tokenizer::o200k().map_err(context_failure)?;
-    let limits = dependencies.limits_of(&call.model);
-    let tools: Vec<String> = announced(limits.tools, &call.external_tools)
-        .iter()
-        .map(shown)
-        .collect();
-    let input = Input {
-        call,
-        tools: &tools,
-        prompt_tokens: limits.prompt_tokens_max,
+) -> Result<MadePrompt, ModelFailure> {
+    let frame = PromptFrame::of(dependencies, &call.model, &call.external_tools)?;
+    let mut conversation = Conversation {
+        messages: call.messages.clone(),
+        shown: call.shown.clone(),
+        turn_begins: Some(call.turn_begins),
     };
-    let begins = input.with(&call.shown, |input| aiex_context::begins(tokenizer, input));
-    if !call.is_first && !call.shown.is_empty() {
-        let assembled = input.after(&call.shown, begins, |input| assemble(tokenizer, input));
-        return Ok((assembled.map_err(context_failure)?, Vec::new()));
+    let mut begins = frame.begins(&conversation, &call.earlier);
+    let mut shown = Vec::new();
+    if call.is_first || call.shown.is_empty() {
+        let index = workspace(dependencies, &call.workspace_id)?;
+        let look_up = LookUp {
+            templates: &dependencies.templates,
+            index: index.as_deref(),
+            call,
+            tokenizer: frame.tokenizer,
+            prompt_tokens: frame.counted_max,
+            seen: Seen::since(begins, &call.messages, &call.shown),
+            tools: dependencies.limits_of(&call.model).tools,
+        };
+        shown = look_up.look()?;
+        let with_request = conversation.shown.entry(call.turn_begins).or_default();
+        with_request.extend_from_slice(&shown);
     }
-    let index = workspace(dependencies, &call.workspace_id)?;
-    let look_up = LookUp {
-        templates: &dependencies.templates,
-        index: index.as_deref(),
-        call,
-        tokenizer,
-        prompt_tokens: limits.prompt_tokens_max,
-        seen: Seen::since(begins, &call.messages, &call.shown),
-        tools: limits.tools,
+    let due = frame.with(
+        &conversation,
+        &call.earlier,
+        begins,
+        aiex_context::due_compaction,
+    );
+    let mut compacted = None;
+    if let Some(compaction) = due.filter(|_| dependencies.records_compactions()) {
+        let earlier = Arc::new(call.earlier.after(&conversation, &compaction));
+        conversation = conversation.compacted(compaction.kept_messages);
+        begins = frame.begins(&conversation, &earlier);
+        compacted = Some(Compacted {
+            compaction,
+            earlier,
+        });
+    }
+    let earlier = compacted.as_ref().map_or(&call.earlier, |it| &it.earlier);
+    let assembled = frame.with(&conversation, earlier, begins, assemble);
+    let mut assembled = assembled.map_err(context_failure)?;
+    let counted_tokens = u64::from(assembled.total_tokens);
+    frame.ratio.apply(&mut assembled, frame.tokens_max);
+    if let Some(Compacted { compaction, .. }) = &mut compacted {
+        compaction.tokens_before = frame.ratio.estimate(compaction.tokens_before);
+        compaction.tokens_after = assembled.total_tokens.into();
+    }
+    Ok(MadePrompt {
+        assembled,
+        shown,
+        counted_tokens,
+        compacted,
+    })
+}
+
+/// Works out a compaction between two turns; `None` when it would save nothing. Blocks: it counts tokens.
+pub(crate) fn compacted(
+    dependencies: &Dependencies,
+    SessionMemory { state, earlier, .. }: &SessionMemory,
+    strategy: CompactionStrategy,
+) -> Result<Option<Compacted>, ModelFailure> {
+    let frame = PromptFrame::of(dependencies, &state.last_model, &state.external_tools)?;
+    let conversation = state.conversation();
+    let ask = |tokenizer, input: &AssembleInput<'_>| {
+        aiex_context::asked_compaction(tokenizer, input, strategy)
     };
-    let new = look_up.look()?;
-    let mut shown = call.shown.clone();
-    shown.insert(call.turn_begins, new.clone());
-    let assembled = input.after(&shown, begins, |input| assemble(tokenizer, input));
-    Ok((assembled.map_err(context_failure)?, new))
+    let mut compaction = frame.with(&conversation, earlier, 0, ask);
+    let earlier = Arc::new(earlier.after(&conversation, &compaction));
+    let conversation = conversation.compacted(compaction.kept_messages);
+    let after = frame.with(&conversation, &earlier, 0, aiex_context::whole_tokens);
+    compaction.tokens_before = frame.ratio.estimate(compaction.tokens_before);
+    compaction.tokens_after = frame.ratio.estimate(after);
+    let saves = compaction.tokens_after < compaction.tokens_before;
+    Ok(saves.then_some(Compacted {
+        compaction,
+        earlier,
+    }))
 }
 
-/// What all prompts of a call are assembled from.
-struct Input<'a> {
-    call: &'a PromptInput,
-    tools: &'a [String],
-    prompt_tokens: u32,
+/// What all prompts for a route have in common.
+struct PromptFrame {
+    tokenizer: Tokenizer,
+    tools: Vec<String>,
+    ratio: TokenRatio,
+    /// In the model's tokens, and in ours.
+    tokens_max: u32,
+    counted_max: u32,
 }
 
-impl Input<'_> {
-    fn with<T>(&self, shown: &ShownWith, run: impl Fn(&AssembleInput<'_>) -> T) -> T {
-        self.after(shown, 0, run)
+impl PromptFrame {
+    fn of(
+        dependencies: &Dependencies,
+        model: &str,
+        external: &[ExternalTool],
+    ) -> Result<Self, ModelFailure> {
+        let (limits, ratio) = (
+            dependencies.limits_of(model),
+            dependencies.token_ratios.of(model),
+        );
+        Ok(Self {
+            tokenizer: Tokenizer::o200k().map_err(context_failure)?,
+            tools: announced(limits.tools, external)
+                .iter()
+                .map(shown)
+                .collect(),
+            ratio,
+            tokens_max: limits.prompt_tokens_max,
+            counted_max: ratio.counted_max(limits.prompt_tokens_max),
+        })
+    }
+
+    fn begins(&self, conversation: &Conversation, earlier: &Earlier) -> usize {
+        self.with(conversation, earlier, 0, aiex_context::begins)
     }
 
     /// Rules that came before the message `begins` stand for all.
-    fn after<T>(
+    fn with<T>(
         &self,
-        shown: &ShownWith,
+        conversation: &Conversation,
+        earlier: &Earlier,
         begins: usize,
-        run: impl Fn(&AssembleInput<'_>) -> T,
+        run: impl FnOnce(Tokenizer, &AssembleInput<'_>) -> T,
     ) -> T {
-        let mut shown = shown.clone();
+        let mut shown = conversation.shown.clone();
         let standing = take_standing(&mut shown, begins);
         let rules = standing.rules.as_ref();
-        run(&AssembleInput {
+        let input = AssembleInput {
             system: &standing.system,
-            tools: self.tools,
+            tools: &self.tools,
             rules: rules.map(|(source, text)| Rules { source, text }),
-            transcript: &self.call.messages,
-            turn_begins: self.call.turn_begins,
+            earlier,
+            transcript: &conversation.messages,
+            turn_begins: conversation
+                .turn_begins
+                .unwrap_or(conversation.messages.len()),
             shown: &shown,
             budget: Budget {
-                total_tokens: self.prompt_tokens,
+                total_tokens: self.counted_max,
             },
-        })
+        };
+        run(self.tokenizer, &input)
     }
 }
 
@@ -232,15 +344,10 @@ fn announced(tools: Tools, external: &[ExternalTool]) -> Vec<ToolSpec> {
 
 /// The engine reads the task and the turn's own transcript; it has no window to fit.
 fn for_offline(dependencies: &Dependencies, call: PromptInput) -> PreparedCall {
-    let messages = call
-        .messages
-        .get(call.turn_begins..)
-        .unwrap_or_default()
-        .to_vec();
     let request = ModelRequest {
         model: call.model,
         system: String::new(),
-        messages,
+        messages: call.messages,
         tools: Vec::new(),
         output_tokens_max: dependencies.config.output_tokens_max,
         temperature: None,
@@ -255,6 +362,8 @@ fn for_offline(dependencies: &Dependencies, call: PromptInput) -> PreparedCall {
         digest: digest(&request),
         request,
         shown: Vec::new(),
+        counted_tokens: 0,
+        compacted: None,
     }
 }
 

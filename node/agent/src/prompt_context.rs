@@ -20,8 +20,8 @@ use std::collections::BTreeMap;
 /// What requests were shown with, by their place in the conversation.
 pub(crate) type ShownWith = BTreeMap<usize, Vec<Shown>>;
 
-const SYSTEM: &str = "system";
-const RULES: &str = "rules";
+const SYSTEM: &str = aiex_session::STANDING_KINDS[0];
+const RULES: &str = aiex_session::STANDING_KINDS[1];
 /// Pieces of code that are looked for, and files that are shown.
 const HITS_MAX: usize = 24;
 const FILES_MAX: usize = 10;

@@ -6,6 +6,7 @@
 
 mod append_events;
 mod clients;
+mod compactions;
 mod model_calls;
 mod model_tasks;
 mod notes;
@@ -23,12 +24,13 @@ use crate::error::Error;
 use crate::frame_queue::FrameSender;
 use crate::metrics::{self, Counted};
 use crate::prompt::PreparedCall;
-use crate::session_operations::read_all;
+use crate::session_memory::{SessionMemory, Unsaved};
+use aiex_context::Earlier;
 use aiex_llm::{Reply, StreamEvent};
 use aiex_policy::Ruling;
 use aiex_session::{
     Actor, Command, ErrorCode, OwnerEpoch, Participant, Seq, SessionChange, SessionId, SessionRole,
-    State, Status, Task, TurnEnd,
+    State, Task, TurnEnd,
 };
 pub use clients::ATTACHMENTS_PER_SESSION_MAX;
 use clients::Client;
@@ -72,7 +74,7 @@ pub(crate) enum ActorMessage {
         caller: Span,
     },
     Archive {
-        user: String,
+        actor: Actor,
         reply: oneshot::Sender<Result<(), Error>>,
     },
     Note(NewNote),
@@ -83,7 +85,7 @@ pub(crate) enum ActorMessage {
     },
     ModelPrepared {
         call_id: String,
-        prepared: Result<PreparedCall, ModelFailure>,
+        prepared: Result<Box<PreparedCall>, ModelFailure>,
     },
     ModelSpoke {
         call_id: String,
@@ -123,13 +125,15 @@ pub(crate) struct ActorParts {
     pub(crate) tracker: TaskTracker,
 }
 
-/// The actor's memory. Everything but `state` may be lost with the node.
+/// The actor's memory. Everything but `state` and `earlier` may be lost with the node.
 pub(crate) struct SessionActor {
     dependencies: Arc<Dependencies>,
     session: SessionId,
     /// This node's claim to the session; every append carries it.
     epoch: OwnerEpoch,
     state: State,
+    earlier: Arc<Earlier>,
+    unsaved: Unsaved,
     mailbox: mpsc::Receiver<ActorMessage>,
     /// Taken from the mailbox too early; the next to be received.
     held_back: Option<ActorMessage>,
@@ -168,7 +172,7 @@ impl SessionActor {
             stopping,
             tracker,
         } = parts;
-        let (epoch, state) = match claim_and_load(&dependencies, session).await {
+        let (epoch, memory) = match claim_and_load(&dependencies, session).await {
             Ok(loaded) => loaded,
             Err(error) => return Err(LoadFailed { error, mailbox }),
         };
@@ -176,7 +180,9 @@ impl SessionActor {
             dependencies,
             session,
             epoch,
-            state,
+            state: memory.state,
+            earlier: memory.earlier,
+            unsaved: memory.unsaved,
             mailbox,
             held_back: None,
             own_mailbox,
@@ -251,6 +257,7 @@ impl SessionActor {
             let span = self.turn_span();
             self.advance().instrument(span).await?;
             self.tell_presence();
+            self.save_snapshot_if_due();
         }
     }
 
@@ -279,7 +286,7 @@ impl SessionActor {
                 let outcome = self.obey(attachment, &person, incoming, &caller).await;
                 self.refuse_or_fail(attachment, outcome)
             }
-            ActorMessage::Archive { user, reply } => self.archive(user, reply).await,
+            ActorMessage::Archive { actor, reply } => self.archive(actor, reply).await,
             ActorMessage::Change {
                 person,
                 change,
@@ -420,23 +427,6 @@ impl SessionActor {
         Ok(())
     }
 
-    /// A repeat finds the session archived and is content: the first answer may have been lost.
-    async fn archive(
-        &mut self,
-        user: String,
-        reply: oneshot::Sender<Result<(), Error>>,
-    ) -> Result<(), Error> {
-        let outcome = match self.state.status {
-            Status::Archived => Ok(()),
-            _ => self.command(Command::Archive, &Actor::User(user)).await,
-        };
-        let _ = reply.send(outcome.clone());
-        match outcome {
-            Err(Error::Rejected { .. }) => Ok(()),
-            other => other,
-        }
-    }
-
     fn task(&self) -> Option<&Task> {
         self.state.turn.as_ref().map(|turn| &turn.task)
     }
@@ -481,9 +471,11 @@ pub(crate) struct LoadFailed {
 async fn claim_and_load(
     dependencies: &Dependencies,
     session: SessionId,
-) -> Result<(OwnerEpoch, State), Error> {
+) -> Result<(OwnerEpoch, SessionMemory), Error> {
     let epoch = dependencies.store.claim(session).await?;
     tracing::debug!(epoch, "the session was claimed");
-    let events = read_all(dependencies, session).await?;
-    Ok((epoch, State::replay(&events)))
+    Ok((
+        epoch,
+        SessionMemory::load(&*dependencies.store, session).await?,
+    ))
 }

@@ -8,6 +8,7 @@ mod fallback;
 mod grounding;
 mod harness;
 mod limits;
+mod long_sessions;
 mod misbehaving;
 mod notes;
 mod ownership;

@@ -1,6 +1,6 @@
 //! Putting the files of an earlier turn back: one all-or-nothing call of the executor.
 
-use aiex_session::{FileChanges, Recorded, TurnNumber, UndoStep, project, undo_plan};
+use aiex_session::{Event, FileChanges, Recorded, TurnNumber, UndoStep, undo_plan};
 use aiex_tool_calls::EditFiles;
 use serde_json::{Value, json};
 
@@ -15,9 +15,24 @@ pub(crate) enum UndoPlan {
     Impossible { message: String, hint: String },
 }
 
+/// True when the last events of a session hold all of the turn that [`plan`] means.
+pub(crate) fn has_turn(events: &[Recorded], wanted: TurnNumber) -> bool {
+    let first = events.iter().find_map(|recorded| match recorded.event {
+        Event::TurnStarted { turn, .. } => Some(turn),
+        _ => None,
+    });
+    let wanted = match wanted {
+        0 => FileChanges::without_diffs(events).last_undoable(),
+        named => Some(named),
+    };
+    first
+        .zip(wanted)
+        .is_some_and(|(first, wanted)| first <= wanted)
+}
+
 /// Plans the undo of turn `wanted`; 0 means the last turn that changed files and was not undone.
 pub(crate) fn plan(events: &[Recorded], wanted: TurnNumber) -> UndoPlan {
-    match undo_plan(&project::<FileChanges>(events), wanted) {
+    match undo_plan(&FileChanges::without_diffs(events), wanted) {
         Ok(steps) => {
             let bytes: usize = steps
                 .iter()

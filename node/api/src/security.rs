@@ -8,6 +8,7 @@ pub(crate) mod master_key;
 pub(crate) mod model_audit;
 pub(crate) mod node_keys;
 pub(crate) mod policy_in_force;
+mod session_retention;
 pub(crate) mod token_freshness;
 
 use crate::convert::error::Refusal;
@@ -43,6 +44,7 @@ pub(crate) fn start(services: &Arc<Services>) {
     services.spawn(record_admissions(Arc::clone(services)));
     services.spawn(token_freshness::keep_fresh(Arc::clone(services)));
     services.spawn(audit_retention::expire_old_records(Arc::clone(services)));
+    services.spawn(session_retention::retire_old_sessions(Arc::clone(services)));
     services.spawn(master_key::follow_key_service(Arc::clone(services)));
     services.spawn(node_keys::follow(Arc::clone(services)));
     for sink in 0..services.security.sinks.len() {

@@ -7,6 +7,7 @@ use crate::grpc::admin_service::AdminService;
 use crate::grpc::audit_service::AuditService;
 use crate::grpc::budget_service::BudgetService;
 use crate::grpc::cluster_service::ClusterService;
+use crate::grpc::history_service::HistoryService;
 use crate::grpc::key_service::KeyService;
 use crate::grpc::node_keys_service::NodeKeysService;
 use crate::grpc::note_service::NoteService;
@@ -30,6 +31,7 @@ use aiex_proto::v1::admin_server::AdminServer;
 use aiex_proto::v1::audit_server::AuditServer;
 use aiex_proto::v1::budgets_server::BudgetsServer;
 use aiex_proto::v1::cluster_server::ClusterServer;
+use aiex_proto::v1::history_server::HistoryServer;
 use aiex_proto::v1::keys_server::KeysServer;
 use aiex_proto::v1::notes_server::NotesServer;
 use aiex_proto::v1::policies_server::PoliciesServer;
@@ -116,11 +118,13 @@ pub async fn peer_routes(services: Arc<Services>) -> Result<Routes, crate::Error
 
 async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> {
     let (health, health_service) = tonic_health::server::health_reporter();
-    let sessions = SessionsServer::new(SessionService {
+    let sessions = SessionService {
         services: Arc::clone(&services),
-    })
-    .max_decoding_message_size(MESSAGE_BYTES_MAX)
-    .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    };
+    let history = HistoryServer::new(HistoryService(sessions.clone()));
+    let sessions = SessionsServer::new(sessions)
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let workspaces = WorkspacesServer::new(WorkspaceService {
         services: Arc::clone(&services),
         copies: Copies::new(Arc::clone(&services.peers)),
@@ -151,6 +155,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
         .map_err(crate::Error::Reflection)?;
     let router = Routes::new(sessions)
         .add_service(NotesServer::new(NoteService(Arc::clone(&services))))
+        .add_service(history)
         .add_service(workspaces)
         .add_service(cluster)
         .add_service(admin)

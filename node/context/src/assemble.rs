@@ -4,10 +4,11 @@
 //! stand with the request for which they were looked up, before its words, and stay there.
 
 use crate::Error;
+use crate::compaction_summary::Earlier;
 use crate::history_truncation::{self, Fitting, History, Kept, shorten};
 use crate::metrics::PROMPT_TOKENS;
 use crate::tokens::Tokenizer;
-use aiex_session::{ContentBlock, Message, Role, Shown};
+use aiex_session::{Compaction, CompactionStrategy, ContentBlock, Message, Role, Shown};
 use metrics::histogram;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -39,7 +40,9 @@ pub struct AssembleInput<'a> {
     /// The specification of each tool, as it is sent.
     pub tools: &'a [String],
     pub rules: Option<Rules<'a>>,
-    /// All messages of the session, the running turn's included.
+    /// What is kept of the messages before `transcript`.
+    pub earlier: &'a Earlier,
+    /// The messages since the last recorded compaction, the running turn's included.
     pub transcript: &'a [Message],
     /// Place in `transcript` of the request of the running turn.
     pub turn_begins: usize,
@@ -102,7 +105,7 @@ pub struct Assembled {
     pub total_tokens: u32,
     pub budget_tokens: u32,
     /// Name of the vocabulary the tokens are counted in.
-    pub tokenizer: &'static str,
+    pub tokenizer: String,
 }
 
 /// Assembles a prompt. Fails when what cannot be left out (system, tools, the turn's request, the newest step) is above the
@@ -115,8 +118,8 @@ pub fn assemble(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> Result<Assem
         });
     }
     let (system, mut items) = prefix(tokenizer, input);
-    let (full, bare) = messages_of(input);
-    let history = History::new(tokenizer, &full, &bare, input.turn_begins);
+    let (full, bare) = messages_of(input.transcript, input.shown);
+    let history = History::new(tokenizer, &full, &bare, input.earlier, input.turn_begins);
     let fixed: u32 = items.iter().map(|item| item.tokens).sum();
     let fitting = history.fit(tokenizer, input.budget.total_tokens.saturating_sub(fixed));
     let fitting = fitting.map_err(|needed| Error::BudgetTooSmall {
@@ -132,21 +135,68 @@ pub fn assemble(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> Result<Assem
         items,
         total_tokens,
         budget_tokens: input.budget.total_tokens,
-        tokenizer: tokenizer.name(),
+        tokenizer: tokenizer.name().to_owned(),
     })
 }
 
 /// Gives the place of the first message that a prompt holds as it is; what stands before it is only summed up.
 pub fn begins(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> usize {
+    measured(tokenizer, input, |history, room, _| {
+        history.begins(tokenizer, room)
+    })
+}
+
+/// Gives the compaction that the conversation is long enough for, without `tokens_after`.
+pub fn due_compaction(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> Option<Compaction> {
+    measured(tokenizer, input, |history, room, fixed| {
+        let mut due = history.due(tokenizer, room)?;
+        due.tokens_before += fixed;
+        Some(due)
+    })
+}
+
+/// Gives a compaction that a person asks for between two turns, without `tokens_after`.
+pub fn asked_compaction(
+    tokenizer: Tokenizer,
+    input: &AssembleInput<'_>,
+    strategy: CompactionStrategy,
+) -> Compaction {
+    measured(tokenizer, input, |history, room, fixed| {
+        let mut asked = history.asked_for(tokenizer, room, strategy);
+        asked.tokens_before += fixed;
+        asked
+    })
+}
+
+/// Counts the tokens of a prompt that holds all of the conversation.
+pub fn whole_tokens(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> u64 {
+    measured(tokenizer, input, |history, room, fixed| {
+        fixed + history.tokens(tokenizer, room)
+    })
+}
+
+/// `look` gets the history, the room for it, and the tokens of what stands before it.
+fn measured<T>(
+    tokenizer: Tokenizer,
+    input: &AssembleInput<'_>,
+    look: impl FnOnce(&History<'_>, u32, u64) -> T,
+) -> T {
     let (_, items) = prefix(tokenizer, input);
-    let (full, bare) = messages_of(input);
+    let (full, bare) = messages_of(input.transcript, input.shown);
     let fixed: u32 = items.iter().map(|item| item.tokens).sum();
-    let room = input.budget.total_tokens.saturating_sub(fixed);
-    History::new(tokenizer, &full, &bare, input.turn_begins).begins(tokenizer, room)
+    let history = History::new(tokenizer, &full, &bare, input.earlier, input.turn_begins);
+    look(
+        &history,
+        input.budget.total_tokens.saturating_sub(fixed),
+        fixed.into(),
+    )
 }
 
 /// All messages with what they were shown with, and without. The words of a request come last.
-fn messages_of(input: &AssembleInput<'_>) -> (Vec<Message>, Vec<Message>) {
+pub(crate) fn messages_of(
+    transcript: &[Message],
+    shown: &BTreeMap<usize, Vec<Shown>>,
+) -> (Vec<Message>, Vec<Message>) {
     let words_last = |message: &Message| {
         let mut message = message.clone();
         if history_truncation::is_request(&message) && message.content.len() > 1 {
@@ -154,9 +204,9 @@ fn messages_of(input: &AssembleInput<'_>) -> (Vec<Message>, Vec<Message>) {
         }
         message
     };
-    let bare: Vec<Message> = input.transcript.iter().map(words_last).collect();
+    let bare: Vec<Message> = transcript.iter().map(words_last).collect();
     let mut full = bare.clone();
-    for (index, shown) in input.shown {
+    for (index, shown) in shown {
         if let Some(message) = full.get_mut(*index).filter(|_| !shown.is_empty()) {
             let texts: Vec<String> = shown.iter().map(|shown| shown.text.shown()).collect();
             let text = texts.join("\n\n");
@@ -173,11 +223,11 @@ fn prefix(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> (String, Vec<Item>
         kind: ItemKind::System,
         source: "template".to_owned(),
         reason: "always".to_owned(),
-        tokens: tokenizer.count(input.system) + JOINT_TOKENS,
+        tokens: tokenizer.count_once(input.system) + JOINT_TOKENS,
         text: input.system.to_owned(),
     }];
     if !input.tools.is_empty() {
-        let count = |tool: &String| tokenizer.count(tool) + JOINT_TOKENS;
+        let count = |tool: &String| tokenizer.count_once(tool) + JOINT_TOKENS;
         items.push(Item {
             kind: ItemKind::Tools,
             source: format!("{} tools", input.tools.len()),
@@ -201,7 +251,7 @@ fn prefix(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> (String, Vec<Item>
                 "always"
             }
             .to_owned(),
-            tokens: tokenizer.count(&text) + JOINT_TOKENS,
+            tokens: tokenizer.count_once(&text) + JOINT_TOKENS,
             text,
         });
     }
@@ -256,7 +306,7 @@ fn shown_item(tokenizer: Tokenizer, shown: &Shown) -> Item {
         kind: ItemKind::Code,
         source: shown.source.clone(),
         reason: shown.reason.clone(),
-        tokens: tokenizer.count(&text),
+        tokens: tokenizer.count_once(&text),
         text,
     }
 }

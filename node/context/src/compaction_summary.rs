@@ -1,13 +1,15 @@
-//! What a conversation came to, for a model that goes on after a new beginning: the words of the person and of the model as
-//! they stand while there is room, then what was done to files.
+//! The summary that stands for compacted messages: the words of the person and of the model as they stand while there is
+//! room, then what was done to files.
 //!
-//! Made of the messages alone, each time of all of them: nothing is lost by summing up summaries.
+//! It is made of what [`Earlier`] keeps of the messages, which is several times what fits, and never of an older summary.
 
+mod earlier;
 mod file_activity;
 mod function_heads;
 
 use crate::tokens::Tokenizer;
-use aiex_session::{ContentBlock, Message, Role};
+use aiex_session::Role;
+pub use earlier::Earlier;
 use file_activity::Work;
 
 const HEAD: &str = "What happened before in this session, in short. It still counts; read files again before you rely on them.";
@@ -63,24 +65,27 @@ impl Said<'_> {
         };
         let tokens = self.tokens(limits);
         match tokens < self.tokens {
-            true => format!("\n{label}: {}", telling(tokenizer, self.text, tokens)),
+            true => format!("\n{label}: {}", telling(self.text, tokens, &tokenizer)),
             false => format!("\n{label}: {}", self.text),
         }
     }
 }
 
-/// Sums up messages in at most `tokens_max` tokens; `None` when there is room for nothing. What was done to files is read from
-/// all messages that were there when the sum was made, with what they were shown with.
-pub(crate) fn ledger(
+/// Sums up in at most `tokens_max` tokens; `None` when there is room for nothing, or nothing to say.
+fn summary<'m>(
     tokenizer: Tokenizer,
-    before: &[&Message],
-    all: &[Message],
+    said: impl Iterator<Item = (Role, &'m str)>,
+    work: &Work,
     tokens_max: u32,
 ) -> Option<String> {
     let room = tokens_max.checked_sub(tokenizer.count(HEAD) + ENTRY_TOKENS)?;
-    let said = said(tokenizer, before);
+    let counted = |(role, text)| Said {
+        role,
+        text,
+        tokens: tokenizer.count_once(text),
+    };
+    let said: Vec<Said<'_>> = said.map(counted).collect();
     let whole = SAID_TOKENS_MAX[0];
-    let work = Work::of(all);
     let mut done = work.state(tokenizer, room / STATE_PART);
     let beside_words = room.saturating_sub(total(&said, whole) + tokenizer.count(&done));
     done.push_str(&work.functions(tokenizer, beside_words.max(room / HEADS_PART)));
@@ -115,23 +120,24 @@ fn words(tokenizer: Tokenizer, said: &[Said<'_>], room: u32) -> String {
     lines.collect()
 }
 
-fn said<'m>(tokenizer: Tokenizer, messages: &[&'m Message]) -> Vec<Said<'m>> {
-    let blocks = messages
-        .iter()
-        .flat_map(|message| message.content.iter().map(|block| (message.role, block)));
-    let said = blocks.filter_map(|(role, block)| match block {
-        ContentBlock::Text { text } if !text.trim().is_empty() => Some(Said {
-            role,
-            text: text.trim(),
-            tokens: tokenizer.count(text.trim()),
-        }),
-        _ => None,
-    });
-    said.collect()
+/// A unit of length: tokens for a prompt, bytes for what is kept.
+trait Measure {
+    fn length(&self, text: &str) -> u32;
+    fn start<'t>(&self, text: &'t str, length_max: u32) -> &'t str;
+}
+
+impl Measure for Tokenizer {
+    fn length(&self, text: &str) -> u32 {
+        self.count_once(text)
+    }
+
+    fn start<'t>(&self, text: &'t str, length_max: u32) -> &'t str {
+        self.prefix(text, length_max)
+    }
 }
 
 /// The sentences of a text that say most, in their order.
-fn telling(tokenizer: Tokenizer, text: &str, tokens_max: u32) -> String {
+fn telling(text: &str, tokens_max: u32, measure: &impl Measure) -> String {
     let sentences: Vec<&str> = text
         .split_inclusive(['\n', '.', ';'])
         .filter(|it| !it.trim().is_empty())
@@ -141,10 +147,10 @@ fn telling(tokenizer: Tokenizer, text: &str, tokens_max: u32) -> String {
         TELLING.iter().any(|word| lower.contains(word)) || sentence.contains('`')
     };
     let mut ranked: Vec<usize> = (0..sentences.len()).collect();
-    ranked.sort_by_key(|at| !says_much(&sentences[*at]));
+    ranked.sort_by_cached_key(|at| !says_much(&sentences[*at]));
     let (mut left, mut chosen) = (tokens_max.saturating_sub(1), Vec::new());
     for at in ranked {
-        let tokens = tokenizer.count(sentences[at]);
+        let tokens = measure.length(sentences[at]);
         if tokens <= left {
             left -= tokens;
             chosen.push(at);
@@ -152,7 +158,7 @@ fn telling(tokenizer: Tokenizer, text: &str, tokens_max: u32) -> String {
     }
     chosen.sort_unstable();
     match chosen.is_empty() {
-        true => format!("{}…", tokenizer.prefix(text, tokens_max.saturating_sub(1))),
+        true => format!("{}…", measure.start(text, tokens_max.saturating_sub(1))),
         false => chosen.iter().map(|at| sentences[*at]).collect::<String>() + "…",
     }
 }

@@ -1,12 +1,12 @@
 //! Fits the messages of a session into a number of tokens.
 //!
-//! A conversation only grows, so every prompt begins like the one before. When it is long it gets a new beginning: a ledger of
-//! what came before, the running request, and the newest steps as they are. That is decided step by step from the start, so a
-//! longer conversation repeats what a shorter one decided.
+//! A conversation only grows, so every prompt begins like the one before. When it is long it is compacted: a summary of
+//! what came before, the running request, and the newest steps as they are. That is decided step by step from the last recorded
+//! compaction, so a longer conversation repeats what a shorter one decided, also where none can be recorded.
 
-use crate::compaction_summary::ledger;
+use crate::compaction_summary::Earlier;
 use crate::tokens::Tokenizer;
-use aiex_session::{ContentBlock, Message, Role};
+use aiex_session::{Compaction, CompactionStrategy, ContentBlock, Message, Role};
 use std::ops::Range;
 
 /// Stands where there is no room for more.
@@ -77,7 +77,7 @@ struct Beginning {
     from: usize,
     /// A request before it that is still worked on.
     request: Option<usize>,
-    /// What was known when it was decided: the messages before this one.
+    /// What was known when it was decided: the messages before this one. 0 for the recorded one.
     until: usize,
     /// Room for what came before.
     ledger_tokens: u32,
@@ -99,6 +99,7 @@ pub(crate) struct History<'a> {
     /// With what requests were shown with, and without.
     full: &'a [Message],
     bare: &'a [Message],
+    earlier: &'a Earlier,
     tokens: Vec<u32>,
     prompt: usize,
     steps: Vec<Range<usize>>,
@@ -110,6 +111,7 @@ impl<'a> History<'a> {
         tokenizer: Tokenizer,
         full: &'a [Message],
         bare: &'a [Message],
+        earlier: &'a Earlier,
         prompt: usize,
     ) -> Self {
         let tokens = full
@@ -118,6 +120,7 @@ impl<'a> History<'a> {
         Self {
             full,
             bare,
+            earlier,
             tokens: tokens.collect(),
             prompt,
             steps: steps(full),
@@ -127,6 +130,78 @@ impl<'a> History<'a> {
     /// Gives the place of the first message that stays as it is.
     pub(crate) fn begins(&self, tokenizer: Tokenizer, room: u32) -> usize {
         self.beginning(tokenizer, room).from
+    }
+
+    /// The compaction that the conversation is long enough for.
+    pub(crate) fn due(&self, tokenizer: Tokenizer, room: u32) -> Option<Compaction> {
+        let beginning = self.beginning(tokenizer, room);
+        (beginning.until > 0).then(|| Compaction {
+            summary_tokens_max: beginning.ledger_tokens,
+            ..self.keeping(tokenizer, beginning.from, room)
+        })
+    }
+
+    /// A compaction between two turns. A summary stands for all messages; a window keeps the newest steps.
+    pub(crate) fn asked_for(
+        &self,
+        tokenizer: Tokenizer,
+        room: u32,
+        strategy: CompactionStrategy,
+    ) -> Compaction {
+        let mut from = self.full.len();
+        if strategy == CompactionStrategy::Window {
+            let mut kept = 0_u32;
+            for step in (self.earlier.keeps_request.into()..self.steps.len()).rev() {
+                kept = kept.saturating_add(self.step_tokens(step));
+                if kept > NEWEST.of(room) {
+                    break;
+                }
+                from = self.steps[step].start;
+            }
+        }
+        Compaction {
+            strategy,
+            ..self.keeping(tokenizer, from, room)
+        }
+    }
+
+    /// Tokens of all messages and of the summary before them.
+    pub(crate) fn tokens(&self, tokenizer: Tokenizer, room: u32) -> u64 {
+        let recorded = self.recorded(room);
+        let summary = self.summary(tokenizer, recorded, Give::Nothing);
+        let request = recorded
+            .request
+            .map(|it| self.request(tokenizer, it, room).tokens);
+        let kept = self.tokens.iter().skip(recorded.from).copied();
+        let all = summary
+            .map(|(_, tokens)| tokens)
+            .into_iter()
+            .chain(request)
+            .chain(kept);
+        all.map(u64::from).sum()
+    }
+
+    fn keeping(&self, tokenizer: Tokenizer, from: usize, room: u32) -> Compaction {
+        Compaction {
+            kept_messages: (self.full.len() - from).try_into().unwrap_or(u32::MAX),
+            summary_tokens_max: share(room, LEDGER),
+            tokens_before: self.tokens(tokenizer, room),
+            ..Compaction::default()
+        }
+    }
+
+    /// As the last recorded compaction left it. Its summary stays the same, unless the window has become much smaller.
+    fn recorded(&self, room: u32) -> Beginning {
+        let keeps_request = self.earlier.keeps_request && !self.full.is_empty();
+        let wanted = self.earlier.summary_tokens_max;
+        Beginning {
+            from: keeps_request.into(),
+            request: keeps_request.then_some(0),
+            until: 0,
+            ledger_tokens: wanted
+                .filter(|tokens| *tokens <= share(room, LEDGER + LEDGER / 2))
+                .unwrap_or(share(room, LEDGER)),
+        }
     }
 
     /// Gives the messages that fit into `room` tokens. `Err` gives the least number of tokens that would do.
@@ -155,9 +230,13 @@ impl<'a> History<'a> {
     }
 
     fn beginning(&self, tokenizer: Tokenizer, room: u32) -> Beginning {
-        let mut beginning = Beginning::default();
-        let (mut first, mut cost, mut full) = (0, 0_u32, FULL.of(room));
-        for at in 0..self.steps.len() {
+        let mut beginning = self.recorded(room);
+        let request = beginning
+            .request
+            .map(|it| self.request(tokenizer, it, room));
+        let (mut first, mut cost) = (beginning.from, request.map_or(0, |it| it.tokens));
+        let mut full = cost.saturating_add(FULL.of(room.saturating_sub(cost)));
+        for at in beginning.from..self.steps.len() {
             cost = cost.saturating_add(self.step_tokens(at));
             if cost <= full || at == first {
                 continue;
@@ -195,23 +274,11 @@ impl<'a> History<'a> {
     }
 
     fn keep(&self, tokenizer: Tokenizer, beginning: Beginning, give: Give, room: u32) -> Fitting {
-        let Beginning {
-            from,
-            request,
-            until,
-            ledger_tokens,
-        } = match give {
+        let beginning = match give {
             Give::AllButTheNewest => self.newest(),
             _ => beginning,
         };
-        let before = (0..from).filter(|index| Some(*index) != request);
-        let before: Vec<&Message> = before.map(|index| &self.bare[index]).collect();
-        let summed_up = match give {
-            Give::AllButTheNewest => None,
-            _ => ledger(tokenizer, &before, &self.full[..until], ledger_tokens),
-        };
-        let summed_up = summed_up.unwrap_or_else(|| LEFT_OUT.to_owned());
-        let tokens = tokenizer.count(&summed_up) + BLOCK_TOKENS + MESSAGE_TOKENS;
+        let Beginning { from, request, .. } = beginning;
         let request = request.map(|request| match give {
             Give::AllButTheNewest => self.without_shown(tokenizer, request),
             _ => self.request(tokenizer, request, room),
@@ -228,8 +295,39 @@ impl<'a> History<'a> {
         });
         Fitting {
             kept: request.into_iter().chain(kept).collect(),
-            ledger: (!before.is_empty()).then_some((summed_up, tokens)),
+            ledger: self.summary(tokenizer, beginning, give),
         }
+    }
+
+    /// What stands for the messages before the kept ones, with its tokens; `None` when there are none.
+    fn summary(
+        &self,
+        tokenizer: Tokenizer,
+        beginning: Beginning,
+        give: Give,
+    ) -> Option<(String, u32)> {
+        let Beginning {
+            from,
+            request,
+            until,
+            ledger_tokens,
+        } = beginning;
+        if from == usize::from(request.is_some()) && self.earlier.summary_tokens_max.is_none() {
+            return None;
+        }
+        let text = if give == Give::AllButTheNewest {
+            None
+        } else if until == 0 {
+            self.earlier.summary(tokenizer, ledger_tokens)
+        } else {
+            let earlier = self
+                .earlier
+                .extended(&self.bare[..from], request, &self.full[..until]);
+            earlier.summary(tokenizer, ledger_tokens)
+        };
+        let text = text.unwrap_or_else(|| LEFT_OUT.to_owned());
+        let tokens = tokenizer.count_once(&text) + BLOCK_TOKENS + MESSAGE_TOKENS;
+        Some((text, tokens))
     }
 
     fn newest(&self) -> Beginning {
@@ -316,7 +414,7 @@ fn steps(transcript: &[Message]) -> Vec<Range<usize>> {
 
 /// Keeps the start and the end of a text; a tool's verdict usually stands at one of them.
 pub(crate) fn shorten(tokenizer: Tokenizer, text: &str, tokens_max: u32) -> String {
-    if text.len() <= tokens_max as usize || tokenizer.count(text) <= tokens_max {
+    if text.len() <= tokens_max as usize || tokenizer.count_once(text) <= tokens_max {
         return text.to_owned();
     }
     let start = tokenizer.prefix(text, tokens_max / 2);
@@ -345,15 +443,17 @@ pub(crate) fn message_tokens(tokenizer: Tokenizer, message: &Message) -> u32 {
 /// Counts one block.
 pub(crate) fn block_tokens(tokenizer: Tokenizer, block: &ContentBlock) -> u32 {
     let text = match block {
-        ContentBlock::Text { text } | ContentBlock::Thinking { text, .. } => tokenizer.count(text),
-        ContentBlock::RedactedThinking { data } => tokenizer.count(data),
+        ContentBlock::Text { text } | ContentBlock::Thinking { text, .. } => {
+            tokenizer.count_once(text)
+        }
+        ContentBlock::RedactedThinking { data } => tokenizer.count_once(data),
         ContentBlock::ToolUse {
             name, arguments, ..
         } => tokenizer
-            .count(name)
-            .saturating_add(tokenizer.count(arguments)),
-        ContentBlock::ToolResult { output, .. } => tokenizer.count(output),
-        ContentBlock::Other { value } => tokenizer.count(&value.to_string()),
+            .count_once(name)
+            .saturating_add(tokenizer.count_once(arguments)),
+        ContentBlock::ToolResult { output, .. } => tokenizer.count_once(output),
+        ContentBlock::Other { value } => tokenizer.count_once(&value.to_string()),
     };
     text.saturating_add(BLOCK_TOKENS)
 }

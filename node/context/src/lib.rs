@@ -23,7 +23,11 @@ mod worker_threads;
 mod workspace_store;
 
 pub use aiex_graph::TRACED_CALLS_PATH;
-pub use assemble::{AssembleInput, Assembled, Budget, Item, ItemKind, Rules, assemble, begins};
+pub use assemble::{
+    AssembleInput, Assembled, Budget, Item, ItemKind, Rules, asked_compaction, assemble, begins,
+    due_compaction, whole_tokens,
+};
+pub use compaction_summary::Earlier;
 pub use content_store::{ContentHash, FILE_BYTES_MAX, FileSealer};
 pub use error::Error;
 pub use file_excerpt::FileView;

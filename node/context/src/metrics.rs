@@ -16,3 +16,5 @@ pub(crate) const PROMPT_TOKENS: &str = "aiex_context_prompt_tokens";
 pub(crate) const TIER_HOT: &str = "hot";
 pub(crate) const TIER_WARM: &str = "warm";
 pub(crate) const TIER_COMPUTED: &str = "computed";
+/// Counter: bytes of messages whose tokens were counted and not remembered.
+pub(crate) const COUNTED_BYTES_TOTAL: &str = "aiex_context_counted_bytes_total";

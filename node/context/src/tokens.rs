@@ -1,8 +1,11 @@
 //! Counting tokens, offline and exactly, with the `o200k_base` vocabulary.
 //!
-//! Other vocabularies differ by a few percent on code; a budget keeps that as its reserve.
+//! Other vocabularies differ; the agent learns by how much from the usage that providers report.
 
 use crate::Error;
+use crate::metrics::COUNTED_BYTES_TOTAL;
+use std::collections::HashMap;
+use std::sync::{LazyLock, Mutex, PoisonError};
 
 /// Counts tokens of text. Cheap to copy; the vocabulary is loaded once, at first use.
 #[derive(Clone, Copy)]
@@ -12,6 +15,39 @@ pub struct Tokenizer {
 
 /// A run without white space that is longer is counted in slices, to bound the time.
 const RUN_BYTES_MAX: usize = 4 << 10;
+
+/// Shorter texts are counted as fast as they are looked up.
+const REMEMBERED_BYTES_MIN: usize = 32;
+/// Counts of one generation; two take some 5 MB.
+const GENERATION_MAX: usize = 100_000;
+
+/// Belongs to the vocabulary, which is also loaded once a process.
+static COUNTS: LazyLock<Mutex<Counts>> = LazyLock::new(Mutex::default);
+
+/// Counts by the hash of their text. One that was not asked for during a whole generation is forgotten.
+#[derive(Default)]
+struct Counts {
+    young: HashMap<[u8; 16], u32>,
+    old: HashMap<[u8; 16], u32>,
+}
+
+impl Counts {
+    fn get(&mut self, key: [u8; 16]) -> Option<u32> {
+        if let Some(tokens) = self.young.get(&key) {
+            return Some(*tokens);
+        }
+        let tokens = self.old.remove(&key)?;
+        self.insert(key, tokens);
+        Some(tokens)
+    }
+
+    fn insert(&mut self, key: [u8; 16], tokens: u32) {
+        if self.young.len() >= GENERATION_MAX {
+            self.old = std::mem::take(&mut self.young);
+        }
+        self.young.insert(key, tokens);
+    }
+}
 
 impl Tokenizer {
     /// Loads the vocabulary: about 0.1 s and 25 MB, once a process.
@@ -32,6 +68,23 @@ impl Tokenizer {
             total += self.encoding.count(slice);
         }
         u32::try_from(total).unwrap_or(u32::MAX)
+    }
+
+    /// The same for a text that many prompts hold: it is counted once.
+    pub(crate) fn count_once(&self, text: &str) -> u32 {
+        if text.len() < REMEMBERED_BYTES_MIN {
+            return self.count(text);
+        }
+        let mut key = [0; 16];
+        key.copy_from_slice(&blake3::hash(text.as_bytes()).as_bytes()[..16]);
+        let counts = || COUNTS.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = counts().get(key);
+        known.unwrap_or_else(|| {
+            metrics::counter!(COUNTED_BYTES_TOTAL).increment(text.len() as u64);
+            let tokens = self.count(text);
+            counts().insert(key, tokens);
+            tokens
+        })
     }
 
     /// Gives the longest start of `text`, at a line or character boundary, of at most

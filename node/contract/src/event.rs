@@ -1,5 +1,6 @@
 //! The facts of a session. An event is past tense, never changed, and carries all that a replay needs.
 
+use crate::compaction::Compaction;
 use crate::error_code::ErrorCode;
 use crate::ids::{Seq, SessionId, TurnNumber};
 use crate::message::{ContentBlock, StopReason, Usage};
@@ -195,6 +196,8 @@ pub enum Event {
         title: String,
     },
     SessionArchived,
+    SessionUnarchived,
+    ConversationCompacted(Compaction),
     /// `user:NAME` or `role:NAME` got a role, or lost it. A new driver replaces the one before.
     SessionShared {
         with: String,

@@ -3,7 +3,7 @@
 use crate::event::Event;
 
 /// Every event type and the schema version this build writes.
-pub const EVENT_TYPES: [(&str, u32); 18] = [
+pub const EVENT_TYPES: [(&str, u32); 20] = [
     ("session_created", 1),
     ("session_retitled", 1),
     ("session_archived", 1),
@@ -22,6 +22,8 @@ pub const EVENT_TYPES: [(&str, u32); 18] = [
     ("approval_requested", 1),
     ("approval_given", 1),
     ("call_planned", 1),
+    ("conversation_compacted", 1),
+    ("session_unarchived", 1),
 ];
 
 impl Event {
@@ -46,6 +48,8 @@ impl Event {
             Event::ApprovalRequested { .. } => "approval_requested",
             Event::ApprovalGiven { .. } => "approval_given",
             Event::CallPlanned { .. } => "call_planned",
+            Event::ConversationCompacted(_) => "conversation_compacted",
+            Event::SessionUnarchived => "session_unarchived",
         }
     }
 
@@ -58,6 +62,7 @@ impl Event {
             | Event::ApprovalRequested { .. }
             | Event::ApprovalGiven { .. } => 3,
             Event::CallPlanned { .. } => crate::PLANS_LEVEL,
+            Event::ConversationCompacted(_) | Event::SessionUnarchived => crate::COMPACTION_LEVEL,
             _ => 0,
         }
     }

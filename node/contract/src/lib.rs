@@ -5,8 +5,10 @@
 
 mod call_plan;
 mod closed_files;
+mod compaction;
 mod error_code;
 mod event;
+mod event_size;
 mod event_type_versions;
 mod ids;
 mod message;
@@ -23,6 +25,7 @@ pub use call_plan::{
     CallPlan, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedEffect, names_plan,
 };
 pub use closed_files::{CLOSED_FILES_PATH, ClosedFiles};
+pub use compaction::{COMPACTION_LEVEL, Compaction, CompactionStrategy};
 pub use error_code::ErrorCode;
 pub use event::{
     Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Obstacle, Recorded, Shown,

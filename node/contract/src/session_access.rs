@@ -36,6 +36,12 @@ pub struct Participant {
 }
 
 impl Participant {
+    /// Every subject that means this person.
+    pub fn subjects(&self) -> Vec<String> {
+        let roles = self.roles.iter().map(|role| format!("role:{role}"));
+        roles.chain([format!("user:{}", self.user)]).collect()
+    }
+
     /// True when a subject, `user:NAME` or `role:NAME`, means this person.
     pub fn is(&self, subject: &str) -> bool {
         match subject.split_once(':') {

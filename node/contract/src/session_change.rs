@@ -1,5 +1,6 @@
 //! What a person changes of a session without attaching to it. Travels as JSON in `UpdateSessionRequest.change_json`.
 
+use crate::compaction::CompactionStrategy;
 use crate::session_access::SessionRole;
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +49,12 @@ pub enum SessionChange {
     OfferTools {
         tools: Vec<ExternalTool>,
     },
+    /// Compacts the conversation now; not while a turn runs.
+    Compact {
+        strategy: CompactionStrategy,
+    },
+    /// Opens an archived session again.
+    Unarchive,
 }
 
 /// A tool of an MCP server, as a model is told of it.

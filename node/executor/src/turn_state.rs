@@ -286,6 +286,8 @@ fn turn_of(event: &Event) -> Option<u32> {
         Event::SessionCreated { .. }
         | Event::SessionRetitled { .. }
         | Event::SessionArchived
+        | Event::SessionUnarchived
+        | Event::ConversationCompacted(_)
         | Event::SessionShared { .. }
         | Event::ToolsOffered { .. }
         | Event::NoteAdded { .. } => None,

@@ -55,6 +55,18 @@ pub(crate) enum Entry<'a> {
         below: u32,
     },
     Reseal(#[serde(borrow)] Resealed<'a>),
+    /// From now on the shard notes which sessions change. From feature level 4, as those below.
+    BeginChangeFeed,
+    /// A session's sealed snapshot, in the place of the last one.
+    Snapshot {
+        session: [u8; 16],
+        #[serde(serialize_with = "serde_bytes::serialize")]
+        sealed: &'a [u8],
+    },
+    /// Deletes some of the records of an erased session, which nobody can read. Refused when none is left.
+    Purge {
+        session: [u8; 16],
+    },
 }
 
 /// The bodies of those audit records from `first` to `next` that were under a retired data key, under `version`.

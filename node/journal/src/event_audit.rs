@@ -130,6 +130,8 @@ fn describe(event: &Event) -> (&str, &str, Value) {
         ),
         Event::SessionRetitled { .. }
         | Event::SessionArchived
+        | Event::SessionUnarchived
+        | Event::ConversationCompacted(_)
         | Event::ToolsOffered { .. }
         | Event::NoteAdded { .. }
         | Event::TurnSteered { .. } => ("ok", "", Value::Null),
@@ -222,6 +224,8 @@ mod tests {
             actor: "user:bo".into(),
             at_unix_ms: i64::MAX,
             events: vec![Event::SessionArchived],
+            origins: Vec::new(),
+            decisions: Vec::new(),
         };
         let mut summary = SessionSummary::default();
         summary.owner = "ana".into();

@@ -5,6 +5,7 @@
 //! [`SessionMachine`] is the only judge of order and repeats.
 
 mod audit_machine;
+mod change_feed;
 mod cluster_keys;
 mod entry;
 mod error;
@@ -15,9 +16,11 @@ pub mod metrics;
 mod record_key;
 mod sealed_blob;
 mod sealed_event;
+mod session_index;
 mod session_keys;
 mod session_store;
 mod shard_machine;
+mod text_patch;
 
 pub use cluster_keys::ClusterKeys;
 pub use error::Error;

@@ -20,6 +20,11 @@ pub(crate) fn events(session: SessionId) -> Vec<u8> {
     joined(b"E", session, b"")
 }
 
+/// The prefixes of a session's events and requests.
+pub(crate) fn growing(session: SessionId) -> [Vec<u8>; 3] {
+    [b"E", b"D", b"X"].map(|kind| joined(kind, session, b""))
+}
+
 /// `H ‖ session`: the session's [`crate::entry::Head`].
 pub(crate) fn head(session: SessionId) -> Vec<u8> {
     joined(HEADS, session, b"")
@@ -53,6 +58,22 @@ pub(crate) fn summary(session: SessionId) -> Vec<u8> {
     joined(b"PS", session, b"")
 }
 
+/// `PN ‖ session`: the session's sealed snapshot.
+pub(crate) fn snapshot(session: SessionId) -> Vec<u8> {
+    joined(b"PN", session, b"")
+}
+
+/// How many changes the shard's feed has had; absent until it is begun.
+pub(crate) const CHANGE_COUNT: &[u8] = b"CN";
+
+/// Prefix of the feed's slots.
+pub(crate) const CHANGES: &[u8] = b"CS";
+
+/// `CS ‖ slot`: the last change whose number ends with these 16 bits.
+pub(crate) fn change(number: u64) -> Vec<u8> {
+    [CHANGES, &number.to_be_bytes()[6..]].concat()
+}
+
 /// Reads the session out of a key that is `prefix ‖ session`.
 pub(crate) fn session_after(prefix: &[u8], key: &[u8]) -> Option<SessionId> {
     let rest = key.strip_prefix(prefix)?;
@@ -62,11 +83,11 @@ pub(crate) fn session_after(prefix: &[u8], key: &[u8]) -> Option<SessionId> {
 /// Says what a key belongs to, for the split of a shard. An audit log is one signed tree, and stays whole.
 pub fn scope_of(key: &[u8]) -> Option<KeyScope<'_>> {
     match key {
-        [b'E' | b'H' | b'K' | b'D' | b'X', rest @ ..] | [b'P', b'S', rest @ ..] => {
+        [b'E' | b'H' | b'K' | b'D' | b'X', rest @ ..] | [b'P', b'S' | b'N', rest @ ..] => {
             Some(KeyScope::Entity(rest.first_chunk::<16>()?))
         }
         [b'O'] | [b'R', ..] => Some(KeyScope::EveryPart),
-        [b'A', ..] => Some(KeyScope::ThisShard),
+        [b'A' | b'C', ..] => Some(KeyScope::ThisShard),
         _ => None,
     }
 }
@@ -89,6 +110,7 @@ mod tests {
             request(id, "r"),
             expiry(id, 1),
             summary(id),
+            snapshot(id),
         ];
         for key in of_session {
             assert_eq!(scope_of(&key), Some(KeyScope::Entity(id.as_bytes())));

@@ -5,7 +5,8 @@
 
 use crate::error::Error;
 use crate::session_keys::SessionKeys;
-use aiex_session::{Content, Event, Recorded, Seq, SessionId, decode};
+use crate::text_patch::unpacked;
+use aiex_session::{Event, Recorded, Seq, decode};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
@@ -26,7 +27,7 @@ pub(crate) enum Record {
     There(Address),
 }
 
-/// What is inside the seal.
+/// What is inside the seal. From feature level 4 a list of [`Patch`] may follow it.
 #[derive(Debug, Serialize, Deserialize)]
 struct Sealed<'a> {
     at_unix_ms: i64,
@@ -47,11 +48,28 @@ pub(crate) struct Moved {
     pub(crate) address: Address,
 }
 
+/// A content that is kept as its difference from one in the blob store.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Patch {
+    pub(crate) plain: [u8; 32],
+    /// Among the event's blobs, so that it is not collected.
+    pub(crate) base: Moved,
+    #[serde(with = "serde_bytes")]
+    pub(crate) bytes: Vec<u8>,
+}
+
+/// Where the large contents of an event are.
+#[derive(Debug, Default)]
+pub(crate) struct Outside {
+    pub(crate) blobs: Vec<Moved>,
+    pub(crate) patches: Vec<Patch>,
+}
+
 /// An event whose contents may still be in the blob store.
 #[derive(Debug)]
 pub(crate) struct Opened {
     pub(crate) recorded: Recorded,
-    pub(crate) blobs: Vec<Moved>,
+    pub(crate) outside: Outside,
 }
 
 /// An event that is ready to be sealed.
@@ -59,7 +77,7 @@ pub(crate) struct PlainEvent<'a> {
     pub(crate) event: &'a Event,
     /// Its JSON, large contents moved out.
     pub(crate) payload: Cow<'a, [u8]>,
-    pub(crate) blobs: Vec<Moved>,
+    pub(crate) outside: Outside,
     pub(crate) at_unix_ms: i64,
     pub(crate) actor: &'a str,
 }
@@ -80,9 +98,12 @@ pub(crate) fn seal(keys: &SessionKeys, seq: Seq, out: &PlainEvent<'_>) -> Result
         schema_version: out.event.schema_version(),
         compressed: smaller.is_some(),
         payload: smaller.as_deref().unwrap_or(plain),
-        blobs: out.blobs.clone(),
+        blobs: out.outside.blobs.clone(),
     };
-    let bytes = postcard::to_allocvec(&sealed).map_err(|e| failed(&e))?;
+    let mut bytes = postcard::to_allocvec(&sealed).map_err(|e| failed(&e))?;
+    if !out.outside.patches.is_empty() {
+        bytes = postcard::to_extend(&out.outside.patches, bytes).map_err(|e| failed(&e))?;
+    }
     keys.seal(&place(seq), &bytes)
 }
 
@@ -93,11 +114,15 @@ pub(crate) fn open(keys: &SessionKeys, seq: Seq, sealed: &[u8]) -> Result<Opened
     let bytes = keys
         .open(&place(seq), sealed)
         .map_err(|e| damaged(e.to_string()))?;
-    let sealed: Sealed<'_> =
-        postcard::from_bytes(&bytes).map_err(|error| damaged(error.to_string()))?;
+    let (sealed, rest): (Sealed<'_>, _) =
+        postcard::take_from_bytes(&bytes).map_err(|error| damaged(error.to_string()))?;
+    let patches = match rest {
+        [] => Vec::new(),
+        rest => postcard::from_bytes(rest).map_err(|error| damaged(error.to_string()))?,
+    };
     let expanded = match sealed.compressed {
         true => {
-            let plain = zstd::bulk::decompress(sealed.payload, PAYLOAD_BYTES_MAX);
+            let plain = unpacked(sealed.payload, PAYLOAD_BYTES_MAX);
             Some(plain.map_err(|error| damaged(error.to_string()))?)
         }
         false => None,
@@ -112,27 +137,18 @@ pub(crate) fn open(keys: &SessionKeys, seq: Seq, sealed: &[u8]) -> Result<Opened
         event,
     };
     let blobs = sealed.blobs;
-    Ok(Opened { recorded, blobs })
+    let outside = Outside { blobs, patches };
+    Ok(Opened { recorded, outside })
 }
 
-/// The place a moved content has in the blob store, if the event names it.
-pub(crate) fn address_of(
-    session: SessionId,
-    seq: Seq,
-    content: &Content,
-    blobs: &[Moved],
-) -> Result<Option<Moved>, Error> {
-    let Content::Blob { hash, .. } = content else {
-        return Ok(None);
-    };
-    let moved = blobs.iter().find(|moved| hex(&moved.plain) == *hash);
-    match moved {
-        Some(moved) => Ok(Some(*moved)),
-        None => Err(Error::damaged(
-            session,
-            format!("event {seq}"),
-            format!("it does not say where content {hash} is"),
-        )),
+impl Outside {
+    /// The blob of the content with this hash, and the patch that makes the content of it, if it needs one.
+    pub(crate) fn find(&self, hash: &str) -> Option<(Moved, Option<&Patch>)> {
+        let whole = self.blobs.iter().find(|moved| hex(&moved.plain) == hash);
+        let patched = || self.patches.iter().find(|patch| hex(&patch.plain) == hash);
+        whole
+            .map(|moved| (*moved, None))
+            .or_else(|| patched().map(|patch| (patch.base, Some(patch))))
     }
 }
 

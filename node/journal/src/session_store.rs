@@ -5,11 +5,13 @@
 mod append;
 mod audit_log;
 mod audit_resealing;
+mod finding;
 mod garbage;
 mod listing;
 mod ownership;
 mod read;
 mod rotation;
+mod snapshots;
 
 pub use audit_log::{LoggedRecord, audit_entry};
 pub use garbage::GARBAGE_AGE;
@@ -20,14 +22,16 @@ use crate::error::Error;
 use crate::metrics as names;
 use crate::record_key;
 use crate::sealed_blob::SealedBlobs;
+use crate::session_index::SessionIndex;
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{Handle, ShardId, StateReader};
 use aiex_security::MasterKey;
 use aiex_session::{
-    Append, Appended, EventStore, LostFuture, OwnerEpoch, Recorded, Seq, SessionId, SessionSummary,
-    StoreError, StoreFuture,
+    Append, Appended, EventStore, LostFuture, OwnerEpoch, Recorded, Seq, SessionId, SessionPage,
+    SessionQuery, SessionSummary, StoreError, StoreFuture,
 };
 use ownership::Claims;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::Mutex;
 
@@ -35,6 +39,9 @@ use tokio::sync::Mutex;
 const TURNSTILES: usize = 64;
 /// Most sessions whose summary is kept at hand.
 const KEPT_SUMMARIES_MAX: u64 = 10_000;
+
+/// The feature level from which every node knows snapshots, the change feed and patches.
+const GROWTH_LEVEL: u32 = 4;
 
 /// Keeps sessions in the cluster.
 pub struct SessionStore {
@@ -44,6 +51,7 @@ pub struct SessionStore {
     blobs: SealedBlobs,
     /// Each session's line in a list, as of its `head_seq`.
     summaries: moka::sync::Cache<SessionId, Arc<std::sync::Mutex<SessionSummary>>>,
+    indexes: std::sync::Mutex<BTreeMap<ShardId, Arc<Mutex<SessionIndex>>>>,
     turnstiles: Vec<Mutex<()>>,
     claims: Claims,
 }
@@ -59,6 +67,7 @@ impl SessionStore {
             cluster_keys,
             blobs: SealedBlobs::new(),
             summaries: moka::sync::Cache::new(KEPT_SUMMARIES_MAX),
+            indexes: std::sync::Mutex::default(),
             turnstiles: (0..TURNSTILES).map(|_| Mutex::new(())).collect(),
             claims: Claims::default(),
         }
@@ -72,6 +81,10 @@ impl SessionStore {
     /// The cluster's keys, which wrap those of the sessions.
     pub const fn cluster_keys(&self) -> &ClusterKeys {
         &self.cluster_keys
+    }
+
+    fn has_growth_formats(&self) -> bool {
+        self.handle.table().feature_level >= GROWTH_LEVEL
     }
 
     /// Reads a shard with the keys of its sessions, and once more when one is wrapped by a key this node has not heard of.
@@ -151,8 +164,39 @@ impl EventStore for SessionStore {
         Box::pin(async move { self.heads().await.map_err(refused) })
     }
 
-    fn summaries(&self) -> StoreFuture<'_, Vec<(SessionId, SessionSummary)>> {
-        Box::pin(async move { self.all_summaries().await.map_err(refused) })
+    fn read_page(
+        &self,
+        session: SessionId,
+        after: Seq,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Recorded>> {
+        Box::pin(async move {
+            let page = self.read_bounded(session, after, limit).await;
+            page.map_err(refused)?.ok_or(StoreError::NotFound)
+        })
+    }
+
+    fn summary(&self, session: SessionId) -> StoreFuture<'_, SessionSummary> {
+        Box::pin(async move {
+            let summary = self.summary_of(session).await;
+            summary.map_err(refused)?.ok_or(StoreError::NotFound)
+        })
+    }
+
+    fn find(&self, query: SessionQuery) -> StoreFuture<'_, SessionPage> {
+        Box::pin(async move { self.find_sessions(query).await.map_err(refused) })
+    }
+
+    fn snapshot(&self, session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
+        Box::pin(async move { self.stored_snapshot(session).await.map_err(refused) })
+    }
+
+    fn save_snapshot(&self, session: SessionId, snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            self.store_snapshot(session, snapshot)
+                .await
+                .map_err(refused)
+        })
     }
 }
 

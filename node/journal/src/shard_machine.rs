@@ -1,6 +1,6 @@
 //! Judges appends, in the order of the shard's log. Deterministic: no clock, no randomness, no panic.
 //!
-//! Per session it keeps the events, the head, the wrapped key, the summary, and the results of the
+//! Per session it keeps the events, the head, the wrapped key, the summary, a snapshot, and the results of the
 //! last [`DEDUPE_REQUESTS_MAX`] requests. A result leaves by the order of the log alone. Per shard it keeps the last
 //! claim: one entry fences an old owner off every session, also off those the new one has not written yet; and which of
 //! the cluster's keys were retired.
@@ -9,9 +9,12 @@ use crate::entry::{
     Answered, AppendEntry, ApplyResult, Entry, Head, Wrapped, from_bytes, to_bytes,
 };
 use crate::session_keys::wrapper_of;
-use crate::{audit_machine, record_key};
+use crate::{audit_machine, change_feed, record_key};
 use aiex_coordinator::{StateMachine, StateReader, StateTx};
 use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId, UNCLAIMED, UNNAMED};
+
+/// Records of each kind that one entry deletes.
+const PURGED_RECORDS_MAX: usize = 1024;
 
 /// The state machine of every shard that holds sessions.
 #[derive(Debug, Default, Clone, Copy)]
@@ -58,6 +61,14 @@ impl StateMachine for SessionMachine {
             }) => audit_machine::expire(tx, before_unix_ms, tombstone),
             Some(Entry::RetireDataKeys { below }) => audit_machine::retire_data_keys(tx, below),
             Some(Entry::Reseal(page)) => audit_machine::reseal(tx, &page),
+            Some(Entry::BeginChangeFeed) => {
+                change_feed::begin(tx);
+                ApplyResult::Done
+            }
+            Some(Entry::Snapshot { session, sealed }) => {
+                keep_snapshot(tx, SessionId::from_bytes(session), sealed)
+            }
+            Some(Entry::Purge { session }) => purge(tx, SessionId::from_bytes(session)),
             None => ApplyResult::Refused,
         };
         to_bytes(&reply)
@@ -107,8 +118,33 @@ fn erase(tx: &mut dyn StateTx, session: SessionId, tombstone: &[u8]) -> ApplyRes
         );
         tx.delete(&record_key::wrapped_key(session));
         tx.delete(&record_key::summary(session));
+        tx.delete(&record_key::snapshot(session));
+        change_feed::note(tx, session);
         audit_machine::append(tx, &[tombstone]);
     }
+    ApplyResult::Done
+}
+
+fn purge(tx: &mut dyn StateTx, session: SessionId) -> ApplyResult {
+    let head: Option<Head> = stored(tx, &record_key::head(session));
+    if head.is_none_or(|head| head.owner_epoch != u64::MAX) {
+        return ApplyResult::Refused;
+    }
+    let mut result = ApplyResult::Refused;
+    for prefix in record_key::growing(session) {
+        for (key, _) in tx.scan_prefix(&prefix, &[], PURGED_RECORDS_MAX) {
+            tx.delete(&key);
+            result = ApplyResult::Done;
+        }
+    }
+    result
+}
+
+fn keep_snapshot(tx: &mut dyn StateTx, session: SessionId, sealed: &[u8]) -> ApplyResult {
+    if tx.get(&record_key::wrapped_key(session)).is_none() {
+        return ApplyResult::Refused;
+    }
+    tx.put(&record_key::snapshot(session), sealed);
     ApplyResult::Done
 }
 
@@ -202,6 +238,10 @@ fn write_append(
     let is_named = append.request_id != UNNAMED;
     if is_named {
         remember(tx, session, append.request_id, &answered, head.requests);
+    }
+    // what is left are notes within a second of the change before
+    if is_named || append.summary.is_some() {
+        change_feed::note(tx, session);
     }
     let head = Head {
         seq,

@@ -45,6 +45,11 @@ impl<A: Marker> Permit<A> {
         self.scope
     }
 
+    /// True when what anybody owns is within reach.
+    pub fn covers_all(&self) -> bool {
+        self.scope == Scope::Any
+    }
+
     /// Checks that something owned by `owner` is within reach. Listing functions filter with
     /// this; others refuse.
     pub fn covers(&self, owner: &str) -> Result<(), Denied> {

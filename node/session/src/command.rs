@@ -23,7 +23,7 @@ pub enum Command {
     Retitle {
         title: String,
     },
-    /// Closes the session for good; not while a turn runs.
+    /// Closes the session until it is unarchived; not while a turn runs.
     Archive,
     /// Leaves a remark, whether or not a turn runs. A repeat of `request_id` with the same text gives no events.
     AddNote {

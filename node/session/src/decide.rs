@@ -1,5 +1,6 @@
 //! Whether a command may happen, and what happens then. Pure: no clock, no ids of its own.
 
+mod life_cycle_rules;
 mod note_rules;
 mod plan_rules;
 mod team_rules;
@@ -139,7 +140,7 @@ fn check_open(state: &State) -> Result<(), Rejection> {
         )),
         Status::Archived => Err(Rejection::conflict(
             "the session is archived",
-            "fork it to go on from here",
+            "open it again with: aiex unarchive session; or fork it",
         )),
         Status::Idle | Status::Running => Ok(()),
     }

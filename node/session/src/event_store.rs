@@ -1,6 +1,8 @@
 //! The port through which sessions are kept. Implemented by the journal, and in memory for tests.
 
 use crate::projections::{Projection, SessionSummary};
+use crate::session_query::{SessionPage, SessionQuery, newest_first};
+use aiex_audit::AuditRecord;
 use aiex_contract::{Event, Recorded, Seq, SessionId};
 use std::future::Future;
 use std::pin::Pin;
@@ -24,6 +26,9 @@ pub const UNCLAIMED: OwnerEpoch = 0;
 
 /// Names no append: the store keeps no result for it, and a repeat is a conflict. Needs [`ExpectedSeq::Exact`].
 pub const UNNAMED: &str = "";
+
+/// Bytes of texts after which a page of events ends.
+pub const PAGE_BYTES: usize = 4 << 20;
 
 /// Events fetched at once when a whole session is read.
 const READ_PAGE_EVENTS: usize = 1024;
@@ -49,6 +54,32 @@ pub struct Append {
     pub actor: String,
     pub at_unix_ms: i64,
     pub events: Vec<Event>,
+    /// Time and actor of each event of a copy. Empty: all have those above.
+    pub origins: Vec<(i64, String)>,
+    /// Decisions about these events; they enter the audit log with them.
+    pub decisions: Vec<AuditRecord>,
+}
+
+impl Append {
+    /// Time and actor of the event at this index.
+    pub fn origin(&self, index: usize) -> (i64, &str) {
+        let own = self.origins.get(index);
+        own.map_or((self.at_unix_ms, &self.actor), |(at, actor)| (*at, actor))
+    }
+
+    /// The events as they stand behind the event `after`.
+    pub fn recorded(&self, after: Seq) -> impl Iterator<Item = Recorded> {
+        let numbered = self.events.iter().enumerate().zip(after + 1..);
+        numbered.map(|((index, event), seq)| {
+            let (at_unix_ms, actor) = self.origin(index);
+            Recorded {
+                seq,
+                at_unix_ms,
+                actor: actor.to_owned(),
+                event: event.clone(),
+            }
+        })
+    }
 }
 
 /// The numbers the events were given.
@@ -119,24 +150,62 @@ pub trait EventStore: Send + Sync + 'static {
     /// Every session this node can see, with its last event number.
     fn list(&self) -> StoreFuture<'_, Vec<(SessionId, Seq)>>;
 
-    /// Every session with what a list shows of it. Stores that keep summaries answer without replay.
-    fn summaries(&self) -> StoreFuture<'_, Vec<(SessionId, SessionSummary)>> {
+    /// As [`EventStore::read`], and fewer when they are large: one at least, and none after [`PAGE_BYTES`] are reached.
+    fn read_page(
+        &self,
+        session: SessionId,
+        after: Seq,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Recorded>> {
+        self.read(session, after, limit)
+    }
+
+    /// What a list shows of a session. Stores that keep summaries answer without replay.
+    fn summary(&self, session: SessionId) -> StoreFuture<'_, SessionSummary> {
         Box::pin(async move {
-            let mut all = Vec::new();
-            for (session, head) in self.list().await? {
-                let mut summary = SessionSummary::default();
-                while summary.head_seq < head {
-                    let page = self
-                        .read(session, summary.head_seq, READ_PAGE_EVENTS)
-                        .await?;
-                    if page.is_empty() {
-                        break;
-                    }
-                    page.iter().for_each(|recorded| summary.apply(recorded));
+            let mut summary = SessionSummary::default();
+            loop {
+                let page = self
+                    .read_page(session, summary.head_seq, READ_PAGE_EVENTS)
+                    .await?;
+                if page.is_empty() {
+                    return Ok(summary);
                 }
-                all.push((session, summary));
+                page.iter().for_each(|recorded| summary.apply(recorded));
             }
-            Ok(all)
         })
+    }
+
+    /// One page of the sessions that match. Stores that keep an index do not look at the others.
+    fn find(&self, query: SessionQuery) -> StoreFuture<'_, SessionPage> {
+        Box::pin(async move {
+            let mut found = Vec::new();
+            for (session, _) in self.list().await? {
+                let summary = self.summary(session).await?;
+                if query.matches(session, &summary) {
+                    found.push((session, summary));
+                }
+            }
+            let next = newest_first(&mut found, query.limit);
+            Ok(SessionPage {
+                sessions: found,
+                next,
+            })
+        })
+    }
+
+    /// Every session with its summary.
+    fn summaries(&self) -> StoreFuture<'_, Vec<(SessionId, SessionSummary)>> {
+        Box::pin(async move { Ok(self.find(SessionQuery::default()).await?.sessions) })
+    }
+
+    /// The last snapshot that was saved; a store may keep none.
+    fn snapshot(&self, _session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Keeps a snapshot of committed events in the place of the last one. It is erased with its session.
+    fn save_snapshot(&self, _session: SessionId, _snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
+        Box::pin(async { Ok(()) })
     }
 }

@@ -103,14 +103,32 @@ pub struct ImportError {
 /// # Errors
 /// [`Error::ContentMissing`] when a content is still in the blob store, [`Error::Encode`].
 pub fn export(session: SessionId, events: &[Recorded]) -> Result<Vec<u8>, Error> {
-    let mut document = Vec::new();
+    let mut document = export_header(session, events.len() as u64)?;
+    document.extend(export_lines(events)?);
+    Ok(document)
+}
+
+/// The first line of a document with so many events.
+///
+/// # Errors
+/// [`Error::Encode`].
+pub fn export_header(session: SessionId, events: u64) -> Result<Vec<u8>, Error> {
     let header = Header {
         format: EXPORT_FORMAT.to_owned(),
         version: EXPORT_VERSION,
         session,
-        events: events.len() as u64,
+        events,
     };
-    push_line(&mut document, &header)?;
+    let mut line = Vec::new();
+    push_line(&mut line, &header).map(|()| line)
+}
+
+/// The lines of some events of a document.
+///
+/// # Errors
+/// As [`export`].
+pub fn export_lines(events: &[Recorded]) -> Result<Vec<u8>, Error> {
+    let mut document = Vec::new();
     for recorded in events {
         let mut event = recorded.event.clone();
         if let Some(missing) = event

@@ -3,7 +3,7 @@
 use crate::error::Error;
 use crate::state::State;
 use crate::time_travel::{At, events_until};
-use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionId, TurnEnd};
+use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionId, TurnEnd, TurnNumber};
 
 /// Copies a session up to `at` into the first events of a new one, with their times and authors.
 ///
@@ -25,31 +25,73 @@ pub fn fork(
     if past.is_empty() {
         return Err(Error::NoSuchEvent { seq: at, head: 0 });
     }
-    let header = Event::SessionCreated {
-        title: title.unwrap_or(state.title),
-        project: state.project,
-        owner: by.owner.clone(),
-        forked_from: Some(ForkPoint {
-            session: parent,
-            seq: at,
-        }),
+    let point = ForkPoint {
+        session: parent,
+        seq: at,
     };
-    let kept = past.iter().filter(|recorded| !is_header(&recorded.event));
-    let mut copy = vec![by.record(header)];
-    copy.extend(kept.cloned());
-    if let Some(turn) = state.turn {
+    let (mut forking, header) =
+        Forking::begin(point, title.unwrap_or(state.title), state.project, by);
+    let mut copy = vec![header];
+    copy.extend(past.iter().filter_map(|it| forking.copy(it.clone())));
+    copy.extend(forking.end());
+    Ok(copy)
+}
+
+/// Makes the events of [`fork`] one by one, for sessions that are too long to hold.
+#[derive(Debug)]
+pub struct Forking {
+    by: Recorder,
+    /// The last event of the copy.
+    head: Seq,
+    running: Option<TurnNumber>,
+}
+
+impl Forking {
+    /// Gives the first event of the copy, too.
+    pub fn begin(
+        point: ForkPoint,
+        title: String,
+        project: String,
+        by: &Recorder,
+    ) -> (Self, Recorded) {
+        let header = Event::SessionCreated {
+            title,
+            project,
+            owner: by.owner.clone(),
+            forked_from: Some(point),
+        };
+        let forking = Self {
+            by: by.clone(),
+            head: 1,
+            running: None,
+        };
+        (forking, by.record(1, header))
+    }
+
+    /// The parent's next event as the copy has it; `None` for one that is left out.
+    pub fn copy(&mut self, mut recorded: Recorded) -> Option<Recorded> {
+        match &recorded.event {
+            event if is_header(event) => return None,
+            Event::TurnStarted { turn, .. } => self.running = Some(*turn),
+            Event::TurnFinished { .. } => self.running = None,
+            _ => {}
+        }
+        self.head += 1;
+        recorded.seq = self.head;
+        Some(recorded)
+    }
+
+    /// The end of a turn that still runs.
+    pub fn end(self) -> Option<Recorded> {
         let end = TurnEnd::Cancelled {
             reason: "forked while it ran".to_owned(),
         };
-        copy.push(by.record(Event::TurnFinished {
-            turn: turn.number,
-            end,
-        }));
+        let turn = self.running?;
+        Some(
+            self.by
+                .record(self.head + 1, Event::TurnFinished { turn, end }),
+        )
     }
-    for (recorded, seq) in copy.iter_mut().zip(1..) {
-        recorded.seq = seq;
-    }
-    Ok(copy)
 }
 
 /// Who makes the copy, and when.
@@ -63,9 +105,9 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    fn record(&self, event: Event) -> Recorded {
+    fn record(&self, seq: Seq, event: Event) -> Recorded {
         Recorded {
-            seq: 0,
+            seq,
             at_unix_ms: self.at_unix_ms,
             actor: self.actor.clone(),
             event,
@@ -79,6 +121,7 @@ fn is_header(event: &Event) -> bool {
         Event::SessionCreated { .. }
             | Event::SessionRetitled { .. }
             | Event::SessionArchived
+            | Event::SessionUnarchived
             | Event::SessionShared { .. }
     )
 }

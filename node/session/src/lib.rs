@@ -13,6 +13,7 @@ mod export;
 mod fork;
 mod memory_store;
 mod projections;
+mod session_query;
 mod snapshot;
 mod state;
 #[cfg(any(test, feature = "store-suite"))]
@@ -21,13 +22,14 @@ mod time_travel;
 mod undo;
 mod unified_diff;
 
+pub use aiex_audit::AuditRecord;
 pub use aiex_contract::{
-    ApprovalTerms, CLOSED_FILES_PATH, ClosedFiles, Content, ContentBlock, EVENT_TYPES,
-    EXTERNAL_TOOL_PREFIX, ErrorCode, Event, ExternalTool, FileAccess, FileChange, ForkPoint,
-    GRANTS_TERM, INLINE_BYTES_MAX, Message, Obstacle, Operation, Participant, PathRule,
-    RESTRICTIONS_TERM, Recorded, Refactoring, Restrictions, Role, Seq, SessionAccess,
-    SessionChange, SessionId, SessionRole, Shown, StopReason, Task, TurnEnd, TurnNumber, Usage,
-    Verdict, VerdictStep, schema_version,
+    ApprovalTerms, CLOSED_FILES_PATH, COMPACTION_LEVEL, ClosedFiles, Compaction,
+    CompactionStrategy, Content, ContentBlock, EVENT_TYPES, EXTERNAL_TOOL_PREFIX, ErrorCode, Event,
+    ExternalTool, FileAccess, FileChange, ForkPoint, GRANTS_TERM, INLINE_BYTES_MAX, Message,
+    Obstacle, Operation, Participant, PathRule, RESTRICTIONS_TERM, Recorded, Refactoring,
+    Restrictions, Role, Seq, SessionAccess, SessionChange, SessionId, SessionRole, Shown,
+    StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict, VerdictStep, schema_version,
 };
 pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};
@@ -38,23 +40,25 @@ pub use decide::{
 };
 pub use error::Error;
 pub use event_store::{
-    Append, Appended, EventStore, ExpectedSeq, LostFuture, OwnerEpoch, RETRY_WINDOW, StoreError,
-    StoreFuture, UNCLAIMED, UNNAMED,
+    Append, Appended, EventStore, ExpectedSeq, LostFuture, OwnerEpoch, PAGE_BYTES, RETRY_WINDOW,
+    StoreError, StoreFuture, UNCLAIMED, UNNAMED,
 };
 pub use export::{
     EXPORT_FORMAT, EXPORT_LINE_BYTES_MAX, EXPORT_VERSION, ImportError, SessionDocument, export,
-    import,
+    export_header, export_lines, import,
 };
-pub use fork::{Recorder, fork};
+pub use fork::{Forking, Recorder, fork};
 pub use memory_store::MemoryStore;
 pub use projections::{
     ChangeKind, ChangedFile, FileChanges, ModelUsage, Projection, SessionSummary, Step, TokenUsage,
     Transcript, TranscriptNote, TurnChanges, TurnTranscript, TurnUsage, project,
 };
+pub use session_query::{ListPlace, SessionPage, SessionQuery, SummaryFilter, newest_first};
 pub use snapshot::{SNAPSHOT_SCHEMA, restore_snapshot, take_snapshot};
 pub use state::{
-    AbandonedCall, Approval, FinishedToolCall, NOTE_REQUESTS_MAX, NoteRequest, Notes,
-    OpenModelCall, OpenToolCall, RecordedPlan, State, Status, Turn, TurnRequest,
+    AbandonedCall, Approval, Conversation, FinishedToolCall, KeptPart, NOTE_REQUESTS_MAX,
+    NoteRequest, Notes, OpenModelCall, OpenToolCall, REMEMBERED_MIN, RecordedPlan, STANDING_KINDS,
+    State, Status, Turn, TurnRequest,
 };
 pub use time_travel::{At, events_until, state_at};
 pub use undo::{UndoStep, undo_plan};
@@ -62,7 +66,7 @@ pub use unified_diff::{LineDiff, line_diff};
 
 /// Most events of one append.
 pub const APPEND_EVENTS_MAX: usize = 256;
-/// Most bytes of one append, encoded.
+/// Most bytes of one append, encoded, beside what models and tools produce.
 pub const APPEND_BYTES_MAX: usize = 1 << 20;
 /// Requests of a session whose results are kept to answer repeats.
 pub const DEDUPE_REQUESTS_MAX: usize = 256;

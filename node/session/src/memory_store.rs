@@ -29,6 +29,7 @@ struct Shared {
 #[derive(Debug, Default)]
 struct Session {
     events: Vec<Recorded>,
+    snapshot: Option<Vec<u8>>,
     /// The claim of the last writer that had one.
     owner_epoch: OwnerEpoch,
     /// Oldest first; the oldest leaves when [`DEDUPE_REQUESTS_MAX`] is passed.
@@ -83,10 +84,8 @@ impl MemoryStore {
         if append.owner_epoch < newest {
             return Err(StoreError::Elsewhere { owner: None });
         }
-        let (at, actor) = (append.at_unix_ms, &append.actor);
-        let recorded = Recorded::sequence(head, at, actor, append.events);
         let session = shared.sessions.entry(append.session).or_default();
-        session.events.extend(recorded);
+        session.events.extend(append.recorded(head));
         session.owner_epoch = append.owner_epoch;
         let appended = Appended {
             first_seq: head + 1,
@@ -172,7 +171,10 @@ impl EventStore for MemoryStore {
         Box::pin(async move {
             let shared = self.lock();
             let known = shared.sessions.get(&session).ok_or(StoreError::NotFound)?;
-            let tail = known.events.iter().filter(|event| event.seq > after);
+            let tail = known
+                .events
+                .iter()
+                .skip(after.try_into().unwrap_or(usize::MAX));
             Ok(tail.take(limit).cloned().collect())
         })
     }
@@ -191,6 +193,25 @@ impl EventStore for MemoryStore {
             shared.wake_later(context.waker());
             Poll::Pending
         }))
+    }
+
+    fn snapshot(&self, session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
+        Box::pin(async move {
+            let shared = self.lock();
+            Ok(shared
+                .sessions
+                .get(&session)
+                .and_then(|it| it.snapshot.clone()))
+        })
+    }
+
+    fn save_snapshot(&self, session: SessionId, snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            let mut shared = self.lock();
+            let known = shared.sessions.get_mut(&session);
+            known.ok_or(StoreError::NotFound)?.snapshot = Some(snapshot);
+            Ok(())
+        })
     }
 
     fn list(&self) -> StoreFuture<'_, Vec<(SessionId, Seq)>> {

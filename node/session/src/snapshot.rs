@@ -1,16 +1,16 @@
 //! A state kept to save replay. Never the truth: a snapshot of another schema is dropped, not migrated.
 
 use crate::error::Error;
-use crate::state::State;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// Raised with every change of [`State`] or of the way events evolve it.
-pub const SNAPSHOT_SCHEMA: u32 = 6;
+/// Raised with every change of [`crate::State`], of what is kept beside it, or of the way events evolve them.
+pub const SNAPSHOT_SCHEMA: u32 = 7;
 
 #[derive(Serialize)]
-struct Write<'a> {
+struct Write<'a, T> {
     schema: u32,
-    state: &'a State,
+    state: &'a T,
 }
 
 #[derive(Deserialize)]
@@ -19,15 +19,15 @@ struct Schema {
 }
 
 #[derive(Deserialize)]
-struct Read {
-    state: State,
+struct Read<T> {
+    state: T,
 }
 
 /// Encodes a state with the schema version of this build.
 ///
 /// # Errors
 /// [`Error::Encode`]; not reachable for states that came from events.
-pub fn take_snapshot(state: &State) -> Result<Vec<u8>, Error> {
+pub fn take_snapshot(state: &impl Serialize) -> Result<Vec<u8>, Error> {
     let snapshot = Write {
         schema: SNAPSHOT_SCHEMA,
         state,
@@ -39,7 +39,7 @@ pub fn take_snapshot(state: &State) -> Result<Vec<u8>, Error> {
 ///
 /// # Errors
 /// [`Error::Snapshot`] when the bytes are damaged.
-pub fn restore_snapshot(bytes: &[u8]) -> Result<Option<State>, Error> {
+pub fn restore_snapshot<T: DeserializeOwned>(bytes: &[u8]) -> Result<Option<T>, Error> {
     let damaged = |error: serde_json::Error| Error::Snapshot(error.to_string());
     let Schema { schema } = serde_json::from_slice(bytes).map_err(damaged)?;
     if schema != SNAPSHOT_SCHEMA {

@@ -3,6 +3,7 @@
 //! Equal events give an equal state on every node. [`State::evolve`] never fails: what the log says
 //! has happened. Whether something may happen is [`crate::decide`]'s question.
 
+mod conversation;
 mod evolve;
 mod notes;
 
@@ -10,10 +11,14 @@ use aiex_contract::{
     Content, ContentBlock, ExternalTool, ForkPoint, Message, Role, Seq, SessionAccess, Shown,
     StopReason, Task, TurnNumber, Usage, Verdict,
 };
+pub use conversation::{Conversation, KeptPart, STANDING_KINDS};
 pub(crate) use notes::text_digest;
 pub use notes::{NOTE_REQUESTS_MAX, NoteRequest, Notes};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// How many turns' requests and how many finished or abandoned calls are remembered at least, to recognise a repeat.
+pub const REMEMBERED_MIN: usize = 256;
 
 /// Where a session stands.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +38,8 @@ pub enum Status {
 pub struct State {
     pub status: Status,
     pub title: String,
+    /// The event that gave it its title.
+    pub titled_at: Seq,
     pub project: String,
     pub owner: String,
     pub forked_from: Option<ForkPoint>,
@@ -44,17 +51,21 @@ pub struct State {
     pub turns: TurnNumber,
     /// The running turn.
     pub turn: Option<Turn>,
-    /// The conversation as a model sees it, earlier turns included. Every `ToolUse` of an ended
+    /// The route that was last asked with a counted prompt.
+    pub last_model: String,
+    /// The conversation since the last compaction, and all of the running turn. Every `ToolUse` of an ended
     /// turn has its `ToolResult`.
     pub messages: Vec<Message>,
+    /// Which of them a prompt holds; see [`State::conversation`].
+    pub kept: KeptPart,
     /// What prompts showed beside them, by the index of the request that it stands with.
     pub shown: BTreeMap<usize, Vec<Shown>>,
     /// Tokens of all turns.
     pub usage: Usage,
-    /// Turns by the request that started them.
+    /// The newest turns by the request that started them.
     pub turn_requests: BTreeMap<String, TurnRequest>,
-    /// Finished tool calls and the digest of their outcome.
-    pub finished_calls: BTreeMap<String, String>,
+    /// The newest finished tool calls, with the number and the digest of their outcome.
+    pub finished_calls: BTreeMap<String, (Seq, String)>,
     /// Tool calls whose turn ended before their outcome was known. A late outcome is still taken.
     pub abandoned_calls: BTreeMap<String, AbandonedCall>,
     pub notes: Notes,
@@ -166,8 +177,8 @@ pub struct FinishedToolCall {
 pub struct AbandonedCall {
     pub turn: TurnNumber,
     pub tool_use_id: String,
-    /// Index in [`State::messages`] of the message that carries its stand-in result.
-    pub message: usize,
+    /// Index in [`State::messages`] of the message that carries its stand-in result, until that is compacted.
+    pub message: Option<usize>,
 }
 
 impl State {

@@ -400,6 +400,8 @@ fn append(session: SessionId, expected: ExpectedSeq, id: &str, events: Vec<Event
         actor: "node".to_owned(),
         at_unix_ms: 1,
         events,
+        origins: Vec::new(),
+        decisions: Vec::new(),
     }
 }
 

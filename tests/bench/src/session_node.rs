@@ -56,6 +56,8 @@ pub(crate) fn append(session: SessionId, after: Seq, events: Vec<Event>) -> Appe
         actor: "user:bench".to_owned(),
         at_unix_ms: 1_767_225_600_000,
         events,
+        origins: Vec::new(),
+        decisions: Vec::new(),
     }
 }
 

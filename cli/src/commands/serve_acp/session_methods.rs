@@ -8,7 +8,8 @@ use crate::chat::slash_commands::{self, SlashCommand};
 use crate::default_session;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
-use crate::session_calls::{history, is_running, request_id};
+use crate::session_calls::{is_running, request_id};
+use crate::session_history;
 use crate::turn::check_project;
 use aiex_client::Client;
 use aiex_executor::mcp_servers::{self, McpTransport};
@@ -114,11 +115,18 @@ async fn reopen(
     session_id: &str,
     replays: bool,
 ) -> Result<String, Error> {
-    let (summary, events) = history(client, session_id).await?;
+    let (summary, events) = if replays {
+        session_history::whole(client, session_id, 0).await?
+    } else {
+        (
+            session_history::summary(client, session_id).await?,
+            Vec::new(),
+        )
+    };
     check_project(&summary, workplace)?;
     let output = &invocation.output;
     output.line(&json!({"type": "project", "root": workplace.project.root.to_string_lossy()}))?;
-    for (_, event) in events.iter().filter(|_| replays) {
+    for (_, event) in session_history::known(&events) {
         output.line(&json!({"type": "event", "event": event}))?;
     }
     output.line(&json!({"type": "reopened", "replayed": replays}))?;
@@ -133,7 +141,8 @@ async fn list(
     invocation: &Invocation,
     workplace: &Workplace,
 ) -> Result<Value, Error> {
-    let sessions = default_session::list(client, &workplace.project, false, LISTED_MAX).await?;
+    let wanted = default_session::of_project(&workplace.project, LISTED_MAX);
+    let sessions = session_history::find(client, wanted).await?.0.sessions;
     let cwd = invocation.environment.cwd.to_string_lossy();
     let listed = sessions.iter().map(|it| {
         let changed = jiff::Timestamp::from_millisecond(it.updated_unix_ms)

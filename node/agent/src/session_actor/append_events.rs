@@ -1,15 +1,26 @@
-//! Writing: decide, append, and only then evolve and tell.
+//! Writing: decide, append, and only then tell.
+//!
+//! Events that share an append are decided one on top of the other, so the state is ahead of the log until they are
+//! committed. The actor does nothing else meanwhile, and loads its state again when they are refused.
 
 use super::SessionActor;
 use crate::client_frames::Outgoing;
 use crate::error::Error;
+use crate::session_memory::{SessionMemory, evolve};
 use crate::{metrics, turn_logging};
 use aiex_session::{
-    Actor, Append, Appended, Command, Event, ExpectedSeq, RETRY_WINDOW, Recorded, Rejection,
-    StoreError, UNNAMED, decide,
+    Actor, Append, Appended, AuditRecord, Command, Event, ExpectedSeq, RETRY_WINDOW, Recorded,
+    Rejection, Seq, StoreError, UNNAMED, decide,
 };
 use std::time::Duration;
 use tokio::time::Instant;
+
+/// Events of the node that the state has and the log has not yet.
+pub(super) struct Staged {
+    pub(super) events: Vec<Event>,
+    pub(super) decisions: Vec<AuditRecord>,
+    at_unix_ms: i64,
+}
 
 impl SessionActor {
     /// Decides one command and commits what it comes to.
@@ -18,27 +29,73 @@ impl SessionActor {
         self.commit(events, actor).await
     }
 
-    /// Decides commands one after the other and commits all their events in one append.
-    pub(super) async fn commands(
+    /// Decides commands of the node one after the other and commits all their events in one append.
+    pub(super) async fn commands(&mut self, commands: Vec<Command>) -> Result<(), Error> {
+        self.together(|actor, staged| {
+            commands
+                .into_iter()
+                .try_for_each(|it| actor.stage(staged, it))
+        })
+        .await
+    }
+
+    /// Commits all that `stage` stages in one append, or nothing of it.
+    pub(super) async fn together(
         &mut self,
-        commands: Vec<Command>,
-        actor: &Actor,
+        stage: impl FnOnce(&mut Self, &mut Staged) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let now = self.dependencies.clock.now_unix_ms();
-        let mut ahead = self.state.clone();
-        let mut events: Vec<Event> = Vec::new();
-        for command in commands {
-            for event in decide(&ahead, command, actor).map_err(rejected)? {
-                ahead.evolve(&Recorded {
-                    seq: ahead.head.saturating_add(1),
-                    at_unix_ms: now,
-                    actor: actor.to_string(),
-                    event: event.clone(),
-                });
-                events.push(event);
-            }
+        let head = self.state.head;
+        let mut staged = Staged {
+            events: Vec::new(),
+            decisions: Vec::new(),
+            at_unix_ms: self.dependencies.clock.now_unix_ms(),
+        };
+        let outcome = match stage(self, &mut staged) {
+            Ok(()) if staged.events.is_empty() => Ok(Vec::new()),
+            Ok(()) => self.append(head, staged, &Actor::Node).await,
+            Err(error) => Err(error),
+        };
+        // after any other error the actor ends
+        if matches!(
+            outcome,
+            Err(Error::Rejected { .. } | Error::LimitReached { .. })
+        ) && self.state.head != head
+        {
+            let memory = SessionMemory::load(&*self.dependencies.store, self.session).await?;
+            (self.state, self.earlier, self.unsaved) =
+                (memory.state, memory.earlier, memory.unsaved);
+            self.rulings.clear();
         }
-        self.commit(events, actor).await
+        outcome?
+            .into_iter()
+            .for_each(|recorded| self.tell(recorded));
+        Ok(())
+    }
+
+    /// Decides a command of the node, and has the state take its events. A refusal leaves the state as it is.
+    pub(super) fn stage(&mut self, staged: &mut Staged, command: Command) -> Result<(), Error> {
+        let mut events = decide(&self.state, command, &Actor::Node).map_err(rejected)?;
+        self.announce_plans(&mut events);
+        events
+            .into_iter()
+            .for_each(|event| self.stage_event(staged, event));
+        Ok(())
+    }
+
+    pub(super) fn stage_event(&mut self, staged: &mut Staged, event: Event) {
+        let recorded = Recorded {
+            seq: self.state.head.saturating_add(1),
+            at_unix_ms: staged.at_unix_ms,
+            actor: Actor::Node.to_string(),
+            event,
+        };
+        evolve(
+            &mut self.state,
+            &mut self.earlier,
+            &mut self.unsaved,
+            &recorded,
+        );
+        staged.events.push(recorded.event);
     }
 
     /// Appends, then evolves and tells the clients: an event is shown only after it is committed.
@@ -51,28 +108,49 @@ impl SessionActor {
             return Ok(());
         }
         self.announce_plans(&mut events);
-        self.dependencies.check_feature_level(events.iter())?;
-        let now = self.dependencies.clock.now_unix_ms();
+        let staged = Staged {
+            events,
+            decisions: Vec::new(),
+            at_unix_ms: self.dependencies.clock.now_unix_ms(),
+        };
+        for recorded in self.append(self.state.head, staged, actor).await? {
+            evolve(
+                &mut self.state,
+                &mut self.earlier,
+                &mut self.unsaved,
+                &recorded,
+            );
+            self.tell(recorded);
+        }
+        Ok(())
+    }
+
+    async fn append(
+        &self,
+        after: Seq,
+        staged: Staged,
+        actor: &Actor,
+    ) -> Result<Vec<Recorded>, Error> {
+        self.dependencies
+            .check_feature_level(staged.events.iter())?;
         let append = Append {
             session: self.session,
             owner_epoch: self.epoch,
-            expected: ExpectedSeq::Exact(self.state.head),
-            request_id: self.name_for(&events),
+            expected: ExpectedSeq::Exact(after),
+            request_id: self.name_for(&staged.events),
             actor: actor.to_string(),
-            at_unix_ms: now,
-            events,
+            at_unix_ms: staged.at_unix_ms,
+            events: staged.events,
+            origins: Vec::new(),
+            decisions: staged.decisions,
         };
-        let appended = self.append_with_retry(&append).await?;
-        for (seq, event) in (appended.first_seq..).zip(append.events) {
-            let recorded = Recorded {
-                seq,
-                at_unix_ms: now,
-                actor: actor.to_string(),
-                event,
-            };
-            self.committed(recorded);
-        }
-        Ok(())
+        self.append_with_retry(&append).await?;
+        Ok(Recorded::sequence(
+            after,
+            append.at_unix_ms,
+            &append.actor,
+            append.events,
+        ))
     }
 
     /// Notes carry request ids of their own, so the store need not remember theirs. A lost answer then ends this actor
@@ -84,11 +162,11 @@ impl SessionActor {
         }
     }
 
-    fn committed(&mut self, recorded: Recorded) {
-        self.state.evolve(&recorded);
+    fn tell(&mut self, recorded: Recorded) {
         turn_logging::tell(&recorded.event, &recorded.actor);
         match &recorded.event {
             Event::TurnStarted { .. } => metrics::turn_started(),
+            Event::ConversationCompacted(compaction) => metrics::compacted(compaction),
             Event::TurnFinished { end, .. } => {
                 metrics::turn_finished(end);
                 self.dispatched.clear();

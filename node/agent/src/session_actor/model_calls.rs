@@ -11,10 +11,10 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::metrics;
 use crate::offline_fallback;
-use crate::prompt::{PreparedCall, PromptInput};
+use crate::prompt::{Compacted, PreparedCall, PromptInput};
 use crate::turn::with_own_call_ids;
 use aiex_llm::{Reply, StreamEvent};
-use aiex_session::{Actor, Command, TurnEnd};
+use aiex_session::{Command, Event, TurnEnd};
 use std::sync::Arc;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -29,6 +29,8 @@ pub(super) struct ModelCall {
     begun: Moment,
     /// How long the conversation was that its prompt is made of.
     messages: usize,
+    /// The route that is asked, and the tokens that we counted in its prompt.
+    counted: (String, u64),
     said: String,
     /// True when more was said than is kept.
     said_more: bool,
@@ -60,7 +62,7 @@ impl SessionActor {
 
     /// Begins a call by assembling its prompt; its intent is recorded when that is done.
     pub(super) fn begin_model_call(&mut self, call_id: String) {
-        let Some(call) = PromptInput::of_turn(&self.state, call_id.clone()) else {
+        let Some(call) = PromptInput::of_turn(&self.state, &self.earlier, call_id.clone()) else {
             return;
         };
         let token = CancellationToken::new();
@@ -73,6 +75,7 @@ impl SessionActor {
             token,
             begun: now(),
             messages: self.state.messages.len(),
+            counted: Default::default(),
             said: String::new(),
             said_more: false,
         });
@@ -82,40 +85,51 @@ impl SessionActor {
     pub(super) async fn model_prepared(
         &mut self,
         call_id: &str,
-        prepared: Result<PreparedCall, ModelFailure>,
+        prepared: Result<Box<PreparedCall>, ModelFailure>,
     ) -> Result<(), Error> {
         if !self.calls_model(call_id) {
             return Ok(());
         }
         let prepared = match prepared {
-            Ok(prepared) => prepared,
+            Ok(prepared) => *prepared,
             Err(failure) => return self.model_failed(call_id, failure).await,
         };
-        if !self.is_intended(call_id) {
-            if self
-                .model_call
-                .as_ref()
-                .is_some_and(|call| call.messages != self.state.messages.len())
-            {
-                // it was steered meanwhile
-                self.ask_again(call_id);
-                return Ok(());
-            }
-            let command = Command::IntendModelCall {
-                call_id: call_id.to_owned(),
-                model: prepared.request.model.clone(),
-                prompt_tokens: prepared.prompt_tokens,
-                prompt_digest: prepared.digest,
-                shown: prepared.shown,
-                worked_ms: self.worked_ms(),
-            };
-            if let Err(error) = self.command(command, &Actor::Node).await {
-                return self.end_impossible(error).await;
-            }
+        let messages = self.model_call.as_ref().map(|call| call.messages);
+        if !self.is_intended(call_id) && messages != Some(self.state.messages.len()) {
+            // it was steered meanwhile
+            self.ask_again(call_id);
+            return Ok(());
         }
-        let Some(call) = &self.model_call else {
+        let intent = (!self.is_intended(call_id)).then(|| Command::IntendModelCall {
+            call_id: call_id.to_owned(),
+            model: prepared.request.model.clone(),
+            prompt_tokens: prepared.prompt_tokens,
+            prompt_digest: prepared.digest,
+            shown: prepared.shown,
+            worked_ms: self.worked_ms(),
+        });
+        let compaction = match &prepared.compacted {
+            Some(compacted) => Some(compacted.compaction),
+            None if prepared.counted_tokens == 0 => self.uncounted_compaction(),
+            None => None,
+        };
+        let recorded = self.together(|actor, staged| {
+            intent.map_or(Ok(()), |intent| actor.stage(staged, intent))?;
+            if let Some(compaction) = compaction {
+                actor.stage_event(staged, Event::ConversationCompacted(compaction));
+            }
+            Ok(())
+        });
+        if let Err(error) = recorded.await {
+            return self.end_impossible(error).await;
+        }
+        if let Some(Compacted { earlier, .. }) = prepared.compacted {
+            self.take_summary(earlier);
+        }
+        let Some(call) = &mut self.model_call else {
             return Ok(());
         };
+        call.counted = (prepared.request.model.clone(), prepared.counted_tokens);
         let token = call.token.clone();
         if let Some(task) = self.model_task(call_id, &token) {
             let dependencies = Arc::clone(&self.dependencies);
@@ -176,6 +190,8 @@ impl SessionActor {
         }
         if let Some(call) = self.model_call.take() {
             metrics::model_call("ok", call.begun.elapsed());
+            let (ratios, (model, counted)) = (&self.dependencies.token_ratios, &call.counted);
+            ratios.learn(model, *counted, reply.usage.input_tokens);
         }
         let Some(turn) = &self.state.turn else {
             return Ok(());
@@ -200,9 +216,13 @@ impl SessionActor {
             stop: reply.stop,
             usage: reply.usage,
         };
-        let commands = std::iter::once(record).chain(settled.commands);
-        let recorded = self.commands(commands.collect(), &Actor::Node).await;
-        match recorded {
+        let mut commands = std::iter::once(record).chain(settled.commands);
+        let recorded = self.together(|actor, staged| {
+            commands.try_for_each(|command| actor.stage(staged, command))?;
+            actor.stage_next_step(staged);
+            Ok(())
+        });
+        match recorded.await {
             Ok(()) => Ok(()),
             // a reply that cannot be recorded would be asked for, and paid for, again and again
             Err(error) => self.end_impossible(error).await,
@@ -239,7 +259,7 @@ impl SessionActor {
             let default_model = self.dependencies.gateway.default_model();
             let turn = self.state.turn.as_ref();
             if turn.is_some_and(|turn| offline_fallback::holds(turn, default_model)) {
-                return self.commands(commands, &Actor::Node).await;
+                return self.commands(commands).await;
             }
         }
         commands.push(Command::FinishTurn {
@@ -249,7 +269,7 @@ impl SessionActor {
                 hint: failure.hint,
             },
         });
-        self.commands(commands, &Actor::Node).await
+        self.commands(commands).await
     }
 
     fn is_intended(&self, call_id: &str) -> bool {

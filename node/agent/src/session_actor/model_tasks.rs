@@ -7,13 +7,18 @@ use crate::session_actor::{ActorMessage, ModelFailure};
 use crate::tasks;
 use aiex_llm::{ErrorKind, ModelRequest, Reply, StreamEvent};
 use aiex_session::ErrorCode;
-use futures_util::{FutureExt, StreamExt};
+use futures_util::{FutureExt, Stream, StreamExt};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::Span;
+
+/// Deltas that come within this time after one was passed on go out together: each costs every client a frame.
+const JOIN_WITHIN: Duration = Duration::from_millis(75);
 
 /// What a task of a model call tells its actor with, and what ends it.
 pub(super) struct ModelTask {
@@ -39,7 +44,9 @@ pub(super) fn model_preparation(
             () = task.cancel.cancelled() => return,
             prepared = work => prepared,
         };
-        let prepared = prepared.unwrap_or_else(|error| Err(defect(&error.to_string())));
+        let prepared = prepared
+            .unwrap_or_else(|error| Err(defect(&error.to_string())))
+            .map(Box::new);
         let call_id = task.call_id;
         let message = ActorMessage::ModelPrepared { call_id, prepared };
         let _ = task.mailbox.send(message).await;
@@ -104,7 +111,8 @@ async fn read_answer(
         }
         Err(error) => return Err(model_failure(error)),
     };
-    while let Some(event) = stream.next().await {
+    let mut deltas = JoinedDeltas::default();
+    while let Some(event) = deltas.next(&mut stream).await {
         let call_id = call_id.to_owned();
         let message = match event.map_err(model_failure)? {
             StreamEvent::Finished(reply) => {
@@ -130,6 +138,48 @@ async fn read_answer(
         hint: "try again".to_owned(),
         retryable: true,
     })
+}
+
+/// Joins the deltas of an answer. The first goes out at once, and so does one after a pause.
+#[derive(Default)]
+struct JoinedDeltas {
+    /// When the next delta may go out.
+    due: Option<Instant>,
+    /// What came behind a delta and could not be joined with it.
+    held: Option<Option<Result<StreamEvent, aiex_llm::Error>>>,
+}
+
+impl JoinedDeltas {
+    async fn next(
+        &mut self,
+        stream: &mut (impl Stream<Item = Result<StreamEvent, aiex_llm::Error>> + Unpin),
+    ) -> Option<Result<StreamEvent, aiex_llm::Error>> {
+        use StreamEvent::{TextDelta, ThinkingDelta};
+        let first = match self.held.take() {
+            Some(held) => held,
+            None => stream.next().await,
+        };
+        let Some(Ok(mut joined @ (TextDelta(_) | ThinkingDelta(_)))) = first else {
+            return first;
+        };
+        if let Some(due) = self.due.filter(|due| *due > Instant::now()) {
+            let mut is_due = std::pin::pin!(sleep_until(due));
+            while self.held.is_none() {
+                let next = tokio::select! {
+                    biased;
+                    () = &mut is_due => break,
+                    next = stream.next() => next,
+                };
+                match (&mut joined, next) {
+                    (TextDelta(text), Some(Ok(TextDelta(more))))
+                    | (ThinkingDelta(text), Some(Ok(ThinkingDelta(more)))) => text.push_str(&more),
+                    (_, other) => self.held = Some(other),
+                }
+            }
+        }
+        self.due = Some(Instant::now() + JOIN_WITHIN);
+        Some(Ok(joined))
+    }
 }
 
 /// True when a server refused the prompt and named its window, which is heeded from now on.
@@ -191,5 +241,46 @@ fn model_failure(error: aiex_llm::Error) -> ModelFailure {
         retryable: error.retryable(),
         message: error.message,
         hint: error.hint,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn deltas_are_joined_but_never_the_first_and_none_waits_for_long() {
+        let text = |text: &str| StreamEvent::TextDelta(text.to_owned());
+        let thought = StreamEvent::ThinkingDelta("hm".to_owned());
+        let script = [
+            (0, text("a")),
+            (10, text("b")),
+            (10, text("c")),
+            (500, text("d")),
+            (1, text("e")),
+            (1, thought.clone()),
+        ];
+        let mut stream = std::pin::pin!(
+            futures_util::stream::iter(script)
+                .then(async |(ms, event)| {
+                    tokio::time::sleep(Duration::from_millis(ms)).await;
+                    Ok(event)
+                })
+                .fuse()
+        );
+        let (began, mut deltas, mut heard) = (Instant::now(), JoinedDeltas::default(), Vec::new());
+        while let Some(event) = deltas.next(&mut stream).await {
+            heard.push((began.elapsed().as_millis(), event.unwrap()));
+        }
+        assert_eq!(
+            heard,
+            [
+                (0, text("a")),
+                (75, text("bc")),
+                (520, text("d")),
+                (522, text("e")),
+                (522, thought)
+            ]
+        );
     }
 }

@@ -1,19 +1,42 @@
 //! Holds open tool calls to the cluster's policy, again and again until an executor has them: a call may wait for hours.
 
 use super::SessionActor;
+use super::append_events::Staged;
 use super::steps::not_run;
 use crate::error::Error;
 use crate::offline_fallback::speaker;
 use crate::policy_enforcer::PolicyEnforcer;
-use crate::session_operations::read_all;
 use aiex_llm::OFFLINE;
 use aiex_policy::{Approvals, Deed, PolicyDecision, Ruling};
-use aiex_session::{Actor, Command, ErrorCode, Event, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
+use aiex_session::{Command, ErrorCode, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
 
 const TOO_OLD: &str =
     "the policy has rules about files, which this version of aiex cannot enforce; upgrade it";
 
+/// Bytes of decisions that share the append of their calls; more are recorded one by one.
+const STAGED_BYTES_MAX: usize = 128 << 10;
+
 impl SessionActor {
+    /// Decides about calls that were staged just now, so that the records need no entries of their own.
+    pub(super) fn stage_rulings(&mut self, staged: &mut Staged) {
+        let (Some(enforcer), Some(turn)) = (&self.dependencies.enforcer, &self.state.turn) else {
+            return;
+        };
+        let (driver, mut bytes) = (self.state.access.driver(&self.state.owner), 0);
+        for call in &turn.open_tool_calls {
+            let deed = Deed::of_call(&call.name, &call.arguments);
+            let ruling = enforcer.decide(driver, &self.state.project, deed);
+            let recorded = self.without_secrets(enforcer.as_ref(), driver, &ruling);
+            let record = enforcer.audit_record(self.session, &call.call_id, &recorded);
+            bytes += serde_json::to_vec(&record).map_or(0, |json| json.len());
+            if bytes > STAGED_BYTES_MAX {
+                return;
+            }
+            staged.decisions.push(record);
+            self.rulings.insert(call.call_id.clone(), ruling);
+        }
+    }
+
     /// Records each new decision, and answers the calls that are denied; true when there were some.
     pub(super) async fn apply_rulings(&mut self) -> Result<bool, Error> {
         let (Some(enforcer), Some(turn)) = (&self.dependencies.enforcer, &self.state.turn) else {
@@ -36,14 +59,13 @@ impl SessionActor {
             });
             if is_new {
                 let recorded = self.without_secrets(enforcer.as_ref(), driver, &ruling);
-                enforcer
-                    .record(self.session, &call.call_id, &recorded)
-                    .await?;
+                let record = enforcer.audit_record(self.session, &call.call_id, &recorded);
+                enforcer.record(self.session, record).await?;
             }
             let reason = match ruling.decision {
                 PolicyDecision::Deny { explanation } => explanation,
                 PolicyDecision::Approve(wanted)
-                    if is_new && self.was_put_to_fewer(call, &wanted).await? =>
+                    if is_new && self.was_put_to_fewer(call, &wanted) =>
                 {
                     format!(
                         "{} wants other approvals by now; ask again",
@@ -68,7 +90,7 @@ impl SessionActor {
         if denials.is_empty() {
             return Ok(false);
         }
-        self.commands(denials, &Actor::Node).await.map(|()| true)
+        self.commands(denials).await.map(|()| true)
     }
 
     /// A model's placeholders are secrets again by now, and auditors may read records but no sessions.
@@ -99,22 +121,15 @@ impl SessionActor {
     }
 
     /// True when the call's terms were set, or it was granted, before these people had to agree.
-    async fn was_put_to_fewer(
-        &self,
-        call: &OpenToolCall,
-        wanted: &Approvals,
-    ) -> Result<bool, Error> {
+    fn was_put_to_fewer(&self, call: &OpenToolCall, wanted: &Approvals) -> bool {
         if call.approval.is_none() && !self.state.access.approvals.contains_key(&call.call_id) {
-            return Ok(false);
+            return false;
         }
-        let events = read_all(&self.dependencies, self.session).await?;
-        let was_asked = events.iter().any(|recorded| match &recorded.event {
-            Event::ApprovalRequested { call_id, terms, .. } => {
-                *call_id == call.call_id && wanted.are_met_by(terms)
-            }
-            _ => false,
-        });
-        Ok(!was_asked && (wanted.people > 1 || !wanted.from.is_empty()))
+        let was_asked = call
+            .terms
+            .as_ref()
+            .is_some_and(|(terms, _)| wanted.are_met_by(terms));
+        !was_asked && (wanted.people > 1 || !wanted.from.is_empty())
     }
 
     /// True when the executor that would get the call would ignore its restrictions.

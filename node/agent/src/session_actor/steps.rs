@@ -1,15 +1,19 @@
 //! Carries out the steps the turn decides, until it has to wait.
 
 use super::SessionActor;
+use super::append_events::Staged;
 use crate::client_frames::Outgoing;
 use crate::error::Error;
+use crate::session_reads::read_back;
+use crate::tasks;
 use crate::turn::{Step, next_step};
 use crate::undo::{self, UndoPlan};
-use aiex_session::{Actor, Command, Content, ErrorCode, Recorded, Task, ToolCallOutcome, TurnEnd};
+use aiex_session::{
+    APPEND_EVENTS_MAX, Actor, Command, Content, ErrorCode, Task, ToolCallOutcome, TurnEnd,
+};
 
 /// Steps taken without waiting; more means the decision goes in circles.
 const STEPS_IN_A_ROW_MAX: usize = 64;
-const UNDO_PAGE_EVENTS: usize = 1024;
 
 impl SessionActor {
     /// Takes steps until one has to wait for the model, an executor or a person.
@@ -40,6 +44,23 @@ impl SessionActor {
             hint: "this is a defect; report it with the node's log".to_owned(),
         })
         .await
+    }
+
+    /// Has what follows from a reply share its append: the calls with their decisions, or the end of the turn.
+    /// What is refused here is refused again, and dealt with, as a step of its own.
+    pub(super) fn stage_next_step(&mut self, staged: &mut Staged) {
+        let limits = &self.dependencies.config;
+        let room = APPEND_EVENTS_MAX.saturating_sub(staged.events.len());
+        let command = match next_step(&self.state, self.session, None, limits, self.worked_ms()) {
+            Some(Step::IntendTools(calls)) if calls.len() <= room => {
+                Command::IntendToolCalls { calls }
+            }
+            Some(Step::Finish(end)) if room > 0 => Command::FinishTurn { end },
+            _ => return,
+        };
+        if self.stage(staged, command).is_ok() {
+            self.stage_rulings(staged);
+        }
     }
 
     /// A step the aggregate or a limit refuses would be refused for ever: it ends the turn, never the session.
@@ -84,8 +105,12 @@ impl SessionActor {
                 Ok(false)
             }
             Step::IntendTools(calls) => {
-                self.command(Command::IntendToolCalls { calls }, &Actor::Node)
-                    .await?;
+                self.together(|actor, staged| {
+                    actor.stage(staged, Command::IntendToolCalls { calls })?;
+                    actor.stage_rulings(staged);
+                    Ok(())
+                })
+                .await?;
                 Ok(true)
             }
             Step::AnswerTools(answered) => {
@@ -94,7 +119,7 @@ impl SessionActor {
                     .into_iter()
                     .map(|(call, text)| told(call.call_id, text));
                 let commands = std::iter::once(Command::IntendToolCalls { calls }).chain(told);
-                self.commands(commands.collect(), &Actor::Node).await?;
+                self.commands(commands.collect()).await?;
                 Ok(true)
             }
             Step::EndDenied { denied } => {
@@ -138,10 +163,10 @@ impl SessionActor {
                 hint: "ask again, or pass --yes to approve file changes in advance".to_owned(),
             },
         });
-        self.commands(commands, &Actor::Node).await
+        self.commands(commands).await
     }
 
-    /// Works an undo out from the log, once per decision that needs it.
+    /// Works an undo out from the end of the log, once per decision that needs it.
     async fn undo_plan(&self) -> Result<Option<UndoPlan>, Error> {
         let Some(Task::Undo { turn }) = self.task() else {
             return Ok(None);
@@ -155,20 +180,10 @@ impl SessionActor {
             return Ok(None);
         }
         let wanted = *turn;
-        let mut events: Vec<Recorded> = Vec::new();
-        loop {
-            let after = events.last().map_or(0, |last| last.seq);
-            let page = self
-                .dependencies
-                .store
-                .read(self.session, after, UNDO_PAGE_EVENTS)
-                .await?;
-            let last_page = page.len() < UNDO_PAGE_EVENTS;
-            events.extend(page);
-            if last_page {
-                return Ok(Some(undo::plan(&events, wanted)));
-            }
-        }
+        let store = &*self.dependencies.store;
+        let are_enough = |events: &[_]| undo::has_turn(events, wanted);
+        let events = read_back(store, self.session, self.state.head, are_enough).await?;
+        tasks::computing(move || Ok(Some(undo::plan(&events, wanted)))).await
     }
 }
 

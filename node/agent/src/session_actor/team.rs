@@ -7,7 +7,8 @@ use crate::offline_fallback::speaker;
 use aiex_llm::OFFLINE;
 use aiex_policy::{PolicyDecision, check_approver};
 use aiex_session::{
-    Actor, ErrorCode, Event, Participant, Seq, SessionChange, SessionRole, decide_change, need_role,
+    Actor, Command, ErrorCode, Event, Participant, Seq, SessionChange, SessionRole, Status,
+    decide_change, need_role,
 };
 use tokio::sync::oneshot;
 
@@ -40,12 +41,32 @@ impl SessionActor {
         self.check_possible(&change)?;
         let now = self.dependencies.clock.now_unix_ms();
         let events = decide_change(&self.state, change, person, now).map_err(rejected)?;
-        self.commit(events, &Actor::User(person.user.clone()))
-            .await?;
+        let actor = Actor::User(person.user.clone());
+        if let [Event::ConversationCompacted(asked)] = events[..] {
+            return self.compact(asked, &actor).await;
+        }
+        self.commit(events, &actor).await?;
         if self.state.turn.is_none() {
             self.end_model_call();
         }
         Ok(())
+    }
+
+    /// A repeat finds the session archived and is content: the first answer may have been lost.
+    pub(super) async fn archive(
+        &mut self,
+        actor: Actor,
+        reply: oneshot::Sender<Result<(), Error>>,
+    ) -> Result<(), Error> {
+        let outcome = match self.state.status {
+            Status::Archived => Ok(()),
+            _ => self.command(Command::Archive, &actor).await,
+        };
+        let _ = reply.send(outcome.clone());
+        match outcome {
+            Err(Error::Rejected { .. }) => Ok(()),
+            other => other,
+        }
     }
 
     /// Records the terms of calls that the policy names, and denies those whose time is up. True when it wrote anything.

@@ -137,7 +137,9 @@ async fn an_outcome_that_comes_after_a_cancel_is_still_recorded() {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_client_is_let_go_and_comes_back_without_gap_or_repeat() {
-    let mut script: Vec<Line> = (0..3_000).map(|n| says(&format!("{n} "))).collect();
+    // deltas of one kind would be joined
+    let lines = (0..1_500).flat_map(|n| [says(&format!("{n} ")), Line::Thinks("hm")]);
+    let mut script: Vec<Line> = lines.collect();
     script.push(Line::Calls("read_file", "{}".to_owned()));
     let world = World::new(vec![script, vec![says("read")]]);
     let (agent, _) = world.node_with_session().await;
@@ -242,6 +244,8 @@ async fn a_session_of_ten_thousand_events_loads() {
             actor: "user:ana".to_owned(),
             at_unix_ms: 1,
             events: events.to_vec(),
+            origins: Vec::new(),
+            decisions: Vec::new(),
         };
         world.kept.append(append).await.unwrap();
     }

@@ -100,7 +100,7 @@ async fn an_outcome_too_large_to_record_becomes_one_that_says_so() {
         size_bytes: 1,
     };
     let huge = ToolOutcome {
-        accesses: vec![access; 10_000],
+        accesses: vec![access; 40_000],
         ..serde_json::from_str(&outcome("text")).unwrap()
     };
     client

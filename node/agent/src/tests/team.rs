@@ -84,7 +84,12 @@ impl Team {
     async fn reads(&self, user: &str, session: SessionId) -> Result<(), ErrorCode> {
         code(
             self.agent
-                .view(&permit(user, SessionRead), session, None)
+                .view(
+                    &permit(user, SessionRead),
+                    session,
+                    None,
+                    (false, usize::MAX),
+                )
                 .await,
         )
     }
@@ -165,9 +170,13 @@ async fn a_watcher_sees_all_changes_nothing_and_can_be_sent_away() {
     team.share("ana", "bob", Some(Watch)).await.unwrap();
     assert_eq!(
         team.agent
-            .list(&permit("bob", SessionList), |_| true)
+            .list(
+                &permit("bob", SessionList),
+                aiex_session::SessionQuery::default()
+            )
             .await
             .unwrap()
+            .sessions
             .len(),
         1
     );

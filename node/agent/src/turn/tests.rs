@@ -402,7 +402,8 @@ fn write_tests() -> ContentBlock {
 
 /// The call that comes next: whom it asks, and with which proposal.
 fn asks(state: &State) -> (String, String) {
-    let call = crate::prompt::PromptInput::of_turn(state, String::new()).expect("a turn runs");
+    let call = crate::prompt::PromptInput::of_turn(state, &Default::default(), String::new())
+        .expect("a turn runs");
     let Task::CreateTests { proposed, .. } = call.task else {
         panic!("{:?}", call.task)
     };

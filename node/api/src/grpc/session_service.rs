@@ -3,10 +3,11 @@
 use crate::convert::error::Refusal;
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::{derived_session_id, permit, session_id};
-use crate::grpc::{note_service, session_stream};
+use crate::grpc::{history_service, note_service, session_stream};
 use crate::layers::audit;
 use crate::owner_routing::Way;
 use crate::relay::Caller;
+use crate::server::MESSAGE_BYTES_MAX;
 use crate::services::Services;
 use aiex_agent::{ContextQuestion, SessionView, participant};
 use aiex_proto::v1::{self, sessions_server::Sessions};
@@ -15,7 +16,7 @@ use aiex_security::{
     SessionList, SessionRead, SessionWrite,
 };
 use aiex_session::{At, SessionChange, SessionId, SessionSummary};
-use futures_util::stream::{self, BoxStream, StreamExt};
+use futures_util::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -25,6 +26,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 
 /// Serves `aiex.v1.Sessions`.
+#[derive(Clone)]
 pub(crate) struct SessionService {
     pub(crate) services: Arc<Services>,
 }
@@ -73,21 +75,15 @@ impl Sessions for SessionService {
         let reader = permit(&request, SessionRead).ok();
         let permit = permit(&request, SessionList)?;
         let wanted = request.into_inner();
-        let limit = match wanted.limit {
-            0 => usize::MAX,
-            limit => usize::try_from(limit).unwrap_or(usize::MAX),
+        let wanted = v1::FindSessionsRequest {
+            projects: Vec::from_iter(Some(wanted.project).filter(|it| !it.is_empty())),
+            include_archived: wanted.include_archived,
+            limit: wanted.limit,
+            ..Default::default()
         };
-        let is_wanted = |summary: &SessionSummary| {
-            (wanted.include_archived || summary.state() != "archived")
-                && (wanted.project.is_empty() || summary.project == wanted.project)
-        };
-        let listed = self.services.agent.list(&permit, is_wanted).await;
-        let sessions = listed
-            .map_err(Refusal::from)?
-            .iter()
-            .take(limit)
-            .map(|(session, summary)| self.listed(*session, summary, reader.as_ref()))
-            .collect();
+        let sessions = history_service::find(self, &permit, reader, wanted)
+            .await?
+            .sessions;
         Ok(Response::new(v1::ListSessionsReply { sessions }))
     }
 
@@ -106,14 +102,15 @@ impl Sessions for SessionService {
         let view = self
             .services
             .agent
-            .view(&permit, session, at)
+            .view(
+                &permit,
+                session,
+                at,
+                (wanted.include_events, MESSAGE_BYTES_MAX),
+            )
             .await
             .map_err(Refusal::from)?;
-        Ok(Response::new(self.detail(
-            session,
-            &view,
-            wanted.include_events,
-        )?))
+        Ok(Response::new(self.detail(session, &view)?))
     }
 
     async fn fork(
@@ -224,15 +221,18 @@ impl Sessions for SessionService {
             .export(&permit, session)
             .await
             .map_err(Refusal::from)?;
-        let chunks: Vec<_> = document
-            .chunks(CHUNK_BYTES)
-            .map(|chunk| {
-                Ok(v1::DocumentChunk {
-                    data: bytes::Bytes::copy_from_slice(chunk),
-                })
-            })
-            .collect();
-        Ok(Response::new(stream::iter(chunks).boxed()))
+        let chunks = document
+            .map_err(|error| Status::from(Refusal::from(error)))
+            .map_ok(|piece| {
+                let piece = bytes::Bytes::from(piece);
+                let chunk = |part| {
+                    Ok(v1::DocumentChunk {
+                        data: piece.slice_ref(part),
+                    })
+                };
+                stream::iter(piece.chunks(CHUNK_BYTES).map(chunk).collect::<Vec<_>>())
+            });
+        Ok(Response::new(chunks.try_flatten().boxed()))
     }
 
     async fn import(
@@ -301,14 +301,14 @@ impl Sessions for SessionService {
             items: items.collect(),
             total_tokens: shown.total_tokens,
             budget_tokens: shown.budget_tokens,
-            tokenizer: shown.tokenizer.to_owned(),
+            tokenizer: shown.tokenizer,
         }))
     }
 }
 
 impl SessionService {
     /// The session of that id, unless the policy closes its project to the caller.
-    async fn readable<A: Marker>(
+    pub(super) async fn readable<A: Marker>(
         &self,
         permit: &Permit<A>,
         id: &str,
@@ -339,7 +339,11 @@ impl SessionService {
         Ok(self.services.agent.summary(permit, session).await?)
     }
 
-    fn summary_to_wire(&self, session: SessionId, summary: &SessionSummary) -> v1::SessionSummary {
+    pub(super) fn summary_to_wire(
+        &self,
+        session: SessionId,
+        summary: &SessionSummary,
+    ) -> v1::SessionSummary {
         v1::SessionSummary {
             session_id: session.to_string(),
             title: summary.title.clone(),
@@ -367,7 +371,7 @@ impl SessionService {
     }
 
     /// A line of a list. Operators and auditors list sessions too, and see nothing of their content.
-    fn listed(
+    pub(super) fn listed(
         &self,
         session: SessionId,
         summary: &SessionSummary,
@@ -381,7 +385,7 @@ impl SessionService {
             return listed;
         };
         let (person, access, owner) = (participant(reader), &summary.access, &summary.owner);
-        if reader.covers(owner).is_ok() || access.role_of(owner, &person).is_some() {
+        if self.may_read(summary, Some(reader)) {
             listed.preview.clone_from(&summary.preview);
         }
         let awaited = access
@@ -392,24 +396,41 @@ impl SessionService {
         listed
     }
 
-    fn detail(
+    /// True when the caller may read what was said in a session.
+    pub(super) fn may_read(
         &self,
-        session: SessionId,
-        view: &SessionView,
-        include_events: bool,
-    ) -> Result<v1::SessionDetail, Refusal> {
-        let events = if include_events {
-            view.events.as_slice()
-        } else {
-            &[]
-        };
-        Ok(v1::SessionDetail {
+        summary: &SessionSummary,
+        reader: Option<&Permit<SessionRead>>,
+    ) -> bool {
+        reader.is_some_and(|reader| {
+            let is_member = || {
+                summary
+                    .access
+                    .role_of(&summary.owner, &participant(reader))
+                    .is_some()
+            };
+            let policy = &self.services.security.policy;
+            (reader.covers(&summary.owner).is_ok() || is_member())
+                && !policy.is_closed(&reader.principal().user, &summary.project)
+        })
+    }
+
+    fn detail(&self, session: SessionId, view: &SessionView) -> Result<v1::SessionDetail, Refusal> {
+        let detail = v1::SessionDetail {
             summary: Some(self.summary_to_wire(session, &view.summary)),
             transcript_json: json(&view.transcript)?,
             usage_json: json(&view.usage)?,
             file_changes_json: json(&view.file_changes)?,
-            events: events.iter().map(event_to_wire).collect::<Result<_, _>>()?,
-        })
+            events: view
+                .events
+                .iter()
+                .map(event_to_wire)
+                .collect::<Result<_, _>>()?,
+        };
+        if prost::Message::encoded_len(&detail) > MESSAGE_BYTES_MAX {
+            return Err(aiex_agent::Error::view_too_large(MESSAGE_BYTES_MAX).into());
+        }
+        Ok(detail)
     }
 }
 

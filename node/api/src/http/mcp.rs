@@ -19,6 +19,7 @@ use aiex_policy::AccessKind;
 use aiex_security::{
     Action, BudgetRead, Principal, SessionList, SessionRead, WorkspaceRead, authorize,
 };
+use aiex_session::SessionQuery;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
@@ -161,16 +162,22 @@ impl NodeTools {
                 "run `aiex create index --json` in it, and give its workspace_id as `workspace`",
             )
         };
-        let sessions = agent
-            .list(&authorize(principal, SessionList)?, |it| {
-                it.owner == principal.user && it.turns > 0
-            })
+        let user = principal.user.clone();
+        let query = SessionQuery {
+            subjects: vec![format!("user:{user}")],
+            filter: Some(Arc::new(move |it| it.owner == user && it.turns > 0)),
+            limit: 1,
+            ..SessionQuery::default()
+        };
+        let page = agent
+            .list(&authorize(principal, SessionList)?, query)
             .await?;
-        let (newest, _) = sessions.first().ok_or_else(none)?;
-        let mut view = agent
-            .view(&authorize(principal, SessionRead)?, *newest, None)
-            .await?;
-        Ok(view.transcript.turns.pop().ok_or_else(none)?.workspace_id)
+        let (newest, _) = page.sessions.first().ok_or_else(none)?;
+        let reader = authorize(principal, SessionRead)?;
+        agent
+            .last_workspace(&reader, *newest)
+            .await?
+            .ok_or_else(none)
     }
 
     async fn budgets(&self) -> Result<String, Refusal> {

@@ -298,21 +298,24 @@ impl PolicyEnforcer for PolicyInForce {
         self.policy.borrow().1.decide(request)
     }
 
-    fn record<'a>(
-        &'a self,
+    fn audit_record(&self, session: SessionId, call_id: &str, ruling: &Ruling) -> AuditRecord {
+        let mut record = AuditRecord {
+            session: session.to_string(),
+            ..self.record_of("policy.decision", ruling)
+        };
+        record.add(json!({"call_id": call_id}));
+        record
+    }
+
+    fn record(
+        &self,
         session: SessionId,
-        call_id: &'a str,
-        ruling: &'a Ruling,
-    ) -> BoxFuture<'a, Result<(), aiex_agent::Error>> {
+        record: AuditRecord,
+    ) -> BoxFuture<'_, Result<(), aiex_agent::Error>> {
         async move {
             if !self.journal.is_audited() {
                 return Ok(());
             }
-            let mut record = AuditRecord {
-                session: session.to_string(),
-                ..self.record_of("policy.decision", ruling)
-            };
-            record.add(json!({"call_id": call_id}));
             Ok(self
                 .journal
                 .append_session_audit(session, &record)

@@ -59,6 +59,7 @@ fn file(path: &str, text: &str) -> Shown {
 }
 
 static NOTHING: BTreeMap<usize, Vec<Shown>> = BTreeMap::new();
+static NO_EARLIER: std::sync::LazyLock<Earlier> = std::sync::LazyLock::new(Earlier::default);
 
 fn input<'a>(
     transcript: &'a [Message],
@@ -69,6 +70,7 @@ fn input<'a>(
         system: "You work on Elixir projects.",
         tools: &[],
         rules: None,
+        earlier: &NO_EARLIER,
         transcript,
         turn_begins,
         shown: &NOTHING,
@@ -251,6 +253,41 @@ fn a_prompt_begins_like_the_one_before_but_for_new_beginnings() {
         changes * 10 <= prompts,
         "{changes} of {prompts} prompts begin anew"
     );
+}
+
+#[test]
+fn recorded_compactions_give_the_prompts_that_all_messages_give() {
+    let (transcript, _) = planted(25, 250);
+    let (mut recorded, mut earlier) = (aiex_session::Conversation::default(), Earlier::default());
+    let (mut turn_begins, mut compactions) = (0, 0);
+    for (at, message) in transcript.iter().enumerate() {
+        if history_truncation::is_request(message) {
+            (turn_begins, recorded.turn_begins) = (at, Some(recorded.messages.len()));
+        }
+        recorded.messages.push(message.clone());
+        if message.role == Role::Assistant {
+            continue;
+        }
+        fn short<'a>(
+            it: &'a aiex_session::Conversation,
+            earlier: &'a Earlier,
+        ) -> AssembleInput<'a> {
+            AssembleInput {
+                earlier,
+                ..input(&it.messages, it.turn_begins.unwrap(), 24_000)
+            }
+        }
+        if let Some(due) = due_compaction(tokenizer(), &short(&recorded, &earlier)) {
+            earlier = earlier.after(&recorded, &due);
+            recorded = recorded.compacted(due.kept_messages);
+            compactions += 1;
+        }
+        let prompt = assemble(tokenizer(), &short(&recorded, &earlier)).unwrap();
+        check(&prompt, &short(&recorded, &earlier));
+        let whole = assemble(tokenizer(), &input(&transcript[..=at], turn_begins, 24_000));
+        assert!(prompt.messages == whole.unwrap().messages, "message {at}");
+    }
+    assert!(compactions >= 5 && recorded.messages.len() < transcript.len() / 5);
 }
 
 #[test]

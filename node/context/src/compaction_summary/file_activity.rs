@@ -6,6 +6,7 @@ use crate::tokens::Tokenizer;
 use aiex_session::{ContentBlock, Message};
 use aiex_tool_calls::{Effect, effect_of};
 use aiex_tool_calls::{ReadFile, RunCommand, Verify};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::HashMap;
 
@@ -14,45 +15,80 @@ const SHOWN: &str = "<file path=\"";
 /// Stands in a file of which only parts are shown.
 const GAP: &str = " lines left out …";
 const FUNCTIONS: &str = "\nPublic functions of changed files, as they are now:\n";
+/// Most files that are remembered, and most bytes of the functions of changed ones, and of the others.
+const FILES_MAX: usize = 1_000;
+const HEADS_BYTES_MAX: usize = 64 << 10;
+/// Most bytes of the line that says how tests ended.
+const CHECKED_BYTES_MAX: usize = 16 << 10;
 
-#[derive(Default)]
-pub(super) struct Work<'m> {
-    /// Calls without a result yet: name and arguments.
-    calls: HashMap<&'m str, (&'m str, &'m str)>,
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Work {
     /// The one that was touched last comes last.
     files: Vec<File>,
     /// How the last verification or run of tests ended.
     checked: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct File {
     path: String,
     is_changed: bool,
     heads: Heads,
 }
 
-impl<'m> Work<'m> {
-    pub(super) fn of(messages: &'m [Message]) -> Self {
-        let mut work = Self::default();
+impl Work {
+    /// Takes the next messages into account; a call and its result must both be among them.
+    pub(super) fn read(&mut self, messages: &[Message]) {
+        let mut calls: HashMap<&str, (&str, &str)> = HashMap::new();
         for block in messages.iter().flat_map(|message| &message.content) {
             match block {
-                ContentBlock::Text { text } => work.was_shown(text),
+                ContentBlock::Text { text } => self.was_shown(text),
                 ContentBlock::ToolUse {
                     id,
                     name,
                     arguments,
                 } => {
-                    work.calls.insert(id, (name, arguments));
+                    calls.insert(id, (name, arguments));
                 }
                 ContentBlock::ToolResult {
                     id,
                     output,
                     is_error,
-                } => work.answered(id, output, *is_error),
+                } => {
+                    if let Some(call) = calls.remove(id.as_str()) {
+                        self.answered(call, output, *is_error);
+                    }
+                }
                 _ => {}
             }
         }
-        work
+        self.forget_oldest();
+    }
+
+    /// Files that were only looked at go before changed ones.
+    fn forget_oldest(&mut self) {
+        for is_changed in [false, true] {
+            let mut surplus = self.files.len().saturating_sub(FILES_MAX);
+            self.files.retain(|file| {
+                let goes = surplus > 0 && file.is_changed == is_changed;
+                surplus -= usize::from(goes);
+                !goes
+            });
+            let mut bytes = 0;
+            for file in self
+                .files
+                .iter_mut()
+                .rev()
+                .filter(|it| it.is_changed == is_changed)
+            {
+                if bytes + file.heads.bytes() > HEADS_BYTES_MAX {
+                    file.heads = Heads::default();
+                }
+                bytes += file.heads.bytes();
+            }
+        }
+        self.checked
+            .truncate(self.checked.floor_char_boundary(CHECKED_BYTES_MAX));
     }
 
     /// Files that stand with a request.
@@ -65,10 +101,7 @@ impl<'m> Work<'m> {
         }
     }
 
-    fn answered(&mut self, id: &str, output: &str, is_error: bool) {
-        let Some((name, arguments)) = self.calls.remove(id) else {
-            return;
-        };
+    fn answered(&mut self, (name, arguments): (&str, &str), output: &str, is_error: bool) {
         let writes = effect_of(name) == Some(Effect::Write);
         // what a refused change was told says nothing about the files as they are
         let is_check = (writes && !is_error) || matches!(name, RunCommand::NAME | Verify::NAME);
@@ -172,7 +205,7 @@ fn list<'t>(
 ) -> String {
     let mut after = left.saturating_sub(tokenizer.count(label));
     let fits = |text: &&str| {
-        let rest = after.checked_sub(tokenizer.count(text) + 1);
+        let rest = after.checked_sub(tokenizer.count_once(text) + 1);
         after = rest.unwrap_or(after);
         rest.is_some()
     };

@@ -2,6 +2,7 @@
 //!
 //! Lines are all there is to go by: a diff shows a few of them. A head that ends on another line is left out.
 
+use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 
 const KEYWORDS: [&str; 4] = ["def ", "defmacro ", "defguard ", "defdelegate "];
@@ -11,7 +12,7 @@ const MODULES: [&str; 3] = ["defmodule ", "defimpl ", "defprotocol "];
 const HEREDOC: &str = "\"\"\"";
 
 /// Modules, and `name(arguments)` of every clause, in their order.
-#[derive(Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Heads {
     /// Each with its indentation: a function in quoted code is not a clause of the one below it.
     clauses: Vec<(usize, String)>,
@@ -58,6 +59,10 @@ impl Heads {
             }
             _ => {}
         }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.clauses.iter().map(|(_, head)| head.len()).sum()
     }
 
     /// The modules, and the first clause of every function.

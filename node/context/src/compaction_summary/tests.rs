@@ -1,6 +1,7 @@
 //! What is left of a conversation: the person's words first, then the state of files and tests.
 
 use super::*;
+use aiex_session::{ContentBlock, Message};
 
 fn said(role: Role, text: &str) -> Message {
     Message {
@@ -30,8 +31,8 @@ fn called(name: &str, path: &str, output: &str, is_error: bool) -> [Message; 2] 
 
 fn summed_up(messages: &[Message], tokens_max: u32) -> String {
     let tokenizer = Tokenizer::o200k().unwrap();
-    let before: Vec<&Message> = messages.iter().collect();
-    let summed_up = ledger(tokenizer, &before, messages, tokens_max).unwrap();
+    let earlier = Earlier::default().extended(messages, None, messages);
+    let summed_up = earlier.summary(tokenizer, tokens_max).unwrap();
     assert!(tokenizer.count(&summed_up) <= tokens_max, "{summed_up}");
     summed_up
 }
@@ -79,4 +80,30 @@ fn the_words_of_the_person_are_cut_last() {
     let summed_up = summed_up(&messages, 1_200);
     assert_eq!(summed_up.matches(rule).count(), 20, "{summed_up}");
     assert_eq!(summed_up.matches("Answered: ").count(), 20, "{summed_up}");
+}
+
+#[test]
+fn what_is_kept_has_a_bound_and_holds_the_first_and_the_newest_words() {
+    let mut earlier = Earlier::default();
+    let prose = "Some words about the weather. ".repeat(40);
+    for part in 0..30 {
+        let turn = |turn| {
+            let path = format!("lib/part_{part}_{turn}.ex");
+            let text = format!("{path} lines 1-1 of 1 hash 0\n  def total_{turn}(cart), do: 0\n");
+            let asked = format!("Never skip part {part}.{turn}. {prose}");
+            let words = [said(Role::User, &asked), said(Role::Assistant, &prose)];
+            [words, called("read_file", &path, &text, false)].concat()
+        };
+        let messages: Vec<Message> = (0..100).flat_map(turn).collect();
+        earlier = earlier.extended(&messages, None, &messages);
+    }
+    let kept = serde_json::to_string(&earlier).unwrap();
+    assert!(kept.len() < 600 << 10, "{} bytes", kept.len());
+    for wanted in [
+        "Never skip part 0.",
+        "Never skip part 29.",
+        "lib/part_29_99.ex",
+    ] {
+        assert!(kept.contains(wanted), "{wanted}");
+    }
 }

@@ -6,13 +6,14 @@ use crate::error::Error;
 use crate::metrics as names;
 use crate::record_key;
 use crate::sealed_blob::put_sealed;
-use crate::sealed_event::{Moved, PlainEvent, Record, hex, seal};
+use crate::sealed_event::{Outside, PlainEvent, Record, seal};
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{MAX_ENTRY_BYTES, StateReader};
 use aiex_session::{
-    Append, Appended, Content, Event, ExpectedSeq, Seq, StoreError, UNNAMED, encode, encode_append,
+    Append, Appended, Event, ExpectedSeq, Seq, StoreError, UNNAMED, encode, encode_append,
 };
 use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use std::borrow::Cow;
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -25,6 +26,8 @@ const RECORD_BYTES_MAX: usize = 32 << 10;
 const EVENTS_BYTES_MAX: usize = MAX_ENTRY_BYTES - (64 << 10);
 /// Largest sealed summary that an entry carries.
 const SUMMARY_BYTES_MAX: usize = 32 << 10;
+/// Events of a copy whose large contents are stored side by side.
+const PUTS_AT_ONCE: usize = 8;
 /// Bytes around each event in an entry, at most.
 const FRAME_BYTES: usize = 16;
 
@@ -219,48 +222,53 @@ impl SessionStore {
         payloads: &'a [Vec<u8>],
         keys: &Arc<SessionKeys>,
     ) -> Result<Vec<PlainEvent<'a>>, Error> {
-        let mut prepared = Vec::with_capacity(payloads.len());
-        for (event, payload) in append.events.iter().zip(payloads) {
-            let (payload, blobs) = if event.has_large_content() {
-                let (payload, blobs) = self.without_large_contents(event.clone(), keys).await?;
-                (Cow::Owned(payload), blobs)
-            } else {
-                (Cow::Borrowed(payload.as_slice()), Vec::new())
-            };
-            prepared.push(PlainEvent {
-                event,
-                payload,
-                blobs,
-                at_unix_ms: append.at_unix_ms,
-                actor: &append.actor,
-            });
+        let each = append.events.iter().zip(payloads).enumerate();
+        let each: Vec<_> = each
+            .map(|(index, (event, payload))| async move {
+                let (payload, outside) = if event.has_large_content() {
+                    let (payload, outside) =
+                        Box::pin(self.without_large_contents(event.clone(), keys)).await?;
+                    (Cow::Owned(payload), outside)
+                } else {
+                    (Cow::Borrowed(payload.as_slice()), Outside::default())
+                };
+                let (at_unix_ms, actor) = append.origin(index);
+                Ok(PlainEvent {
+                    event,
+                    payload,
+                    outside,
+                    at_unix_ms,
+                    actor,
+                })
+            })
+            .collect();
+        // an edit finds its base only when the edit before it is stored
+        let edits = |event: &Event| matches!(event, Event::ToolCallFinished { changes, .. } if !changes.is_empty());
+        if append.origins.is_empty() || append.events.iter().any(edits) {
+            let mut prepared = Vec::with_capacity(each.len());
+            for one in each {
+                prepared.push(one.await?);
+            }
+            return Ok(prepared);
         }
-        Ok(prepared)
+        stream::iter(each)
+            .buffered(PUTS_AT_ONCE)
+            .try_collect()
+            .await
     }
 
     async fn without_large_contents(
         &self,
         mut event: Event,
         keys: &Arc<SessionKeys>,
-    ) -> Result<(Vec<u8>, Vec<Moved>), Error> {
-        let mut blobs: Vec<Moved> = Vec::new();
-        for content in event.contents_mut() {
-            let Some(text) = content.text().filter(|_| content.is_large()) else {
-                continue;
-            };
-            let size_bytes = text.len() as u64;
-            let moved = self
-                .blobs
-                .put_text(&self.handle, keys, text.to_owned())
-                .await?;
-            let hash = hex(&moved.plain);
-            *content = Content::Blob { hash, size_bytes };
-            if !blobs.contains(&moved) {
-                blobs.push(moved);
-            }
-        }
+    ) -> Result<(Vec<u8>, Outside), Error> {
+        let may_patch = self.has_growth_formats();
+        let outside = self
+            .blobs
+            .move_out(&self.handle, keys, &mut event, may_patch)
+            .await?;
         let payload = encode(&event).map_err(|error| Error::Seal(error.to_string()))?;
-        Ok((payload, blobs))
+        Ok((payload, outside))
     }
 
     /// Seals every event to its number; what does not fit into an entry goes to the blob store.

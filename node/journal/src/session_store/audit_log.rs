@@ -114,7 +114,7 @@ impl SessionStore {
             .ok_or(Error::KeyDestroyed { session })
     }
 
-    /// Destroys a session's key; `by` says who and why. False when there never was such a session.
+    /// Destroys a session's key and deletes its events; `by` says who and why. False when there never was such a session.
     pub async fn erase(&self, session: SessionId, by: AuditRecord) -> Result<bool, Error> {
         let record = AuditRecord {
             action: ERASED.to_owned(),
@@ -126,8 +126,19 @@ impl SessionStore {
                 tombstone: &seal(keys, &record, &session.to_string())?,
             }))
         };
-        self.commit_sealed(Some(self.shard_of(session)), entry)
-            .await
+        let shard = Some(self.shard_of(session));
+        let is_erased = self.commit_sealed(shard, entry).await?;
+        // what a failure leaves is unreadable, and goes when the erasure is repeated
+        let purge = || {
+            to_bytes(&Entry::Purge {
+                session: *session.as_bytes(),
+            })
+        };
+        while is_erased
+            && self.has_growth_formats()
+            && self.commit_record(shard, purge()).await.unwrap_or(false)
+        {}
+        Ok(is_erased)
     }
 
     /// Drops the bodies of some old records; false when none is left to drop.
@@ -241,6 +252,7 @@ impl SessionStore {
         }
         event_audit::records(append, payloads, after, summary)
             .iter()
+            .chain(&append.decisions)
             .map(|record| seal_with_session(keys, record))
             .collect()
     }

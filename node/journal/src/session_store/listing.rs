@@ -6,10 +6,11 @@
 use super::{SessionStore, stored_keys};
 use crate::entry::{Head, from_bytes};
 use crate::error::Error;
+use crate::metrics as names;
 use crate::record_key;
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{ShardId, StateReader};
-use aiex_session::{Append, Event, Projection, Recorded, Seq, SessionId, SessionSummary};
+use aiex_session::{Append, Event, Projection, Seq, SessionId, SessionSummary};
 use std::sync::{Arc, PoisonError};
 
 /// Records of a list read at once.
@@ -28,17 +29,22 @@ impl SessionStore {
         Ok(all)
     }
 
-    /// Every session with its summary, brought up to its head.
-    pub(super) async fn all_summaries(&self) -> Result<Vec<(SessionId, SessionSummary)>, Error> {
-        let mut all = Vec::new();
-        for shard in 0..self.handle.table().shard_count() {
-            let listed = self.read_opened(ShardId(shard), shard_summaries).await?;
-            for (session, head, summary) in listed {
-                let summary = self.caught_up(session, summary, head).await?;
-                all.push((session, summary));
-            }
+    /// A session's summary, brought up to its head; `None` when it does not exist.
+    pub(super) async fn summary_of(
+        &self,
+        session: SessionId,
+    ) -> Result<Option<SessionSummary>, Error> {
+        let read = move |state: &dyn StateReader, ring: &OpenedKeys| {
+            let Some(keys) = stored_keys(state, ring, session)? else {
+                return Ok(None);
+            };
+            let stored = stored_summary(state, &keys);
+            Ok(Some((stored, super::stored_head(state, session)?)))
+        };
+        match self.read_opened(self.shard_of(session), read).await? {
+            Some((stored, head)) => self.caught_up(session, stored, head).await.map(Some),
+            None => Ok(None),
         }
-        Ok(all)
     }
 
     /// The session's summary after an append that begins at `expected`; `None` when the session does
@@ -55,10 +61,9 @@ impl SessionStore {
         }) else {
             return (None, false);
         };
-        let (at, actor) = (append.at_unix_ms, &append.actor);
-        let is_due = at / 1000 != summary.updated_unix_ms / 1000
+        let is_due = append.at_unix_ms / 1000 != summary.updated_unix_ms / 1000
             || !append.events.iter().all(Event::is_note);
-        for recorded in Recorded::sequence(expected, at, actor, append.events.clone()) {
+        for recorded in append.recorded(expected) {
             summary.apply(&recorded);
         }
         (Some(summary), is_due)
@@ -96,7 +101,7 @@ impl SessionStore {
         self.caught_up(session, stored, head).await.map(Some)
     }
 
-    async fn caught_up(
+    pub(super) async fn caught_up(
         &self,
         session: SessionId,
         summary: Option<SessionSummary>,
@@ -105,7 +110,7 @@ impl SessionStore {
         let mut summary = summary.filter(|s| s.head_seq <= head).unwrap_or_default();
         while summary.head_seq < head {
             let tail = self
-                .read_events(session, summary.head_seq, CATCH_UP_EVENTS)
+                .read_bounded(session, summary.head_seq, CATCH_UP_EVENTS)
                 .await?;
             let tail = tail.unwrap_or_default();
             if tail.is_empty() {
@@ -125,8 +130,12 @@ pub(super) fn seal_summary(keys: &SessionKeys, summary: &SessionSummary) -> Resu
     keys.seal(SUMMARY_PLACE, &plain)
 }
 
-fn stored_summary(state: &dyn StateReader, keys: &SessionKeys) -> Option<SessionSummary> {
+pub(super) fn stored_summary(
+    state: &dyn StateReader,
+    keys: &SessionKeys,
+) -> Option<SessionSummary> {
     let sealed = state.get(&record_key::summary(keys.session()))?;
+    metrics::counter!(names::SUMMARIES_READ_TOTAL).increment(1);
     let plain = keys.open(SUMMARY_PLACE, &sealed).ok()?;
     serde_json::from_slice(&plain).ok()
 }
@@ -150,19 +159,4 @@ pub(super) fn shard_heads(state: &dyn StateReader) -> Result<Vec<(SessionId, Seq
             heads.push((session, head.seq));
         }
     }
-}
-
-type Listed = (SessionId, Seq, Option<SessionSummary>);
-
-fn shard_summaries(state: &dyn StateReader, ring: &OpenedKeys) -> Result<Vec<Listed>, Error> {
-    let mut listed = Vec::new();
-    for (session, head) in shard_heads(state)? {
-        match stored_keys(state, ring, session) {
-            Ok(Some(keys)) => listed.push((session, head, stored_summary(state, &keys))),
-            // A session that was erased has nothing left to show.
-            Ok(None) | Err(Error::KeyDestroyed { .. }) => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(listed)
 }

@@ -3,12 +3,13 @@
 use super::{SessionStore, stored_head, stored_keys};
 use crate::entry::from_bytes;
 use crate::error::Error;
+use crate::metrics as names;
 use crate::record_key;
-use crate::sealed_blob::{blocking, get_sealed, get_text};
-use crate::sealed_event::{Address, Opened, Record, address_of, open};
+use crate::sealed_blob::{apply_patch, blocking, get_sealed, get_text};
+use crate::sealed_event::{Address, Opened, Record, open};
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{Handle, StateReader};
-use aiex_session::{Content, Recorded, Seq, SessionId};
+use aiex_session::{Content, PAGE_BYTES, Recorded, Seq, SessionId};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::sync::Arc;
 
@@ -53,6 +54,33 @@ impl SessionStore {
         }
     }
 
+    /// Reads at most one page of records, and ends early when its events are large.
+    pub(super) async fn read_bounded(
+        &self,
+        session: SessionId,
+        after: Seq,
+        limit: usize,
+    ) -> Result<Option<Vec<Recorded>>, Error> {
+        let Some(Page { keys, records }) =
+            self.page(session, after, limit.min(PAGE_RECORDS)).await?
+        else {
+            return Ok(None);
+        };
+        let fetches: Vec<_> = records
+            .into_iter()
+            .map(|found| fetch(&self.handle, &keys, found))
+            .collect();
+        let mut fetched = stream::iter(fetches).buffered(FETCHES_AT_ONCE);
+        let (mut events, mut bytes) = (Vec::new(), 0);
+        while bytes < PAGE_BYTES
+            && let Some(recorded) = fetched.try_next().await?
+        {
+            bytes += recorded.event.text_bytes();
+            events.push(recorded);
+        }
+        Ok(Some(events))
+    }
+
     async fn page(
         &self,
         session: SessionId,
@@ -87,7 +115,11 @@ impl SessionStore {
                     named(address);
                 }
                 let opened = opened(&self.handle, &keys, found).await?;
-                opened.blobs.iter().for_each(|moved| named(moved.address));
+                opened
+                    .outside
+                    .blobs
+                    .iter()
+                    .for_each(|moved| named(moved.address));
                 after = opened.recorded.seq;
             }
         }
@@ -131,6 +163,7 @@ fn open_records(
             None => return Err(damaged("not an event record")),
         });
     }
+    metrics::counter!(names::EVENTS_READ_TOTAL).increment(found.len() as u64);
     let reached = after + found.len() as Seq;
     if found.len() < limit && reached < head {
         let what = format!("event {}", reached + 1);
@@ -157,14 +190,22 @@ async fn opened(handle: &Handle, keys: &Arc<SessionKeys>, found: Found) -> Resul
 async fn fetch(handle: &Handle, keys: &Arc<SessionKeys>, found: Found) -> Result<Recorded, Error> {
     let Opened {
         mut recorded,
-        blobs: moved,
+        outside,
     } = opened(handle, keys, found).await?;
-    let seq = recorded.seq;
+    let (session, seq) = (keys.session(), recorded.seq);
     for content in recorded.event.contents_mut() {
-        if let Some(place) = address_of(keys.session(), seq, content, &moved)? {
-            let text = elsewhere(keys.session(), seq, get_text(handle, keys, place).await)?;
-            *content = Content::Inline(text);
-        }
+        let Content::Blob { hash, .. } = content else {
+            continue;
+        };
+        let Some((blob, patch)) = outside.find(hash) else {
+            let reason = format!("it does not say where content {hash} is");
+            return Err(Error::damaged(session, format!("event {seq}"), reason));
+        };
+        let text = elsewhere(session, seq, get_text(handle, keys, blob).await)?;
+        *content = Content::Inline(match patch {
+            Some(patch) => apply_patch(session, text, patch.clone()).await?,
+            None => text,
+        });
     }
     Ok(recorded)
 }

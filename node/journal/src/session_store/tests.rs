@@ -82,7 +82,7 @@ fn an_event_opens_at_its_own_number_only() {
     let out = PlainEvent {
         event: &event,
         payload: encode(&event).unwrap().into(),
-        blobs: Vec::new(),
+        outside: Default::default(),
         at_unix_ms: -7,
         actor: "user:ana",
     };
@@ -114,7 +114,7 @@ proptest! {
     fn whatever_is_sealed_opens_again(title in "\\PC{0,400}", at: i64, actor in "[a-z:]{0,9}", seq: u64) {
         let (_, keys) = ring(1).create(session()).unwrap();
         let event = Event::SessionRetitled { title };
-        let out = PlainEvent { event: &event, payload: encode(&event).unwrap().into(), blobs: Vec::new(), at_unix_ms: at, actor: &actor };
+        let out = PlainEvent { event: &event, payload: encode(&event).unwrap().into(), outside: Default::default(), at_unix_ms: at, actor: &actor };
         let opened = open(&keys, seq, &seal(&keys, seq, &out).unwrap()).unwrap().recorded;
         prop_assert_eq!((opened.event, opened.at_unix_ms, opened.seq), (event, at, seq));
     }

@@ -3,6 +3,7 @@
 
 mod blobs;
 mod contract;
+mod growth;
 mod node;
 mod races;
 mod restart;

@@ -55,6 +55,8 @@ pub(crate) fn append(session: SessionId, id: &str, events: Vec<Event>) -> Append
         actor: "node".to_owned(),
         at_unix_ms: 5,
         events,
+        origins: Vec::new(),
+        decisions: Vec::new(),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Several people in one session: who may share, steer and approve, and when enough have agreed.
 
+use super::life_cycle_rules::{compact, unarchive};
 use super::{
     NOTE_BYTES_MAX, check_id, check_name, check_open, plan_rules, retitle, running, turn_rules,
 };
@@ -26,7 +27,10 @@ pub fn decide_change(
 ) -> Result<Vec<Event>, Rejection> {
     need_role(state, person, SessionRole::Watch)?;
     // access to an archived session can still be given and taken
-    if !matches!(change, SessionChange::Share { .. }) {
+    if !matches!(
+        change,
+        SessionChange::Share { .. } | SessionChange::Unarchive
+    ) {
         check_open(state)?;
     }
     let drives = || need_role(state, person, SessionRole::Drive);
@@ -40,6 +44,8 @@ pub fn decide_change(
     match change {
         SessionChange::Rename { title } => owns_or_drives().and_then(|()| retitle(state, title)),
         SessionChange::Share { with, role } => share(state, with, role, person),
+        SessionChange::Unarchive => unarchive(state, person),
+        SessionChange::Compact { strategy } => drives().and_then(|()| compact(state, strategy)),
         SessionChange::Steer { request_id, text } => {
             drives().and_then(|()| steer(state, request_id, text))
         }

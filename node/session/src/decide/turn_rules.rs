@@ -252,7 +252,7 @@ pub(super) fn finish_tool_call(
     };
     match known {
         None => Ok(vec![event]),
-        Some(digest) if *digest == outcome_digest(&event) => Ok(Vec::new()),
+        Some((_, digest)) if *digest == outcome_digest(&event) => Ok(Vec::new()),
         Some(_) => Err(Rejection::conflict(
             format!("tool call {call_id} ended before with another outcome"),
             "the first outcome stands; an executor must answer a repeat from its ledger",

@@ -55,6 +55,8 @@ fn a_waiter_on_another_thread_is_woken() {
         actor: "node".to_owned(),
         at_unix_ms: 0,
         events: vec![crate::Event::SessionArchived],
+        origins: Vec::new(),
+        decisions: Vec::new(),
     };
     block_on(crate::EventStore::append(&*store, append)).unwrap();
     assert_eq!(waiter.join().unwrap(), Ok(1));
@@ -76,6 +78,8 @@ fn a_change_of_owner_voids_claims_and_wakes_who_held_one() {
             actor: "node".to_owned(),
             at_unix_ms: 0,
             events: vec![crate::Event::SessionArchived],
+            origins: Vec::new(),
+            decisions: Vec::new(),
         }))
     };
     append(old, "1").unwrap();

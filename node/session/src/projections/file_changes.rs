@@ -54,6 +54,30 @@ pub enum ChangeKind {
 
 impl Projection for FileChanges {
     fn apply(&mut self, recorded: &Recorded) {
+        self.take(recorded, |change| {
+            with_texts(with_diff(bare(recorded, change), change), change)
+        });
+    }
+}
+
+impl FileChanges {
+    /// All that an undo needs, and nothing to show.
+    pub fn without_diffs(events: &[Recorded]) -> Self {
+        let mut changes = Self::default();
+        for recorded in events {
+            changes.take(recorded, |change| {
+                with_texts(bare(recorded, change), change)
+            });
+        }
+        changes
+    }
+
+    /// As [`Projection::apply`], for showing only: the whole texts, which an undo needs, are not kept.
+    pub fn apply_without_texts(&mut self, recorded: &Recorded) {
+        self.take(recorded, |change| with_diff(bare(recorded, change), change));
+    }
+
+    fn take(&mut self, recorded: &Recorded, changed: impl Fn(&FileChange) -> ChangedFile) {
         match &recorded.event {
             Event::TurnStarted {
                 turn,
@@ -66,17 +90,9 @@ impl Projection for FileChanges {
                 };
                 self.turns.entry(*turn).or_default().undoes = undoes;
             }
-            Event::ToolCallFinished {
-                turn,
-                call_id,
-                changes,
-                ..
-            } if !changes.is_empty() => {
+            Event::ToolCallFinished { turn, changes, .. } if !changes.is_empty() => {
                 let files = &mut self.turns.entry(*turn).or_default().files;
-                let changed = changes
-                    .iter()
-                    .map(|change| changed(recorded, call_id, change));
-                files.extend(changed);
+                files.extend(changes.iter().map(changed));
             }
             Event::TurnFinished {
                 turn,
@@ -85,9 +101,7 @@ impl Projection for FileChanges {
             _ => {}
         }
     }
-}
 
-impl FileChanges {
     /// The last turn that changed files, is not an undo and was not undone.
     pub fn last_undoable(&self) -> Option<TurnNumber> {
         let mut newest_first = self.turns.iter().rev();
@@ -109,28 +123,41 @@ impl FileChanges {
     }
 }
 
-fn changed(recorded: &Recorded, call_id: &str, change: &FileChange) -> ChangedFile {
+fn bare(recorded: &Recorded, change: &FileChange) -> ChangedFile {
+    let call_id = match &recorded.event {
+        Event::ToolCallFinished { call_id, .. } => call_id.clone(),
+        _ => String::new(),
+    };
     let kind = match (&change.before, &change.after) {
         (None, _) => ChangeKind::Created,
         (Some(_), None) => ChangeKind::Deleted,
         (Some(_), Some(_)) => ChangeKind::Changed,
     };
-    let before = side(change.before.as_ref());
-    let diff = before.zip(side(change.after.as_ref()));
-    let diff = diff.map(|(before, after)| line_diff(&change.path, before, after));
-    let (lines_added, lines_removed) = diff.as_ref().map_or((0, 0), LineDiff::counts);
     ChangedFile {
         seq: recorded.seq,
         at_unix_ms: recorded.at_unix_ms,
-        call_id: call_id.to_owned(),
+        call_id,
         path: change.path.clone(),
         kind,
-        diff: diff.map(|diff| diff.unified),
-        lines_added,
-        lines_removed,
-        before: change.before.clone(),
-        after: change.after.clone(),
+        diff: None,
+        lines_added: 0,
+        lines_removed: 0,
+        before: None,
+        after: None,
     }
+}
+
+fn with_diff(mut file: ChangedFile, change: &FileChange) -> ChangedFile {
+    let sides = side(change.before.as_ref()).zip(side(change.after.as_ref()));
+    let diff = sides.map(|(before, after)| line_diff(&change.path, before, after));
+    (file.lines_added, file.lines_removed) = diff.as_ref().map_or((0, 0), LineDiff::counts);
+    file.diff = diff.map(|diff| diff.unified);
+    file
+}
+
+fn with_texts(mut file: ChangedFile, change: &FileChange) -> ChangedFile {
+    (file.before, file.after) = (change.before.clone(), change.after.clone());
+    file
 }
 
 /// The outer `None`: the content exists and is not at hand. The inner one: the file does not exist.

@@ -58,6 +58,7 @@ impl Projection for SessionSummary {
             }
             Event::SessionRetitled { title } => self.title.clone_from(title),
             Event::SessionArchived => self.archived = true,
+            Event::SessionUnarchived => self.archived = false,
             Event::TurnStarted { turn, task, .. } => {
                 self.turns = *turn;
                 self.running = true;

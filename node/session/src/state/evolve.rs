@@ -1,10 +1,11 @@
 //! How each event changes the state. One small function per event that does more than set a field.
 
 use super::{
-    AbandonedCall, Approval, FinishedToolCall, OpenModelCall, OpenToolCall, State, Status, Turn,
-    TurnRequest, dangling_tool_uses,
+    AbandonedCall, Approval, FinishedToolCall, OpenModelCall, OpenToolCall, REMEMBERED_MIN, State,
+    Status, Turn, TurnRequest, dangling_tool_uses,
 };
-use aiex_contract::{ContentBlock, Event, Message, Recorded, Role};
+use aiex_contract::{ContentBlock, Event, Message, Recorded, Role, Seq};
+use std::collections::BTreeMap;
 
 /// What a model reads in place of a result that never came.
 const NO_RESULT: &str = "No result: the turn ended before the tool answered.";
@@ -25,12 +26,16 @@ impl State {
             } => {
                 self.status = Status::Idle;
                 self.created_at_unix_ms = recorded.at_unix_ms;
-                self.title.clone_from(title);
+                (self.title, self.titled_at) = (title.clone(), recorded.seq);
                 self.project.clone_from(project);
                 self.owner.clone_from(owner);
                 self.forked_from = *forked_from;
             }
-            Event::SessionRetitled { title } => self.title.clone_from(title),
+            Event::SessionRetitled { title } => {
+                (self.title, self.titled_at) = (title.clone(), recorded.seq);
+            }
+            Event::SessionUnarchived => self.status = Status::Idle,
+            Event::ConversationCompacted(compaction) => self.compact(compaction.kept_messages),
             Event::SessionArchived => self.status = Status::Archived,
             Event::NoteAdded { request_id, text } => self.notes.add(recorded, request_id, text),
             Event::TurnStarted { .. } => self.turn_started(recorded),
@@ -43,21 +48,6 @@ impl State {
                 }
             }
             Event::ToolCallIntended { .. } => self.tool_call_intended(recorded),
-            Event::ApprovalDecided {
-                call_id,
-                granted,
-                by,
-                reason,
-                ..
-            } => {
-                if let Some(call) = self.open_call(call_id) {
-                    call.approval = Some(Approval {
-                        granted: *granted,
-                        by: by.clone(),
-                        reason: reason.clone(),
-                    });
-                }
-            }
             Event::ToolCallFinished { .. } => self.tool_call_finished(&recorded.event),
             Event::TurnFinished { .. } => self.turn_finished(),
             Event::ToolsOffered { tools } => self.external_tools.clone_from(tools),
@@ -72,7 +62,9 @@ impl State {
                 role: Some(aiex_contract::SessionRole::Drive),
                 ..
             } => self.external_tools.clear(),
-            Event::CallPlanned { .. } | Event::ApprovalRequested { .. } => {
+            Event::CallPlanned { .. }
+            | Event::ApprovalRequested { .. }
+            | Event::ApprovalDecided { .. } => {
                 self.question_changed(recorded);
             }
             Event::SessionShared { .. } | Event::ApprovalGiven { .. } => {}
@@ -99,6 +91,21 @@ impl State {
     }
 
     fn question_changed(&mut self, recorded: &Recorded) {
+        if let Event::ApprovalDecided {
+            call_id,
+            granted,
+            by,
+            reason,
+            ..
+        } = &recorded.event
+            && let Some(call) = self.open_call(call_id)
+        {
+            call.approval = Some(Approval {
+                granted: *granted,
+                by: by.clone(),
+                reason: reason.clone(),
+            });
+        }
         if let Event::ApprovalRequested { call_id, terms, .. } = &recorded.event
             && let Some(call) = self.open_call(call_id)
         {
@@ -145,6 +152,7 @@ impl State {
             task_digest: crate::codec::digest(task),
         };
         self.turn_requests.insert(request_id.clone(), request);
+        forget_oldest(&mut self.turn_requests, |known| known.turn.into());
         self.turn = Some(Turn {
             number: *turn,
             request_id: request_id.clone(),
@@ -186,6 +194,9 @@ impl State {
         };
         // A provider refuses a conversation in which a tool use has no result.
         self.answer_dangling();
+        if *prompt_tokens > 0 {
+            self.last_model.clone_from(model);
+        }
         if let Some(turn) = &mut self.turn {
             if !shown.is_empty() {
                 self.shown.insert(turn.first_message, shown.clone());
@@ -294,7 +305,9 @@ impl State {
             return;
         };
         let digest = crate::decide::outcome_digest(event);
-        self.finished_calls.insert(call_id.clone(), digest);
+        self.finished_calls
+            .insert(call_id.clone(), (self.head, digest));
+        forget_oldest(&mut self.finished_calls, |(seq, _)| *seq);
         let text = output.shown();
         let is_error = status != "ok";
         if let Some(late) = self.abandoned_calls.remove(call_id) {
@@ -340,7 +353,7 @@ impl State {
     }
 
     fn replace_result(&mut self, late: &AbandonedCall, text: &str, failed: bool) {
-        let Some(message) = self.messages.get_mut(late.message) else {
+        let Some(message) = late.message.and_then(|at| self.messages.get_mut(at)) else {
             return;
         };
         for block in &mut message.content {
@@ -378,11 +391,24 @@ impl State {
             let abandoned = AbandonedCall {
                 turn: self.turns,
                 tool_use_id: call.tool_use_id,
-                message: self.messages.len().saturating_sub(1),
+                message: self.messages.len().checked_sub(1),
             };
             self.abandoned_calls.insert(call.call_id, abandoned);
         }
+        forget_oldest(&mut self.abandoned_calls, |call| call.turn.into());
         self.answer_dangling();
         self.turn = None;
+        self.forget_compacted();
     }
+}
+
+/// Forgets in batches, so that an event costs a constant time on average.
+fn forget_oldest<T>(known: &mut BTreeMap<String, T>, number: impl Fn(&T) -> Seq) {
+    if known.len() < 2 * REMEMBERED_MIN {
+        return;
+    }
+    let mut numbers: Vec<Seq> = known.values().map(&number).collect();
+    numbers.sort_unstable();
+    let oldest_kept = numbers[numbers.len() - REMEMBERED_MIN];
+    known.retain(|_, it| number(it) >= oldest_kept);
 }

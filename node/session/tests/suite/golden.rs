@@ -26,6 +26,14 @@ fn golden() -> Vec<(&'static str, Event)> {
             with: text("user:bob"),
             role: Some(SessionRole::Approve),
         },
+        Event::SessionUnarchived,
+        Event::ConversationCompacted(aiex_session::Compaction {
+            strategy: aiex_session::CompactionStrategy::Summary,
+            kept_messages: 4,
+            summary_tokens_max: 900,
+            tokens_before: 5000,
+            tokens_after: 1200,
+        }),
         Event::ToolsOffered { tools: vec![tool] },
         Event::TurnSteered {
             turn,

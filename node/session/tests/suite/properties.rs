@@ -136,6 +136,7 @@ fn team_change(kind: u8, state: &State) -> SessionChange {
             granted: true,
             reason: String::new(),
         },
+        6 => SessionChange::Unarchive,
         _ => SessionChange::OfferTools {
             tools: vec![ExternalTool {
                 name: "mcp__app__logs".to_owned(),
@@ -144,6 +145,26 @@ fn team_change(kind: u8, state: &State) -> SessionChange {
             }],
         },
     }
+}
+
+/// Compacts where an agent may: between turns, and with the intent of a model call. A prompt that is made before the
+/// event is recorded must have the conversation that the state has after it.
+fn compact(given: &mut Given) {
+    let turn = given.state.turn.as_ref();
+    if turn.is_some_and(|turn| turn.open_model_call.is_none()) {
+        return;
+    }
+    let kept_messages = (given.state.head % 4) as u32 + u32::from(turn.is_some());
+    let expected = given.state.conversation().compacted(kept_messages);
+    let compaction = aiex_session::Compaction {
+        kept_messages,
+        ..Default::default()
+    };
+    given.add(
+        vec![aiex_session::Event::ConversationCompacted(compaction)],
+        "node",
+    );
+    assert_eq!(given.state.conversation(), expected);
 }
 
 /// Runs what is accepted; the author is whoever may.
@@ -165,6 +186,8 @@ fn run(commands: Vec<(Command, Option<u8>)>) -> Given {
                 0,
             );
             given.add(events, &Actor::Node.to_string());
+        } else if change == Some(7) {
+            compact(&mut given);
         } else if let Some(kind) = change
             && let Ok(events) =
                 decide_change(&given.state, team_change(kind, &given.state), &owner, 0)
@@ -182,7 +205,7 @@ fn run(commands: Vec<(Command, Option<u8>)>) -> Given {
 }
 
 fn runs() -> impl Strategy<Value = Given> {
-    let step = (command(), proptest::option::weighted(0.3, 0..6u8));
+    let step = (command(), proptest::option::weighted(0.4, 0..8u8));
     proptest::collection::vec(step, 0..COMMANDS_MAX).prop_map(run)
 }
 
@@ -262,7 +285,7 @@ proptest! {
     fn a_snapshot_and_the_tail_equal_the_whole(given in runs(), cut in any::<prop::sample::Index>()) {
         let (early, tail) = given.events.split_at(cut.index(given.events.len() + 1));
         let snapshot = take_snapshot(&State::replay(early)).unwrap();
-        let mut state = restore_snapshot(&snapshot).unwrap().unwrap();
+        let mut state: State = restore_snapshot(&snapshot).unwrap().unwrap();
         tail.iter().for_each(|recorded| state.evolve(recorded));
         prop_assert_eq!(state, given.state);
     }
@@ -302,9 +325,9 @@ proptest! {
         prop_assert_eq!(state.status, Status::Idle);
         conversation_is_whole(&state)?;
         let mut next = 0;
-        for append in appends_of(session(), &copy, "f").unwrap() {
+        for append in appends_of(session(), copy.clone(), "f").unwrap() {
             prop_assert_eq!(append.expected, aiex_session::ExpectedSeq::Exact(next));
-            let recorded = Recorded::sequence(next, append.at_unix_ms, &append.actor, append.events);
+            let recorded = Vec::from_iter(append.recorded(next));
             next += recorded.len() as u64;
             prop_assert_eq!(&recorded[..], &copy[next as usize - recorded.len()..next as usize]);
         }
@@ -339,8 +362,8 @@ fn a_snapshot_of_another_schema_is_dropped_and_a_damaged_one_reported() {
     let schema = |number| format!("\"schema\":{number}");
     let other = text.replacen(&schema(SNAPSHOT_SCHEMA), &schema(SNAPSHOT_SCHEMA + 1), 1);
     assert_ne!(other, text);
-    assert_eq!(restore_snapshot(other.as_bytes()), Ok(None));
+    assert_eq!(restore_snapshot::<State>(other.as_bytes()), Ok(None));
     let no_state = br#"{"schema":9,"state":{"something":"else"}}"#;
-    assert_eq!(restore_snapshot(no_state), Ok(None));
-    assert!(restore_snapshot(&text.as_bytes()[..text.len() - 2]).is_err());
+    assert_eq!(restore_snapshot::<State>(no_state), Ok(None));
+    assert!(restore_snapshot::<State>(&text.as_bytes()[..text.len() - 2]).is_err());
 }

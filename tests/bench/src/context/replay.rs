@@ -6,7 +6,7 @@
 use super::score::Score;
 use super::script::{Act, Planned, Step, read};
 use super::window::Window;
-use aiex_context::{AssembleInput, Budget, Tokenizer, assemble};
+use aiex_context::{AssembleInput, Budget, Earlier, Tokenizer, assemble};
 use aiex_session::{Content, ContentBlock, Message, Role, Shown};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -155,6 +155,7 @@ impl Replay {
             system: SYSTEM,
             tools: &self.tools,
             rules: None,
+            earlier: &Earlier::default(),
             transcript: &self.messages,
             turn_begins: self.turn_begins,
             shown: &self.shown,

@@ -2,7 +2,7 @@
 
 use crate::{Error, PolicyEnforcer};
 use aiex_policy::{AccessRequest, Deed, Ruling, TeamPolicy};
-use aiex_session::SessionId;
+use aiex_session::{AuditRecord, SessionId};
 use futures_util::future::{BoxFuture, FutureExt, ok};
 
 pub(super) struct Enforcer(pub(super) TeamPolicy);
@@ -17,12 +17,11 @@ impl PolicyEnforcer for Enforcer {
         })
     }
 
-    fn record<'a>(
-        &'a self,
-        _: SessionId,
-        _: &'a str,
-        _: &'a Ruling,
-    ) -> BoxFuture<'a, Result<(), Error>> {
+    fn audit_record(&self, _: SessionId, _: &str, _: &Ruling) -> AuditRecord {
+        AuditRecord::default()
+    }
+
+    fn record(&self, _: SessionId, _: AuditRecord) -> BoxFuture<'_, Result<(), Error>> {
         ok(()).boxed()
     }
 

@@ -38,6 +38,7 @@ pub(in crate::tests) struct FaultyStore {
     kept: Arc<MemoryStore>,
     plan: Mutex<Plan>,
     appends: AtomicUsize,
+    events_read: AtomicUsize,
 }
 
 impl FaultyStore {
@@ -46,6 +47,7 @@ impl FaultyStore {
             kept,
             plan: Mutex::default(),
             appends: AtomicUsize::new(0),
+            events_read: AtomicUsize::new(0),
         }
     }
 
@@ -71,6 +73,10 @@ impl FaultyStore {
     /// Appends tried so far.
     pub(in crate::tests) fn appends(&self) -> usize {
         self.appends.load(Ordering::SeqCst)
+    }
+
+    pub(in crate::tests) fn events_read(&self) -> usize {
+        self.events_read.load(Ordering::SeqCst)
     }
 
     /// Gives the session to another node; this one hears of it, or not before its next append.
@@ -156,7 +162,15 @@ impl EventStore for FaultyStore {
     }
 
     fn read(&self, session: SessionId, after: Seq, limit: usize) -> StoreFuture<'_, Vec<Recorded>> {
-        self.kept.read(session, after, limit)
+        Box::pin(async move {
+            let events = self.kept.read(session, after, limit).await?;
+            self.events_read.fetch_add(events.len(), Ordering::SeqCst);
+            Ok(events)
+        })
+    }
+
+    fn summary(&self, session: SessionId) -> StoreFuture<'_, aiex_session::SessionSummary> {
+        self.kept.summary(session)
     }
 
     fn head(&self, session: SessionId) -> StoreFuture<'_, Seq> {
@@ -165,6 +179,14 @@ impl EventStore for FaultyStore {
 
     fn wait_beyond(&self, session: SessionId, after: Seq) -> StoreFuture<'_, Seq> {
         self.kept.wait_beyond(session, after)
+    }
+
+    fn snapshot(&self, session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
+        self.kept.snapshot(session)
+    }
+
+    fn save_snapshot(&self, session: SessionId, snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
+        self.kept.save_snapshot(session, snapshot)
     }
 
     fn list(&self) -> StoreFuture<'_, Vec<(SessionId, Seq)>> {

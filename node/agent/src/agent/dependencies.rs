@@ -1,0 +1,137 @@
+//! What the agent stands on, and what follows from that for every session.
+
+use crate::clock::Clock;
+use crate::config::{Config, PromptLimits};
+use crate::error::Error;
+use crate::learned_context_windows::Windows;
+use crate::learned_token_ratios::TokenRatios;
+use crate::policy_enforcer::PolicyEnforcer;
+use aiex_context::WorkspaceStore;
+use aiex_llm::{Gateway, OFFLINE, Templates};
+use aiex_session::{ErrorCode, Event, EventStore, SessionId, Task};
+use std::sync::Arc;
+
+/// What the agent stands on.
+pub struct Dependencies {
+    pub config: Config,
+    pub store: Arc<dyn EventStore>,
+    pub gateway: Arc<Gateway>,
+    pub workspaces: Arc<WorkspaceStore>,
+    pub clock: Arc<dyn Clock>,
+    /// `None`: there is no policy.
+    pub enforcer: Option<Arc<dyn PolicyEnforcer>>,
+    pub(crate) templates: Templates,
+    pub(crate) windows: Windows,
+    pub(crate) token_ratios: TokenRatios,
+    shard_of: Option<ShardOf>,
+    feature_level: Box<dyn Fn() -> u32 + Send + Sync>,
+}
+
+/// Tells the number of the shard that keeps a session, for logs and traces.
+pub type ShardOf = Arc<dyn Fn(SessionId) -> u32 + Send + Sync>;
+
+impl Dependencies {
+    /// Puts the parts together.
+    ///
+    /// # Errors
+    /// When a built-in template does not parse, which its own tests exclude.
+    pub fn new(
+        config: Config,
+        store: Arc<dyn EventStore>,
+        gateway: Arc<Gateway>,
+        workspaces: Arc<WorkspaceStore>,
+        clock: Arc<dyn Clock>,
+    ) -> Result<Self, aiex_llm::Error> {
+        Ok(Self {
+            config,
+            store,
+            gateway,
+            workspaces,
+            clock,
+            templates: Templates::built_in()?,
+            windows: Windows::default(),
+            token_ratios: TokenRatios::default(),
+            shard_of: None,
+            enforcer: None,
+            feature_level: Box::new(|| u32::MAX),
+        })
+    }
+
+    /// What a prompt for the route may have, as far as is known by now.
+    pub(crate) fn limits_of(&self, model: &str) -> PromptLimits {
+        self.config.of_route(model, self.windows.of(model))
+    }
+
+    /// Lets logs and traces name the shard of a session.
+    #[must_use]
+    pub fn naming_shards(mut self, shard_of: ShardOf) -> Self {
+        self.shard_of = Some(shard_of);
+        self
+    }
+
+    /// Keeps events out of the log that not every node of the cluster can read.
+    #[must_use]
+    pub fn at_feature_level(mut self, level: impl Fn() -> u32 + Send + Sync + 'static) -> Self {
+        self.feature_level = Box::new(level);
+        self
+    }
+
+    pub(crate) fn records_plans(&self) -> bool {
+        (self.feature_level)() >= aiex_contract::PLANS_LEVEL
+    }
+
+    pub(crate) fn records_compactions(&self) -> bool {
+        (self.feature_level)() >= aiex_contract::COMPACTION_LEVEL
+    }
+
+    pub(crate) fn check_feature_level<'a>(
+        &self,
+        events: impl Iterator<Item = &'a Event>,
+    ) -> Result<(), Error> {
+        let needed = events.map(Event::feature_level).max().unwrap_or(0);
+        if needed == 0 || needed <= (self.feature_level)() {
+            return Ok(());
+        }
+        let what = match needed {
+            ..aiex_contract::COMPACTION_LEVEL => {
+                "sharing, steering, approvals by others and MCP tools"
+            }
+            _ => "plans, compacting and unarchiving",
+        };
+        Err(Error::Rejected {
+            code: ErrorCode::Conflict,
+            message: format!("{what} need feature level {needed}"),
+            hint: format!(
+                "when all nodes are upgraded for good: aiex set cluster --feature-level {needed}"
+            ),
+        })
+    }
+
+    pub(crate) fn shard_of(&self, session: SessionId) -> Option<u32> {
+        self.shard_of.as_ref().map(|shard_of| shard_of(session))
+    }
+
+    /// The route a task runs on: what was asked for, the default, or the offline engine for what only it does.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`] for a model no route has.
+    pub(crate) fn model_for(&self, task: &Task, wanted: &str) -> Result<String, Error> {
+        match task {
+            Task::RenameFunction { .. } | Task::Refactor { .. } | Task::Undo { .. } => {
+                return Ok(OFFLINE.to_owned());
+            }
+            _ if wanted.is_empty() => return Ok(self.gateway.default_model().to_owned()),
+            _ => {}
+        }
+        let models = self.gateway.models();
+        if models.iter().any(|route| route.model == wanted) {
+            return Ok(wanted.to_owned());
+        }
+        let known: Vec<&str> = models.iter().map(|route| route.model.as_str()).collect();
+        Err(Error::Rejected {
+            code: ErrorCode::NotFound,
+            message: format!("there is no model {wanted:?}"),
+            hint: format!("models of this cluster: {}", known.join(", ")),
+        })
+    }
+}

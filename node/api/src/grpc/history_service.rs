@@ -1,0 +1,136 @@
+//! Lists of sessions and ranges of events on the wire, page by page.
+
+use crate::convert::error::Refusal;
+use crate::convert::event::event_to_wire;
+use crate::grpc::caller::permit;
+use crate::grpc::session_service::SessionService;
+use aiex_agent::{EventRange, LIST_SESSIONS_MAX, participant};
+use aiex_proto::v1::{self, find_sessions_request::Relation, history_server::History};
+use aiex_security::{Permit, SessionList, SessionRead};
+use aiex_session::{ListPlace, SessionQuery, SessionSummary, SummaryFilter};
+use std::cmp::Reverse;
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+const PROJECTS_MAX: usize = 16;
+const WORDS_MAX: usize = 64;
+
+/// Serves `aiex.v1.History`.
+pub(crate) struct HistoryService(pub(crate) SessionService);
+
+#[tonic::async_trait]
+impl History for HistoryService {
+    async fn find_sessions(
+        &self,
+        request: Request<v1::FindSessionsRequest>,
+    ) -> Result<Response<v1::FindSessionsReply>, Status> {
+        let reader = permit(&request, SessionRead).ok();
+        let permit = permit(&request, SessionList)?;
+        Ok(Response::new(
+            find(&self.0, &permit, reader, request.into_inner()).await?,
+        ))
+    }
+
+    async fn read_events(
+        &self,
+        request: Request<v1::ReadEventsRequest>,
+    ) -> Result<Response<v1::ReadEventsReply>, Status> {
+        let permit = permit(&request, SessionRead)?;
+        let wanted = request.into_inner();
+        let session = self.0.readable(&permit, &wanted.session_id).await?;
+        let range = EventRange {
+            after: wanted.after_seq,
+            until: wanted.until_seq,
+            last: wanted.last,
+        };
+        let read = self.0.services.agent.events(&permit, session, range).await;
+        let (summary, events) = read.map_err(Refusal::from)?;
+        Ok(Response::new(v1::ReadEventsReply {
+            summary: Some(self.0.summary_to_wire(session, &summary)),
+            events: events.iter().map(event_to_wire).collect::<Result<_, _>>()?,
+        }))
+    }
+}
+
+/// One page of a list. `reader` is the caller's permit to read sessions, if they have one.
+pub(super) async fn find(
+    sessions: &SessionService,
+    permit: &Permit<SessionList>,
+    reader: Option<Permit<SessionRead>>,
+    wanted: v1::FindSessionsRequest,
+) -> Result<v1::FindSessionsReply, Refusal> {
+    if wanted.projects.len() > PROJECTS_MAX || wanted.words.len() > WORDS_MAX {
+        let message = format!("a list takes at most {PROJECTS_MAX} projects and {WORDS_MAX} words");
+        return Err(Refusal::invalid(message, "name fewer"));
+    }
+    let (person, relation) = (participant(permit), wanted.relation());
+    let query = SessionQuery {
+        subjects: match relation {
+            Relation::Unspecified => Vec::new(),
+            Relation::Involved => person.subjects(),
+            Relation::Owned => vec![format!("user:{}", person.user)],
+        },
+        filter: Some(filter(
+            sessions.clone(),
+            reader.clone(),
+            (relation == Relation::Owned).then_some(person.user),
+            &wanted.words,
+        )),
+        after: place(&wanted.cursor)?,
+        limit: match wanted.limit {
+            0 => LIST_SESSIONS_MAX,
+            limit => limit as usize,
+        },
+        projects: wanted.projects,
+        include_archived: wanted.include_archived,
+        only_waiting: wanted.only_waiting,
+    };
+    let page = sessions.services.agent.list(permit, query).await?;
+    let cursor = |place: ListPlace| format!("{}_{}", place.updated_unix_ms.0, place.session);
+    let listed = page.sessions.iter();
+    Ok(v1::FindSessionsReply {
+        sessions: listed
+            .map(|(session, summary)| sessions.listed(*session, summary, reader.as_ref()))
+            .collect(),
+        next_cursor: page.next.map(cursor).unwrap_or_default(),
+    })
+}
+
+/// A search tells nothing of a request that the list would not show.
+fn filter(
+    sessions: SessionService,
+    reader: Option<Permit<SessionRead>>,
+    owner: Option<String>,
+    words: &[String],
+) -> SummaryFilter {
+    let words: Vec<String> = words.iter().map(|word| word.to_lowercase()).collect();
+    let has_words = move |it: &SessionSummary| {
+        if words.is_empty() {
+            return true;
+        }
+        let has_all = |text: &str| words.iter().all(|word| text.contains(word));
+        let text =
+            |preview| format!("{} {preview} {} {}", it.title, it.owner, it.project).to_lowercase();
+        has_all(&text(it.preview.as_str()))
+            && (sessions.may_read(it, reader.as_ref()) || has_all(&text("")))
+    };
+    Arc::new(move |it| owner.as_ref().is_none_or(|owner| *owner == it.owner) && has_words(it))
+}
+
+fn place(cursor: &str) -> Result<Option<ListPlace>, Refusal> {
+    if cursor.is_empty() {
+        return Ok(None);
+    }
+    let place = cursor.split_once('_').and_then(|(time, session)| {
+        Some(ListPlace {
+            updated_unix_ms: Reverse(time.parse().ok()?),
+            session: session.parse().ok()?,
+        })
+    });
+    place.map(Some).ok_or_else(|| {
+        Refusal::invalid(
+            format!("{cursor:.80?} is not a cursor"),
+            "use the one that the page before gave",
+        )
+    })
+}

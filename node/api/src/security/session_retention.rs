@@ -1,0 +1,128 @@
+//! Archives sessions that nobody works in, and erases those that have been archived for long, unless a legal hold stands.
+//!
+//! Each node does so for the shards that it leads.
+
+use super::audit_retention::holds;
+use super::now_unix_ms;
+use crate::convert::error::Refusal;
+use crate::services::Services;
+use aiex_audit::AuditRecord;
+use aiex_coordinator::Owner;
+use aiex_session::{Actor, EventStore, ListPlace, SessionId, SessionQuery};
+use serde_json::json;
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+const HOUR_MS: f64 = 3_600_000.0;
+/// Sessions that one round archives at most: each is at work for a minute afterwards.
+const ARCHIVED_MAX: usize = 2_000;
+const PAGE_SESSIONS: usize = 1_000;
+
+/// Looks once an hour, more often for an age below a day. Ends at once when sessions are kept for ever.
+pub(super) async fn retire_old_sessions(services: Arc<Services>) {
+    let config = services.agent.config();
+    let (archive_days, erase_days) = (config.archive_after_days, config.erase_archived_after_days);
+    let set = [archive_days, erase_days]
+        .into_iter()
+        .filter(|days| *days > 0.0);
+    let Some(shortest) = set.reduce(f64::min) else {
+        return;
+    };
+    loop {
+        let pause_ms = (shortest * HOUR_MS).clamp(500.0, HOUR_MS);
+        tokio::time::sleep(Duration::from_millis(pause_ms as u64)).await;
+        for outcome in [
+            archive(&services, archive_days).await,
+            erase(&services, erase_days).await,
+        ] {
+            if let Err(refusal) = outcome {
+                tracing::warn!(
+                    reason = refusal.message,
+                    "old sessions stay until the next try"
+                );
+            }
+        }
+    }
+}
+
+async fn archive(services: &Services, days: f64) -> Result<(), Refusal> {
+    for session in own_older_than(services, days, "idle")
+        .await?
+        .into_iter()
+        .take(ARCHIVED_MAX)
+    {
+        // one that cannot be read must not keep the others open
+        if let Err(error) = services.agent.archive_as(Actor::Node, session).await {
+            tracing::warn!(%session, %error, "an old session was not archived");
+        }
+    }
+    Ok(())
+}
+
+async fn erase(services: &Services, days: f64) -> Result<(), Refusal> {
+    if !services.journal.is_audited() {
+        return Ok(());
+    }
+    for session in own_older_than(services, days, "archived").await? {
+        let id = session.to_string();
+        // both anew for each: a round may be long, and an erasure cannot be undone
+        let holds = holds(services).await?;
+        let summary = services.journal.summary(session).await?;
+        let is_held = holds
+            .iter()
+            .any(|hold| hold.session_id.is_empty() || hold.session_id == id);
+        if is_held || summary.state() != "archived" || summary.updated_unix_ms > moment_before(days)
+        {
+            continue;
+        }
+        let mut record = AuditRecord {
+            session: id,
+            user: Actor::Node.to_string(),
+            ..AuditRecord::new("", now_unix_ms())
+        };
+        record.add(json!({"reason": format!("agent.erase_archived_after_days = {days}")}));
+        services.journal.erase(session, record).await?;
+    }
+    Ok(())
+}
+
+async fn own_older_than(
+    services: &Services,
+    days: f64,
+    state: &'static str,
+) -> Result<Vec<SessionId>, Refusal> {
+    let mut found = Vec::new();
+    let mut after = (days > 0.0).then(|| ListPlace {
+        updated_unix_ms: Reverse(moment_before(days)),
+        session: SessionId::from_bytes([0; 16]),
+    });
+    while after.is_some() {
+        let query = SessionQuery {
+            include_archived: state == "archived",
+            filter: Some(Arc::new(move |summary| summary.state() == state)),
+            after,
+            limit: PAGE_SESSIONS,
+            ..SessionQuery::default()
+        };
+        let page = services.journal.find(query).await?;
+        let is_ours = |session: &SessionId| {
+            services
+                .coordinator
+                .owner(services.journal.shard_of(*session))
+                == Owner::Here
+        };
+        found.extend(
+            page.sessions
+                .into_iter()
+                .map(|(session, _)| session)
+                .filter(is_ours),
+        );
+        after = page.next;
+    }
+    Ok(found)
+}
+
+fn moment_before(days: f64) -> i64 {
+    now_unix_ms().saturating_sub((days * 24.0 * HOUR_MS) as i64)
+}

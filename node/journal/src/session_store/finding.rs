@@ -1,0 +1,154 @@
+//! Pages of lists, from an index of each shard that follows the shard's change feed.
+//!
+//! The first list on a node reads every summary. Below feature level 4 there is no feed, and every list does.
+
+use super::listing::{shard_heads, stored_summary};
+use super::{SessionStore, stored_head, stored_keys};
+use crate::change_feed;
+use crate::entry::{Entry, to_bytes};
+use crate::error::Error;
+use crate::sealed_blob::blocking;
+use crate::session_index::SessionIndex;
+use crate::session_keys::OpenedKeys;
+use aiex_coordinator::{ShardId, StateReader};
+use aiex_session::{Seq, SessionId, SessionPage, SessionQuery, SessionSummary, newest_first};
+use futures_util::future::try_join_all;
+use std::collections::BTreeMap;
+use std::sync::{Arc, PoisonError};
+
+/// What a shard has that its index lacks.
+struct Changes {
+    position: Option<u64>,
+    /// These are all sessions of the shard.
+    are_all: bool,
+    /// Head and stored summary; `None` for a session that was erased.
+    sessions: Vec<(SessionId, Option<(Seq, Option<SessionSummary>)>)>,
+}
+
+impl SessionStore {
+    pub(super) async fn find_sessions(&self, query: SessionQuery) -> Result<SessionPage, Error> {
+        let shards = (0..self.handle.table().shard_count()).map(ShardId);
+        let of_shards = try_join_all(shards.map(|shard| self.candidates(shard, query.clone())));
+        let mut found = of_shards.await?.concat();
+        let next = newest_first(&mut found, query.limit);
+        let heads = self
+            .heads_of(found.iter().map(|(session, _)| *session).collect())
+            .await?;
+        let mut sessions = Vec::with_capacity(found.len());
+        // the feed leaves out notes that follow one another within a second
+        for (session, summary) in found {
+            let head = summary
+                .head_seq
+                .max(heads.get(&session).copied().unwrap_or(0));
+            let summary = Some(Arc::unwrap_or_clone(summary));
+            sessions.push((session, self.caught_up(session, summary, head).await?));
+        }
+        Ok(SessionPage { sessions, next })
+    }
+
+    async fn candidates(
+        &self,
+        shard: ShardId,
+        query: SessionQuery,
+    ) -> Result<Vec<(SessionId, Arc<SessionSummary>)>, Error> {
+        let index = {
+            let mut indexes = self.indexes.lock().unwrap_or_else(PoisonError::into_inner);
+            Arc::clone(indexes.entry(shard).or_default())
+        };
+        let mut index = index.lock_owned().await;
+        if index.position.is_none() {
+            self.begin_change_feed(shard).await;
+        }
+        let position = index.position;
+        let read = move |state: &dyn StateReader, ring: &OpenedKeys| changes(state, ring, position);
+        let changes = self.read_opened(shard, read).await?;
+        let mut summaries = Vec::with_capacity(changes.sessions.len());
+        for (session, stored) in changes.sessions {
+            let summary = match stored {
+                Some((head, summary)) => Some(self.caught_up(session, summary, head).await?),
+                None => None,
+            };
+            summaries.push((session, summary));
+        }
+        blocking(move || {
+            if changes.are_all {
+                *index = SessionIndex::default();
+            }
+            for (session, summary) in summaries {
+                index.put(session, summary);
+            }
+            index.position = changes.position;
+            index.candidates(&query)
+        })
+        .await
+    }
+
+    /// A list works without it, only slower: the shard may take no writes.
+    async fn begin_change_feed(&self, shard: ShardId) {
+        if self.has_growth_formats()
+            && let Ok(None) = self.handle.read(shard, change_feed::count).await
+            && let Err(error) = self
+                .handle
+                .propose(shard, to_bytes(&Entry::BeginChangeFeed).into())
+                .await
+        {
+            tracing::debug!(%error, "the shard's change feed was not begun");
+        }
+    }
+
+    async fn heads_of(&self, sessions: Vec<SessionId>) -> Result<BTreeMap<SessionId, Seq>, Error> {
+        let mut by_shard: BTreeMap<ShardId, Vec<SessionId>> = BTreeMap::new();
+        for session in sessions {
+            by_shard
+                .entry(self.shard_of(session))
+                .or_default()
+                .push(session);
+        }
+        let reads = by_shard.into_iter().map(async |(shard, sessions)| {
+            let read = move |state: &dyn StateReader| {
+                let heads = sessions
+                    .into_iter()
+                    .map(|it| Ok((it, stored_head(state, it)?)));
+                heads.collect::<Result<Vec<_>, Error>>()
+            };
+            self.handle.read(shard, read).await?
+        });
+        let reads: Vec<_> = reads.collect();
+        Ok(try_join_all(reads).await?.into_iter().flatten().collect())
+    }
+}
+
+/// The count is read first: what changes during the reading is read again next time.
+fn changes(
+    state: &dyn StateReader,
+    ring: &OpenedKeys,
+    known: Option<u64>,
+) -> Result<Changes, Error> {
+    let position = change_feed::count(state);
+    let changed = known
+        .zip(position)
+        .filter(|(known, count)| known <= count)
+        .and_then(|(known, count)| change_feed::since(state, known, count));
+    let are_all = changed.is_none();
+    let heads = match changed {
+        None => shard_heads(state)?,
+        Some(changed) => changed
+            .into_iter()
+            .map(|session| Ok((session, stored_head(state, session)?)))
+            .collect::<Result<_, Error>>()?,
+    };
+    let mut sessions = Vec::with_capacity(heads.len());
+    for (session, head) in heads {
+        let stored = match stored_keys(state, ring, session) {
+            Ok(Some(keys)) => Some((head, stored_summary(state, &keys))),
+            Ok(None) | Err(Error::KeyDestroyed { .. }) => None,
+            Err(error) => return Err(error),
+        };
+        sessions.push((session, stored));
+    }
+    Ok(Changes {
+        position,
+        are_all,
+        sessions,
+    })
+}

@@ -1,0 +1,102 @@
+//! Which sessions a list wants, and in which order it gets them.
+
+use crate::projections::SessionSummary;
+use aiex_contract::SessionId;
+use std::borrow::Borrow;
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+/// A condition that no index knows.
+pub type SummaryFilter = Arc<dyn Fn(&SessionSummary) -> bool + Send + Sync>;
+
+/// One page of a list. The default asks for all sessions.
+#[derive(Clone)]
+pub struct SessionQuery {
+    /// Of one of these projects; empty: of any.
+    pub projects: Vec<String>,
+    /// Owned by, shared with or waiting for one of these, `user:NAME` or `role:NAME`; empty: anybody's.
+    pub subjects: Vec<String>,
+    pub include_archived: bool,
+    /// Only those with a tool call that has no outcome.
+    pub only_waiting: bool,
+    pub filter: Option<SummaryFilter>,
+    /// Where the page before ended.
+    pub after: Option<ListPlace>,
+    pub limit: usize,
+}
+
+impl Default for SessionQuery {
+    fn default() -> Self {
+        Self {
+            projects: Vec::new(),
+            subjects: Vec::new(),
+            include_archived: true,
+            only_waiting: false,
+            filter: None,
+            after: None,
+            limit: usize::MAX,
+        }
+    }
+}
+
+/// A place in the order of lists: the last changed first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ListPlace {
+    pub updated_unix_ms: Reverse<i64>,
+    pub session: SessionId,
+}
+
+impl ListPlace {
+    /// Where a session stands.
+    pub const fn of(session: SessionId, summary: &SessionSummary) -> Self {
+        Self {
+            updated_unix_ms: Reverse(summary.updated_unix_ms),
+            session,
+        }
+    }
+}
+
+/// The sessions of one page.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SessionPage {
+    pub sessions: Vec<(SessionId, SessionSummary)>,
+    /// For [`SessionQuery::after`]; `None` when no more match.
+    pub next: Option<ListPlace>,
+}
+
+impl SessionQuery {
+    /// True for a session of this page or a later one.
+    pub fn matches(&self, session: SessionId, summary: &SessionSummary) -> bool {
+        let is_subject = |subject: String| self.subjects.contains(&subject);
+        self.after < Some(ListPlace::of(session, summary))
+            && (self.include_archived || summary.state() != "archived")
+            && (!self.only_waiting || summary.state() == "waiting")
+            && (self.projects.is_empty() || self.projects.contains(&summary.project))
+            && (self.subjects.is_empty() || summary.subjects().any(is_subject))
+            && self.filter.as_ref().is_none_or(|filter| filter(summary))
+    }
+}
+
+impl SessionSummary {
+    /// Its owner, its members, and those whom an approval asks.
+    pub fn subjects(&self) -> impl Iterator<Item = String> {
+        let asked = self.access.approvals.values();
+        let others = asked
+            .flat_map(|open| &open.terms.from)
+            .chain(self.access.members.keys());
+        std::iter::once(format!("user:{}", self.owner)).chain(others.cloned())
+    }
+}
+
+/// Sorts and cuts what was found; gives the place of the last one that stays when some were cut.
+pub fn newest_first<S: Borrow<SessionSummary>>(
+    found: &mut Vec<(SessionId, S)>,
+    limit: usize,
+) -> Option<ListPlace> {
+    let place = |(session, summary): &(SessionId, S)| ListPlace::of(*session, summary.borrow());
+    found.sort_by_key(place);
+    found.dedup_by_key(|(session, _)| *session);
+    let is_cut = found.len() > limit;
+    found.truncate(limit);
+    found.last().filter(|_| is_cut).map(place)
+}
