@@ -255,6 +255,31 @@ mod tests {
     }
 
     #[test]
+    fn memberships_and_applied_states_are_golden() {
+        let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();
+        let members = concat!(
+            "0200 0200 0100000000000000 0200000000000000 0100 0200000000000000 0300",
+            "0100000000000000 0600 613a37343031 0200000000000000 0600 623a37343031",
+            "0300000000000000 0000"
+        );
+        let entry = stored_entry(&Entry {
+            log_id: id(5),
+            payload: EntryPayload::Membership(membership()),
+        });
+        assert_eq!(hex(&entry.payload), members.replace(' ', ""));
+        let applied_state = AppliedState {
+            applied: Some(id(7)),
+            membership: StoredMembership::new(Some(id(2)), membership()),
+        };
+        let bytes = applied_state.encode();
+        let (content, crc) = bytes.split_last_chunk::<4>().unwrap();
+        let leader = "01 0300000000000000 0900000000000000";
+        let expected = format!("01 {leader} 0700000000000000 {leader} 0200000000000000 {members}");
+        assert_eq!(hex(content), expected.replace(' ', ""));
+        assert_eq!(*crc, crc32c::crc32c(content).to_le_bytes());
+    }
+
+    #[test]
     fn marks_round_trip_and_reject_every_flipped_bit() {
         let full = AppliedState {
             applied: Some(id(7)),

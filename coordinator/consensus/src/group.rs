@@ -1,6 +1,7 @@
 //! A Raft group on this node: propose, read, status, shut down.
 
 mod failure_watch;
+mod follower_lease;
 mod leadership;
 mod membership;
 mod ownership;
@@ -42,6 +43,7 @@ use crate::{
     types::{SnapshotContent, TypeConfig},
 };
 
+pub(crate) use follower_lease::empty_heartbeat;
 pub use leadership::Leadership;
 use leadership::LeadershipWatcher;
 pub use membership::{GroupMembership, MembershipVersion};
@@ -102,6 +104,7 @@ pub struct GroupStatus {
 pub struct Group {
     id: GroupId,
     raft: Raft<TypeConfig, GroupStateMachine>,
+    read_lease: Duration,
     stores: Stores,
     replica: CurrentReplica,
     receiver: Arc<SnapshotReceiver>,
@@ -225,6 +228,7 @@ impl Group {
             .await
             .map_err(|e| fatal_error(&e))?;
         opened.note();
+        follower_lease::resume(&raft, node, stores.log.vote(group)).await?;
 
         let (watcher, leadership) = LeadershipWatcher::new(node, &raft);
         tasks::spawn_leadership_watcher(watcher.run());
@@ -240,6 +244,7 @@ impl Group {
         Ok(Self {
             id: group,
             raft,
+            read_lease: settings.read_lease(),
             stores,
             replica,
             receiver,

@@ -1,6 +1,6 @@
 //! Timing and limits of a group.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use crate::Error;
 
@@ -27,6 +27,8 @@ const KEPT_ENTRIES: u64 = 5_000;
 /// Entries purged at once; fewer would litter the log with tombstones.
 const PURGE_ENTRIES: u64 = 8_192;
 const QUEUE: u64 = 4_096;
+/// The part of its lease that a leader does not read by, as its clock may run slower than those of its followers.
+const CLOCK_DRIFT_PERCENT: u64 = 10;
 
 /// Timing of a group, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +61,11 @@ impl RaftTiming {
         start_ms: 60_000,
     };
 
+    /// Returns how long after a quorum's acknowledgement a leader answers reads without asking again.
+    pub(crate) fn read_lease(&self) -> Duration {
+        Duration::from_millis(self.election_max_ms * (100 - CLOCK_DRIFT_PERCENT) / 100)
+    }
+
     pub(crate) fn openraft_config(&self, name: String) -> Result<Arc<openraft::Config>, Error> {
         let config = openraft::Config {
             cluster_name: name,
@@ -66,6 +73,8 @@ impl RaftTiming {
             heartbeat_min_interval: Some(0),
             election_timeout_min: self.election_min_ms,
             election_timeout_max: self.election_max_ms,
+            // Until a follower has its lease back; see `follower_lease`.
+            enable_elect: false,
             enable_pre_vote: Some(true),
             // Without it a leader cut off from its quorum keeps the others from electing one.
             quorum_loss_probe_interval: Some((2 * self.election_max_ms).max(2_000)),

@@ -20,6 +20,7 @@ mod fault_schedule;
 mod network;
 mod node;
 mod notes;
+mod scenarios;
 mod seeded_clock_and_random;
 mod simulator;
 mod trace;
@@ -36,6 +37,8 @@ const SEED: &str = "AIEX_SEED";
 const SEEDS: &str = "AIEX_SEEDS";
 /// Names the only faults of a run, with commas.
 const FAULTS: &str = "AIEX_FAULTS";
+/// Names a scripted run, in place of the storm.
+const SCENARIO: &str = "AIEX_SCENARIO";
 /// How long faults come, in simulated milliseconds.
 const STORM_MS: u64 = 12_000;
 /// Longest that a healed cluster may take to come to rest, in simulated milliseconds.
@@ -76,6 +79,19 @@ fn simulate(seed: u64) {
     }));
     let mut world = World::new(seed, 3);
     world.until(REST_MS, "the new cluster comes to rest", World::is_settled);
+    let Some(name) = setting(SCENARIO) else {
+        return storm(world, seed);
+    };
+    world.until(REST_MS, "the leaders are spread", World::is_balanced);
+    let verdict = match name.as_str() {
+        "restart_within_lease" => scenarios::restart_within_lease(&mut world),
+        "failover" => scenarios::failover(&mut world),
+        other => panic!("there is no scenario {other}"),
+    };
+    println!("seed {seed}: {verdict}");
+}
+
+fn storm(mut world: World, seed: u64) {
     world.busy = true;
     let mut storm = Storm::new(setting(FAULTS).as_deref());
     storm.rage(&mut world, STORM_MS);
@@ -98,13 +114,14 @@ fn simulate(seed: u64) {
 }
 
 /// Runs a seed in a process of its own and returns its last line.
-fn run_apart(seed: u64) -> Result<String, String> {
+fn run_apart(seed: u64, scenario: Option<&str>) -> Result<String, String> {
     // Removed here, because a run that fails ends at once.
     let files = tempfile::tempdir().unwrap();
     let mut child = Command::new(std::env::current_exe().unwrap());
     child
         .args(["run", "--exact", "--ignored", "--nocapture"])
         .env(SEED, seed.to_string())
+        .envs(scenario.map(|name| (SCENARIO, name)))
         .env("TMPDIR", files.path());
     let output = child.output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -115,8 +132,9 @@ fn run_apart(seed: u64) -> Result<String, String> {
             let lines: Vec<_> = said.lines().collect();
             let end = lines[lines.len().saturating_sub(60)..].join("\n");
             let error = String::from_utf8_lossy(&output.stderr).into_owned();
+            let scenario = scenario.map_or(String::new(), |name| format!(" {SCENARIO}={name}"));
             Err(format!(
-                "seed {seed} failed; {SEED}={seed} runs it again\n{end}\n{error}"
+                "seed {seed} failed; {SEED}={seed}{scenario} runs it again\n{end}\n{error}"
             ))
         }
     }
@@ -124,13 +142,32 @@ fn run_apart(seed: u64) -> Result<String, String> {
 
 #[test]
 fn seeds_lose_and_double_nothing() {
-    let seeds = number(SEEDS).unwrap_or(6);
+    play_seeds(number(SEEDS).unwrap_or(6), None);
+}
+
+#[test]
+fn a_follower_that_restarts_keeps_the_lease() {
+    play_seeds(scenario_seeds(), Some("restart_within_lease"));
+}
+
+#[test]
+fn a_failover_takes_a_bounded_time() {
+    play_seeds(scenario_seeds(), Some("failover"));
+}
+
+/// A scenario has few ways to go, so it gets one seed for each hundred of the storm.
+fn scenario_seeds() -> u64 {
+    1 + number(SEEDS).unwrap_or(0) / 100
+}
+
+fn play_seeds(seeds: u64, scenario: Option<&str>) {
     let lanes = std::thread::available_parallelism().unwrap().get();
     // Rare faults are what a long run is for, so it goes on behind one.
     let failed = std::sync::Mutex::new(Vec::new());
     let play = |lane: u64| {
         for seed in (lane..seeds).step_by(lanes) {
-            let verdict = run_apart(seed).inspect_err(|_| failed.lock().unwrap().push(seed));
+            let verdict =
+                run_apart(seed, scenario).inspect_err(|_| failed.lock().unwrap().push(seed));
             println!("{}", verdict.unwrap_or_else(|failure| failure));
         }
     };
@@ -144,6 +181,6 @@ fn seeds_lose_and_double_nothing() {
 
 #[test]
 fn a_seed_decides_everything() {
-    let [one, two] = [(); 2].map(|()| run_apart(7).unwrap());
+    let [one, two] = [(); 2].map(|()| run_apart(7, None).unwrap());
     assert_eq!(one, two);
 }

@@ -219,6 +219,25 @@ impl World {
         shards && agree(METADATA, &present)
     }
 
+    /// Returns true if the cluster is settled, and each shard is led by the node that the table prefers.
+    pub(crate) fn is_balanced(&self) -> bool {
+        let Some(table) = self.table() else {
+            return false;
+        };
+        let is_preferred = |(_, shard, group): &(NodeId, ShardId, GroupReport)| {
+            let entry = table.shard(*shard);
+            entry.is_none_or(|entry| entry.preferred_leader == group.leader)
+        };
+        let is_up = |node: &Node| node.handle().is_some();
+        self.nodes.iter().all(is_up) && self.is_settled() && self.reports().iter().all(is_preferred)
+    }
+
+    /// Returns the position of the node `id` among the machines.
+    pub(crate) fn index_of(&self, id: NodeId) -> usize {
+        let index = self.nodes.iter().position(|node| node.id == Some(id));
+        index.expect("a node of this run")
+    }
+
     /// Checks that all replicas hold the same, and that it is what the clients were told.
     pub(crate) fn check_states(&mut self) {
         let table = self.table().expect("a node");

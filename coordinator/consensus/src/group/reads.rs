@@ -15,12 +15,12 @@ use crate::{Error, StateReader, transaction::ReadTx, types::TypeConfig};
 const SCRUB_BYTES: usize = 1 << 20;
 const SCRUB_PAUSE: Duration = Duration::from_millis(20);
 
-/// The lease if it is fresh, a round of heartbeats if not.
-fn linearizable() -> LinearizerOption {
-    LinearizerOption::new(None, true)
-}
-
 impl Group {
+    /// The lease if it is fresh, a round of heartbeats if not.
+    fn linearizable(&self) -> LinearizerOption {
+        LinearizerOption::new(Some(self.read_lease), true)
+    }
+
     /// Runs `read` on a state that shows every write acknowledged before the call. Runs on a blocking thread.
     ///
     /// # Errors
@@ -30,7 +30,7 @@ impl Group {
         F: FnOnce(&dyn StateReader) -> R + Send + 'static,
         R: Send + 'static,
     {
-        let accept_tls = self.raft.ensure_linearizable(linearizable()).await;
+        let accept_tls = self.raft.ensure_linearizable(self.linearizable()).await;
         accept_tls.map_err(read_error)?;
         self.read_local(read).await
     }
@@ -41,13 +41,13 @@ impl Group {
     /// # Errors
     /// [`Error::NotLeader`] or [`Error::Unavailable`].
     pub async fn read_index(&self) -> Result<u64, Error> {
-        let position = self.raft.get_read_linearizer(linearizable()).await;
+        let position = self.raft.get_read_linearizer(self.linearizable()).await;
         Ok(position.map_err(read_error)?.read_log_id().index())
     }
 
     /// Returns a term in which this node led the group at some moment after the call began.
     pub(super) async fn confirm_leadership(&self) -> Result<u64, Error> {
-        let position = self.raft.get_read_linearizer(linearizable()).await;
+        let position = self.raft.get_read_linearizer(self.linearizable()).await;
         // The position is never below the entry with which the leader began its term.
         let position = position.map_err(read_error)?;
         Ok(position.read_log_id().committed_leader_id().term)

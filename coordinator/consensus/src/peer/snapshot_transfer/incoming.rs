@@ -4,7 +4,7 @@ use std::{pin::Pin, sync::Arc};
 
 use aiex_placement::NodeId;
 use aiex_storage::GroupId;
-use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::{async_runtime::watch::WatchReceiver as _, raft::AppendEntriesResponse};
 use tokio::sync::mpsc;
 use tokio_stream::{Stream, wrappers::ReceiverStream};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -18,6 +18,7 @@ use super::super::{
 };
 use crate::{
     codec::AppliedState,
+    group::empty_heartbeat,
     snapshot_receiver::{ReceiveError, SnapshotReceiver},
     tasks,
     types::{Snapshot, SnapshotContent, SnapshotMeta, Vote},
@@ -117,7 +118,7 @@ impl IncomingSnapshot {
             return Err(Malformed("offer").into());
         };
         let offered = self.examine(offer)?;
-        if let Some(vote) = needless(&offered) {
+        if let Some(vote) = needless(&offered).await? {
             return Ok(vote);
         }
         let (transfer, applied_state) = (offered.transfer, offered.applied_state);
@@ -174,12 +175,17 @@ impl IncomingSnapshot {
 }
 
 /// Returns this node's vote if it already has what is offered, or knows of a newer leader.
-fn needless(offered: &Offered) -> Option<Vote> {
-    let metrics = offered.group.raft.metrics();
-    let metrics = metrics.borrow_watched();
-    let known = metrics.last_applied >= offered.meta.last_log_id;
-    let stale = metrics.vote.leader_id.term > offered.vote.leader_id.term;
-    (known || stale).then_some(metrics.vote)
+///
+/// The leader renews its lease by the answer, so the group must hear of the offer, as of a heartbeat.
+async fn needless(offered: &Offered) -> Result<Option<Vote>, Problem> {
+    let raft = &offered.group.raft;
+    let heard = raft.append_entries(empty_heartbeat(offered.vote)).await;
+    let heard = heard.map_err(|e| Problem::Failed(e.to_string()))?;
+    if let AppendEntriesResponse::HigherVote(vote) = heard {
+        return Ok(Some(vote));
+    }
+    let known = raft.metrics().borrow_watched().last_applied >= offered.meta.last_log_id;
+    Ok(known.then_some(offered.vote))
 }
 
 /// Runs `work` on a blocking thread.

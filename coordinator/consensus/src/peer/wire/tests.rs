@@ -110,6 +110,44 @@ fn answers_round_trip() {
     }
 }
 
+/// Released nodes send and expect these bytes.
+#[test]
+fn frames_are_golden() {
+    let conflict = StreamAppendError::Conflict(id(1));
+    let mut ballot = VoteRequest::new(Vote::new(4, 1), Some(id(9)));
+    ballot.leadership_transfer = true;
+    let transfer = TransferLeaderRequest::new(vote(), 3, Some(id(2)));
+    let cases = [
+        (
+            Body::Append(put_append(&append())),
+            "223d 0a06080310021801 1206080310021804 1a06080310021804 2208 0a06080310021805 \
+             2219 0a06080310021806 1001 1a0d 02000000 01000000 61 00000000",
+        ),
+        (
+            Body::Vote(put_ballot(&ballot)),
+            "2a10 0a0408041001 1206080310021809 1801",
+        ),
+        (
+            Body::Transfer(put_transfer(&transfer)),
+            "3a12 0a06080310021801 1003 1a06080310021802",
+        ),
+        (
+            put_appended(Ok(Some(id(8)))),
+            "82010a 0a08 0a06080310021808",
+        ),
+        (put_appended(Err(conflict)), "820108 1206080310021801"),
+        (
+            put_voted(&VoteResponse::new(vote(), Some(id(1)), true)),
+            "8a0112 0a06080310021801 1206080310021801 1801",
+        ),
+    ];
+    for (body, expected) in cases {
+        let bytes = frame(GroupId(1), 2, body).encode_to_vec();
+        let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        assert_eq!(hex, format!("08011002{}", expected.replace(' ', "")));
+    }
+}
+
 proptest! {
     #[test]
     fn rubbish_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..200)) {

@@ -1,0 +1,146 @@
+//! Scripted runs, for what a random storm hardly ever hits or cannot bound: a restart within a lease, and the time that a
+//! failover takes.
+
+use std::collections::BTreeSet;
+
+use aiex_coordinator::Handle;
+use tokio::sync::oneshot;
+
+use crate::{
+    REST_MS,
+    clients::BOOKS,
+    network::Weather,
+    notes::{self, Book},
+    seeded_clock_and_random::now_ms,
+    simulator::World,
+};
+
+/// Restarts in a run, each at another phase of heartbeats and election timeouts.
+const RESTARTS: u64 = 3;
+/// Silence after which a follower has forgotten the lease and keeps asking for votes, in milliseconds.
+const LONELY_MS: u64 = 1_200;
+/// From the death of a leader to the next acknowledged write: its lease, the turn of two followers, and an election.
+const KILLED_MS: u64 = 800;
+/// The same for a leader that falls silent: its lease, the longest election timeout, and one more for a split vote.
+const SILENT_MS: u64 = 1_700;
+/// Nine tenths of a shard's lease.
+const READ_LEASE_MS: u64 = 450;
+
+/// A leader is cut off from one follower, and the other one restarts. If that forgets the lease and votes at once, the old
+/// leader answers a read without what the new one has acknowledged.
+pub(crate) fn restart_within_lease(world: &mut World) -> String {
+    for note in 0..RESTARTS {
+        // The follower that is cut off leads the metadata, so that the other one starts without an election there.
+        let lonely = world.index_of(world.leader().expect("a leader"));
+        let led = (0..BOOKS).map(|book| (book, leader_of(world, book)));
+        let mut led = led.filter(|(_, leader)| *leader != lonely);
+        let (book, leader) = led.next().expect("a shard that another node leads");
+        let restarted = 3 - lonely - leader;
+        cut(world, leader, &[lonely]);
+        world.pass(LONELY_MS + note * 70);
+        cut(world, leader, &[lonely, restarted]);
+        world.nodes[restarted].kill(0);
+        world.start(restarted);
+
+        write_after_failover(world, leader, book, note, REST_MS);
+        let mut read = ask(world, leader, |handle| notes::read(handle, book));
+        world.pass(100);
+        if let Ok(Ok(notes)) = read.try_recv() {
+            assert!(
+                notes.contains(&note),
+                "the deposed leader answered a read without the acknowledged note {note}"
+            );
+        }
+        heal(world);
+    }
+    format!("{RESTARTS} restarts")
+}
+
+/// The leader of a shard dies, and then one falls silent: another one acknowledges a write within a bound.
+pub(crate) fn failover(world: &mut World) -> String {
+    let leader = leader_of(world, 0);
+    world.nodes[leader].kill(0);
+    let killed = write_after_failover(world, leader, 0, 1, KILLED_MS);
+    world.start(leader);
+    heal(world);
+
+    let leader = leader_of(world, 0);
+    // Its lease is as fresh as it can be.
+    let mut written = ask(world, leader, |handle| notes::put(handle, 0, 2));
+    while written.try_recv().is_err() {
+        world.tick();
+    }
+    cut(world, leader, &[(leader + 1) % 3, (leader + 2) % 3]);
+    world.pass(READ_LEASE_MS);
+    let mut read = ask(world, leader, |handle| notes::read(handle, 0));
+    let limit = SILENT_MS - READ_LEASE_MS;
+    let silent = READ_LEASE_MS + write_after_failover(world, leader, 0, 3, limit);
+    assert!(
+        !matches!(read.try_recv(), Ok(Ok(_))),
+        "a read used the end of the lease, which is the margin for drift"
+    );
+    format!("a write {killed} ms after a kill, {silent} ms after a cut")
+}
+
+/// Waits until a node other than `old` leads the shard of `book` and has acknowledged `note`; returns how long that took.
+fn write_after_failover(world: &mut World, old: usize, book: Book, note: u64, limit: u64) -> u64 {
+    let begun = now_ms();
+    let mut written = None;
+    loop {
+        let waited = now_ms() - begun;
+        assert!(waited <= limit, "no failover within {limit} ms");
+        match written.as_mut().map(oneshot::Receiver::try_recv) {
+            Some(Ok(Ok(_))) => return waited,
+            Some(Err(oneshot::error::TryRecvError::Empty)) => {}
+            _ => {
+                let new = (0..3).find(|index| *index != old && leads(world, *index, book));
+                written = new.map(|new| ask(world, new, |handle| notes::put(handle, book, note)));
+            }
+        }
+        world.tick();
+    }
+}
+
+fn leads(world: &World, index: usize, book: Book) -> bool {
+    world.nodes[index].handle().is_some_and(|handle| {
+        let report = handle.report().expect("a running node");
+        let wanted = handle.shard_of(&[book]);
+        let mut groups = report.shards.iter();
+        groups.any(|(shard, group)| *shard == wanted && group.leader == Some(report.node))
+    })
+}
+
+fn leader_of(world: &World, book: Book) -> usize {
+    let leader = (0..3).find(|index| leads(world, *index, book));
+    leader.expect("a cluster at rest")
+}
+
+/// Cuts both ways between the node at `index` and each of `others`.
+fn cut(world: &World, index: usize, others: &[usize]) {
+    let host = |index: usize| world.nodes[index].host;
+    let ways = |other: &usize| [(host(index), host(*other)), (host(*other), host(index))];
+    let cut: BTreeSet<_> = others.iter().flat_map(ways).collect();
+    world.trace.say(format!("nothing goes {cut:?}"));
+    world.network.set_weather(Weather {
+        cut,
+        ..Weather::default()
+    });
+}
+
+/// Waits until each shard is led where the table wants it, so that no transfer comes between.
+fn heal(world: &mut World) {
+    world.network.set_weather(Weather::default());
+    world.until(REST_MS, "the leaders are back", World::is_balanced);
+}
+
+fn ask<T, F>(world: &World, index: usize, call: impl FnOnce(Handle) -> F) -> oneshot::Receiver<T>
+where
+    F: Future<Output = T> + Send + 'static,
+    T: Send + 'static,
+{
+    let node = &world.nodes[index];
+    let call = call(node.handle().expect("a running node").clone());
+    let (sender, answer) = oneshot::channel();
+    node.run(async move { drop(sender.send(call.await)) });
+    answer
+}
