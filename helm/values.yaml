@@ -100,8 +100,8 @@ backup:
     image: rclone/rclone:1.73.3
   serviceAccountName: default # for a cloud's workload identity, whose address needs a rule in networkPolicy.egress
   schedule: "0 * * * *"
-  everySeconds: 0           # claim: instead of the schedule, one pod that begins a backup this often
-  keepDays: 7               # claim: the last three stay, and the first of each of so many days
+  everySeconds: 0           # claim: instead of the schedule, one pod that begins an increment this often
+  keepDays: 7               # claim: the last three whole ones stay, and the first of each of so many days
   tokenSecret: ""           # a Secret with the key `token`, of an operator; empty: the first token
   alertAfterSeconds: 10800
 

@@ -1,18 +1,21 @@
-//! Backup: a copy of the whole cluster as one stream, taken while it serves.
+//! Backup: a copy of the whole cluster as one stream, or of what has changed since an earlier one, taken while it serves.
 //!
 //! Each group is copied as it was at one moment, and after it the large values that it may name. The parts are `length u32
 //! LE ‖ head ‖ value`; the last one holds the BLAKE3 hash of all before it. [`crate::restore`] makes a new cluster of it.
+//!
+//! No node remembers a backup: whoever takes one keeps a cursor, and shows it to any node for the next increment.
+
+mod blob_survey;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
-use aiex_consensus::StateReader;
+use aiex_consensus::{ChangedKeys, StateReader};
 use aiex_placement::{NodeId, ShardId};
-use aiex_storage::{BlobHash, BlobStore, GroupId, state::encode_chunk};
+use aiex_storage::{BlobHash, GroupId, KeyValue, state::encode_chunk};
 use bytes::Bytes;
-use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
@@ -20,18 +23,45 @@ use crate::{
     Error,
     group_factory::METADATA,
     local_node::LocalNode,
-    peer_protocol::{PeerRequest, PeerResponse, encode},
-    routing::RESPONSE_TIMEOUT,
+    peer_protocol::{decode, encode},
 };
+pub(crate) use blob_survey::BlobMark;
+use blob_survey::BlobSurvey;
 
-/// The layout that this program writes and reads.
+/// The layout of a whole backup, which every release reads.
 pub(crate) const FORMAT: u32 = 1;
+/// The layout of an increment, and of a cursor.
+pub(crate) const INCREMENT_FORMAT: u32 = 2;
+/// The feature level from which all nodes tell what has changed.
+const INCREMENTS_LEVEL: u32 = 4;
 /// Pairs of a state in one part.
 const PAGE_PAIRS: usize = 256;
+/// Bytes of pairs in one part, unless a single one is larger.
+const PAGE_BYTES: usize = 4 << 20;
 /// Pages that wait for whoever takes the backup.
 const PAGES_WAITING: usize = 2;
-/// Blobs named at once.
-const HASHES_PAGE: usize = 1024;
+
+/// What a backup is in its chain.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct BackupLink {
+    /// Whether it is an increment, and so needs those before it.
+    pub incremental: bool,
+    /// What the next increment is asked for with; empty when there can be none.
+    pub cursor: Vec<u8>,
+}
+
+/// How far a chain of backups reaches.
+#[derive(Default, Serialize, Deserialize)]
+struct ChainCursor {
+    format: u32,
+    cluster: [u8; 16],
+    /// Of its last backup.
+    hash: [u8; 32],
+    /// The entry of each group that was applied last.
+    applied: BTreeMap<u16, u64>,
+    /// For each shard and holder: the chain has every blob that was there at this mark.
+    blobs: BTreeMap<u16, BTreeMap<NodeId, BlobMark>>,
+}
 
 /// The head of a part.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +83,12 @@ pub(crate) enum BackupPart {
     Terms(BTreeMap<u16, u64>),
     /// The last part: the hash of all before it.
     End { hash: [u8; 32] },
+    /// The second part of an increment: the hash in the last part of the backup before it.
+    Previous { hash: [u8; 32] },
+    /// What follows changes this group. After [`BackupPart::Group`] it replaces the group's state, also in an increment.
+    Changes { group: u16 },
+    /// A page of keys that are gone, with empty values.
+    Removed,
 }
 
 /// Writes parts and hashes what it wrote.
@@ -68,48 +104,77 @@ impl BackupWriter {
         for piece in [Bytes::copy_from_slice(&length), body] {
             self.hasher.update(&piece);
             let taken = self.out.send(piece).await;
-            taken.map_err(|_| Error::Unavailable {
-                reason: "nobody takes the backup any more".to_owned(),
-            })?;
+            taken.map_err(|_| not_taken())?;
         }
         Ok(())
     }
 }
 
-/// Writes the backup into `out`. `key` names the keys that open the contents.
+/// Writes a backup into `out`; with `chain`, a link of the chain that has reached this cursor. `key` names the keys that open
+/// the contents.
 ///
 /// # Errors
 /// [`Error::Unavailable`] when a group cannot be read or `out` is closed, [`Error::Storage`].
 pub(crate) async fn write(
     local: &Arc<LocalNode>,
     key: String,
+    chain: Option<&[u8]>,
     out: mpsc::Sender<Bytes>,
-) -> Result<(), Error> {
+) -> Result<BackupLink, Error> {
     let mut writer = BackupWriter {
         hasher: blake3::Hasher::new(),
         out,
     };
-    let shards = local.table().shard_count();
+    let (table, cluster) = (local.table(), *local.cluster.as_bytes());
+    let chain = chain.filter(|_| table.feature_level >= INCREMENTS_LEVEL);
+    let before = chain.and_then(|cursor| decode::<ChainCursor>(&Bytes::copy_from_slice(cursor)));
+    let before = before.map(|(cursor, _)| cursor);
+    let before = before.filter(|it| (it.format, it.cluster) == (INCREMENT_FORMAT, cluster));
+    let (incremental, shards) = (before.is_some(), table.shard_count());
+    let mut cursor = before.unwrap_or_default();
     let first = BackupPart::Cluster {
-        format: FORMAT,
-        cluster: *local.cluster.as_bytes(),
+        format: if incremental {
+            INCREMENT_FORMAT
+        } else {
+            FORMAT
+        },
+        cluster,
         shards,
         key,
     };
     writer.put(&first, &[]).await?;
+    if incremental {
+        let hash = cursor.hash;
+        writer.put(&BackupPart::Previous { hash }, &[]).await?;
+    }
+    let mut silent = BTreeSet::new();
     for group in [METADATA].into_iter().chain((0..shards).map(GroupId)) {
-        writer
-            .put(&BackupPart::Group { group: group.0 }, &[])
-            .await?;
-        write_state(local, group, &mut writer).await?;
-        if group != METADATA {
-            write_blobs(local, ShardId(group.0), &mut writer).await?;
+        let after = chain.map(|_| cursor.applied.get(&group.0).copied());
+        let applied = write_state(local, group, after, &mut writer).await?;
+        cursor.applied.insert(group.0, applied);
+        if group == METADATA {
+            continue;
+        }
+        let shard = ShardId(group.0);
+        let survey = BlobSurvey { local, shard };
+        let marks = chain.map(|_| cursor.blobs.entry(group.0).or_default());
+        // An increment must not wait for the same node once for each shard; a whole backup takes long enough for it to return.
+        silent.retain(|_| incremental);
+        for hash in survey.lacking(marks, &mut silent).await? {
+            let packed = local.packed_blob(shard, BlobHash(hash)).await?;
+            writer.put(&BackupPart::Blob { hash }, &packed).await?;
         }
     }
     let terms = terms(local).await;
     writer.put(&BackupPart::Terms(terms), &[]).await?;
     let hash = *writer.hasher.finalize().as_bytes();
-    writer.put(&BackupPart::End { hash }, &[]).await
+    writer.put(&BackupPart::End { hash }, &[]).await?;
+    (cursor.format, cursor.cluster, cursor.hash) = (INCREMENT_FORMAT, cluster, hash);
+    let cursor = chain.map(|_| encode(&cursor, &[]).to_vec());
+    Ok(BackupLink {
+        incremental,
+        cursor: cursor.unwrap_or_default(),
+    })
 }
 
 /// The highest term that any node knows of each group.
@@ -128,91 +193,101 @@ async fn terms(local: &Arc<LocalNode>) -> BTreeMap<u16, u64> {
     terms
 }
 
+/// Writes the state of `group`. For a chain `after` is given, with the entry that the chain has reached if it has begun;
+/// then it writes only the changes if the replica knows them, and returns the entry reached now.
 async fn write_state(
     local: &Arc<LocalNode>,
     group: GroupId,
+    after: Option<Option<u64>>,
     writer: &mut BackupWriter,
-) -> Result<(), Error> {
-    let (pages, mut ready) = mpsc::channel(PAGES_WAITING);
-    let reading = local.read(group, move |state| send_pages(state, &pages));
+) -> Result<u64, Error> {
+    let (parts, mut ready) = mpsc::channel(PAGES_WAITING);
+    let reading = local.read(group, move |state| {
+        let changed = after.map(|after| state.changed_keys(after));
+        let ChangedKeys { applied, keys } = changed.unwrap_or_default();
+        let pages = StatePages { state, parts };
+        match keys {
+            Some(keys) => pages.send_changes(group, &keys)?,
+            None => {
+                if after.flatten().is_some() {
+                    tracing::info!(%group, "the replica does not know all changes since the last backup, so this increment has its whole state");
+                }
+                pages.send_all(group)?;
+            }
+        }
+        Ok::<_, Error>(applied)
+    });
     // It owns the pages, so that the reader ends when nobody takes the backup.
     let writing = async move {
-        while let Some(page) = ready.recv().await {
-            writer.put(&BackupPart::Pairs, &page).await?;
+        while let Some((part, page)) = ready.recv().await {
+            writer.put(&part, &page).await?;
         }
         Ok::<_, Error>(())
     };
     let (read, written) = tokio::join!(reading, writing);
     written?;
-    Ok(read??)
+    read?
 }
 
 /// Packs one state page by page. Ends early when nobody takes the pages. Blocks.
-fn send_pages(
-    state: &dyn StateReader,
-    pages: &mpsc::Sender<Vec<u8>>,
-) -> Result<(), aiex_storage::Error> {
-    let mut start = Vec::new();
-    loop {
-        let pairs = state.scan_prefix(&[], &start, PAGE_PAIRS);
-        let Some((last, _)) = pairs.last() else {
-            return Ok(());
-        };
-        start.clone_from(last);
-        start.push(0);
-        if pages.blocking_send(encode_chunk(&pairs)?).is_err() {
-            return Ok(());
-        }
-    }
+struct StatePages<'a> {
+    state: &'a dyn StateReader,
+    parts: mpsc::Sender<(BackupPart, Vec<u8>)>,
 }
 
-async fn write_blobs(
-    local: &Arc<LocalNode>,
-    shard: ShardId,
-    writer: &mut BackupWriter,
-) -> Result<(), Error> {
-    let holders = local
-        .table()
-        .shard(shard)
-        .map(|entry| entry.holders.clone());
-    let holders = holders.unwrap_or_default();
-    // A majority has each blob, so any majority together has them all.
-    let lists = join_all(holders.iter().map(|node| list_blobs(local, shard, *node))).await;
-    let answers = lists.iter().flatten().count();
-    if 2 * answers <= holders.len() {
-        return Err(Error::Unavailable {
-            reason: format!("too few copies of shard {shard} answer for a complete backup"),
-        });
-    }
-    let known: BTreeSet<_> = lists.into_iter().flatten().flatten().collect();
-    for hash in known {
-        let packed = local.packed_blob(shard, BlobHash(hash)).await?;
-        writer.put(&BackupPart::Blob { hash }, &packed).await?;
-    }
-    Ok(())
-}
-
-/// Returns all blobs of `shard` on `node`, or `None` when it does not tell them all.
-async fn list_blobs(local: &Arc<LocalNode>, shard: ShardId, node: NodeId) -> Option<Vec<[u8; 32]>> {
-    let mut hashes = Vec::new();
-    loop {
-        let after = hashes.last().copied();
-        let page: Vec<_> = if node == local.node {
-            let list = move |store: &BlobStore| {
-                store.list(GroupId(shard.0), after.map(BlobHash), HASHES_PAGE)
+impl StatePages<'_> {
+    fn send_all(&self, group: GroupId) -> Result<(), Error> {
+        self.send(BackupPart::Group { group: group.0 }, Vec::new())?;
+        let mut start = Vec::new();
+        loop {
+            let pairs = self.state.scan_prefix(&[], &start, PAGE_PAIRS);
+            let Some((last, _)) = pairs.last() else {
+                return Ok(());
             };
-            let page = local.on_disk(list).await.ok()?;
-            page.into_iter().map(|hash| hash.0).collect()
-        } else {
-            let request = PeerRequest::ListBlobs { shard, after };
-            match local.ask(node, &request, &[], RESPONSE_TIMEOUT).await {
-                Ok((PeerResponse::Hashes(page), _)) => page,
-                _ => return None,
-            }
-        };
-        if page.is_empty() {
-            return Some(hashes);
+            start.clone_from(last);
+            start.push(0);
+            self.send_pairs(BackupPart::Pairs, &pairs)?;
         }
-        hashes.extend(page);
+    }
+
+    fn send_changes(&self, group: GroupId, keys: &[Vec<u8>]) -> Result<(), Error> {
+        self.send(BackupPart::Changes { group: group.0 }, Vec::new())?;
+        for page in keys.chunks(PAGE_PAIRS) {
+            let (mut pairs, mut removed) = (Vec::new(), Vec::new());
+            for (key, value) in page.iter().cloned().zip(self.state.get_many(page)) {
+                match value {
+                    Some(value) => pairs.push((key, value)),
+                    None => removed.push((key, Vec::new())),
+                }
+            }
+            self.send_pairs(BackupPart::Pairs, &pairs)?;
+            self.send_pairs(BackupPart::Removed, &removed)?;
+        }
+        Ok(())
+    }
+
+    /// Sends `pairs` in as many parts as a restore can unpack.
+    fn send_pairs(&self, part: BackupPart, pairs: &[KeyValue]) -> Result<(), Error> {
+        let bytes = pairs.iter().map(|(key, value)| key.len() + value.len());
+        if pairs.len() > 1 && bytes.sum::<usize>() > PAGE_BYTES {
+            let (first, second) = pairs.split_at(pairs.len() / 2);
+            self.send_pairs(part.clone(), first)?;
+            return self.send_pairs(part, second);
+        }
+        if pairs.is_empty() {
+            return Ok(());
+        }
+        self.send(part, encode_chunk(pairs)?)
+    }
+
+    fn send(&self, part: BackupPart, value: Vec<u8>) -> Result<(), Error> {
+        let sent = self.parts.blocking_send((part, value));
+        sent.map_err(|_| not_taken())
+    }
+}
+
+fn not_taken() -> Error {
+    Error::Unavailable {
+        reason: "nobody takes the backup any more".to_owned(),
     }
 }

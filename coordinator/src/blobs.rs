@@ -4,7 +4,7 @@
 
 use std::{
     collections::BTreeSet,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
     time::Duration,
 };
 
@@ -46,6 +46,8 @@ pub(crate) struct BlobStatus {
     permits: Semaphore,
     /// Shards whose blobs were all here when they were last compared with the leader's.
     complete: Mutex<BTreeSet<ShardId>>,
+    /// Tells this run of the node from others, in the marks of incremental backups.
+    pub(crate) run: OnceLock<[u8; 16]>,
 }
 
 impl Default for BlobStatus {
@@ -53,6 +55,7 @@ impl Default for BlobStatus {
         Self {
             permits: Semaphore::new(CONCURRENT_OPERATIONS),
             complete: Mutex::default(),
+            run: OnceLock::new(),
         }
     }
 }

@@ -13,7 +13,8 @@ use tokio::sync::{mpsc, watch};
 use uuid::Uuid;
 
 use crate::{
-    Error, backup,
+    Error,
+    backup::{self, BackupLink},
     blobs::Blobs,
     leadership_transfer,
     local_node::LocalNode,
@@ -310,7 +311,22 @@ impl Handle {
     /// # Errors
     /// [`Error::Unavailable`] when a shard cannot be read or `out` is closed, [`Error::Storage`].
     pub async fn back_up(&self, key: String, out: mpsc::Sender<Bytes>) -> Result<(), Error> {
-        backup::write(&self.local()?, key, out).await
+        backup::write(&self.local()?, key, None, out).await?;
+        Ok(())
+    }
+
+    /// As [`Handle::back_up`], for a chain: writes only what has changed since the backup that returned `cursor`, through
+    /// whichever node. Writes a whole copy for a cursor that is empty or of another cluster, and below feature level 4.
+    ///
+    /// # Errors
+    /// As [`Handle::back_up`].
+    pub async fn back_up_after(
+        &self,
+        key: String,
+        cursor: &[u8],
+        out: mpsc::Sender<Bytes>,
+    ) -> Result<BackupLink, Error> {
+        backup::write(&self.local()?, key, Some(cursor), out).await
     }
 
     /// Resolves when this node's disk has failed: it can take part in nothing any more, and only a new start heals it.

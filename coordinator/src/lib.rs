@@ -49,6 +49,7 @@ pub use aiex_quota::{IsolationPolicy, Limit, LimitKind, LimitUsage, Rate};
 pub use aiex_storage::{BlobHash, MAX_BLOB_BYTES, RocksDbLimits};
 
 pub use aiex_membership::GossipKeys;
+pub use backup::BackupLink;
 pub use blobs::{Blobs, ScrubReport};
 pub use change_records::recording_changes;
 pub use config::{ClusterKeys, Config, PeerSettings, Simulated};

@@ -7,7 +7,7 @@ use aiex_placement::{NodeFacts, NodeId, PlacementTable, ShardId};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{Error, report::NodeReport};
+use crate::{Error, backup::BlobMark, report::NodeReport};
 
 /// A request to another node; idempotent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -45,6 +45,11 @@ pub(crate) enum PeerRequest {
         shard: ShardId,
         hashes: Vec<[u8; 32]>,
     },
+    /// Lists the blobs of a shard that the receiver has stored since a mark of its own. From feature level 4.
+    NewBlobs {
+        shard: ShardId,
+        since: Option<BlobMark>,
+    },
 }
 
 /// A read of a state that does not change between `Begin` and `End`.
@@ -60,6 +65,14 @@ pub(crate) enum StateRead {
         limit: u64,
     },
     End,
+    /// From feature level 4.
+    ChangedKeys {
+        after: Option<u64>,
+    },
+    /// From feature level 4.
+    GetMany {
+        keys: Vec<Vec<u8>>,
+    },
 }
 
 /// The head of a response; a large value may follow it.
@@ -75,6 +88,15 @@ pub(crate) enum PeerResponse {
     HasAllBlobs(bool),
     Report(Box<NodeReport>),
     Refused(PeerError),
+    ChangedKeys {
+        applied: u64,
+        keys: Option<Vec<Vec<u8>>>,
+    },
+    Values(Vec<Option<Vec<u8>>>),
+    NewBlobs {
+        mark: BlobMark,
+        hashes: Option<Vec<[u8; 32]>>,
+    },
 }
 
 /// What a node gets that has just joined.

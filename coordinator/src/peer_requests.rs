@@ -132,6 +132,7 @@ async fn handle(
             local.on_disk(remove).await?;
             PeerResponse::Done
         }
+        PeerRequest::NewBlobs { shard, since } => local.new_blobs(shard, since).await?,
         PeerRequest::HasAllBlobs { shard } => {
             PeerResponse::HasAllBlobs(local.blob_status.has_all(shard))
         }

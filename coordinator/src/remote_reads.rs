@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use aiex_consensus::{Group, StateReader};
+use aiex_consensus::{ChangedKeys, Group, StateReader};
 use aiex_placement::NodeId;
 use aiex_storage::GroupId;
 use tokio::sync::oneshot;
@@ -103,6 +103,11 @@ fn serve(state: &dyn StateReader, reads: &mpsc::Receiver<QueuedRead>) {
                 start,
                 limit,
             } => PeerResponse::Pairs(state.scan_prefix(&prefix, &start, limit as usize)),
+            StateRead::GetMany { keys } => PeerResponse::Values(state.get_many(&keys)),
+            StateRead::ChangedKeys { after } => {
+                let ChangedKeys { applied, keys } = state.changed_keys(after);
+                PeerResponse::ChangedKeys { applied, keys }
+            }
             StateRead::Begin => PeerResponse::Done,
             StateRead::End => {
                 let _ = reply.send(PeerResponse::Done);
@@ -207,6 +212,23 @@ impl StateReader for RemoteState {
         };
         self.wait_for(read, |answer| match answer {
             PeerResponse::Pairs(pairs) => Some(pairs),
+            _ => None,
+        })
+    }
+
+    fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        let read = StateRead::GetMany {
+            keys: keys.to_vec(),
+        };
+        self.wait_for(read, |answer| match answer {
+            PeerResponse::Values(values) if values.len() == keys.len() => Some(values),
+            _ => None,
+        })
+    }
+
+    fn changed_keys(&self, after: Option<u64>) -> ChangedKeys {
+        self.wait_for(StateRead::ChangedKeys { after }, |answer| match answer {
+            PeerResponse::ChangedKeys { applied, keys } => Some(ChangedKeys { applied, keys }),
             _ => None,
         })
     }

@@ -1,9 +1,12 @@
 //! Restores a backup into a new cluster: fills the stores of its first node before any group starts.
 //!
-//! The whole file is checked before anything is written. An interrupted restore is reported at the next start and never
-//! served.
+//! The whole file, and for an increment its whole chain, is checked before anything is written. An interrupted restore is
+//! reported at the next start and never served.
+
+mod chain;
 
 use std::{
+    collections::{BTreeMap, btree_map::Entry},
     fs::{self, File},
     io::{self, BufReader, Read},
     path::{Path, PathBuf},
@@ -19,7 +22,7 @@ use bytes::Bytes;
 
 use crate::{
     Error,
-    backup::{BackupPart, FORMAT},
+    backup::{BackupPart, FORMAT, INCREMENT_FORMAT},
     group_factory::METADATA,
     metadata::TABLE,
     peer_protocol::decode,
@@ -37,12 +40,32 @@ const NO_BACKUP: &str = "it is no backup of a cluster";
 /// What to make the new cluster of.
 #[derive(Clone, Debug)]
 pub struct Restore {
-    /// The backup.
+    /// The backup; or an increment, beside the earlier files of its chain.
     pub file: PathBuf,
     /// The name of the keys that this node has; those of the backup must have the same.
     pub key: String,
     /// Where each key of the shards' machine goes when they are split.
     pub scope_of: ScopeOf,
+}
+
+/// The files of a [`Restore`], found sound.
+#[derive(Clone)]
+pub(crate) struct CheckedBackup {
+    pub(crate) restore: Restore,
+    pub(crate) shards: u16,
+    /// The whole backup, then its increments.
+    files: Vec<PathBuf>,
+    /// For each group the last of the files that has its whole state; those before it only add blobs.
+    whole_in: BTreeMap<u16, usize>,
+}
+
+/// What a sound file says of itself.
+struct FileSummary {
+    shards: u16,
+    key: String,
+    previous: Option<[u8; 32]>,
+    hash: [u8; 32],
+    whole_groups: Vec<u16>,
 }
 
 /// The empty stores of a new node.
@@ -56,6 +79,8 @@ pub(crate) struct Stores {
 struct GroupImport {
     group: GroupId,
     parts: Vec<(GroupId, ReplicaImport)>,
+    /// The highest in which it had a leader.
+    term: u64,
 }
 
 impl GroupImport {
@@ -69,7 +94,11 @@ impl GroupImport {
             let import = ReplicaImport::begin(part, Arc::clone(&stores.log), &*stores.state)?;
             parts.push((part, import));
         }
-        Ok(Self { group, parts })
+        Ok(Self {
+            group,
+            parts,
+            term: 0,
+        })
     }
 
     /// Which session a blob belongs to is sealed, so every part gets it, and the first collection sorts them out.
@@ -188,27 +217,68 @@ fn backup_error(file: &Path, reason: &dyn std::fmt::Display) -> Error {
     }
 }
 
+/// Reads all of `file`.
+fn summarize(file: &Path) -> Result<FileSummary, Error> {
+    let mut reader = BackupReader::open(file)?;
+    let (first, _) = reader.next()?;
+    let BackupPart::Cluster {
+        format,
+        shards,
+        key,
+        ..
+    } = first
+    else {
+        return Err(backup_error(file, &NO_BACKUP));
+    };
+    if ![FORMAT, INCREMENT_FORMAT].contains(&format) {
+        let reason = format!("it has format {format}, not {FORMAT} or {INCREMENT_FORMAT}");
+        return Err(backup_error(file, &reason));
+    }
+    let (mut previous, mut whole_groups) = (None, Vec::new());
+    loop {
+        match reader.next()?.0 {
+            BackupPart::Previous { hash } => previous = Some(hash),
+            BackupPart::Group { group } => whole_groups.push(group),
+            BackupPart::End { hash } => {
+                return Ok(FileSummary {
+                    shards,
+                    key,
+                    previous,
+                    hash,
+                    whole_groups,
+                });
+            }
+            _ => {}
+        }
+    }
+}
+
 impl Restore {
-    /// Checks the whole backup and returns how many shards it has. Blocks.
+    /// Checks the whole backup, with all files of its chain. Blocks.
     ///
     /// # Errors
-    /// [`Error::Backup`] with what is wrong with it.
-    pub(crate) fn check(&self) -> Result<u16, Error> {
-        let mut reader = BackupReader::open(&self.file)?;
-        let (first, _) = reader.next()?;
-        let BackupPart::Cluster {
-            format,
-            shards,
-            key,
-            ..
-        } = first
-        else {
-            return Err(backup_error(&self.file, &NO_BACKUP));
-        };
-        if format != FORMAT {
-            let reason = format!("it has format {format}, not {FORMAT}");
-            return Err(backup_error(&self.file, &reason));
+    /// [`Error::Backup`] with the file that is missing or wrong.
+    pub(crate) fn check(self) -> Result<CheckedBackup, Error> {
+        let files = chain::files_upto(&self.file)?;
+        let (mut whole_in, mut last) = (BTreeMap::new(), None::<FileSummary>);
+        for (nth, file) in files.iter().enumerate() {
+            let sound = files[..nth].last().map(PathBuf::as_path);
+            let summary = summarize(file).map_err(|error| chain::broken(error, sound))?;
+            if summary.previous != last.map(|last| last.hash) {
+                let reason = match sound {
+                    Some(_) => "it does not continue the file before it; copy both again",
+                    None => {
+                        "it is an increment; give it back its name, beside the earlier files of its chain"
+                    }
+                };
+                return Err(chain::broken(backup_error(file, &reason), sound));
+            }
+            whole_in.extend(summary.whole_groups.iter().map(|group| (*group, nth)));
+            last = Some(summary);
         }
+        // What an earlier master key wrapped is replaced by then.
+        let FileSummary { shards, key, .. } =
+            last.ok_or_else(|| backup_error(&self.file, &NO_BACKUP))?;
         if key != self.key {
             let reason = format!(
                 "its contents need the master key {key}, this node has {}",
@@ -216,51 +286,12 @@ impl Restore {
             );
             return Err(backup_error(&self.file, &reason));
         }
-        while !matches!(reader.next()?, (BackupPart::End { .. }, _)) {}
-        Ok(shards)
-    }
-
-    /// Fills `stores`, whose only node is `node` at `address`. Blocks.
-    ///
-    /// # Errors
-    /// [`Error::Backup`], or [`Error::Storage`] when the disk fails or is full.
-    pub(crate) fn import_into(
-        &self,
-        stores: &Stores,
-        split: ShardSplit,
-        node: NodeId,
-        address: &str,
-    ) -> Result<(), Error> {
-        let mut reader = BackupReader::open(&self.file)?;
-        let mut imports: Vec<GroupImport> = Vec::new();
-        loop {
-            let (part, value) = reader.next()?;
-            match (part, imports.last()) {
-                (BackupPart::Group { group }, _) => {
-                    imports.push(GroupImport::begin(GroupId(group), split, stores)?);
-                }
-                (BackupPart::Pairs, Some(import)) => {
-                    let dealt = self.deal(import.group, decode_chunk(&value)?, split)?;
-                    for ((_, part), pairs) in import.parts.iter().zip(dealt) {
-                        part.write(&pairs)?;
-                    }
-                }
-                (BackupPart::Blob { hash }, Some(import)) => {
-                    import.put_blob(&stores.blobs, BlobHash(hash), &value)?;
-                }
-                (BackupPart::Terms(terms), _) => {
-                    for import in imports.drain(..) {
-                        // The parts inherit it: their sessions know the epochs of the shard's owners.
-                        let term = terms.get(&import.group.0).copied().unwrap_or_default();
-                        for (_, part) in import.parts {
-                            part.finish(node, address.to_owned(), term)?;
-                        }
-                    }
-                }
-                (BackupPart::End { .. }, _) => return Ok(()),
-                _ => {}
-            }
-        }
+        Ok(CheckedBackup {
+            restore: self,
+            shards,
+            files,
+            whole_in,
+        })
     }
 
     /// Returns what each part of `group` gets of `pairs`.
@@ -282,5 +313,78 @@ impl Restore {
             );
             backup_error(&self.file, &reason)
         })
+    }
+}
+
+impl CheckedBackup {
+    /// Fills `stores`, whose only node is `node` at `address`. Blocks.
+    ///
+    /// # Errors
+    /// [`Error::Backup`], or [`Error::Storage`] when the disk fails or is full.
+    pub(crate) fn import_into(
+        &self,
+        stores: &Stores,
+        split: ShardSplit,
+        node: NodeId,
+        address: &str,
+    ) -> Result<(), Error> {
+        let mut imports = BTreeMap::new();
+        for nth in 0..self.files.len() {
+            self.import_file(nth, stores, split, &mut imports)?;
+        }
+        for import in imports.into_values() {
+            // The parts inherit the term: their sessions know the epochs of the shard's owners.
+            for (_, part) in import.parts {
+                part.finish(node, address.to_owned(), import.term)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn import_file(
+        &self,
+        nth: usize,
+        stores: &Stores,
+        split: ShardSplit,
+        imports: &mut BTreeMap<u16, GroupImport>,
+    ) -> Result<(), Error> {
+        let mut reader = BackupReader::open(&self.files[nth])?;
+        let mut current = None;
+        loop {
+            let (part, value) = reader.next()?;
+            let is_replaced = current.and_then(|group| self.whole_in.get(&group)) > Some(&nth);
+            match (part, current.and_then(|group| imports.get(&group))) {
+                (BackupPart::Group { group } | BackupPart::Changes { group }, _) => {
+                    if let Entry::Vacant(place) = imports.entry(group) {
+                        place.insert(GroupImport::begin(GroupId(group), split, stores)?);
+                    }
+                    current = Some(group);
+                }
+                (kind @ (BackupPart::Pairs | BackupPart::Removed), Some(import))
+                    if !is_replaced =>
+                {
+                    let dealt = self
+                        .restore
+                        .deal(import.group, decode_chunk(&value)?, split)?;
+                    for ((_, part), pairs) in import.parts.iter().zip(dealt) {
+                        if kind == BackupPart::Pairs {
+                            part.write(&pairs)?;
+                        } else {
+                            part.remove(pairs.into_iter().map(|(key, _)| key))?;
+                        }
+                    }
+                }
+                (BackupPart::Blob { hash }, Some(import)) => {
+                    import.put_blob(&stores.blobs, BlobHash(hash), &value)?;
+                }
+                (BackupPart::Terms(terms), _) => {
+                    for (group, import) in &mut *imports {
+                        import.term = import.term.max(terms.get(group).copied().unwrap_or(0));
+                    }
+                }
+                (BackupPart::End { .. }, _) => return Ok(()),
+                _ => {}
+            }
+        }
     }
 }

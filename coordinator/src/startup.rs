@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 use crate::{
-    Config, Error, PeerSettings, Restore, ShardSplit,
+    Config, Error, PeerSettings, ShardSplit,
     coordinator::blocking,
     gossip_seeds::{MEMBERS, Members},
     group_factory::{Bootstrap, DiskFailure, GroupFactory, METADATA},
@@ -32,7 +32,7 @@ use crate::{
     local_node::{LocalNode, Peers},
     metadata::read_table,
     peer_protocol::JoinResponse,
-    restore,
+    restore::{self, CheckedBackup},
 };
 
 /// The id of the node that founds a cluster.
@@ -130,7 +130,7 @@ pub(crate) struct Startup<'a> {
     /// What the cluster told a node that has just joined it.
     admitted: Option<JoinResponse>,
     /// The backup that fills an empty directory, checked, and what becomes of its shards.
-    restored: Option<(Restore, ShardSplit)>,
+    restored: Option<(CheckedBackup, ShardSplit)>,
 }
 
 impl<'a> Startup<'a> {
@@ -190,7 +190,8 @@ impl<'a> Startup<'a> {
         if let (None, Some(restore)) = (&self.admitted, self.config.restore.clone()) {
             let planned_nodes = self.config.planned_nodes;
             let checked = blocking(move || {
-                let split = ShardSplit::new(restore.check()?, planned_nodes);
+                let restore = restore.check()?;
+                let split = ShardSplit::new(restore.shards, planned_nodes);
                 restore::begin(&directory)?;
                 Ok::<_, Error>((restore, split))
             });
@@ -303,7 +304,7 @@ impl<'a> Startup<'a> {
 
     async fn restore(
         &self,
-        restore: Restore,
+        backup: CheckedBackup,
         split: ShardSplit,
         data: &DataDir,
     ) -> Result<(), Error> {
@@ -313,8 +314,8 @@ impl<'a> Startup<'a> {
             blobs: Arc::clone(&data.blobs),
         };
         let address = self.facts.peer_address.clone();
-        tracing::info!(file = %restore.file.display(), shards = split.shards(), "restoring a backup");
-        blocking(move || restore.import_into(&stores, split, FOUNDER, &address)).await?
+        tracing::info!(file = %backup.restore.file.display(), shards = split.shards(), "restoring a backup");
+        blocking(move || backup.import_into(&stores, split, FOUNDER, &address)).await?
     }
 
     fn group_factory(&self, data: &DataDir, machine: Arc<dyn StateMachine>) -> GroupFactory {

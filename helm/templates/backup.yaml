@@ -9,7 +9,7 @@ spec:
   restartPolicy: {{ if $backup.everySeconds }}Always{{ else }}OnFailure{{ end }}
   {{ if $backup.claim }}containers{{ else }}initContainers{{ end }}:
     - name: backup
-      args: [create, backup, /backups, --keep-days={{ $backup.keepDays }}{{ with $backup.everySeconds }}, --every={{ . }}{{ end }}]
+      args: [create, backup, /backups, --keep-days={{ $backup.keepDays }}{{ with $backup.everySeconds }}, --incremental, --every={{ . }}{{ end }}]
       {{- include "aiex.client" (list . $backup.tokenSecret) | nindent 6 }}
         - {name: backups, mountPath: /backups}
   {{- with $backup.bucket.path }}

@@ -43,7 +43,7 @@ pub(crate) struct Args {
     /// Name of the user the first token belongs to
     #[arg(long, value_name = "NAME", default_value = "admin")]
     pub(crate) bootstrap_user: String,
-    /// Make the new cluster of this backup when the data directory is empty; of a folder, its newest
+    /// Make the new cluster of this backup or increment when the data directory is empty; of a folder, its newest
     #[arg(long, value_name = "FILE")]
     pub(crate) restore: Option<PathBuf>,
     /// The master key of the cluster that the backup is from: keys/master.key of any of its nodes

@@ -8,7 +8,7 @@ use aiex_coordinator::{Handle, Restore, holds_cluster};
 use aiex_journal::SessionStore;
 use aiex_security::{KEY_FILE_BYTES, MasterKey, MasterKeyStore};
 use anyhow::Context as _;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -73,7 +73,7 @@ pub(crate) async fn sort_out_blobs(store: &SessionStore, handle: &Handle) {
     }
 }
 
-/// Returns a file as it is, and of a folder the last backup that `aiex create backup` named by its time.
+/// Returns a file as it is, and of a folder the last backup or increment that `aiex create backup` named by its time.
 fn newest(path: PathBuf) -> anyhow::Result<PathBuf> {
     if !path.is_dir() {
         return Ok(path);
@@ -82,15 +82,14 @@ fn newest(path: PathBuf) -> anyhow::Result<PathBuf> {
         std::fs::read_dir(&path).with_context(|| format!("{} cannot be read", path.display()))?;
     let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
     let mut of_each_cluster = BTreeMap::new();
-    for name in names.collect::<BTreeSet<_>>() {
-        let rest = name
-            .strip_prefix("aiex-")
-            .and_then(|rest| rest.strip_suffix(".backup"));
-        if let Some((_time, cluster)) = rest.and_then(|rest| rest.split_once("Z-")) {
-            of_each_cluster.insert(cluster.to_owned(), name);
+    for name in names {
+        if let Some((cluster, order)) = cluster_and_order(&name) {
+            let newest: &mut (String, String) = of_each_cluster.entry(cluster).or_default();
+            *newest = (order, name).max(std::mem::take(newest));
         }
     }
-    let (newest, folder): (Vec<_>, _) = (of_each_cluster.into_values().collect(), path.display());
+    let newest = of_each_cluster.into_values().map(|(_, name)| name);
+    let (newest, folder): (Vec<_>, _) = (newest.collect(), path.display());
     match &newest[..] {
         [only] => Ok(path.join(only)),
         [] => {
@@ -102,6 +101,19 @@ fn newest(path: PathBuf) -> anyhow::Result<PathBuf> {
             newest.join(", ")
         ),
     }
+}
+
+/// Returns the cluster of `aiex-TIME-CLUSTER.backup` or `aiex-TIME-CLUSTER.NUMBER-TIME.increment`, and a text that sorts
+/// the files by when they began: while a new whole backup is taken, increments of the chain before it go on.
+fn cluster_and_order(name: &str) -> Option<(String, String)> {
+    let (whole_time, rest) = name.strip_prefix("aiex-")?.split_once("Z-")?;
+    let (cluster, rest) = rest.split_once('.')?;
+    let (number, time) = match rest {
+        "backup" => ("", whole_time),
+        _ => rest.strip_suffix("Z.increment")?.split_once('-')?,
+    };
+    let order = format!("{} {whole_time} {number:0>10}", time.max(whole_time));
+    Some((cluster.to_owned(), order))
 }
 
 /// Writes `key` to its `place` and returns its name. One that an earlier try left there belongs to nothing.
@@ -153,6 +165,22 @@ mod tests {
                 .to_string()
                 .contains(names[0])
         );
+    }
+
+    #[test]
+    fn the_file_that_began_last_is_restored_whatever_its_chain() {
+        let home = tempfile::tempdir().unwrap();
+        for name in [
+            "aiex-20270101T000000Z-ab.backup",
+            "aiex-20270101T000000Z-ab.000001-20270101T000000Z.increment",
+            "aiex-20270101T000000Z-ab.000002-20270101T000000Z.increment",
+            "aiex-20270102T000000Z-ab.backup",
+            "aiex-20270101T000000Z-ab.000003-20270102T000020Z.increment",
+            "aiex-20270102T000000Z-ab.000001-20270102T000040Z.increment",
+        ] {
+            std::fs::write(home.path().join(name), "").unwrap();
+            assert_eq!(newest(home.path().into()).unwrap(), home.path().join(name));
+        }
     }
 
     #[test]

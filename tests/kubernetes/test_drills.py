@@ -52,7 +52,7 @@ class Drills(TestCase):
             wait_until("the lack of backups is told", lambda: fires("AiexBackupStale"))
             manual("runbooks/backup", "To a claim", CLAIM="backups")
             wait_until("it is not any more", lambda: not fires("AiexBackupStale"))
-            wait_until("three are taken", lambda: len(list(disk_of("backups").glob("*.backup"))) >= 3)
+            wait_until("three are taken", lambda: len(list(disk_of("backups").glob("*.increment"))) >= 2)
             refused("helm upgrade aiex ./helm --reuse-values --set restore=latest", "restore is for a new release")
             taken = time.monotonic()
             wait_until("the next one is nearly due", lambda: time.monotonic() > taken + 15)

@@ -4,6 +4,7 @@ mod audit_log;
 mod doors;
 mod every_route;
 mod harness;
+mod incremental_backup;
 mod key_rotation;
 mod policy;
 mod redaction;

@@ -1,6 +1,9 @@
 //! The client: one connection to some node, and a method for every unary call of the contract.
 
+mod backup_calls;
 mod security_calls;
+
+pub use backup_calls::BackupEnd;
 
 use crate::call::CallIds;
 use crate::endpoints::Endpoints;
@@ -15,7 +18,7 @@ use aiex_proto::v1::sessions_client::SessionsClient;
 use aiex_proto::v1::templates_client::TemplatesClient;
 use aiex_proto::v1::workspaces_client::WorkspacesClient;
 use aiex_proto::v1::{
-    ArchiveSessionRequest, BackupRequest, ClusterStatus, CreateSessionRequest, CreateTokenReply,
+    ArchiveSessionRequest, ClusterStatus, CreateSessionRequest, CreateTokenReply,
     CreateTokenRequest, DecommissionNodeReply, DecommissionNodeRequest, DocumentChunk,
     DrainNodeReply, DrainNodeRequest, ExportSessionRequest, FileContent, ForkSessionRequest,
     GetSessionRequest, IndexReply, IndexRequest, ListBudgetsReply, ListBudgetsRequest,
@@ -434,26 +437,6 @@ impl Client {
             self.forget(generation).await;
         }
         result
-    }
-
-    /// Takes a copy of the whole cluster and hands it over chunk by chunk.
-    ///
-    /// # Errors
-    /// What the node refused or what `sink` returned; a link that breaks in the middle is not tried again.
-    pub async fn backup(
-        &self,
-        mut sink: impl FnMut(Bytes) -> Result<(), Error>,
-    ) -> Result<(), Error> {
-        let (channel, _) = self.channel().await?;
-        let request = self.call_ids().request(BackupRequest {});
-        let mut chunks = service!(AdminClient, channel)
-            .backup(request)
-            .await?
-            .into_inner();
-        while let Some(chunk) = chunks.next().await {
-            sink(chunk?.data)?;
-        }
-        Ok(())
     }
 
     /// Sends an export document; the cluster makes a new session of it. Tried once.

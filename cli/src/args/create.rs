@@ -56,7 +56,7 @@ pub(crate) struct CreateIndex {
 #[command(after_long_help = "\
 Examples:
   aiex create backup team.backup
-  aiex create backup /backups --every 20 --keep-days 7")]
+  aiex create backup /backups --incremental --every 20 --keep-days 7")]
 pub(crate) struct CreateBackup {
     /// The file to write, which must not exist; or a folder, where it is named by the time
     #[arg(value_name = "FILE")]
@@ -67,6 +67,9 @@ pub(crate) struct CreateBackup {
     /// Remove this cluster's other backups there but for the last three, and the first of each of so many days
     #[arg(long, value_name = "DAYS")]
     pub(crate) keep_days: Option<u16>,
+    /// Write only what changed since the last backup there, and a whole one each day; for a folder
+    #[arg(long)]
+    pub(crate) incremental: bool,
 }
 
 /// Write a new Mix project that compiles and has a first test

@@ -1,40 +1,60 @@
 //! `aiex create backup FILE`
 
+mod file_names;
+mod folder;
+
 use super::new_file;
 use crate::args::CreateBackup;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::interrupt::Interrupt;
+use crate::invocation::{Invocation, Route, to_end};
+use aiex_client::BackupEnd;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::ShowNodeRequest;
-use jiff::civil::DateTime;
+use bytes::Bytes;
+use folder::{BackupFolder, ChainEnd};
 use serde_json::json;
-use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-/// The newest backups of a folder that always stay.
-const NEWEST_KEPT: usize = 3;
+/// Where a backup is written until it is complete. A whole one and an increment may be under way together.
+const PARTIAL: &str = ".aiex-backup.partial";
+const PARTIAL_INCREMENT: &str = ".aiex-increment.partial";
+
+/// The cluster, as any thread can reach it.
+struct BackupSource {
+    route: Route,
+    interrupt: Interrupt,
+}
+
+/// A backup that is on the disk.
+struct TakenBackup {
+    file: PathBuf,
+    size_bytes: usize,
+    /// When it began.
+    begun: jiff::Timestamp,
+    end: BackupEnd,
+}
 
 pub(super) fn run(invocation: &Invocation, args: &CreateBackup) -> Result<Exit, Error> {
     let path = invocation.environment.cwd.join(&args.file);
-    if !path.is_dir() && args.keep_days.is_some() {
+    if !path.is_dir() && (args.keep_days.is_some() || args.incremental) {
+        let flag = args.keep_days.map_or("--incremental", |_| "--keep-days");
         return Err(Error::usage(
-            format!(
-                "--keep-days is for a folder, and {} is none",
-                path.display()
-            ),
+            format!("{flag} is for a folder, and {} is none", path.display()),
             "make the folder first",
         ));
     }
     if let Some(seconds) = args.every {
         return repeat(invocation, &path, args, Duration::from_secs(seconds.into()));
     }
-    let (size_bytes, path) = match path.is_dir() {
-        true => into_folder(invocation, &path, args)?,
-        false => (into_file(invocation, &path)?, path),
-    };
-    tell(invocation, &path, size_bytes)?;
+    if path.is_dir() {
+        into_folder(invocation, &path, args)?;
+    } else {
+        tell(invocation, &BackupSource::of(invocation)?.take(path, None)?)?;
+    }
     invocation.output.note(
         "keep the master key apart from it (cluster.master_key, or keys/master.key of any node): nothing in it can be read without",
     );
@@ -50,16 +70,7 @@ fn repeat(
 ) -> Result<Exit, Error> {
     loop {
         let next = Instant::now() + every;
-        match into_folder(invocation, folder, args) {
-            Ok((size_bytes, path)) => tell(invocation, &path, size_bytes)?,
-            Err(error)
-                if error.exit() == Exit::Unreachable
-                    || error.code() == ErrorCode::Conflict.as_str() =>
-            {
-                invocation.output.error(&error);
-            }
-            Err(error) => return Err(error),
-        }
+        unless_passing(invocation, into_folder(invocation, folder, args))?;
         invocation.block_on(async {
             tokio::time::sleep_until(next.into()).await;
             Ok(())
@@ -67,106 +78,135 @@ fn repeat(
     }
 }
 
-fn tell(invocation: &Invocation, path: &Path, size_bytes: usize) -> Result<(), Error> {
-    let document = json!({"file": path.to_string_lossy(), "size_bytes": size_bytes});
+/// Shows a failure that waiting mends, and returns any other.
+fn unless_passing(invocation: &Invocation, result: Result<(), Error>) -> Result<(), Error> {
+    match result {
+        Err(error)
+            if error.exit() == Exit::Unreachable
+                || error.code() == ErrorCode::Conflict.as_str() =>
+        {
+            invocation.output.error(&error);
+            Ok(())
+        }
+        other => other,
+    }
+}
+
+fn tell(invocation: &Invocation, taken: &TakenBackup) -> Result<(), Error> {
+    let TakenBackup {
+        file, size_bytes, ..
+    } = taken;
+    let mut document = json!({"file": file.to_string_lossy(), "size_bytes": size_bytes});
+    if taken.end.incremental {
+        document["incremental"] = true.into();
+    }
     invocation.output.either(&document, |_| {
-        format!("{} ({size_bytes} bytes)", path.display())
+        format!("{} ({size_bytes} bytes)", file.display())
     })
 }
 
-fn into_file(invocation: &Invocation, path: &Path) -> Result<usize, Error> {
-    new_file::write(path, |write| {
-        let mut failure = None;
-        let sink = new_file::sink(write, &mut failure);
-        let taken = invocation.call(async |client| Ok(client.backup(sink).await?));
-        failure.map_or(taken, Err)
-    })
+impl BackupSource {
+    fn of(invocation: &Invocation) -> Result<Self, Error> {
+        Ok(Self {
+            route: invocation.route(&invocation.settings(None)?)?,
+            interrupt: invocation.interrupt.clone(),
+        })
+    }
+
+    /// Writes a backup to `file`; with `after`, as a link of a chain.
+    fn take(&self, file: PathBuf, after: Option<Bytes>) -> Result<TakenBackup, Error> {
+        let (begun, mut end) = (jiff::Timestamp::now(), BackupEnd::default());
+        let size_bytes = new_file::write(&file, |write| {
+            let mut failure = None;
+            let sink = new_file::sink(write, &mut failure);
+            let taken = to_end(self.interrupt.or(async {
+                let client = self.route.connect().await?;
+                match after {
+                    Some(after) => end = client.backup_after(after, sink).await?,
+                    None => client.backup(sink).await?,
+                }
+                Ok(())
+            }));
+            failure.map_or(taken, Err)
+        })?;
+        Ok(TakenBackup {
+            file,
+            size_bytes,
+            begun,
+            end,
+        })
+    }
 }
 
-/// A backup gets its name when it is whole, and older ones go only after that.
-fn into_folder(
-    invocation: &Invocation,
-    folder: &Path,
-    args: &CreateBackup,
-) -> Result<(usize, PathBuf), Error> {
-    let failed = |error| Error::file("write to", folder, &error);
-    let lock = File::create(folder.join(".aiex-backup.lock")).map_err(failed)?;
-    lock.try_lock().map_err(|error| match error {
-        TryLockError::Error(error) => failed(error),
-        TryLockError::WouldBlock => Error::refused(
-            ErrorCode::Conflict,
-            format!("another backup is being written to {}", folder.display()),
-            "wait for its end",
-        ),
-    })?;
-    let partial = folder.join(".aiex-backup.partial");
-    let _left_by_a_crash = fs::remove_file(&partial);
+/// A backup gets its name when it is complete, and older ones go only after that.
+fn into_folder(invocation: &Invocation, path: &Path, args: &CreateBackup) -> Result<(), Error> {
     let node =
         invocation.call(async |client| Ok(client.show_node(ShowNodeRequest::default()).await?))?;
-    let cluster: String = node
-        .cluster_id
-        .chars()
-        .filter(char::is_ascii_hexdigit)
-        .take(8)
-        .collect();
-    let path = folder.join(format!("aiex-{}-{cluster}.backup", new_file::timestamp()));
-    let size_bytes = into_file(invocation, &partial)?;
-    fs::rename(&partial, &path)
-        .and_then(|()| File::open(folder)?.sync_all())
-        .map_err(failed)?;
-    if let Some(days) = args.keep_days {
-        let names = fs::read_dir(folder)
-            .map_err(failed)?
-            .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        let expired = expired(names, &cluster, days.into())
-            .into_iter()
-            .map(|name| folder.join(name));
-        // After a clock was put back, the new one looks old.
-        for old in expired.filter(|old| *old != path) {
-            fs::remove_file(&old).map_err(|error| Error::file("remove", &old, &error))?;
+    let folder = BackupFolder::lock(path, &node.cluster_id)?;
+    let chain = folder.chain()?.filter(|_| args.incremental);
+    let source = BackupSource::of(invocation)?;
+    let whole = || {
+        let after = args.incremental.then(Bytes::new);
+        source.take(folder.partial(PARTIAL), after)
+    };
+    let (mut taken, chain) = match (chain, args.every) {
+        (Some(chain), _) if chain.is_of_today() => {
+            (increment(invocation, &folder, &chain)?, Some(chain))
         }
+        (Some(_), Some(seconds)) => {
+            let every = Duration::from_secs(seconds.into());
+            (beside_increments(invocation, &folder, every, whole)?, None)
+        }
+        _ => (whole()?, None),
+    };
+    folder.add(&mut taken, chain.as_ref())?;
+    if let (Some(days), false) = (args.keep_days, taken.end.incremental) {
+        folder.prune(days.into(), &taken.file)?;
     }
-    Ok((size_bytes, path))
+    if args.incremental && taken.end.cursor.is_empty() {
+        let note = "this backup is whole: increments need feature level 4 (aiex set cluster --feature-level)";
+        invocation.output.note(note);
+    }
+    tell(invocation, &taken)
 }
 
-/// The backups that may go. Only days with a backup count, so a long pause takes none. Those of another
-/// cluster stay: this one may be empty, and stand where that one was lost.
-fn expired(names: impl Iterator<Item = String>, cluster: &str, days: usize) -> Vec<String> {
-    let pattern = format!("aiex-{}-{cluster}.backup", new_file::TIMESTAMP);
-    let mut backups: Vec<_> = names
-        .filter_map(|name| Some((DateTime::strptime(&pattern, &name).ok()?.date(), name)))
-        .collect();
-    backups.sort();
-    let daily: Vec<_> = backups
-        .chunk_by(|a, b| a.0 == b.0)
-        .rev()
-        .take(days)
-        .map(|day| &day[0])
-        .collect();
-    let older = backups.iter().rev().skip(NEWEST_KEPT);
-    older
-        .filter(|backup| !daily.contains(backup))
-        .map(|(_, name)| name.clone())
-        .collect()
+fn increment(
+    invocation: &Invocation,
+    folder: &BackupFolder,
+    chain: &ChainEnd,
+) -> Result<TakenBackup, Error> {
+    let partial = folder.partial(PARTIAL_INCREMENT);
+    BackupSource::of(invocation)?.take(partial, Some(chain.cursor.clone()))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_newest_and_the_first_of_each_day_stay_and_so_do_other_files() {
-        let name = |time: &str| format!("aiex-202701{time}0000Z-ab.backup");
-        let times = [
-            "01T01", "02T01", "02T02", "20T01", "20T02", "20T03", "20T04", "20T05",
-        ];
-        let names = times.map(name).into_iter().chain([
-            "aiex-20260101T000000Z-cd.backup".to_owned(),
-            "notes".to_owned(),
-        ]);
-        assert_eq!(
-            expired(names, "ab", 2),
-            ["20T02", "02T02", "01T01"].map(name)
-        );
-    }
+/// Takes a `whole` backup, and goes on with the chain before it meanwhile: that of a large cluster takes many minutes.
+fn beside_increments(
+    invocation: &Invocation,
+    folder: &BackupFolder,
+    every: Duration,
+    whole: impl FnOnce() -> Result<TakenBackup, Error> + Send,
+) -> Result<TakenBackup, Error> {
+    let go_on = || {
+        let Some(chain) = folder.chain()? else {
+            return Ok(());
+        };
+        let mut taken = increment(invocation, folder, &chain)?;
+        folder.add(&mut taken, Some(&chain))?;
+        tell(invocation, &taken)
+    };
+    std::thread::scope(|threads| {
+        let (sender, ended) = mpsc::channel();
+        threads.spawn(move || drop(sender.send(whole())));
+        loop {
+            let next = Instant::now() + every;
+            unless_passing(invocation, go_on())?;
+            match ended.recv_timeout(next.saturating_duration_since(Instant::now())) {
+                Ok(taken) => return taken,
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => {
+                    return Err(Error::internal("the whole backup ended without a result"));
+                }
+            }
+        }
+    })
 }

@@ -36,6 +36,6 @@ pub use peer::{
 };
 pub use replica_import::ReplicaImport;
 pub use settings::{IN_FLIGHT_BYTES, MAX_ENTRY_BYTES, RaftTiming};
-pub use state_machine::{StateMachine, StateReader, StateTx};
+pub use state_machine::{ChangedKeys, StateMachine, StateReader, StateTx};
 /// How client calls travel between nodes.
 pub use tonic::{service::Routes as ClientRoutes, transport::Channel as ClientChannel};

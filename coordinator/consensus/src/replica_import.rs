@@ -9,7 +9,7 @@ use std::{
 };
 
 use aiex_placement::NodeId;
-use aiex_storage::{GroupId, KeyValue, LogId, LogStore, Replica, StateStore, Vote};
+use aiex_storage::{GroupId, KeyValue, LogId, LogStore, Replica, StateChange, StateStore, Vote};
 use openraft::BasicNode;
 
 use crate::{
@@ -52,6 +52,16 @@ impl ReplicaImport {
     /// [`Error::Storage`] when the disk fails or is full.
     pub fn write(&self, pairs: &[KeyValue]) -> Result<(), Error> {
         Ok(self.replica.fill(pairs)?)
+    }
+
+    /// Removes `keys` from the state.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] when the disk fails or is full.
+    pub fn remove(&self, keys: impl Iterator<Item = Vec<u8>>) -> Result<(), Error> {
+        let changes: Vec<_> = keys.map(StateChange::Delete).collect();
+        let nothing_applied = AppliedState::default().encode();
+        Ok(self.replica.write(&changes, &nothing_applied)?)
     }
 
     /// Makes `node` at `address` the only member, in a term above `term`, and everything durable.

@@ -28,10 +28,30 @@ pub trait StateReader {
     /// added.
     fn scan_prefix(&self, prefix: &[u8], start: &[u8], limit: usize) -> Vec<(Vec<u8>, Vec<u8>)>;
 
+    /// Returns the value of each of `keys`; one round trip where the state is on another node.
+    fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        keys.iter().map(|key| self.get(key)).collect()
+    }
+
+    /// Returns where this state stands, and what has changed since it stood at `after`. For backups: replicas remember
+    /// different amounts, so a machine must not decide by it.
+    fn changed_keys(&self, _after: Option<u64>) -> ChangedKeys {
+        ChangedKeys::default()
+    }
+
     /// Returns false once the disk has failed. For code that passes on what it reads before the operation ends.
     fn is_sound(&self) -> bool {
         true
     }
+}
+
+/// What has changed in a state since an earlier position.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ChangedKeys {
+    /// The index of the entry applied last.
+    pub applied: u64,
+    /// At least the keys that were set or removed, in order; `None` when the replica does not know.
+    pub keys: Option<Vec<Vec<u8>>>,
 }
 
 /// State as an entry being applied sees and changes it. All changes of an entry take effect together.

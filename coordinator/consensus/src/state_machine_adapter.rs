@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use aiex_storage::{Error, GroupId, Replica, StateStore};
+use aiex_storage::{EntrySpan, Error, GroupId, Replica, StateStore};
 use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt};
 use openraft::{
@@ -192,6 +192,7 @@ fn apply_entries(
     mut applied_state: AppliedState,
     entries: &[Entry],
 ) -> Result<Applied, Error> {
+    let after = index_of(applied_state.applied.as_ref());
     let mut tx = WriteTx::new(replica);
     let mut replies = Vec::with_capacity(entries.len());
     let mut bytes = 0;
@@ -211,7 +212,9 @@ fn apply_entries(
             }
         });
     }
-    replica.write(&tx.finish()?, &applied_state.encode())?;
+    let upto = index_of(applied_state.applied.as_ref());
+    let span = EntrySpan { after, upto };
+    replica.apply(span, &tx.finish()?, &applied_state.encode())?;
     Ok(Applied {
         applied_state,
         replies,

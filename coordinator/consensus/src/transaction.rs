@@ -2,9 +2,9 @@
 
 use std::{cell::OnceCell, collections::BTreeMap, ops::Bound};
 
-use aiex_storage::{Error, KeyValue, KeyValueReader, StateChange};
+use aiex_storage::{EntrySpan, Error, KeyValue, KeyValueReader, StateChange};
 
-use crate::{StateReader, StateTx};
+use crate::{ChangedKeys, StateReader, StateTx, codec::AppliedState};
 
 /// A read-only transaction.
 pub(crate) struct ReadTx<'a> {
@@ -25,6 +25,21 @@ impl<'a> ReadTx<'a> {
         self.failure.into_inner().map_or(Ok(()), Err)
     }
 
+    fn changed_after(&self, after: Option<u64>) -> Result<ChangedKeys, Error> {
+        let applied_state = self.base.applied_state()?;
+        let applied_state = applied_state.map(|bytes| AppliedState::decode(&bytes));
+        let applied = applied_state.transpose()?.and_then(|state| state.applied);
+        let upto = applied.map_or(0, |id| id.index);
+        let keys = match after {
+            Some(after) => self.base.changed_keys(EntrySpan { after, upto })?,
+            None => None,
+        };
+        Ok(ChangedKeys {
+            applied: upto,
+            keys,
+        })
+    }
+
     fn noted<T: Default>(&self, result: Result<T, Error>) -> T {
         result.unwrap_or_else(|error| {
             let _ = self.failure.set(error);
@@ -40,6 +55,10 @@ impl StateReader for ReadTx<'_> {
 
     fn scan_prefix(&self, prefix: &[u8], start: &[u8], limit: usize) -> Vec<KeyValue> {
         self.noted(self.base.scan(prefix, start, limit))
+    }
+
+    fn changed_keys(&self, after: Option<u64>) -> ChangedKeys {
+        self.noted(self.changed_after(after))
     }
 
     fn is_sound(&self) -> bool {
@@ -139,6 +158,9 @@ mod tests {
     struct Broken;
 
     impl KeyValueReader for Broken {
+        fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
+            Err(Error::DiskFull)
+        }
         fn get(&self, _: &[u8]) -> Result<Option<Vec<u8>>, Error> {
             Err(Error::DiskFull)
         }

@@ -3,6 +3,8 @@
 //! A blob is durable when [`BlobStore::put`] returns, so an entry may name it from then on. It is checked against its
 //! name on every read. Storing the same bytes again costs one lookup.
 
+mod recent_writes;
+
 use std::{
     collections::HashSet,
     fmt, fs,
@@ -20,6 +22,7 @@ use crate::{
     data_dir::{DirectoryLock, sync_directory, write_durably},
     metrics as names,
 };
+use recent_writes::RecentWrites;
 
 /// Largest blob, in bytes before compression.
 pub const MAX_BLOB_BYTES: usize = 64 << 20;
@@ -76,6 +79,7 @@ pub struct BlobStore {
     next_temporary: AtomicU64,
     /// Directories whose names are certainly on disk.
     durable: Mutex<HashSet<PathBuf>>,
+    recent_writes: RecentWrites,
     _directory_lock: Option<Arc<DirectoryLock>>,
 }
 
@@ -102,6 +106,7 @@ impl BlobStore {
             directory: directory.to_path_buf(),
             next_temporary: AtomicU64::new(0),
             durable: Mutex::default(),
+            recent_writes: RecentWrites::default(),
             _directory_lock: None,
         })
     }
@@ -122,6 +127,7 @@ impl BlobStore {
         if self.get(group, hash).is_err() {
             self.write(group, hash, &pack_blob(bytes)?.1)?;
         }
+        self.recent_writes.note(group, hash);
         Ok(hash)
     }
 
@@ -131,10 +137,11 @@ impl BlobStore {
     /// [`Error::Damaged`] when it is not that blob; otherwise as [`BlobStore::put`].
     pub fn put_packed(&self, group: GroupId, hash: BlobHash, packed: &[u8]) -> Result<(), Error> {
         unpack_blob(hash, packed)?;
-        if self.get_packed(group, hash).is_ok() {
-            return Ok(());
+        if self.get_packed(group, hash).is_err() {
+            self.write(group, hash, packed)?;
         }
-        self.write(group, hash, packed)
+        self.recent_writes.note(group, hash);
+        Ok(())
     }
 
     /// Gives `other` the blob that `group` has at `hash`, by a hard link where the disk knows those. Both count as
@@ -215,6 +222,16 @@ impl BlobStore {
         }
         found.truncate(limit);
         Ok(found)
+    }
+
+    /// Returns a mark of this moment, and the blobs that were put for `group` since the mark `since` and are still here;
+    /// `None` when that is too long ago. Marks count only while this store is open.
+    pub fn put_since(&self, group: GroupId, since: Option<u64>) -> (u64, Option<Vec<BlobHash>>) {
+        let (mark, mut hashes) = self.recent_writes.since(group, since);
+        if let Some(hashes) = &mut hashes {
+            hashes.retain(|hash| self.path(group, *hash).exists());
+        }
+        (mark, hashes)
     }
 
     /// Returns at most `limit` addresses behind `after` of blobs that `group` has had here for `age`, in order.

@@ -19,4 +19,4 @@ pub use error::Error;
 pub use first_failure::FailureListener;
 pub use log::{EntryKind, GroupId, LogBounds, LogEntry, LogId, LogStore, Vote, WriteCallback};
 pub use rocksdb_settings::RocksDbLimits;
-pub use state::{KeyValue, KeyValueReader, Replica, StateChange, StateStore};
+pub use state::{EntrySpan, KeyValue, KeyValueReader, Replica, StateChange, StateStore};

@@ -28,6 +28,13 @@ pub enum StateChange {
     Delete(Vec<u8>),
 }
 
+/// The log entries behind index `after`, up to and with `upto`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EntrySpan {
+    pub after: u64,
+    pub upto: u64,
+}
+
 /// Reads of a replica's state, or of a view that does not change.
 pub trait KeyValueReader: Send + Sync {
     /// Returns the value of `key`.
@@ -48,6 +55,21 @@ pub trait KeyValueReader: Send + Sync {
     /// # Errors
     /// [`Error::Io`] when the disk fails.
     fn page(&self, from: &[u8], max_bytes: usize) -> Result<Vec<KeyValue>, Error>;
+
+    /// Returns the `applied_state` written last.
+    ///
+    /// # Errors
+    /// [`Error::Io`] when the disk fails.
+    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error>;
+
+    /// Returns, in order, at least the keys that `entries` set or removed; these must end with the entry applied last.
+    /// `None` when that is no longer known, or never was: a replica that was copied knows nothing of the time before.
+    ///
+    /// # Errors
+    /// [`Error::Io`] when the disk fails.
+    fn changed_keys(&self, _entries: EntrySpan) -> Result<Option<Vec<Vec<u8>>>, Error> {
+        Ok(None)
+    }
 }
 
 /// The state of one group on this node. Every call may touch the disk: use a blocking thread.
@@ -58,18 +80,25 @@ pub trait Replica: KeyValueReader {
     /// [`Error::DiskFull`] or [`Error::Io`].
     fn write(&self, changes: &[StateChange], applied_state: &[u8]) -> Result<(), Error>;
 
+    /// As [`Replica::write`] for what `entries` changed, and remembers it for [`KeyValueReader::changed_keys`].
+    ///
+    /// # Errors
+    /// [`Error::DiskFull`] or [`Error::Io`].
+    fn apply(
+        &self,
+        _entries: EntrySpan,
+        changes: &[StateChange],
+        applied_state: &[u8],
+    ) -> Result<(), Error> {
+        self.write(changes, applied_state)
+    }
+
     /// Adds `pairs` to a state that is being filled in key order, and leaves its `applied_state` alone. Otherwise as
     /// [`Replica::write`].
     ///
     /// # Errors
     /// [`Error::DiskFull`] or [`Error::Io`].
     fn fill(&self, pairs: &[KeyValue]) -> Result<(), Error>;
-
-    /// Returns the `applied_state` written last.
-    ///
-    /// # Errors
-    /// [`Error::Io`] when the disk fails.
-    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error>;
 
     /// Makes everything written before the call durable.
     ///

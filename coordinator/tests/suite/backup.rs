@@ -7,7 +7,7 @@ use bytes::Bytes;
 use tokio::sync::mpsc;
 
 use crate::cluster::on_any_ports;
-use crate::counter::{Counter, add, count_of};
+use crate::counter::{Counter, add, count_of, entry};
 
 const KEY: &str = "the name of a key";
 
@@ -107,6 +107,24 @@ async fn a_copy_becomes_a_new_cluster_with_all_that_was_there() {
     // Nothing was written: the directory can still found a cluster.
     let (_, founded) = start(again.path(), None).await.unwrap();
     founded.shutdown().await.unwrap();
+    coordinator.shutdown().await.unwrap();
+}
+
+/// Together they are more than a restore unpacks at once.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_records_in_a_row_are_restored() {
+    let [old, new, shelf] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let (handle, coordinator) = start(old.path(), None).await.unwrap();
+    for nth in 0..34 {
+        let large = entry(&format!("{nth}{}", "x".repeat(1_000_000)), 1);
+        handle.propose(ShardId(0), large).await.unwrap();
+    }
+    let file = shelf.path().join("backup");
+    std::fs::write(&file, copy(&handle).await).unwrap();
+    coordinator.shutdown().await.unwrap();
+    let (handle, coordinator) = start(new.path(), Some(&file)).await.unwrap();
+    let count = handle.read(ShardId(0), |state| state.scan_prefix(b"", b"", 99).len());
+    assert_eq!(count.await.unwrap(), 34);
     coordinator.shutdown().await.unwrap();
 }
 

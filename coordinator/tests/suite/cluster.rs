@@ -112,7 +112,7 @@ async fn run(dir: &TempDir, settings: &PeerSettings) -> (Handle, Coordinator) {
 }
 
 /// Waits for a table in which every shard is held by `count` nodes and wants nothing else.
-async fn settled(node: &Node, count: usize) -> Arc<PlacementTable> {
+pub(crate) async fn settled(node: &Node, count: usize) -> Arc<PlacementTable> {
     let is_settled = |table: &PlacementTable| {
         table.shards().all(|(_, entry)| {
             let wanted: BTreeSet<_> = entry.replicas.iter().collect();

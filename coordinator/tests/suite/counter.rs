@@ -3,12 +3,19 @@
 use aiex_coordinator::{Error, Handle, StateMachine, StateTx};
 use bytes::Bytes;
 
+/// In place of an amount: removes the key.
+pub(crate) const REMOVE: u64 = u64::MAX;
+
 /// Entry: `amount u64 LE ‖ key`; adds the amount to the key's total and answers the total.
 pub(crate) struct Counter;
 
 impl StateMachine for Counter {
     fn apply(&self, tx: &mut dyn StateTx, _index: u64, entry: &[u8]) -> Vec<u8> {
         let (amount, key) = entry.split_first_chunk::<8>().expect("a counter entry");
+        if u64::from_le_bytes(*amount) == REMOVE {
+            tx.delete(key);
+            return 0_u64.to_le_bytes().to_vec();
+        }
         let before = tx
             .get(key)
             .map_or(0, |v| u64::from_le_bytes(v.try_into().expect("a total")));

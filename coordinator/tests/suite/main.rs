@@ -10,6 +10,7 @@ mod backup;
 mod cluster;
 mod counter;
 mod disk_full;
+mod incremental_backup;
 mod kill;
 mod lost_files;
 mod node_process;

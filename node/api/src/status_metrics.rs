@@ -22,7 +22,7 @@ pub(crate) fn set_backup_taken() {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64();
     set(
         "aiex_backup_last_success_timestamp_seconds",
-        "When this node last sent a whole backup",
+        "When this node last sent a complete backup or increment",
         now,
     );
 }

@@ -2,6 +2,8 @@
 //!
 //! The default column family records which generation of a group counts; only these records are synced.
 
+mod change_log;
+
 use std::{
     path::Path,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -14,7 +16,7 @@ use rocksdb::{
 };
 
 use super::{
-    KeyValue, KeyValueReader, Replica, StateChange, StateStore,
+    EntrySpan, KeyValue, KeyValueReader, Replica, StateChange, StateStore,
     generations::{Generations, decode_record, family_name, record_key, split_family_name},
     page_of,
 };
@@ -106,6 +108,7 @@ impl RocksState {
         RocksReplica {
             shared: Arc::clone(&self.shared),
             name: family_name(group, generation),
+            change_log_end: Mutex::default(),
         }
     }
 
@@ -179,6 +182,8 @@ impl StateStore for RocksState {
 struct RocksReplica {
     shared: Arc<SharedDatabase>,
     name: String,
+    /// Where the next record of the change log goes; read from the disk before the first.
+    change_log_end: Mutex<Option<u64>>,
 }
 
 impl RocksReplica {
@@ -240,6 +245,11 @@ impl SharedDatabase {
 }
 
 impl KeyValueReader for RocksReplica {
+    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
+        self.shared
+            .check(self.shared.db.get_cf(&self.family()?, APPLIED_STATE))
+    }
+
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         let found = self.shared.db.get_cf(&self.family()?, machine_key(key));
         self.shared.check(found)
@@ -264,18 +274,56 @@ impl KeyValueReader for RocksReplica {
     }
 }
 
+/// Returns a batch that makes `changes` and moves the applied position.
+fn batch_of(
+    family: &Arc<BoundColumnFamily<'_>>,
+    changes: &[StateChange],
+    applied_state: &[u8],
+) -> WriteBatch {
+    let mut batch = WriteBatch::default();
+    for change in changes {
+        match change {
+            StateChange::Put(key, value) => batch.put_cf(family, machine_key(key), value),
+            StateChange::Delete(key) => batch.delete_cf(family, machine_key(key)),
+        }
+    }
+    batch.put_cf(family, APPLIED_STATE, applied_state);
+    batch
+}
+
 impl Replica for RocksReplica {
     fn write(&self, changes: &[StateChange], applied_state: &[u8]) -> Result<(), Error> {
-        let family = self.family()?;
-        let mut batch = WriteBatch::default();
-        for change in changes {
-            match change {
-                StateChange::Put(key, value) => batch.put_cf(&family, machine_key(key), value),
-                StateChange::Delete(key) => batch.delete_cf(&family, machine_key(key)),
-            }
-        }
-        batch.put_cf(&family, APPLIED_STATE, applied_state);
+        let batch = batch_of(&self.family()?, changes, applied_state);
         self.shared.write_unlogged(batch)
+    }
+
+    fn apply(
+        &self,
+        entries: EntrySpan,
+        changes: &[StateChange],
+        applied_state: &[u8],
+    ) -> Result<(), Error> {
+        let family = self.family()?;
+        let mut end = self
+            .change_log_end
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let offset = match *end {
+            Some(offset) => offset,
+            None => {
+                let (db, options) = (&self.shared.db, change_log::read_options());
+                let last = db
+                    .iterator_cf_opt(&family, options, IteratorMode::End)
+                    .next();
+                let last = self.shared.check(last.transpose())?;
+                last.map_or(0, |(key, record)| change_log::end_of(&key, &record))
+            }
+        };
+        let mut batch = batch_of(&family, changes, applied_state);
+        let next = change_log::append(&mut batch, &family, offset, entries, changes);
+        self.shared.write_unlogged(batch)?;
+        *end = Some(next);
+        Ok(())
     }
 
     // With the applied position in each, all files would overlap, and be compacted again and again instead of moved.
@@ -285,11 +333,6 @@ impl Replica for RocksReplica {
             batch.put_cf(&family, machine_key(key), value);
         }
         self.shared.write_unlogged(batch)
-    }
-
-    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
-        self.shared
-            .check(self.shared.db.get_cf(&self.family()?, APPLIED_STATE))
     }
 
     fn flush(&self) -> Result<(), Error> {
@@ -310,6 +353,20 @@ struct SnapshotReader<'a> {
 }
 
 impl KeyValueReader for SnapshotReader<'_> {
+    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
+        let found = self.snapshot.get_cf(&self.replica.family()?, APPLIED_STATE);
+        self.replica.shared.check(found)
+    }
+
+    fn changed_keys(&self, entries: EntrySpan) -> Result<Option<Vec<Vec<u8>>>, Error> {
+        let (family, options) = (self.replica.family()?, change_log::read_options());
+        let records = self
+            .snapshot
+            .iterator_cf_opt(&family, options, IteratorMode::End);
+        let records = records.map(|record| self.replica.shared.check(record));
+        change_log::keys_of(entries, records.map(|record| Ok(record?.1)))
+    }
+
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         let family = self.replica.family()?;
         let found = self.snapshot.get_cf(&family, machine_key(key));

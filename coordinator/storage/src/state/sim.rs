@@ -139,6 +139,10 @@ impl SimReplica {
 }
 
 impl KeyValueReader for ReplicaData {
+    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
+        Ok(self.applied_state.clone())
+    }
+
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         Ok(self.pairs.get(key).cloned())
     }
@@ -160,6 +164,10 @@ impl KeyValueReader for ReplicaData {
 }
 
 impl KeyValueReader for SimReplica {
+    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
+        self.with(|content, _| Ok(content.live.applied_state.clone()))
+    }
+
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         self.with(|content, _| content.live.get(key))
     }
@@ -200,10 +208,6 @@ impl Replica for SimReplica {
             content.live.pairs.extend(pairs.iter().cloned());
             Ok(())
         })
-    }
-
-    fn applied_state(&self) -> Result<Option<Vec<u8>>, Error> {
-        self.with(|content, _| Ok(content.live.applied_state.clone()))
     }
 
     fn flush(&self) -> Result<(), Error> {

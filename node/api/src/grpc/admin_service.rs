@@ -6,6 +6,7 @@ use crate::layers::audit;
 use crate::layers::audit::StreamAuditor;
 use crate::services::Services;
 use crate::status_metrics;
+use aiex_coordinator::BackupLink;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, admin_server::Admin};
 use aiex_security::{
@@ -38,23 +39,34 @@ impl Admin for AdminService {
     ) -> Result<Response<Self::BackupStream>, Status> {
         let permit = permit(&request, ClusterBackup)?;
         tracing::info!(user = permit.principal().user, "a backup begins");
+        let wanted = request.into_inner();
         let (pieces, ready) = mpsc::channel(PIECES_WAITING);
         let (done, ended) = oneshot::channel();
         let services = Arc::clone(&self.services);
         let auditor = StreamAuditor::of_call();
         self.services.spawn(async move {
-            let written = back_up(&services, pieces).await;
+            let written = back_up(&services, &wanted, pieces).await;
             if let Err(refusal) = &written {
                 auditor.refused(None, refusal.code);
             }
             // Nobody listens when the client is gone.
             let _ = done.send(written);
         });
-        let chunks = ReceiverStream::new(ready).map(|data| Ok(v1::BackupChunk { data }));
+        let chunks = ReceiverStream::new(ready).map(|data| {
+            Ok(v1::BackupChunk {
+                data,
+                ..Default::default()
+            })
+        });
         let end = stream::once(ended).filter_map(async |ended| match ended {
-            Ok(Ok(())) => {
+            Ok(Ok(link)) => {
                 status_metrics::set_backup_taken();
-                None
+                let last = v1::BackupChunk {
+                    data: Bytes::new(),
+                    cursor: link.cursor.into(),
+                    incremental: link.incremental,
+                };
+                (!last.cursor.is_empty()).then_some(Ok(last))
             }
             Ok(Err(refusal)) => Some(Err(Status::from(refusal))),
             Err(_) => Some(Err(Status::unavailable("the node is stopping"))),
@@ -131,7 +143,11 @@ impl Admin for AdminService {
 
 /// Writes the backup. The cluster's keys are copied first, what they wrap later: a rotation in between would leave sessions
 /// in the copy that no key in it opens.
-async fn back_up(services: &Services, pieces: mpsc::Sender<Bytes>) -> Result<(), Refusal> {
+async fn back_up(
+    services: &Services,
+    wanted: &v1::BackupRequest,
+    pieces: mpsc::Sender<Bytes>,
+) -> Result<BackupLink, Refusal> {
     let keys = services.journal.cluster_keys();
     let is_audited = services.journal.is_audited();
     if is_audited {
@@ -139,13 +155,18 @@ async fn back_up(services: &Services, pieces: mpsc::Sender<Bytes>) -> Result<(),
     }
     let ring = keys.refresh().await?;
     let versions = ring.versions();
-    let copied = services.coordinator.back_up(ring.master().id(), pieces);
-    copied.await?;
+    let (cluster, key) = (&services.coordinator, ring.master().id());
+    let link = if wanted.chained {
+        cluster.back_up_after(key, &wanted.after, pieces).await?
+    } else {
+        cluster.back_up(key, pieces).await?;
+        BackupLink::default()
+    };
     let ids = |versions: Vec<KeyVersion>| versions.into_iter().map(|key| key.id);
     match ids(versions).eq(ids(keys.refresh().await?.versions()))
         && is_audited == services.journal.is_audited()
     {
-        true => Ok(()),
+        true => Ok(link),
         false => Err(Refusal::new(
             ErrorCode::Conflict,
             "the cluster's key was rotated, or its feature level raised, during the backup",

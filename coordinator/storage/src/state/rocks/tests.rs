@@ -95,3 +95,56 @@ fn damage_that_shows_late_is_told_and_outlasts_a_restart() {
     let again = DataDir::open(&path, marker, RocksDbLimits::default());
     assert_eq!(again.err().unwrap().to_string(), reason);
 }
+
+fn apply(replica: &dyn Replica, after: u64, upto: u64, change: StateChange) {
+    let entries = EntrySpan { after, upto };
+    replica.apply(entries, &[change], b"m").unwrap();
+}
+
+fn changed(replica: &dyn Replica, after: u64, upto: u64) -> Option<Vec<u8>> {
+    let keys = replica.view().changed_keys(EntrySpan { after, upto });
+    keys.unwrap().map(|keys| keys.concat())
+}
+
+#[test]
+fn changed_keys_outlast_a_restart_and_never_span_a_gap() {
+    let dir = tempfile::tempdir().unwrap();
+    let put = |key: &str| StateChange::Put(key.into(), vec![1]);
+    {
+        let replica = open(dir.path()).state.replica(G, 0).unwrap();
+        // As a copy of another replica at entry 10.
+        assert_eq!(changed(&*replica, 10, 10), Some(vec![]));
+        assert_eq!(changed(&*replica, 9, 10), None);
+        apply(&*replica, 10, 11, put("c"));
+        apply(&*replica, 11, 14, put("a"));
+        replica.flush().unwrap();
+    }
+    let replica = open(dir.path()).state.replica(G, 0).unwrap();
+    apply(&*replica, 14, 15, StateChange::Delete(b"b".into()));
+    assert_eq!(changed(&*replica, 10, 15).unwrap(), b"abc");
+    assert_eq!(changed(&*replica, 12, 15).unwrap(), b"ab");
+    assert_eq!(changed(&*replica, 14, 15).unwrap(), b"b");
+    assert_eq!(changed(&*replica, 9, 15), None);
+    assert_eq!(changed(&*replica, 16, 15), None);
+    // An earlier release applied entry 16.
+    replica.write(&[put("d")], b"m").unwrap();
+    assert_eq!(changed(&*replica, 14, 16), None);
+    apply(&*replica, 16, 17, put("e"));
+    assert_eq!(changed(&*replica, 16, 17).unwrap(), b"e");
+    assert_eq!(changed(&*replica, 14, 17), None);
+    let state = replica.page(b"", usize::MAX).unwrap();
+    assert_eq!(state.len(), 4, "the change log is no part of the state");
+}
+
+#[test]
+fn only_the_latest_changed_keys_are_kept() {
+    let dir = tempfile::tempdir().unwrap();
+    let replica = open(dir.path()).state.replica(G, 0).unwrap();
+    for index in 0..250 {
+        let change = StateChange::Delete(vec![index as u8]);
+        apply(&*replica, index, index + 1, change);
+    }
+    // A record counts 45 bytes, so 4 KiB are 91 of them, and an eighth more may wait for its removal.
+    assert_eq!(changed(&*replica, 160, 250).unwrap().len(), 90);
+    assert_eq!(changed(&*replica, 145, 250), None);
+}
