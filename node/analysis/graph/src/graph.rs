@@ -2,8 +2,10 @@
 //!
 //! Built from the analyses of single files, never from text; cheap enough to build again after each change.
 
+mod changed_definitions;
 mod compiler_trace;
 mod incremental;
+mod memory;
 mod name_index;
 mod resolution;
 mod similar_names;
@@ -122,6 +124,20 @@ pub struct CodeGraph {
 impl CodeGraph {
     /// Builds the graph. Of two files with one path the later one counts.
     pub fn build(files: &[Arc<FileAnalysis>]) -> CodeGraph {
+        let mut graph = CodeGraph::of_files(files);
+        for index in 0..graph.files.len() {
+            graph.define(index);
+            Arc::make_mut(&mut graph.names).add_file(&graph.files, index);
+        }
+        graph.bring();
+        graph.make_room();
+        graph.connect();
+        graph.connect_protocols();
+        graph
+    }
+
+    /// A graph that has its files in order, templates given to their modules, and nothing else.
+    fn of_files(files: &[Arc<FileAnalysis>]) -> CodeGraph {
         let mut graph = CodeGraph::default();
         let mut by_path = BTreeMap::new();
         for file in files {
@@ -130,13 +146,6 @@ impl CodeGraph {
         graph.given = by_path.into_values().cloned().collect();
         graph.files.clone_from(&graph.given);
         template_owners::adopt(&mut graph.files);
-        for index in 0..graph.files.len() {
-            graph.define(index);
-        }
-        graph.bring();
-        graph.make_room();
-        graph.connect();
-        graph.connect_protocols();
         graph
     }
 
@@ -389,7 +398,6 @@ impl CodeGraph {
                 file: index as u32,
                 chunk: number,
             };
-            Arc::make_mut(&mut self.names).add(&self.files, place);
             match &chunk.kind {
                 ChunkKind::Function { .. } => {
                     let functions = Arc::make_mut(&mut self.functions);

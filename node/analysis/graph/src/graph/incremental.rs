@@ -6,18 +6,17 @@ use aiex_reading::module_facts::{FileAnalysis, ModuleInfo};
 use aiex_syntax::chunk::Chunk;
 use std::sync::Arc;
 
-/// Of more changed files the whole graph is built; that uses all processors.
+/// Of more changed files, some will have changed a definition.
 const CHANGED_MAX: usize = 16;
 
 impl CodeGraph {
-    /// Builds the graph of files of which most were the same before. Equal to [`CodeGraph::build`], and quicker where no
-    /// definition changed. `files` must be in the order of their paths to gain from it.
+    /// Builds the graph of files of which most were the same before. Equal to [`CodeGraph::build`], and quickest where no
+    /// definition changed and `files` are in the order of their paths.
     pub fn build_after(previous: &Self, files: &[Arc<FileAnalysis>]) -> Self {
-        let changed = previous.changed(files);
-        changed.map_or_else(
-            || Self::build(files),
-            |changed| previous.with(&changed, files),
-        )
+        match previous.changed(files) {
+            Some(changed) => previous.with(&changed, files),
+            None => previous.with_definitions(files).0,
+        }
     }
 
     /// The places of the files that differ; `None` when a definition does, or too much.
@@ -85,7 +84,7 @@ impl CodeGraph {
     }
 
     /// The links of a file's calls and uses.
-    fn links_of(&self, file: usize) -> std::ops::Range<usize> {
+    pub(super) fn links_of(&self, file: usize) -> std::ops::Range<usize> {
         let first = |file: usize| self.first_links.get(file).map(|first| *first as usize);
         first(file).unwrap_or(0)..first(file + 1).unwrap_or(self.written_links)
     }

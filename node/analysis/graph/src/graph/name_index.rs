@@ -7,7 +7,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 
 /// A chunk: the number of its file, and its own there.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct ChunkPosition {
     pub(super) file: u32,
     pub(super) chunk: u32,
@@ -29,7 +29,30 @@ pub(super) struct NameIndex {
 }
 
 impl NameIndex {
-    pub(super) fn add(&mut self, files: &[Arc<FileAnalysis>], place: ChunkPosition) {
+    /// Adds the chunks of one file; files may come in any order.
+    pub(super) fn add_file(&mut self, files: &[Arc<FileAnalysis>], index: usize) {
+        let file = index as u32;
+        for chunk in 0..files[index].chunks.len() as u32 {
+            self.add(files, ChunkPosition { file, chunk });
+        }
+    }
+
+    /// The same for files that have other numbers now; those without one are left out. No name is read.
+    pub(super) fn renumbered(&self, number_of: impl Fn(u32) -> Option<u32>) -> Self {
+        let stays = |place: &mut ChunkPosition| {
+            let number = number_of(place.file);
+            number.inspect(|number| place.file = *number).is_some()
+        };
+        let mut index = self.clone();
+        index.ids.retain(&stays);
+        index.functions.retain(|places| {
+            places.retain_mut(&stays);
+            !places.is_empty()
+        });
+        index
+    }
+
+    fn add(&mut self, files: &[Arc<FileAnalysis>], place: ChunkPosition) {
         let Self {
             hasher,
             ids,
@@ -60,7 +83,10 @@ impl NameIndex {
             known.module == new.module && known.name == new.name
         };
         match functions.entry(key(new), is_same, |places| key(first(places))) {
-            Entry::Occupied(mut known) => known.get_mut().push(place),
+            Entry::Occupied(mut known) => {
+                let places = known.get_mut();
+                places.insert(places.partition_point(|other| *other < place), place);
+            }
             Entry::Vacant(free) => {
                 free.insert(vec![place]);
             }

@@ -53,11 +53,21 @@ impl CodeGraph {
 
     /// The links of one file's calls.
     pub(super) fn written(&self, index: usize) -> Vec<CompactEdge> {
+        self.resolved(index, 0..self.files[index].calls.len() as u32)
+    }
+
+    /// The links of some calls of a file, given by their numbers.
+    pub(super) fn resolved(
+        &self,
+        index: usize,
+        numbers: impl IntoIterator<Item = u32>,
+    ) -> Vec<CompactEdge> {
         let file = &self.files[index];
         let mut links = Vec::new();
         // Calls stand in the order of the source, so the next one is mostly in the same chunk.
         let mut last: (&str, Option<ChunkPosition>) = ("", None);
-        for (number, call) in (0..).zip(&file.calls) {
+        for number in numbers {
+            let call = &file.calls[number as usize];
             if let Some((to, resolution)) = self.destination(file, call) {
                 if call.from_chunk != last.0 {
                     let from = self.names.chunk(&self.files, &call.from_chunk);
@@ -75,6 +85,7 @@ impl CodeGraph {
         links
     }
 
+    /// Whatever this reads of other files, `changed_definitions` must compare.
     pub(super) fn destination(
         &self,
         file: &FileAnalysis,

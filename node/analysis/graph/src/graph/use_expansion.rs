@@ -12,7 +12,7 @@ use std::sync::Arc;
 const DEPTH_MAX: u8 = 8;
 
 /// What holds in a module although it is written elsewhere.
-#[derive(Debug, Default, Clone)]
+#[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(super) struct Brought {
     pub(super) imports: Vec<Directive>,
     pub(super) aliases: Vec<Alias>,
