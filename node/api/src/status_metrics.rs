@@ -68,8 +68,23 @@ pub(crate) async fn refresh(services: &Services) {
         "Processor time, in whole seconds"
     );
     counter!("process_cpu_seconds_total").absolute(used.tv_sec.unsigned_abs());
+    count_allocations();
     describe_gauge!("aiex_node_info", "Always 1; names the node and its version");
     gauge!("aiex_node_info", "node_id" => services.node_id(), "version" => env!("CARGO_PKG_VERSION")).set(1.0);
+}
+
+fn count_allocations() {
+    let aiex_profile::Allocations { count, bytes } = aiex_profile::allocations();
+    describe_counter!(
+        "aiex_node_allocations_total",
+        "Allocations, without RocksDB's"
+    );
+    counter!("aiex_node_allocations_total").absolute(count);
+    describe_counter!(
+        "aiex_node_allocated_bytes_total",
+        "Their bytes, freed or not"
+    );
+    counter!("aiex_node_allocated_bytes_total").absolute(bytes);
 }
 
 #[rustfmt::skip]

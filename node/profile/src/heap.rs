@@ -75,6 +75,7 @@ fn bucket(address: usize) -> std::ops::Range<usize> {
 
 #[inline]
 fn allocated(block: *mut u8, size: usize) -> *mut u8 {
+    crate::allocation_count::count(size);
     let left = UNTIL_SAMPLE.get();
     match size.checked_sub(left) {
         None => UNTIL_SAMPLE.set(left - size),

@@ -2,9 +2,11 @@
 //!
 //! A profile has names of functions and numbers, never data.
 
+mod allocation_count;
 mod cpu;
 mod heap;
 
+pub use allocation_count::{Allocations, allocations};
 pub use cpu::{CpuProfiler, Error};
 pub use heap::{SamplingAllocator, live_heap};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Profiles name the function that holds memory or spends time.
 
-use aiex_profile::{CpuProfiler, Error, SamplingAllocator, Stacks, live_heap};
+use aiex_profile::{CpuProfiler, Error, SamplingAllocator, Stacks, allocations, live_heap};
 use std::alloc::System;
 use std::hint::black_box;
 
@@ -33,6 +33,21 @@ fn memory_counts_until_it_is_freed() {
         drop(held);
         assert_eq!(weight(&live_heap(), "hoard"), 0);
     }
+}
+
+#[test]
+fn allocations_are_counted_also_when_they_are_freed() {
+    let before = allocations();
+    for _ in 0..10_000 {
+        black_box(Vec::<u8>::with_capacity(100));
+    }
+    let after = allocations();
+    // other tests allocate meanwhile
+    assert!(after.count - before.count >= 9_969, "{before:?}, {after:?}");
+    assert!(
+        after.bytes - before.bytes >= 996_900,
+        "{before:?}, {after:?}"
+    );
 }
 
 #[test]
