@@ -6,7 +6,7 @@ use crate::config::{Config, NodeConfig, is_everywhere};
 use crate::data_dir::DataDir;
 use crate::security::{self, NodeSecrets, Secured};
 use crate::shutdown::{self, StopSignals};
-use crate::{first_token, llm_gateway, peer_settings, restore, secrets, tasks};
+use crate::{first_token, llm_gateway, open_files, peer_settings, restore, secrets, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
 use aiex_api::{ClientTls, Life, Operations, Readiness, Services};
 use aiex_budget::Budgets;
@@ -61,6 +61,7 @@ impl App {
     pub(crate) async fn build(config: Config, args: &Args) -> anyhow::Result<Self> {
         let started = Instant::now();
         let telemetry = install_telemetry(&config, args)?;
+        open_files::raise_limit();
 
         let ports = Ports::bind(&config.node, &telemetry).await?;
         let client_tls = client_tls(&config.node)?;

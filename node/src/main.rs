@@ -8,6 +8,7 @@ mod config;
 mod data_dir;
 mod first_token;
 mod llm_gateway;
+mod open_files;
 mod peer_settings;
 mod readiness;
 mod restore;

@@ -6,6 +6,10 @@ use crate::restore::KeyNotTaken;
 /// What a person can do about a failed start, by what failed.
 pub(crate) fn of(error: &anyhow::Error) -> &'static str {
     use aiex_coordinator::Error as E;
+    // RocksDB tells it in words only
+    if format!("{error:#}").contains("Too many open files") {
+        return aiex_llm::OPEN_FILES_HINT;
+    }
     if error.chain().any(|cause| cause.is::<Unwritable>()) {
         return "name a file that can be written with --bootstrap-token-file; the next start makes the token";
     }

@@ -7,6 +7,7 @@ mod client;
 mod egress_guard;
 mod embeddings;
 mod harness;
+mod open_files;
 mod sdk_matrix;
 mod stops;
 mod streams;

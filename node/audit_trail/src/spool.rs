@@ -24,7 +24,7 @@ pub enum Durability {
 }
 
 enum SpoolRequest {
-    Write(Vec<u8>, Durability, oneshot::Sender<Result<(), String>>),
+    Write(Vec<u8>, Durability, oneshot::Sender<Result<(), Error>>),
     /// Lists the closed files, after closing the open one if asked to.
     List(bool, oneshot::Sender<io::Result<Vec<PathBuf>>>),
 }
@@ -67,7 +67,7 @@ impl Spool {
         {
             count_unwritten(1);
         }
-        async { answer.await.map_err(|_| stalled())?.map_err(Error::Spool) }
+        async { answer.await.map_err(|_| stalled())? }
     }
 
     pub(crate) async fn files(&self, close: bool) -> Result<Vec<PathBuf>, Error> {
@@ -121,11 +121,10 @@ impl SpoolWriter {
                     .any(|(durability, _)| *durability == Durability::Synced);
                 let written = self
                     .write(&lines, sync)
-                    .map_err(|error| error.to_string())
                     .inspect_err(|_| count_unwritten(writers.len()));
-                writers
-                    .into_iter()
-                    .for_each(|(_, done)| drop(done.send(written.clone())));
+                writers.into_iter().for_each(|(_, done)| {
+                    drop(done.send(written.as_ref().copied().map_err(Error::from)))
+                });
             }
             for (close, done) in listers {
                 self.open.take_if(|_| close);

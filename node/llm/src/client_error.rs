@@ -33,6 +33,7 @@ impl From<&Error> for Refusal {
             ErrorKind::Overloaded { .. }
             | ErrorKind::Loading
             | ErrorKind::Unrecorded
+            | ErrorKind::OpenFiles
             | ErrorKind::Unavailable { .. } => RefusalKind::Overloaded,
             ErrorKind::Timeout { .. } => RefusalKind::Timeout,
             ErrorKind::Auth
@@ -53,7 +54,8 @@ impl From<&Error> for Refusal {
         );
         Self {
             field: about_model.then(|| "model".to_owned()),
-            retryable: error.retryable() || error.kind == ErrorKind::Unrecorded,
+            retryable: error.retryable()
+                || matches!(error.kind, ErrorKind::Unrecorded | ErrorKind::OpenFiles),
             retry_after_ms: error.retry_after_ms(),
             ..Self::new(kind, message)
         }
@@ -83,6 +85,7 @@ mod tests {
             ),
             (ErrorKind::Unavailable { retry_after_ms: 40 }, 503, true),
             (ErrorKind::Cut, 500, true),
+            (ErrorKind::OpenFiles, 503, true),
         ];
         for (kind, status, retryable) in cases {
             let error = Error::new(kind.clone(), "x");

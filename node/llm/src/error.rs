@@ -8,6 +8,9 @@ use std::fmt;
 /// Most characters of a provider's own message that are passed on.
 const EXCERPT_CHARS_MAX: usize = 300;
 
+/// What helps a node that has run out of file descriptors.
+pub const OPEN_FILES_HINT: &str = "raise the node's hard limit of open files (ulimit -Hn; LimitNOFILE in systemd), or spread the calls over more nodes";
+
 /// Where a call ran out of time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Stage {
@@ -48,6 +51,8 @@ pub enum ErrorKind {
     Forbidden,
     /// The audit record cannot be written, so nothing is sent from this node.
     Unrecorded,
+    /// This node has no file descriptor left. Says nothing of the provider.
+    OpenFiles,
     /// The provider refused the key (401, 403).
     Auth,
     /// The provider's account is out of money or of a long quota (402, `insufficient_quota`).
@@ -208,6 +213,7 @@ impl Error {
             ErrorKind::UnknownModel => "unknown_model",
             ErrorKind::Auth => "auth",
             ErrorKind::Unrecorded => "unrecorded",
+            ErrorKind::OpenFiles => "open_files",
             ErrorKind::Forbidden => "forbidden",
             ErrorKind::Quota => "quota",
             ErrorKind::Budget { .. } => "budget",
@@ -239,6 +245,7 @@ const fn default_hint(kind: &ErrorKind) -> &'static str {
         ErrorKind::UnknownModel => "list the models with: aiex list models",
         ErrorKind::Forbidden => "see: aiex show policy",
         ErrorKind::Unrecorded => "use another node, and look at this one's disk and log",
+        ErrorKind::OpenFiles => OPEN_FILES_HINT,
         ErrorKind::Auth => "check the provider's key in the node's configuration",
         ErrorKind::Quota => "the provider's account needs credit, or route to another provider",
         ErrorKind::Budget { .. } => "see: aiex list budgets",

@@ -35,7 +35,7 @@ pub use config::{
     TimeoutConfig,
 };
 pub use embedding_call::{EmbeddingAnswer, EmbeddingCall};
-pub use error::{Error, ErrorKind, Stage};
+pub use error::{Error, ErrorKind, OPEN_FILES_HINT, Stage};
 pub use gateway::{Gateway, ModelRoute};
 pub use key_reference::{SecretRef, SecretResolver, SecretString, check_key};
 pub use metering_trait::{Bill, Intent, Meter, Outcome, Payer, Reservation, Unlimited};

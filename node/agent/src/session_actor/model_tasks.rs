@@ -175,7 +175,7 @@ async fn read_through(
 
 fn model_failure(error: aiex_llm::Error) -> ModelFailure {
     let code = match &error.kind {
-        ErrorKind::Unrecorded => ErrorCode::Unavailable,
+        ErrorKind::Unrecorded | ErrorKind::OpenFiles => ErrorCode::Unavailable,
         ErrorKind::Forbidden => ErrorCode::PermissionDenied,
         ErrorKind::UnknownModel => ErrorCode::NotFound,
         ErrorKind::Offline | ErrorKind::ContextTooLong { .. } | ErrorKind::Unsupported => {

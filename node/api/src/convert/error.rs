@@ -234,6 +234,11 @@ impl From<aiex_audit_trail::Error> for Refusal {
     fn from(error: aiex_audit_trail::Error) -> Self {
         match error {
             aiex_audit_trail::Error::Log(error) => error.into(),
+            aiex_audit_trail::Error::OpenFiles(_) => Self::new(
+                ErrorCode::Unavailable,
+                error.to_string(),
+                aiex_llm::OPEN_FILES_HINT,
+            ),
             error => Self::new(
                 ErrorCode::Unavailable,
                 error.to_string(),

@@ -98,8 +98,16 @@ impl AuditedMeter {
 
     async fn write(&self, record: AuditRecord) -> Result<(), Error> {
         let written = self.policy.trail.record(record, Durability::Written).await;
-        written.map_err(|error| Error::new(ErrorKind::Unrecorded, error.to_string()))
+        written.map_err(unrecorded)
     }
+}
+
+fn unrecorded(error: aiex_audit_trail::Error) -> Error {
+    let kind = match error {
+        aiex_audit_trail::Error::OpenFiles(_) => ErrorKind::OpenFiles,
+        _ => ErrorKind::Unrecorded,
+    };
+    Error::new(kind, error.to_string())
 }
 
 /// Records its outcome when it is dropped.

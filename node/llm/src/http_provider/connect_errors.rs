@@ -2,6 +2,7 @@
 
 use crate::error::{Error, ErrorKind};
 use aiex_dialect::{Dialect, Misdirected};
+use rustix::io::Errno;
 use rustls::CertificateError;
 use std::error::Error as Cause;
 use std::io;
@@ -51,6 +52,12 @@ enum ConnectFailure {
 pub(super) fn unreachable(provider: &str, error: &reqwest::Error) -> Error {
     let last = last_cause(error);
     let found = causes(error).find_map(obstacle);
+    if let Some(cause) = lack_of_descriptors(error, found) {
+        let message = format!(
+            "this node has no file descriptor left to connect to provider {provider:?}: {cause}"
+        );
+        return Error::new(ErrorKind::OpenFiles, message);
+    }
     let known = CAUSES
         .iter()
         .find(|(obstacle, ..)| Some(*obstacle) == found);
@@ -65,6 +72,20 @@ pub(super) fn unreachable(provider: &str, error: &reqwest::Error) -> Error {
         Some((_, _, hint)) => error.with_hint(*hint),
         None => error,
     }
+}
+
+/// The system's error, when the process or the machine has reached its limit of open files.
+fn lack_of_descriptors(error: &reqwest::Error, found: Option<ConnectFailure>) -> Option<String> {
+    let lack = |error: &io::Error| {
+        matches!(Errno::from_io_error(error)?, Errno::MFILE | Errno::NFILE)
+            .then(|| error.to_string())
+    };
+    let told = causes(error).find_map(|cause| lack(cause.downcast_ref()?));
+    if told.is_some() || found != Some(ConnectFailure::Name) {
+        return told;
+    }
+    // a resolver that cannot open its files may call the host unknown
+    lack(&tokio::net::TcpSocket::new_v4().err()?)
 }
 
 /// The last cause of a failure, which says most; those before it only tell where it was noticed.

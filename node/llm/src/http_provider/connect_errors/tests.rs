@@ -51,6 +51,32 @@ async fn a_host_that_nobody_knows() {
     assert!(error.hint.contains("name server"), "{}", error.hint);
 }
 
+/// A resolver in a process that may open nothing more.
+struct NoDescriptors;
+
+impl Resolve for NoDescriptors {
+    fn resolve(&self, _: Name) -> Resolving {
+        Box::pin(async { Err(io::Error::from(Errno::MFILE).into()) })
+    }
+}
+
+#[tokio::test]
+async fn a_lack_of_file_descriptors_is_not_blamed_on_the_provider() {
+    let builder = reqwest::Client::builder().no_proxy();
+    let client = builder
+        .dns_resolver(Arc::new(NoDescriptors))
+        .build()
+        .unwrap();
+    let error = failure(&client, "http://provider.invalid/v1").await;
+    assert!(error.message.contains("no file descriptor left"), "{error}");
+    assert!(error.hint.contains("ulimit -Hn"), "{}", error.hint);
+    // only a failure counts for the target's breaker
+    assert_eq!(
+        crate::retry::verdict(&error),
+        crate::retry::RetryDecision::GiveUp
+    );
+}
+
 #[tokio::test]
 async fn a_certificate_that_nobody_trusts_has_signed() {
     let by_itself = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
