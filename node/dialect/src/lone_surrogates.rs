@@ -4,15 +4,19 @@
 //! which stands for a character that cannot be shown. Lengths stay as they are.
 
 use bytes::Bytes;
+use memchr::memmem::Finder;
+use std::sync::LazyLock;
 
 /// U+FFFD as an escape, and as the bytes of its own.
 const ESCAPED: &[u8] = br"\ufffd";
 const PLAIN: &[u8] = "\u{fffd}".as_bytes();
 
+static UNICODE_ESCAPE: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new(br"\u"));
+
 /// Gives JSON without half characters. What has none is not copied.
 #[must_use]
 pub fn without_half_characters(json: Bytes) -> Bytes {
-    if next_half(&json, 0).is_none() {
+    if halves(&json).next().is_none() {
         return json;
     }
     let mut mended = json.to_vec();
@@ -22,38 +26,38 @@ pub fn without_half_characters(json: Bytes) -> Bytes {
 
 /// Replaces half characters where they stand.
 pub(crate) fn mend(json: &mut [u8]) {
-    let mut from = 0;
-    while let Some((at, whole)) = next_half(json, from) {
-        from = at + whole.len();
-        json[at..from].copy_from_slice(whole);
+    for (at, whole) in halves(json).collect::<Vec<_>>() {
+        json[at..at + whole.len()].copy_from_slice(whole);
     }
 }
 
-/// Where the next half stands, and what belongs there. Two escapes that make a pair are a whole character.
-fn next_half(json: &[u8], from: usize) -> Option<(usize, &'static [u8])> {
-    // most frames have neither, and this search takes many bytes at a step
-    if from == 0 && !json.contains(&b'\\') && !json.contains(&0xed) {
-        return None;
-    }
-    let mut at = from;
-    loop {
-        at += json
-            .get(at..)?
-            .iter()
-            .position(|byte| matches!(byte, b'\\' | 0xed))?;
-        let rest = &json[at..];
-        at += match (escaped(rest), rest.get(6..).and_then(escaped)) {
-            (Some(0xd800..=0xdbff), Some(0xdc00..=0xdfff)) => 12,
-            (Some(0xd800..=0xdfff), _) => return Some((at, ESCAPED)),
-            (Some(_), _) => 6,
-            // some writers make three bytes of a half, which UTF-8 does not allow
-            (None, _) => match rest {
-                [0xed, 0xa0..=0xbf, 0x80..=0xbf, ..] => return Some((at, PLAIN)),
-                [b'\\', ..] => 2,
-                _ => 1,
-            },
+/// Where halves stand, and what belongs there. Both searches take many bytes at a step.
+fn halves(json: &[u8]) -> impl Iterator<Item = (usize, &'static [u8])> {
+    // some writers make three bytes of a half, which UTF-8 does not allow
+    let plain = memchr::memchr_iter(0xed, json)
+        .filter(|at| matches!(json[*at..], [_, 0xa0..=0xbf, 0x80..=0xbf, ..]));
+    escaped_halves(json)
+        .map(|at| (at, ESCAPED))
+        .chain(plain.map(|at| (at, PLAIN)))
+}
+
+/// Two escapes that make a pair are a whole character.
+fn escaped_halves(json: &[u8]) -> impl Iterator<Item = usize> {
+    let mut pair_ends = 0;
+    UNICODE_ESCAPE.find_iter(json).filter(move |&at| {
+        let Some(unit @ 0xd800..=0xdfff) = escaped(&json[at..]) else {
+            return false;
         };
-    }
+        let backslashes = json[..at].iter().rev().take_while(|byte| **byte == b'\\');
+        if at < pair_ends || backslashes.count() % 2 == 1 {
+            return false;
+        }
+        let is_pair = unit < 0xdc00 && matches!(escaped(&json[at + 6..]), Some(0xdc00..=0xdfff));
+        if is_pair {
+            pair_ends = at + 12;
+        }
+        !is_pair
+    })
 }
 
 /// The unit of UTF-16 that an escape at the beginning stands for.
@@ -69,12 +73,13 @@ mod tests {
 
     #[test]
     fn halves_become_the_sign_for_what_cannot_be_shown() {
-        let cases: [(&[u8], &[u8]); 9] = [
+        let cases: [(&[u8], &[u8]); 10] = [
             (br#""a\ud83d""#, br#""a\ufffd""#),
             (br#""\uDE00b""#, br#""\ufffdb""#),
             (br#""\ud83d\ud83d\ude00""#, br#""\ufffd\ud83d\ude00""#),
             (br#""\ud83d\u0041\ude00""#, br#""\ufffd\u0041\ufffd""#),
             (br#""\\ud83d \\\ud83d""#, br#""\\ud83d \\\ufffd""#),
+            (br#""\\ud83d\ude00""#, br#""\\ud83d\ufffd""#),
             (b"\"\xed\xa0\xbd.\"", "\"\u{fffd}.\"".as_bytes()),
             (br#""\ud83d\ude00 \u00e9""#, br#""\ud83d\ude00 \u00e9""#),
             ("\"😀 í 한\"".as_bytes(), "\"😀 í 한\"".as_bytes()),

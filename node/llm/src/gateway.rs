@@ -27,10 +27,10 @@ use crate::provider::{OfflineEngine, Provider};
 use crate::request::ModelRequest;
 use crate::retry::{RetryBudget, RetryDecision, verdict};
 use crate::stream::ReplyStream;
-use aiex_redaction::{SecretScanner, SeenSecrets};
+use aiex_redaction::SecretScanner;
 use futures_util::future::{self, BoxFuture, Either};
 use futures_util::{FutureExt, StreamExt};
-use redaction::Redacted;
+use redaction::Redactor;
 use secrecy::ExposeSecret as _;
 use std::collections::{BTreeMap, HashMap};
 use std::pin::pin;
@@ -64,9 +64,7 @@ struct GatewayState {
     affinity: Affinity,
     clock: MonotonicClock,
     keys: ProviderKeys,
-    scanner: Mutex<Arc<SecretScanner>>,
-    /// By user.
-    seen_secrets: Mutex<HashMap<String, SeenSecrets>>,
+    redactor: Redactor,
 }
 
 impl std::fmt::Debug for Gateway {
@@ -169,8 +167,7 @@ impl Gateway {
         let scanner = SecretScanner::new(&config.redaction)
             .map_err(|error| Error::config("llm.redaction.patterns", error.to_string()))?;
         let inner = GatewayState {
-            seen_secrets: Mutex::default(),
-            scanner: Mutex::new(Arc::new(scanner)),
+            redactor: Redactor::new(scanner),
             config,
             routes,
             default_model,
@@ -195,12 +192,12 @@ impl Gateway {
 
     /// Makes the placeholders of secrets with this key, which all nodes share.
     pub fn set_placeholder_key(&self, key: [u8; 32]) {
-        Arc::make_mut(&mut lock(&self.inner.scanner)).set_key(key);
+        Arc::make_mut(&mut lock(&self.inner.redactor.scanner)).set_key(key);
     }
 
     /// Keeps the key of one provider out of every request.
     fn hide<'a>(&self, keys: impl Iterator<Item = &'a SecretString>) {
-        let mut scanner = lock(&self.inner.scanner);
+        let mut scanner = lock(&self.inner.redactor.scanner);
         keys.for_each(|key| Arc::make_mut(&mut scanner).know(key.expose_secret()));
     }
 
@@ -328,7 +325,7 @@ impl Gateway {
         if wait_ms > 0 {
             return Ok(expected);
         }
-        let redacted = Redacted::new(&self.inner, target, call)?;
+        let redacted = self.inner.redactor.for_target(target, call)?;
         self.meter.announce(redacted.intent(&target.name)).await?;
         match target
             .provider

@@ -10,3 +10,5 @@ pub(crate) const FIRST_OUTPUT_SECONDS: &str = "aiex_llm_first_output_seconds";
 pub(crate) const TOKENS_TOTAL: &str = "aiex_llm_tokens_total";
 /// Second and later attempts of a call.
 pub(crate) const RETRIES_TOTAL: &str = "aiex_llm_retries_total";
+/// Counter: bytes of requests that were searched for secrets; texts that were clean before are skipped.
+pub(crate) const SEARCHED_BYTES_TOTAL: &str = "aiex_llm_redaction_searched_bytes_total";

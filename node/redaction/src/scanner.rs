@@ -1,6 +1,7 @@
 //! Finds secrets: by their shape, by the team's own patterns, and by knowing them.
 
 use crate::placeholders::{PREFIX, Placeholders, SeenSecrets};
+use crate::request_scan::digest;
 use crate::shapes::{PASSWORD, PRIVATE_KEY, built_in, looks_random};
 use regex::Regex;
 use serde::{Deserialize, Serialize};
@@ -73,24 +74,44 @@ impl SecretScanner {
         let (mut found, mut searched) = (BTreeMap::new(), Ok(()));
         texts(&mut |text| {
             if searched.is_ok() {
-                searched = self.search(text, &mut found);
-                found.extend(
-                    seen.0
-                        .iter()
-                        .filter(|(secret, _)| text.contains(secret))
-                        .cloned(),
-                );
+                searched = self.search(text, seen, &mut found).map(drop);
             }
         });
         searched?;
+        self.placeholders(found, seen)
+    }
+
+    pub(crate) fn placeholders(
+        &self,
+        found: BTreeMap<String, String>,
+        seen: &SeenSecrets,
+    ) -> Result<Option<Placeholders>, Error> {
         (!found.is_empty() || !seen.0.is_empty())
             .then(|| Placeholders::new(&self.key, found, seen))
             .transpose()
     }
 
-    fn search(&self, text: &str, found: &mut BTreeMap<String, String>) -> Result<(), Error> {
+    /// Differs for two scanners of a process that may find different things.
+    pub(crate) fn rules_digest(&self) -> [u8; 32] {
+        let patterns = self
+            .own
+            .iter()
+            .flat_map(|(kind, pattern)| [kind.as_bytes(), pattern.as_str().as_bytes()]);
+        let patterns = digest(&self.key, patterns);
+        digest(patterns.as_bytes(), self.known.iter().map(String::as_bytes)).into()
+    }
+
+    /// Adds the secrets of `text` to `found`, with their kinds; true when it has any.
+    pub(crate) fn search(
+        &self,
+        text: &str,
+        seen: &SeenSecrets,
+        found: &mut BTreeMap<String, String>,
+    ) -> Result<bool, Error> {
+        let mut has_secret = false;
         let mut keep = |kind: &str, secret: &str| {
             for piece in pieces(kind, secret) {
+                has_secret = true;
                 found.entry(piece).or_insert_with(|| kind.to_owned());
             }
         };
@@ -115,7 +136,11 @@ impl SecretScanner {
                 }
             }
         }
-        Ok(())
+        for (secret, kind) in seen.0.iter().filter(|(secret, _)| text.contains(secret)) {
+            has_secret = true;
+            found.insert(secret.clone(), kind.clone());
+        }
+        Ok(has_secret)
     }
 }
 

@@ -86,6 +86,20 @@ fn values_are_seen_decoded_and_all_else_keeps_its_bytes() {
 }
 
 #[test]
+fn a_string_ends_at_the_first_quote_that_is_not_escaped() {
+    let mut values = Vec::new();
+    rewrite_json_strings(
+        br#"["a\\", "b\"c", "\\\"", "", "d\\\\"]"#,
+        &[],
+        |_, text| {
+            values.push(text.to_owned());
+            None
+        },
+    );
+    assert_eq!(values, ["a\\", "b\"c", "\\\"", "", "d\\\\"]);
+}
+
+#[test]
 fn a_free_form_object_ends_with_its_brace() {
     let json = br#"[{"in": {}}, {"a": "1", "in" : {"b": {"in": {"c": "}"}}, "d": ["2"]}, "e": "3"}, {"in": ["4"]}]"#;
     let mut free = Vec::new();

@@ -3,7 +3,7 @@
 use super::GatewayState;
 use super::billing::Account;
 use super::call_kind::{CallKind, Steps};
-use super::redaction::{Redactable, Redacted};
+use super::redaction::Redactable;
 use super::target::{Rest, Target, Ticket, lock};
 use crate::breaker::scatter;
 use crate::config::RetryConfig;
@@ -207,7 +207,7 @@ async fn attempt<Q: Redactable>(
     question: &Q,
     deadline_ms: u64,
 ) -> Result<Steps<Q>, Error> {
-    let redacted = Redacted::new(inner, target, question)?;
+    let redacted = inner.redactor.for_target(target, question)?;
     let meter = if target.provider.is_metered() {
         meter
     } else {

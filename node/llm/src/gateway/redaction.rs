@@ -3,18 +3,28 @@
 //! Reasoning keeps its placeholders, in both directions: providers sign it and want it back unchanged.
 
 mod client_stream;
+mod request_text;
+#[cfg(test)]
+mod tests;
 
+use super::Gateway;
 use super::call_kind::{CallKind, Steps};
 use super::target::{Target, lock};
-use super::{Gateway, GatewayState};
-use crate::{ClientCall, EmbeddingCall, Error, ErrorKind, Intent, ModelRequest, StreamEvent};
+use crate::{
+    ClientCall, EmbeddingCall, Error, ErrorKind, Intent, ModelRequest, StreamEvent, metrics,
+};
 use aiex_dialect::{Dialect, Glance};
-use aiex_redaction::{JsonField, Placeholders, rewrite_json_strings};
+use aiex_redaction::{
+    CleanTexts, JsonField, Placeholders, RequestScan, SecretScanner, SeenSecrets,
+    rewrite_raw_json_strings,
+};
 use aiex_session::ContentBlock;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
+use request_text::RequestText;
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
 
 /// Fields whose values a provider made or checks byte for byte.
 const OPAQUE: [&str; 6] = [
@@ -34,14 +44,12 @@ const TOOL_DATA: [&str; 5] = [
     "functionResponse",
     "function_response",
 ];
-/// Longest value that is also searched together with its name.
-const NAMED_VALUE_BYTES_MAX: usize = 512;
 
 /// People whose secrets are remembered.
 const PEOPLE_MAX: usize = 1_024;
 
 /// Gives another text for one, or `None` to leave it.
-type TextRewrite<'a> = &'a mut dyn FnMut(&str) -> Option<String>;
+type TextRewrite<'a> = &'a mut dyn FnMut(RequestText<'_>) -> Option<String>;
 
 pub(super) trait Redactable: CallKind + Clone {
     /// Shows `change` every text that a provider would get.
@@ -50,43 +58,88 @@ pub(super) trait Redactable: CallKind + Clone {
     fn restore(steps: Steps<Self>, placeholders: Placeholders) -> Steps<Self>;
 }
 
+/// What a gateway knows of secrets.
+pub(super) struct Redactor {
+    pub(super) scanner: Mutex<Arc<SecretScanner>>,
+    /// By user.
+    seen_secrets: Mutex<HashMap<String, SeenSecrets>>,
+    clean_texts: CleanTexts,
+}
+
 /// A call as one target may see it.
 pub(super) struct Redacted<'a, Q: Clone> {
     pub(super) call: Cow<'a, Q>,
     placeholders: Option<Placeholders>,
 }
 
-impl<'a, Q: Redactable> Redacted<'a, Q> {
-    pub(super) fn new(gateway: &GatewayState, target: &Target, call: &'a Q) -> Result<Self, Error> {
-        let (mut call, mut placeholders) = (Cow::Borrowed(call), None);
-        if target.provider.needs_redaction() {
-            let scanner = Arc::clone(&lock(&gateway.scanner));
-            let user = call.intent("").payer.user;
-            let seen = lock(&gateway.seen_secrets)
-                .get(&user)
-                .cloned()
-                .unwrap_or_default();
-            let found = scanner.scan(&seen, |search| {
-                let _nothing_changes = call.to_mut().rewrite(&mut |text| {
-                    search(text);
-                    None
-                });
-            });
-            placeholders = found.map_err(not_redacted)?;
-            if let Some(found) = placeholders.as_ref().filter(|it| !it.counts().is_empty()) {
-                let mut people = lock(&gateway.seen_secrets);
-                if people.len() >= PEOPLE_MAX {
-                    people.clear();
-                }
-                people.insert(user, found.seen());
-            }
+impl Redactor {
+    pub(super) fn new(scanner: SecretScanner) -> Self {
+        Self {
+            scanner: Mutex::new(Arc::new(scanner)),
+            seen_secrets: Mutex::default(),
+            clean_texts: CleanTexts::default(),
         }
-        if let Some(placeholders) = &placeholders {
-            call.to_mut().rewrite(&mut |text| placeholders.hide(text))?;
-        }
-        Ok(Self { call, placeholders })
     }
 
+    /// Returns the call as `target` may see it.
+    pub(super) fn for_target<'a, Q: Redactable>(
+        &self,
+        target: &Target,
+        call: &'a Q,
+    ) -> Result<Redacted<'a, Q>, Error> {
+        if !target.provider.needs_redaction() {
+            return Ok(Redacted {
+                call: Cow::Borrowed(call),
+                placeholders: None,
+            });
+        }
+        let (redacted, searched_bytes) = self.redact(call)?;
+        ::metrics::counter!(metrics::SEARCHED_BYTES_TOTAL).increment(searched_bytes);
+        Ok(redacted)
+    }
+
+    /// Also returns how many bytes were searched.
+    fn redact<'a, Q: Redactable>(&self, call: &'a Q) -> Result<(Redacted<'a, Q>, u64), Error> {
+        let scanner = Arc::clone(&lock(&self.scanner));
+        let user = call.intent("").payer.user;
+        let seen = self.seen_by(&user);
+        let mut scan = RequestScan::new(&scanner, &self.clean_texts, &user, &seen);
+        let mut call = call.clone();
+        call.rewrite(&mut |text| {
+            text.add_to(&mut scan);
+            None
+        })?;
+        let scanned = scan.finish().map_err(not_redacted)?;
+        let placeholders = scanned.placeholders;
+        if let Some(found) = placeholders.as_ref().filter(|it| !it.counts().is_empty()) {
+            self.remember(user, found.seen());
+            let mut may_change = scanned.may_change.into_iter();
+            call.rewrite(&mut |text| match may_change.next() {
+                Some(false) => None,
+                Some(true) | None => text.hidden(found),
+            })?;
+        }
+        let call = Cow::Owned(call);
+        Ok((Redacted { call, placeholders }, scanned.searched_bytes))
+    }
+
+    fn seen_by(&self, user: &str) -> SeenSecrets {
+        lock(&self.seen_secrets)
+            .get(user)
+            .cloned()
+            .unwrap_or_default()
+    }
+
+    fn remember(&self, user: String, seen: SeenSecrets) {
+        let mut people = lock(&self.seen_secrets);
+        if people.len() >= PEOPLE_MAX {
+            people.clear();
+        }
+        people.insert(user, seen);
+    }
+}
+
+impl<Q: Redactable> Redacted<'_, Q> {
     pub(super) fn intent(&self, target: &str) -> Intent {
         let redacted = self
             .placeholders
@@ -110,9 +163,9 @@ impl<'a, Q: Redactable> Redacted<'a, Q> {
 impl Gateway {
     /// `text` as a provider would get it from this user, when that is another one.
     pub fn without_secrets(&self, user: &str, text: &str) -> Option<String> {
-        let scanner = Arc::clone(&lock(&self.inner.scanner));
-        let seen = lock(&self.inner.seen_secrets).get(user).cloned();
-        match scanner.scan(&seen.unwrap_or_default(), |search| search(text)) {
+        let redactor = &self.inner.redactor;
+        let scanner = Arc::clone(&lock(&redactor.scanner));
+        match scanner.scan(&redactor.seen_by(user), |search| search(text)) {
             Ok(found) => found?.hide(text),
             Err(_) => Some("(too many secrets)".to_owned()),
         }
@@ -130,7 +183,7 @@ impl Redactable for ModelRequest {
         blocks
             .chain(tools)
             .chain([&mut self.system])
-            .for_each(|text| replace(text, change));
+            .for_each(|text| replace(text, &mut |text| change(RequestText::Plain(text))));
         Ok(())
     }
 
@@ -189,15 +242,11 @@ fn rewrite_body(
     glance: &mut Glance,
     change: TextRewrite<'_>,
 ) -> Result<(), Error> {
-    let changed = rewrite_json_strings(body, &TOOL_DATA, |field, text| {
-        if is_opaque(field) || is_attachment(field.key, text) {
+    let changed = rewrite_raw_json_strings(body, &TOOL_DATA, |field, raw| {
+        if is_opaque(field) {
             return None;
         }
-        if field.is_free_form && text.len() <= NAMED_VALUE_BYTES_MAX {
-            // for the search only: a password is known by its name
-            change(&format!("\"{}\": \"{text}\"", field.key));
-        }
-        change(text)
+        change(RequestText::Json(field, raw))
     });
     if let Some(changed) = changed {
         // the places in the body have moved; some dialects have `stream` in the address
@@ -211,23 +260,6 @@ fn rewrite_body(
 
 fn is_opaque(field: JsonField<'_>) -> bool {
     !field.is_free_form && OPAQUE.contains(&field.key)
-}
-
-/// Base64 of some length holds every shape by chance.
-fn is_attachment(key: &str, text: &str) -> bool {
-    const BYTES_MIN: usize = 256;
-    let encoded = text
-        .strip_prefix("data:")
-        .and_then(|url| Some(url.split_once(";base64,")?.1));
-    let encoded = encoded.or(["data", "file_data", "images"]
-        .contains(&key)
-        .then_some(text));
-    encoded.is_some_and(|it| {
-        it.len() >= BYTES_MIN
-            && it
-                .bytes()
-                .all(|byte| byte.is_ascii_alphanumeric() || b"+/=-_".contains(&byte))
-    })
 }
 
 const fn text_of(block: &mut ContentBlock) -> Option<&mut String> {
@@ -247,7 +279,7 @@ const fn text_of(block: &mut ContentBlock) -> Option<&mut String> {
     }
 }
 
-fn replace(text: &mut String, change: TextRewrite<'_>) {
+fn replace(text: &mut String, change: &mut dyn FnMut(&str) -> Option<String>) {
     if let Some(changed) = change(text) {
         *text = changed;
     }

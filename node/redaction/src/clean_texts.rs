@@ -1,0 +1,62 @@
+//! The digests of texts in which a search found nothing. It holds no text, and forgets those that were not asked for lately.
+
+use std::collections::HashSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// Digests of one generation: what a hash table of 2 MiB holds.
+const GENERATION_MAX: usize = 57_344;
+
+/// Shared by all requests of a process; takes about 4 MiB at most.
+#[derive(Default)]
+pub struct CleanTexts(Mutex<Generations>);
+
+#[derive(Default)]
+struct Generations {
+    young: HashSet<blake3::Hash>,
+    old: HashSet<blake3::Hash>,
+}
+
+impl CleanTexts {
+    pub(crate) fn contains(&self, digest: blake3::Hash) -> bool {
+        let mut known = self.lock();
+        if known.old.remove(&digest) {
+            known.insert(digest);
+        }
+        known.young.contains(&digest)
+    }
+
+    pub(crate) fn insert(&self, digest: blake3::Hash) {
+        self.lock().insert(digest);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Generations> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Generations {
+    fn insert(&mut self, digest: blake3::Hash) {
+        if self.young.len() >= GENERATION_MAX {
+            self.old = std::mem::take(&mut self.young);
+        }
+        self.young.insert(digest);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_is_bounded_and_keeps_what_is_in_use() {
+        let digest = |number: usize| blake3::hash(&number.to_le_bytes());
+        let clean = CleanTexts::default();
+        for number in 0..=2 * GENERATION_MAX {
+            clean.insert(digest(number));
+            assert!(number % 1_000 > 0 || clean.contains(digest(0)), "{number}");
+        }
+        assert!(clean.contains(digest(0)) && !clean.contains(digest(1)));
+        let known = clean.lock();
+        assert!(known.young.len().max(known.old.len()) <= GENERATION_MAX);
+    }
+}
