@@ -25,6 +25,9 @@ use crate::{
 /// Most limits of a ledger.
 pub const MAX_LIMITS: u64 = 65_536;
 
+/// What has not changed after a hundred years never will.
+const REST_HORIZON_US: u64 = 100 * 365 * 86_400 * 1_000_000;
+
 /// Prefix of the record of each limit; the limit's key follows.
 pub const LIMIT_RECORDS: &[u8] = b"l";
 /// Key of the ledger's header record, which every command reads.
@@ -80,9 +83,20 @@ impl<R: RecordStore> Ledger<R> {
 
     /// How a limit is used right now, if there is one of that key.
     pub fn usage(&self, key: &[u8]) -> Option<LimitUsage> {
-        let mut limit_state = self.limit_state(key).ok()??;
-        limit_state.advance(&self.header().ok()?);
-        Some(limit_state.usage())
+        self.usage_at(key, &self.header().ok()?)
+    }
+
+    /// Whether time would change nothing of the limits `keys`: no node reports, nothing is left to expire, and all rates
+    /// are full. Ticks may then pause until another command is applied. To pause at any other moment is safe too, as it is
+    /// while there is no leader, but holds back what is due.
+    pub fn is_at_rest<'a>(&self, keys: impl IntoIterator<Item = &'a [u8]>) -> bool {
+        let Some(header) = self.header().ok().filter(LedgerHeader::is_at_rest) else {
+            return false;
+        };
+        let mut later = header.clone();
+        later.now += REST_HORIZON_US;
+        keys.into_iter()
+            .all(|key| self.usage_at(key, &header) == self.usage_at(key, &later))
     }
 
     /// The active members, in order.
@@ -94,6 +108,12 @@ impl<R: RecordStore> Ledger<R> {
     /// Counts the changes of the limits.
     pub fn limits_version(&self) -> u64 {
         self.header().map_or(0, |header| header.limits_version)
+    }
+
+    fn usage_at(&self, key: &[u8], header: &LedgerHeader) -> Option<LimitUsage> {
+        let mut limit_state = self.limit_state(key).ok()??;
+        limit_state.advance(header);
+        Some(limit_state.usage())
     }
 
     fn try_apply(&mut self, command: &LedgerCommand) -> Result<LedgerReply, Error> {

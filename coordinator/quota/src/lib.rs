@@ -2,7 +2,7 @@
 //!
 //! * [`Ledger`] is a state machine for a replicated log. It knows limits by opaque keys and what each node holds of them.
 //! * [`LeaseHolder`] is a node's side. It reserves all amounts or none, in memory, and talks to the ledger about twice a
-//!   second, for all limits at once; more often only while a reservation waits.
+//!   second, for all limits at once; more often only while a reservation waits, and not at all after a minute without one.
 //!
 //! Whatever happens to messages, machines and clocks (drift up to a hundredth), what is admitted of a [`LimitKind::Rate`] net of
 //! refunds stays below `burst + rate × time` in any span of time, and what is admitted of a [`LimitKind::Budget`] below its cap.
@@ -14,7 +14,7 @@
 //! # How to plug it in
 //!
 //! 1. Give the log's state machine a [`RecordStore`] over its state and pass entries to [`Ledger::apply_bytes`].
-//! 2. The leader proposes a [`LedgerCommand::Tick`] every [`TICK_US`], a [`LedgerCommand::Join`] or
+//! 2. The leader proposes a [`LedgerCommand::Tick`] every [`TICK_US`] unless [`Ledger::is_at_rest`], a [`LedgerCommand::Join`] or
 //!    [`LedgerCommand::Leave`] for each change of the members, and a [`LedgerCommand::Reset`] when a budget's period ends.
 //! 3. Each node keeps a [`LeaseHolder`] behind a lock, proposes what [`LeaseHolder::next_request`] returns, and passes the
 //!    response to [`LeaseHolder::apply_response`]. Reservations that were denied with [`Retry::Ask`] are then tried again.

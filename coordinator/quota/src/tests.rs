@@ -63,6 +63,37 @@ fn nothing_ever_exceeds_a_limit() {
     }
 }
 
+#[test]
+fn without_calls_nothing_is_written_and_nothing_is_held_back() {
+    let first = setting("AIEX_SEED").unwrap_or(1);
+    for seed in first..first + setting("AIEX_SEEDS").unwrap_or(SEEDS).div_ceil(4) {
+        let mut world = any_world(seed);
+        world.run(20);
+        let trouble = std::mem::take(&mut world.trouble);
+        world.load.is_off = true;
+        // what a crash has stranded is free after ten minutes
+        world.run(720);
+        let entries = world.entries;
+        world.run(60);
+        assert_eq!(world.violation, None, "seed {seed}");
+        assert_eq!(world.entries, entries, "seed {seed}");
+        for (key, limit) in world.load.limits() {
+            let usage = world.usage(&key);
+            assert_eq!((usage.held, usage.stranded), (0, 0), "seed {seed}");
+            let left = usage.free + usage.owned + usage.spent;
+            assert_eq!(left, limit.amount(), "seed {seed}: {usage:?}");
+        }
+        // the ledger's clock has stood still, and everybody comes back at once
+        let admitted = world.load.with_margin[0].admitted();
+        let money = world.usage(b"money").free;
+        (world.trouble, world.load.is_off) = (trouble, false);
+        world.run(20);
+        assert_eq!(world.violation, None, "seed {seed}");
+        let goes_on = world.load.with_margin[0].admitted() > admitted;
+        assert!(goes_on || money == 0, "seed {seed}");
+    }
+}
+
 /// The first seed that shows a mistake.
 fn find(mistake: Option<Mutant>, stops_clocks: bool) -> Option<u64> {
     mutant::with(mistake, || {

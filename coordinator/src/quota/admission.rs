@@ -89,6 +89,10 @@ impl Admission {
         self.holder().is_some()
     }
 
+    pub(super) fn is_idle(&self) -> bool {
+        self.holder().as_ref().is_some_and(LeaseHolder::is_idle)
+    }
+
     pub(super) fn next_request(&self) -> Option<LeaseRequest> {
         self.holder().as_mut()?.next_request(now_us())
     }

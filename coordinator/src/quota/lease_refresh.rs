@@ -1,7 +1,7 @@
 //! Refreshes this node's leases from the quota ledger: one request for all limits, twice a second and whenever a reservation
 //! waits.
 //!
-//! Idle while no limit is set. Both tasks end when the node stops.
+//! Idle while this node uses no limit. Both tasks end when the node stops.
 
 use std::{sync::Arc, time::Duration};
 
@@ -59,7 +59,7 @@ pub(crate) async fn refresh_leases(local: Arc<LocalNode>) {
             }
         }
         tokio::select! {
-            _ = ticks.tick() => {}
+            _ = ticks.tick(), if !local.quota.is_idle() => {}
             () = local.quota.refresh_requested() => {}
             Some(()) = reports.next() => {}
         }

@@ -1,5 +1,5 @@
 //! Drives the quota ledger's clock, and keeps its members equal to those of the placement table. Runs on the leader of the
-//! metadata group, while there are limits.
+//! metadata group, while there are limits and time changes something of them.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -8,11 +8,20 @@ use aiex_quota::{LedgerCommand, TICK_US};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::MissedTickBehavior;
 
-use super::{Error, admission::now_us, encode, ledger_state::read_members, next_number, propose};
+use super::{
+    Error,
+    admission::now_us,
+    encode,
+    ledger_state::{is_at_rest, read_members},
+    next_number, propose,
+};
 use crate::local_node::LocalNode;
 
 /// Most clock readings on their way to the ledger.
 const READINGS_AT_ONCE: usize = 32;
+
+/// How often a running clock looks whether the ledger is at rest.
+const REST_LOOK_US: u64 = 1_000_000;
 
 /// The clock source of one term, and the table that the members were compared with.
 struct LeaderTerm {
@@ -31,21 +40,36 @@ pub(crate) async fn run_ledger_clock(local: Arc<LocalNode>) {
     let mut watch = None;
     // None waits for the one before: a slow disk must not stretch the time between two readings.
     let mut readings = FuturesUnordered::new();
+    let mut applied = local.metadata.applied();
+    let (mut is_resting, mut look_at_us) = (false, 0);
     loop {
         local.quota.has_limits().await;
         let Ok(term) = leadership.wait_for(|l| l.ready).await.map(|l| l.term) else {
             return;
         };
         tokio::select! {
-            _ = ticks.tick() => {}
+            _ = ticks.tick(), if !is_resting => {}
+            changed = applied.changed(), if is_resting => {
+                if changed.is_err() {
+                    return;
+                }
+                (is_resting, look_at_us) = (false, 0);
+                continue;
+            }
             Some(()) = readings.next() => continue,
         }
-        match clock_source(&local, term, &mut watch).await {
-            Ok(clock_source) if readings.len() < READINGS_AT_ONCE => {
-                readings.push(read_clock(&local, clock_source, now_us()));
-            }
-            Ok(_) => {}
-            Err(error) => log(&error),
+        let source = clock_source(&local, term, &mut watch).await;
+        let Ok(clock_source) = source.inspect_err(log) else {
+            continue;
+        };
+        if now_us() >= look_at_us {
+            look_at_us = now_us() + REST_LOOK_US;
+            // Marked as seen before the look: an entry during the look ends the rest.
+            applied.borrow_and_update();
+            is_resting = local.metadata.read_local(is_at_rest).await.unwrap_or(false);
+        }
+        if !is_resting && readings.len() < READINGS_AT_ONCE {
+            readings.push(read_clock(&local, clock_source, now_us()));
         }
     }
 }

@@ -80,6 +80,15 @@ pub(super) fn read_members(state: &dyn StateReader) -> BTreeSet<u64> {
     Ledger::over(header(state)).members().into_iter().collect()
 }
 
+/// Whether the ledger needs no ticks.
+pub(super) fn is_at_rest(state: &dyn StateReader) -> bool {
+    // while nodes report, the header says so
+    Ledger::over(header(state)).is_at_rest([]) && {
+        let (ledger, keys) = copy_of_ledger(state, limit_records(state).collect());
+        ledger.is_at_rest(keys.iter().map(Vec::as_slice))
+    }
+}
+
 /// Returns how each limit is used, in the order of the keys; all of them, or the one of `key`.
 pub(crate) fn read_usage(
     state: &dyn StateReader,
@@ -95,6 +104,16 @@ pub(crate) fn read_usage(
         }
         None => limit_records(state).collect(),
     };
+    let (ledger, keys) = copy_of_ledger(state, records);
+    let used = |key: Vec<u8>| ledger.usage(&key).map(|usage| (key, usage));
+    keys.into_iter().filter_map(used).collect()
+}
+
+/// A ledger with the limits of `records`, and their keys.
+fn copy_of_ledger(
+    state: &dyn StateReader,
+    records: Vec<(Vec<u8>, Vec<u8>)>,
+) -> (Ledger<impl RecordStore>, Vec<Vec<u8>>) {
     let mut copied = header(state);
     let keys: Vec<_> = records.iter().map(|(key, _)| key.clone()).collect();
     copied.extend(
@@ -102,9 +121,7 @@ pub(crate) fn read_usage(
             .into_iter()
             .map(|(key, record)| ([LIMIT_RECORDS, &key].concat(), record)),
     );
-    let ledger = Ledger::over(copied);
-    let used = |key: Vec<u8>| ledger.usage(&key).map(|usage| (key, usage));
-    keys.into_iter().filter_map(used).collect()
+    (Ledger::over(copied), keys)
 }
 
 fn header(state: &dyn StateReader) -> BTreeMap<Vec<u8>, Vec<u8>> {

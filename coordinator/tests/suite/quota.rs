@@ -271,6 +271,44 @@ async fn a_planned_stop_strands_no_money() {
     coordinator.shutdown().await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn limits_without_calls_cost_no_entries_and_a_rate_refills_before_the_rest() {
+    let one = Node::start(&[]).await;
+    let two = Node::start(&[&one]).await;
+    limit(&one).await;
+    entries_cease(&one).await;
+    let (quota, amounts) = (two.handle.quota(), [(KEY.to_vec(), BURST / 2)]);
+    // Twice what the bucket holds: the clock runs again.
+    for _ in 0..4 {
+        quota
+            .reserve(&amounts, LIMIT)
+            .await
+            .unwrap()
+            .settle(&amounts);
+    }
+    // As a minute without calls would.
+    quota.retire().await.unwrap();
+    entries_cease(&one).await;
+    assert_eq!(quota.usage(KEY).await.unwrap().unwrap().free, BURST);
+    for mut node in [one, two] {
+        node.stop().await;
+    }
+}
+
+/// Waits until the metadata group has had no entry for as long as three reports of a node take.
+async fn entries_cease(node: &Node) {
+    let last = Mutex::new((0, Instant::now()));
+    wait_until(|| {
+        let applied = node.handle.report().unwrap().metadata.applied_index;
+        let mut last = last.lock().unwrap();
+        if last.0 != applied {
+            *last = (applied, Instant::now());
+        }
+        last.1.elapsed() > Duration::from_millis(1_500)
+    })
+    .await;
+}
+
 /// Waits until the ledger has heard that so much of the budget is spent.
 async fn spent(handle: &Handle, amount: u64) {
     let mut looks = tokio::time::interval(Duration::from_millis(20));

@@ -15,6 +15,9 @@ impl LeaseHolder {
         while let Ok(taken) = self.abandoned.1.try_recv() {
             self.close(&taken, now, |_| None);
         }
+        if self.is_idle() {
+            return None;
+        }
         if self.session.is_refresh_due(now) {
             self.sweep = self.limits.len();
         }
@@ -48,6 +51,12 @@ impl LeaseHolder {
             last_response,
             reports,
         })
+    }
+
+    /// Whether there will be no request until a reservation is denied: this node tracks no limit, and the ledger knows of
+    /// this run, which ends the sessions of the one before.
+    pub fn is_idle(&self) -> bool {
+        self.indices.is_empty() && self.session.seq > 0 && self.session.is_caught_up()
     }
 
     /// Applies the ledger's response to a request. Late and repeated ones are ignored.

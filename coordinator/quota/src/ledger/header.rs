@@ -88,6 +88,13 @@ impl LedgerHeader {
         });
     }
 
+    /// Whether every lease has ended, and no member is on its way out.
+    pub(super) fn is_at_rest(&self) -> bool {
+        self.members.values().all(|member| {
+            member.state == MemberState::Active && !member.has_lease(member.lease_session, self.now)
+        })
+    }
+
     pub(super) fn next_serial(&mut self) -> u64 {
         self.serial += 1;
         self.serial

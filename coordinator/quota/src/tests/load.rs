@@ -36,6 +36,8 @@ pub(super) struct Load {
     is_moody: bool,
     changes_at: u64,
     is_quiet: bool,
+    /// Nobody asks for anything.
+    pub(super) is_off: bool,
 }
 
 impl Kept {
@@ -169,6 +171,7 @@ impl Load {
             is_moody: true,
             changes_at: 0,
             is_quiet: false,
+            is_off: false,
         }
     }
 
@@ -183,6 +186,7 @@ impl Load {
             is_moody: false,
             changes_at: 0,
             is_quiet: false,
+            is_off: false,
         }
     }
 
@@ -215,7 +219,7 @@ impl Load {
 
     pub(super) fn request(&self, dice: &mut Dice) -> Option<Request> {
         // In quiet times a few small ones keep everybody talking while the buckets fill up.
-        if self.is_quiet && !dice.happens(200) {
+        if self.is_off || self.is_quiet && !dice.happens(200) {
             return None;
         }
         let amounts = self.sizes.iter().enumerate();

@@ -16,8 +16,8 @@ use super::{
     seeded_random::Dice,
 };
 use crate::{
-    LeaseResponse, Ledger, LedgerCommand, LedgerReply, Outcome, ReservationId, Retry, TICK_MAX_US,
-    TICK_US,
+    LeaseResponse, Ledger, LedgerCommand, LedgerReply, LimitUsage, Outcome, ReservationId, Retry,
+    TICK_MAX_US, TICK_US,
 };
 
 /// Attempts of a request that is told to wait for the ledger.
@@ -59,12 +59,14 @@ pub(super) struct World {
     network: Network,
     pub(super) trouble: Trouble,
     pub(super) nodes: Vec<Node>,
-    load: Load,
+    pub(super) load: Load,
     /// The first limit as one central bucket would keep it, for comparison.
     pub(super) central: Ideal,
     /// What went wrong first.
     pub(super) violation: Option<String>,
     pub(super) messages: u64,
+    /// Applied by the ledger.
+    pub(super) entries: u64,
     /// The last period of the budget that was proposed.
     period: u64,
 }
@@ -111,6 +113,7 @@ impl World {
             central: central.unwrap_or_else(|| Ideal::new(0, 0)),
             violation: None,
             messages: 0,
+            entries: 0,
             period: 0,
             dice,
         };
@@ -142,6 +145,10 @@ impl World {
     /// The net amount of the first limit that was admitted, as a part of what a central bucket admits.
     pub(super) fn utilisation(&self) -> f64 {
         self.load.with_margin[0].admitted() as f64 / self.central.net as f64
+    }
+
+    pub(super) fn usage(&self, key: &[u8]) -> LimitUsage {
+        self.ledger.usage(key).unwrap()
     }
 
     pub(super) fn fault(&mut self, fault: Fault, seconds: u64) {
@@ -204,7 +211,14 @@ impl World {
                 clock_source,
                 reading_us: self.nodes[node].clock(self.now),
             };
-            self.propose(node, tick.encode());
+            if self
+                .ledger
+                .is_at_rest(self.load.with_margin.iter().map(Kept::key))
+            {
+                self.check();
+            } else {
+                self.propose(node, tick.encode());
+            }
         } else if self.now >= self.leaderless_since + 500_000 {
             self.elect();
         }
@@ -291,6 +305,7 @@ impl World {
     }
 
     fn apply(&mut self, entry: &[u8]) -> LedgerReply {
+        self.entries += 1;
         let answer = LedgerReply::decode(&self.ledger.apply_bytes(entry)).unwrap();
         if answer == LedgerReply::Done {
             if let Ok(LedgerCommand::Reset { key, .. }) = LedgerCommand::decode(entry) {
