@@ -13,6 +13,7 @@ mod executor;
 mod first_start;
 mod harness;
 mod local;
+mod long_sessions;
 mod main_job;
 mod model_answer_checks;
 mod new_project;

@@ -16,7 +16,7 @@ use aiex_context::{
 };
 use aiex_llm::{ModelRequest, OFFLINE, Payer, ToolSpec};
 use aiex_session::{
-    Compaction, CompactionStrategy, Conversation, ErrorCode, ExternalTool, Message, Shown, State,
+    Compaction, CompactionStrategy, KeptConversation, ErrorCode, ExternalTool, Message, Shown, State,
     Task,
 };
 use std::sync::Arc;
@@ -84,9 +84,9 @@ impl PromptInput {
             engine_begins += judged_from;
         }
         let conversation = if model == OFFLINE {
-            Conversation {
+            KeptConversation {
                 messages: messages.get(engine_begins..).unwrap_or_default().to_vec(),
-                ..Conversation::default()
+                ..KeptConversation::default()
             }
         } else {
             state.conversation()
@@ -162,7 +162,7 @@ pub(crate) fn assembled(
     call: &PromptInput,
 ) -> Result<MadePrompt, ModelFailure> {
     let frame = PromptFrame::of(dependencies, &call.model, &call.external_tools)?;
-    let mut conversation = Conversation {
+    let mut conversation = KeptConversation {
         messages: call.messages.clone(),
         shown: call.shown.clone(),
         turn_begins: Some(call.turn_begins),
@@ -273,14 +273,14 @@ impl PromptFrame {
         })
     }
 
-    fn begins(&self, conversation: &Conversation, earlier: &Earlier) -> usize {
+    fn begins(&self, conversation: &KeptConversation, earlier: &Earlier) -> usize {
         self.with(conversation, earlier, 0, aiex_context::begins)
     }
 
     /// Rules that came before the message `begins` stand for all.
     fn with<T>(
         &self,
-        conversation: &Conversation,
+        conversation: &KeptConversation,
         earlier: &Earlier,
         begins: usize,
         run: impl FnOnce(Tokenizer, &AssembleInput<'_>) -> T,

@@ -8,7 +8,7 @@ use crate::tasks;
 use aiex_context::Assembled;
 use aiex_security::{Marker, Permit, SessionRead};
 use aiex_session::{
-    ContentBlock, Conversation, ErrorCode, Message, Participant, Role, STANDING_KINDS, SessionId,
+    ContentBlock, KeptConversation, ErrorCode, Message, Participant, Role, STANDING_KINDS, SessionId,
     SessionSummary, Task, project,
 };
 use std::sync::Arc;
@@ -106,7 +106,7 @@ fn context_call(
     SessionMemory { state, earlier, .. }: SessionMemory,
     wanted: ContextQuestion,
 ) -> PromptInput {
-    let Conversation {
+    let KeptConversation {
         mut messages,
         shown,
         ..

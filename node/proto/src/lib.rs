@@ -28,3 +28,8 @@ pub mod kms {
 
 /// The encoded file descriptors of the contract, for gRPC reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/aiex.v1.bin"));
+
+/// How many bytes a message takes on the wire.
+pub fn encoded_bytes(message: &impl prost::Message) -> usize {
+    message.encoded_len()
+}

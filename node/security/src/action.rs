@@ -53,13 +53,13 @@ macro_rules! actions {
 
 actions! {
     /// Reads a session's content.
-    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext"];
+    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext", "History/ReadEvents"];
     /// Prompts, answers and tool results within a session.
     SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update", "Notes/Add"];
     /// Starts a session.
     SessionCreate = "session.create" ["Sessions/Create"];
     /// Lists sessions without their content.
-    SessionList = "session.list" ["Sessions/List"];
+    SessionList = "session.list" ["Sessions/List", "History/FindSessions"];
     /// Copies a session into a new one of the caller.
     SessionFork = "session.fork" ["Sessions/Fork"];
     /// Closes a session for good.

@@ -11,7 +11,7 @@ use aiex_contract::{
     Content, ContentBlock, ExternalTool, ForkPoint, Message, Role, Seq, SessionAccess, Shown,
     StopReason, Task, TurnNumber, Usage, Verdict,
 };
-pub use conversation::{Conversation, KeptPart, STANDING_KINDS};
+pub use conversation::{KeptConversation, KeptPart, STANDING_KINDS};
 pub(crate) use notes::text_digest;
 pub use notes::{NOTE_REQUESTS_MAX, NoteRequest, Notes};
 use serde::{Deserialize, Serialize};

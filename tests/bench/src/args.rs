@@ -142,6 +142,8 @@ pub(crate) enum Measurement {
     Append,
     /// Loading a long session
     Resume,
+    /// Steps and turns of long sessions, lists among many, and 200 sessions at work on three nodes
+    Turns,
     /// The chat on a terminal: first paint, keys beside a stream, a long session, memory
     Chat,
     /// A checkpoint beside 250,000 files
@@ -191,6 +193,7 @@ impl fmt::Display for Measurement {
             Self::Node => "node",
             Self::Append => "append",
             Self::Resume => "resume",
+            Self::Turns => "turns",
             Self::Chat => "chat",
             Self::Checkpoints => "checkpoints",
             Self::Analysis => "analysis",

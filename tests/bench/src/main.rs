@@ -35,6 +35,7 @@ mod retrieval;
 mod session_node;
 mod sync_counter;
 mod terminal;
+mod turns;
 mod verdict;
 
 use args::{Args, Measurement};
@@ -132,6 +133,7 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Node => idle_node::measure(bench, report),
         Measurement::Append => append::measure(bench, report),
         Measurement::Resume => resume::measure(bench, report),
+        Measurement::Turns => turns::measure(bench, report),
         Measurement::Chat => chat::measure(bench, report),
         Measurement::Checkpoints => checkpoints::measure(bench, report),
         Measurement::Analysis => analysis_speed::measure(bench, report),

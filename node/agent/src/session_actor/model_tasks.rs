@@ -263,7 +263,7 @@ mod tests {
         let mut stream = std::pin::pin!(
             futures_util::stream::iter(script)
                 .then(async |(ms, event)| {
-                    tokio::time::sleep(Duration::from_millis(ms)).await;
+                    sleep_until(Instant::now() + Duration::from_millis(ms)).await;
                     Ok(event)
                 })
                 .fuse()

@@ -427,7 +427,7 @@ impl SessionService {
                 .map(event_to_wire)
                 .collect::<Result<_, _>>()?,
         };
-        if prost::Message::encoded_len(&detail) > MESSAGE_BYTES_MAX {
+        if aiex_proto::encoded_bytes(&detail) > MESSAGE_BYTES_MAX {
             return Err(aiex_agent::Error::view_too_large(MESSAGE_BYTES_MAX).into());
         }
         Ok(detail)

@@ -258,7 +258,7 @@ fn a_prompt_begins_like_the_one_before_but_for_new_beginnings() {
 #[test]
 fn recorded_compactions_give_the_prompts_that_all_messages_give() {
     let (transcript, _) = planted(25, 250);
-    let (mut recorded, mut earlier) = (aiex_session::Conversation::default(), Earlier::default());
+    let (mut recorded, mut earlier) = (aiex_session::KeptConversation::default(), Earlier::default());
     let (mut turn_begins, mut compactions) = (0, 0);
     for (at, message) in transcript.iter().enumerate() {
         if history_truncation::is_request(message) {
@@ -269,7 +269,7 @@ fn recorded_compactions_give_the_prompts_that_all_messages_give() {
             continue;
         }
         fn short<'a>(
-            it: &'a aiex_session::Conversation,
+            it: &'a aiex_session::KeptConversation,
             earlier: &'a Earlier,
         ) -> AssembleInput<'a> {
             AssembleInput {

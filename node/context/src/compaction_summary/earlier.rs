@@ -7,7 +7,7 @@ use super::{Measure, SAID_TOKENS_MAX, summary, telling};
 use crate::assemble::messages_of;
 use crate::tokens::Tokenizer;
 use aiex_session::{
-    Compaction, CompactionStrategy, ContentBlock, Conversation, Message, Role, STANDING_KINDS,
+    Compaction, CompactionStrategy, ContentBlock, KeptConversation, Message, Role, STANDING_KINDS,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::{Mutex, PoisonError};
@@ -47,7 +47,7 @@ struct WrittenSummary(Mutex<Option<(u32, Option<String>)>>);
 impl Earlier {
     /// Takes in what a compaction of this conversation leaves out.
     #[must_use]
-    pub fn after(&self, conversation: &Conversation, compaction: &Compaction) -> Self {
+    pub fn after(&self, conversation: &KeptConversation, compaction: &Compaction) -> Self {
         let mut shown = conversation.shown.clone();
         for items in shown.values_mut() {
             items.retain(|item| !STANDING_KINDS.contains(&&*item.kind));

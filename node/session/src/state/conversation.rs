@@ -23,7 +23,7 @@ pub struct KeptPart {
 
 /// What a prompt is made of, beside the summary of what came before.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Conversation {
+pub struct KeptConversation {
     pub messages: Vec<Message>,
     /// By the index of the request. The first message also has what stands from compacted ones.
     pub shown: BTreeMap<usize, Vec<Shown>>,
@@ -31,7 +31,7 @@ pub struct Conversation {
     pub turn_begins: Option<usize>,
 }
 
-impl Conversation {
+impl KeptConversation {
     /// Index of the first of the newest `kept_messages`, moved back so that no result loses its call.
     pub fn kept_from(&self, kept_messages: u32) -> usize {
         kept_from(&self.messages, 0, kept_messages)
@@ -52,7 +52,7 @@ impl Conversation {
 
 impl State {
     /// The messages since the last compaction.
-    pub fn conversation(&self) -> Conversation {
+    pub fn conversation(&self) -> KeptConversation {
         self.kept
             .conversation(&self.messages, &self.shown, self.turn_begins())
     }
@@ -121,8 +121,8 @@ impl KeptPart {
         messages: &[Message],
         shown: &BTreeMap<usize, Vec<Shown>>,
         turn_begins: Option<usize>,
-    ) -> Conversation {
-        let mut conversation = Conversation::default();
+    ) -> KeptConversation {
+        let mut conversation = KeptConversation::default();
         if !self.standing.is_empty() {
             conversation.shown.insert(0, self.standing.clone());
         }

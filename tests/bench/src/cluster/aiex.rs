@@ -55,7 +55,16 @@ type Ports = [u16; 4];
 impl Aiex {
     /// Starts three nodes on empty folders below `home` and waits until each holds and leads its part.
     pub(crate) async fn start(binaries: &Path, home: &Path) -> anyhow::Result<Self> {
-        Self::start_with(binaries, home, Vec::new()).await
+        Self::configured(binaries, home, "").await
+    }
+
+    /// The same with more settings, as TOML.
+    pub(crate) async fn configured(
+        binaries: &Path,
+        home: &Path,
+        settings: &str,
+    ) -> anyhow::Result<Self> {
+        Self::start_with(binaries, home, Vec::new(), settings).await
     }
 
     /// Ends this cluster, and makes a new one of its `backup` below `home`.
@@ -74,17 +83,18 @@ impl Aiex {
             "--restore-key".into(),
             key.into(),
         ];
-        Self::start_with(binaries, home, arguments).await
+        Self::start_with(binaries, home, arguments, "").await
     }
 
     async fn start_with(
         binaries: &Path,
         home: &Path,
         of_first: Vec<OsString>,
+        settings: &str,
     ) -> anyhow::Result<Self> {
         let secret = home.join("cluster.secret");
         std::fs::write(&secret, SECRET)?;
-        std::fs::write(home.join("node.toml"), SETTINGS)?;
+        std::fs::write(home.join("node.toml"), [SETTINGS, settings].concat())?;
         let founder: Ports = free_ports()?;
         let nodes = NodeSettings {
             program: binaries.join("aiex-node"),

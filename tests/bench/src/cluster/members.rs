@@ -79,6 +79,14 @@ impl Members {
         Ok(())
     }
 
+    /// The most resident memory that a running member has had, in MiB.
+    pub(crate) fn peak_mib(&self) -> anyhow::Result<f64> {
+        let mut running = self.0.iter().filter_map(|it| it.child.as_ref()?.id());
+        running.try_fold(0.0, |most: f64, id| {
+            Ok(most.max(process_cost::peak_mib(id)?))
+        })
+    }
+
     /// Processor time that each running member has used so far.
     pub(crate) fn processor_times(&self) -> anyhow::Result<Vec<Duration>> {
         let running = self
