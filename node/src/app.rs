@@ -73,7 +73,7 @@ impl App {
         let keys = (shared.as_ref(), &master_keys);
         let (handle, coordinator) =
             start_coordinator(&config, &layout, &ports, restore.clone(), keys).await?;
-        let workspaces = open_context(&layout).await?;
+        let workspaces = open_context(&config, &layout).await?;
         let Secured {
             journal,
             tokens,
@@ -124,6 +124,7 @@ impl App {
             false => tasks::ready_when_whole(&app.services, args.clone(), given, awaits_copies),
         }
         tasks::collect_garbage(&app.services);
+        tasks::sweep_workspaces(&app.services, config.workspaces.sweep_every());
         if args.print_addresses {
             print_addresses(&app.addresses);
         }
@@ -288,10 +289,10 @@ async fn start_coordinator(
     Ok((handle, coordinator))
 }
 
-async fn open_context(layout: &DataDir) -> anyhow::Result<Arc<WorkspaceStore>> {
+async fn open_context(config: &Config, layout: &DataDir) -> anyhow::Result<Arc<WorkspaceStore>> {
     let config = aiex_context::Config {
         dir: layout.workspaces.clone(),
-        ..aiex_context::Config::default()
+        ..config.workspaces.clone()
     };
     let store = tokio::task::spawn_blocking(move || WorkspaceStore::open(config)).await?;
     Ok(Arc::new(store.context("open the workspaces")?))

@@ -26,6 +26,7 @@ pub(crate) struct Config {
     pub(crate) telemetry: aiex_telemetry::Config,
     pub(crate) llm: aiex_llm::Config,
     pub(crate) agent: aiex_agent::Config,
+    pub(crate) workspaces: aiex_context::Config,
     pub(crate) audit: aiex_audit_trail::Config,
     pub(crate) sign_on: Option<aiex_identity::Config>,
 }
@@ -156,7 +157,10 @@ impl Config {
 
     fn check(&self) -> Result<(), ConfigError> {
         addresses::check(self)?;
-        self.check_security().map_err(|message| ConfigError {
+        let checked = self
+            .check_security()
+            .and_then(|()| Ok(self.workspaces.check()?));
+        checked.map_err(|message| ConfigError {
             message,
             hint: "see docs/configuration.md".to_owned(),
         })?;

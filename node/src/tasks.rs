@@ -105,6 +105,32 @@ pub(crate) async fn collect_garbage_of(store: &SessionStore, shard: ShardId) {
     }
 }
 
+/// Time from the start to the first sweep of projects' files; a node on a laptop may never run for a day.
+const FIRST_SWEEP_AFTER: Duration = Duration::from_secs(60);
+
+/// Drops projects' files that were not used for long. Owner: the services. Ends: with the node.
+pub(crate) fn sweep_workspaces(services: &Services, every: Duration) {
+    let (stopping, store) = (services.stopping.clone(), Arc::clone(&services.workspaces));
+    let sweeping = async move {
+        let mut ticks = interval_at(Instant::now() + FIRST_SWEEP_AFTER, every);
+        loop {
+            ticks.tick().await;
+            let store = Arc::clone(&store);
+            match tokio::task::spawn_blocking(move || store.sweep(SystemTime::now())).await {
+                Ok(Ok(0)) => {}
+                Ok(Ok(files)) => tracing::info!(files, "removed unused files of projects"),
+                Ok(Err(error)) => {
+                    tracing::warn!(%error, "could not remove unused files of projects")
+                }
+                Err(error) => tracing::error!(%error, "the sweep of projects' files ended early"),
+            }
+        }
+    };
+    services
+        .tracker
+        .spawn(stopping.run_until_cancelled_owned(sweeping));
+}
+
 /// Tells the cluster what models were used for, and begins the periods of budgets. Owner: the services. Ends: with the node.
 pub(crate) fn keep_books(services: &Arc<Services>) {
     let (stopping, budgets) = (services.stopping.clone(), services.budgets.clone());

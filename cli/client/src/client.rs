@@ -26,8 +26,8 @@ use aiex_proto::v1::{
     RevokeTokenRequest, SearchReply, SearchRequest, SessionDetail, SessionSummary, SetBudgetReply,
     SetBudgetRequest, SetClusterReply, SetClusterRequest, SetPriceReply, SetPriceRequest,
     SetTeamReply, SetTeamRequest, ShowClusterRequest, ShowContextReply, ShowContextRequest,
-    ShowNodeRequest, ShowUsageReply, ShowUsageRequest, SyncReply, SyncRequest, UploadReply,
-    WhoAmIReply, WhoAmIRequest,
+    ShowNodeRequest, ShowUsageReply, ShowUsageRequest, SyncChangesRequest, SyncReply, SyncRequest,
+    UploadReply, WhoAmIReply, WhoAmIRequest,
 };
 use aiex_proto::v1::{
     ClusterKeyReply, GetTemplateRequest, InspectNodeReply, InspectNodeRequest, KeyInfo,
@@ -309,6 +309,8 @@ unary! {
     idempotent SessionsClient.show_context(ShowContextRequest) -> ShowContextReply;
     /// Declares the files of a working tree.
     idempotent WorkspacesClient.sync(SyncRequest) -> SyncReply;
+    /// Declares them as a difference from an earlier workspace. A reply without an id asks for [`Client::sync`].
+    idempotent WorkspacesClient.sync_changes(SyncChangesRequest) -> SyncReply;
     /// Makes the index of a working tree.
     idempotent WorkspacesClient.index(IndexRequest) -> IndexReply;
     /// Ranks code for a question.

@@ -42,11 +42,26 @@ impl Copies {
         }
     }
 
-    /// Declares a project's files on the other nodes too. Gives the contents that some of them lack, with repeats.
-    pub(crate) async fn declare(&self, caller: &Caller, files: &v1::SyncRequest) -> Vec<Bytes> {
+    /// Declares a project's files on the other nodes too, as `changes` to those that can follow them. Gives the contents
+    /// that some of them lack, with repeats.
+    pub(crate) async fn declare(
+        &self,
+        caller: &Caller,
+        files: &v1::SyncRequest,
+        changes: Option<&v1::SyncChangesRequest>,
+    ) -> Vec<Bytes> {
         let declared = self.relays(caller).into_iter().map(|relay| async move {
-            let request = relay.request(files.clone());
-            let answer = timeout(DECLARED_WITHIN, relay.workspaces().sync(request)).await;
+            let answer = timeout(DECLARED_WITHIN, async {
+                if let Some(changes) = changes {
+                    let request = relay.request(changes.clone());
+                    let reply = relay.workspaces().sync_changes(request).await?;
+                    if !reply.get_ref().workspace_id.is_empty() {
+                        return Ok(reply);
+                    }
+                }
+                relay.workspaces().sync(relay.request(files.clone())).await
+            })
+            .await;
             match answer.map(|answer| relay.heard(answer)) {
                 Ok(Ok(reply)) => reply.missing,
                 Ok(Err(refusal)) => self.leave_out(relay.node(), &refusal.message),

@@ -5,6 +5,7 @@
 
 use crate::Error;
 use crate::content_store::{ContentHash, HashFolder};
+use crate::locks::{KeyedLocks, Slots};
 use crate::metrics::{ANALYSES_TOTAL, TIER_COMPUTED, TIER_HOT, TIER_WARM};
 use crate::postings::FilePostings;
 use aiex_reading::analyze_file;
@@ -85,16 +86,15 @@ impl IndexedFile {
 pub(crate) struct Analyses {
     hot: Cache<ContentHash, Arc<IndexedFile>>,
     warm: HashFolder,
-    warm_limit_bytes: u64,
     rules: ContentHash,
+    /// Builds of similar workspaces analyse a file once.
+    loading: KeyedLocks,
+    /// All builds share these, file by file: a small one does not wait for the end of a large one.
+    slots: Slots,
 }
 
 impl Analyses {
-    pub(crate) fn open(
-        root: PathBuf,
-        hot_limit_bytes: u64,
-        warm_limit_bytes: u64,
-    ) -> Result<Self, Error> {
+    pub(crate) fn open(root: PathBuf, hot_limit_bytes: u64, threads: usize) -> Result<Self, Error> {
         let weigh = |_: &ContentHash, file: &Arc<IndexedFile>| {
             u32::try_from(file.size_bytes()).unwrap_or(u32::MAX)
         };
@@ -106,7 +106,8 @@ impl Analyses {
                 .eviction_policy(EvictionPolicy::lru())
                 .build(),
             warm: HashFolder::open(root)?,
-            warm_limit_bytes,
+            loading: KeyedLocks::default(),
+            slots: Slots::new(threads),
             rules: rules_fingerprint()?,
         })
     }
@@ -129,17 +130,23 @@ impl Analyses {
         found
     }
 
-    /// Gives the analysis from disk, or makes and stores it.
+    /// Gives the analysis from disk, or makes it; stores it if the disk `has_room`.
     pub(crate) fn load(
         &self,
         path: &str,
         hash: &ContentHash,
         text: &str,
+        has_room: bool,
     ) -> Result<Arc<IndexedFile>, Error> {
         let key = self.key(path, hash);
+        let _loading = self.loading.lock(key);
+        if let Some(loaded_meanwhile) = self.hot(path, hash) {
+            return Ok(loaded_meanwhile);
+        }
+        let _slot = self.slots.take();
         let (tier, analysis) = match self.stored(&key, path)? {
             Some(analysis) => (TIER_WARM, analysis),
-            None => (TIER_COMPUTED, self.computed(&key, path, text)?),
+            None => (TIER_COMPUTED, self.computed(&key, path, text, has_room)?),
         };
         counter!(ANALYSES_TOTAL, "tier" => tier).increment(1);
         let file = Arc::new(IndexedFile::new(analysis, text));
@@ -169,10 +176,15 @@ impl Analyses {
         }
     }
 
-    fn computed(&self, key: &ContentHash, path: &str, text: &str) -> Result<FileAnalysis, Error> {
+    fn computed(
+        &self,
+        key: &ContentHash,
+        path: &str,
+        text: &str,
+        has_room: bool,
+    ) -> Result<FileAnalysis, Error> {
         let analysis = analyze_file(path, text);
-        let room = self.warm.used_bytes() < self.warm_limit_bytes;
-        if room
+        if has_room
             && let Ok(bytes) = serde_json::to_vec(&analysis)
             && (bytes.len() as u64) < STORED_BYTES_MAX
         {

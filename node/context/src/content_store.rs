@@ -2,6 +2,8 @@
 //! it for all; a damaged one is dropped when it is read and counts as missing again.
 
 use crate::Error;
+use crate::locks::KeyedLocks;
+use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 use std::fs;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -31,6 +33,9 @@ pub(crate) fn from_hex(text: &str) -> Option<ContentHash> {
 /// The largest file that is stored.
 pub const FILE_BYTES_MAX: u64 = 4 << 20;
 
+/// What a file takes beside its bytes: the rest of its last block, and an inode.
+pub(crate) const FILE_OVERHEAD_BYTES: u64 = 4 << 10;
+
 const ZSTD_LEVEL: i32 = 3;
 /// How a file begins that is not sealed.
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
@@ -52,10 +57,13 @@ pub trait FileSealer: Send + Sync {
 pub(crate) struct HashFolder {
     root: PathBuf,
     used_bytes: AtomicU64,
+    files: AtomicU64,
     temporary: AtomicU64,
     sealer: OnceLock<Arc<dyn FileSealer>>,
     /// Read-locked from sealing a file until it is in its place.
     writing: RwLock<()>,
+    /// Keeps the counts right when a team sends the same file at once.
+    counting: KeyedLocks,
 }
 
 impl HashFolder {
@@ -68,9 +76,11 @@ impl HashFolder {
         let opened = Self {
             root,
             used_bytes: AtomicU64::new(0),
+            files: AtomicU64::new(0),
             temporary: AtomicU64::new(0),
             sealer: OnceLock::new(),
             writing: RwLock::new(()),
+            counting: KeyedLocks::default(),
         };
         let mut used = 0;
         opened.for_each_file(|path, size| {
@@ -79,6 +89,7 @@ impl HashFolder {
                 let _ = fs::remove_file(path);
             } else {
                 used += size;
+                opened.files.fetch_add(1, Ordering::Relaxed);
             }
         })?;
         opened.used_bytes.store(used, Ordering::Relaxed);
@@ -87,6 +98,29 @@ impl HashFolder {
 
     pub(crate) fn used_bytes(&self) -> u64 {
         self.used_bytes.load(Ordering::Relaxed)
+    }
+
+    /// What counts against the store's limit.
+    pub(crate) fn occupied_bytes(&self) -> u64 {
+        self.used_bytes() + self.files.load(Ordering::Relaxed) * FILE_OVERHEAD_BYTES
+    }
+
+    /// The same of one file; nothing when it is not there.
+    pub(crate) fn occupied_by(&self, name: &ContentHash) -> u64 {
+        fs::metadata(self.path(name)).map_or(0, |meta| meta.len() + FILE_OVERHEAD_BYTES)
+    }
+
+    /// Sets a file's time of change to now; false when that fails.
+    pub(crate) fn touch(&self, name: &ContentHash) -> bool {
+        let now = Timespec {
+            tv_sec: 0,
+            tv_nsec: UTIME_NOW,
+        };
+        let times = Timestamps {
+            last_access: now,
+            last_modification: now,
+        };
+        utimensat(CWD, self.path(name), &times, AtFlags::empty()).is_ok()
     }
 
     pub(crate) fn contains(&self, name: &ContentHash) -> bool {
@@ -163,9 +197,8 @@ impl HashFolder {
     fn write(&self, name: &ContentHash, mut packed: Vec<u8>) -> Result<(), Error> {
         let _writing = self.writing.read().unwrap_or_else(PoisonError::into_inner);
         let path = self.path(name);
-        let before = fs::metadata(&path)
-            .map(|meta| meta.len())
-            .unwrap_or_default();
+        let _counting = self.counting.lock(*name);
+        let before = fs::metadata(&path).map(|meta| meta.len());
         if let Some(sealer) = self.sealer.get() {
             packed = [
                 &SEALED_MAGIC[..],
@@ -183,7 +216,10 @@ impl HashFolder {
         }
         self.used_bytes
             .fetch_add(packed.len() as u64, Ordering::Relaxed);
-        self.subtract(before);
+        self.files.fetch_add(1, Ordering::Relaxed);
+        if let Ok(size) = before {
+            self.subtract(size);
+        }
         Ok(())
     }
 
@@ -214,6 +250,7 @@ impl HashFolder {
 
     /// Drops a file; nothing happens when it is not there.
     pub(crate) fn remove(&self, name: &ContentHash) {
+        let _counting = self.counting.lock(*name);
         let path = self.path(name);
         let size = fs::metadata(&path)
             .map(|meta| meta.len())
@@ -223,12 +260,13 @@ impl HashFolder {
         }
     }
 
+    /// Takes one file of this size out of the counts.
     fn subtract(&self, size: u64) {
-        let minus = |used: u64| Some(used.saturating_sub(size));
-        // the closure always gives a value, so the update cannot fail
-        let _ = self
-            .used_bytes
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, minus);
+        for (count, less) in [(&self.used_bytes, size), (&self.files, 1)] {
+            let minus = |count: u64| Some(count.saturating_sub(less));
+            // the closure always gives a value, so the update cannot fail
+            let _ = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, minus);
+        }
     }
 
     /// Calls `visit` with the path and size of every file.
@@ -254,14 +292,12 @@ impl HashFolder {
 /// The contents of all files of all workspaces.
 pub(crate) struct Contents {
     folder: HashFolder,
-    limit_bytes: u64,
 }
 
 impl Contents {
-    pub(crate) fn open(root: PathBuf, limit_bytes: u64) -> Result<Self, Error> {
+    pub(crate) fn open(root: PathBuf) -> Result<Self, Error> {
         Ok(Self {
             folder: HashFolder::open(root)?,
-            limit_bytes,
         })
     }
 
@@ -284,13 +320,6 @@ impl Contents {
         }
         if content_hash(bytes) != *hash {
             return Err(Error::HashMismatch);
-        }
-        let used_bytes = self.folder.used_bytes();
-        if used_bytes.saturating_add(size_bytes) > self.limit_bytes {
-            return Err(Error::Full {
-                used_bytes,
-                limit_bytes: self.limit_bytes,
-            });
         }
         self.folder.put(hash, bytes)
     }
@@ -327,13 +356,13 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let text = "defmodule A do\nend\n".repeat(1_000);
         let hash = content_hash(text.as_bytes());
-        let contents = Contents::open(folder.path().into(), 1 << 20).unwrap();
+        let contents = Contents::open(folder.path().into()).unwrap();
         assert!(!contents.contains(&hash));
         contents.put(&hash, text.as_bytes()).unwrap();
         contents.put(&hash, text.as_bytes()).unwrap();
         let used = contents.folder().used_bytes();
         assert!(used > 0 && used < text.len() as u64 / 10, "{used}");
-        let again = Contents::open(folder.path().into(), 1 << 20).unwrap();
+        let again = Contents::open(folder.path().into()).unwrap();
         assert_eq!(again.folder().used_bytes(), used);
         assert_eq!(again.get(&hash).unwrap().unwrap(), text.as_bytes());
         again.folder().remove(&hash);
@@ -386,9 +415,9 @@ mod tests {
     }
 
     #[test]
-    fn lies_large_files_and_a_full_store_are_refused() {
+    fn lies_and_large_files_are_refused() {
         let folder = tempfile::tempdir().unwrap();
-        let contents = Contents::open(folder.path().into(), 100).unwrap();
+        let contents = Contents::open(folder.path().into()).unwrap();
         let hash = content_hash(b"true");
         assert!(matches!(
             contents.put(&hash, b"lie"),
@@ -400,15 +429,12 @@ mod tests {
             matches!(refused, Error::ContentTooLarge { .. }),
             "{refused}"
         );
-        let fitting = [7; 101];
-        let refused = contents.put(&content_hash(&fitting), &fitting).unwrap_err();
-        assert!(matches!(refused, Error::Full { .. }), "{refused}");
     }
 
     #[test]
     fn damage_on_disk_reads_as_missing_and_heals() {
         let folder = tempfile::tempdir().unwrap();
-        let contents = Contents::open(folder.path().into(), 1 << 20).unwrap();
+        let contents = Contents::open(folder.path().into()).unwrap();
         let hash = content_hash(b"whole");
         let other = zstd::bulk::compress(b"other", 3).unwrap();
         for damage in [&b""[..], b"garbage", &other] {

@@ -13,7 +13,7 @@ pub enum Error {
     PathRefused { path: String, reason: &'static str },
     #[error("the project has {files} files, above the limit of {limit}")]
     TooManyFiles { files: usize, limit: usize },
-    #[error("the store is full: {used_bytes} bytes of {limit_bytes}")]
+    #[error("the node's store of projects' files is full: {used_bytes} bytes of {limit_bytes}")]
     Full { used_bytes: u64, limit_bytes: u64 },
     #[error("there is no workspace `{workspace_id}`")]
     UnknownWorkspace { workspace_id: String },
@@ -46,7 +46,9 @@ impl Error {
             Self::HashMismatch => "read the file again and send it under its BLAKE3 hash",
             Self::PathRefused { .. } => "send paths relative to the project root, with slashes",
             Self::TooManyFiles { .. } => "narrow the project with an ignore file",
-            Self::Full { .. } => "raise the limit of the context store, or free its disk",
+            Self::Full { .. } => {
+                "give the node a larger disk, or raise its setting workspaces.disk_bytes_max"
+            }
             Self::UnknownWorkspace { .. } => "sync the project first",
             Self::ContentMissing { .. } => "sync again and upload what is missing",
             Self::BudgetTooSmall { .. } => "shorten the request, or choose a model with more room",

@@ -6,10 +6,12 @@ pub(crate) const ANALYSES_TOTAL: &str = "aiex_context_analyses_total";
 pub(crate) const INDEX_SECONDS: &str = "aiex_context_index_seconds";
 /// Time of one search.
 pub(crate) const SEARCH_SECONDS: &str = "aiex_context_search_seconds";
-/// Memory of the hot tier, by `kind`: `files` or `texts`.
+/// Memory of the hot tier, by `kind`: `indexes`, `files` or `texts`. An index counts the analyses of its files too.
 pub(crate) const HOT_BYTES: &str = "aiex_context_hot_bytes";
-/// Disk of the store, by `kind`: `contents` or `analyses`.
+/// Disk of the store, by `kind`: `contents`, `lists` or `analyses`.
 pub(crate) const DISK_BYTES: &str = "aiex_context_disk_bytes";
+/// What the store may take of the disk.
+pub(crate) const DISK_LIMIT_BYTES: &str = "aiex_context_disk_limit_bytes";
 /// Tokens of assembled prompts.
 pub(crate) const PROMPT_TOKENS: &str = "aiex_context_prompt_tokens";
 

@@ -179,6 +179,19 @@ impl ProjectIndex {
         }
     }
 
+    /// Estimates its memory: address and bytes of each part. Other indexes may have the same parts.
+    pub(crate) fn parts(&self) -> impl Iterator<Item = (usize, usize)> {
+        let files = self.files.iter();
+        let list: usize = files.map(|file| size_of_val(file) + file.path.len()).sum();
+        let own = (
+            std::ptr::from_ref(self).addr(),
+            list + self.graph.own_bytes(),
+        );
+        let indexed = self.files.iter().filter_map(|file| file.indexed.as_ref());
+        let analyses = indexed.map(|file| (Arc::as_ptr(file).addr(), file.size_bytes()));
+        [own, self.graph.shared_bytes()].into_iter().chain(analyses)
+    }
+
     fn ranked_files(&self) -> Vec<RankedFile<'_>> {
         let indexed = self.files.iter().filter_map(|file| file.indexed.as_ref());
         let ranked = indexed.map(|file| RankedFile {

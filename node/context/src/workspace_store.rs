@@ -5,59 +5,29 @@
 
 use crate::analysis_cache::{Analyses, IndexedFile};
 use crate::content_store::{self, ContentHash, Contents, FileSealer, HashFolder};
+use crate::index_cache::IndexCache;
+use crate::locks::{KeyedLocks, locked};
 use crate::manifest::{Manifest, ManifestEntry};
-use crate::metrics::{DISK_BYTES, HOT_BYTES, INDEX_SECONDS};
+use crate::manifest_store::Manifests;
+use crate::metrics::{
+    ANALYSES_TOTAL, DISK_BYTES, DISK_LIMIT_BYTES, HOT_BYTES, INDEX_SECONDS, TIER_HOT,
+};
 use crate::project_index::{ProjectFile, ProjectIndex};
 use crate::text_cache::{TextRead, Texts};
 use crate::{Error, worker_threads};
-use metrics::{gauge, histogram};
-use moka::policy::EvictionPolicy;
-use moka::sync::Cache;
-use serde::{Deserialize, Serialize};
+use metrics::{counter, gauge, histogram};
+use retention::Retention;
+use serde::Serialize;
 use std::collections::HashSet;
-use std::path::PathBuf;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
+mod config;
 mod remote;
+mod retention;
 
+pub use config::Config;
 pub use remote::{Elsewhere, WorkspaceFiles};
-
-/// The largest stored manifest: all paths at their longest do not occur.
-const MANIFEST_BYTES_MAX: u64 = 64 << 20;
-/// Manifests kept when a full store makes room.
-const MANIFESTS_KEPT: usize = 64;
-
-/// Places and limits of the store.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct Config {
-    /// Folder of the store; the node sets it below its data directory.
-    pub dir: PathBuf,
-    /// Disk for contents; analyses may take as much again.
-    pub disk_bytes_max: u64,
-    /// Memory for analyses and postings.
-    pub hot_analysis_bytes: u64,
-    /// Memory for texts.
-    pub hot_text_bytes: u64,
-    /// Projects whose graph is kept in memory.
-    pub hot_indexes: u64,
-    /// Threads that analyse, while a project is indexed.
-    pub analysis_threads: usize,
-}
-
-impl Default for Config {
-    fn default() -> Self {
-        Self {
-            dir: PathBuf::from("context"),
-            disk_bytes_max: 8 << 30,
-            hot_analysis_bytes: 256 << 20,
-            hot_text_bytes: 64 << 20,
-            hot_indexes: 8,
-            analysis_threads: 2,
-        }
-    }
-}
 
 /// The answer to a sync.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -72,7 +42,9 @@ pub struct SyncResult {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct StoreSize {
     pub content_disk_bytes: u64,
+    pub list_disk_bytes: u64,
     pub analysis_disk_bytes: u64,
+    pub hot_index_bytes: u64,
     pub hot_analysis_bytes: u64,
     pub hot_text_bytes: u64,
 }
@@ -80,40 +52,33 @@ pub struct StoreSize {
 /// The store. Share it behind an `Arc`.
 pub struct WorkspaceStore {
     config: Config,
-    manifests: HashFolder,
+    manifests: Manifests,
     texts: Arc<Texts>,
     analyses: Analyses,
-    indexes: Cache<ContentHash, Arc<ProjectIndex>>,
-    /// By project, the workspace that was indexed last: the next one is most like it.
-    latest: Cache<String, ContentHash>,
-    /// One project is analysed at a time, so that the threads stay as many as configured.
-    building: Mutex<()>,
+    indexes: Mutex<IndexCache>,
+    /// Many sessions of one workspace ask at once; one of them builds its index, or brings it from elsewhere.
+    building: KeyedLocks,
+    retention: Retention,
     /// Other stores that may have what this one lacks.
     elsewhere: OnceLock<Arc<dyn Elsewhere>>,
-    /// One workspace is brought from there at a time.
-    bringing: Mutex<()>,
 }
 
 impl WorkspaceStore {
     /// Opens or makes the store.
     pub fn open(config: Config) -> Result<Self, Error> {
-        let contents = Contents::open(config.dir.join("contents"), config.disk_bytes_max)?;
+        let contents = Contents::open(config.dir.join("contents"))?;
         Ok(Self {
-            manifests: HashFolder::open(config.dir.join("manifests"))?,
-            texts: Arc::new(Texts::new(contents, config.hot_text_bytes)),
+            manifests: Manifests::open(config.dir.join("manifests"))?,
+            texts: Arc::new(Texts::new(contents, config.text_memory_bytes_max)),
             analyses: Analyses::open(
                 config.dir.join("analyses"),
-                config.hot_analysis_bytes,
-                config.disk_bytes_max,
+                config.analysis_memory_bytes_max,
+                config.analysis_threads,
             )?,
-            indexes: Cache::builder()
-                .max_capacity(config.hot_indexes)
-                .eviction_policy(EvictionPolicy::lru())
-                .build(),
-            latest: Cache::new(config.hot_indexes),
-            building: Mutex::new(()),
+            indexes: Mutex::new(IndexCache::new(config.index_memory_bytes_max)),
+            building: KeyedLocks::default(),
+            retention: Retention::new(&config)?,
             elsewhere: OnceLock::new(),
-            bringing: Mutex::new(()),
             config,
         })
     }
@@ -132,7 +97,7 @@ impl WorkspaceStore {
 
     fn folders(&self) -> [&HashFolder; 3] {
         [
-            &self.manifests,
+            self.manifests.folder(),
             self.texts.contents().folder(),
             self.analyses.folder(),
         ]
@@ -140,12 +105,30 @@ impl WorkspaceStore {
 
     /// Remembers a working tree's files and says which contents are not here yet.
     pub fn sync(&self, project: &str, files: &[ManifestEntry]) -> Result<SyncResult, Error> {
+        self.sync_after("", project, files)
+    }
+
+    /// Does the same for a working tree that was the workspace `previous` until now.
+    pub fn sync_after(
+        &self,
+        previous: &str,
+        project: &str,
+        files: &[ManifestEntry],
+    ) -> Result<SyncResult, Error> {
         let manifest = Manifest::new(project, files.to_vec())?;
         let id = manifest.workspace_id();
-        let bytes = postcard::to_stdvec(&manifest).map_err(|error| Error::Indexing {
-            reason: error.to_string(),
-        })?;
-        self.manifests.replace(&id, &bytes)?;
+        let previous = content_store::from_hex(previous).filter(|previous| *previous != id);
+        if !self.manifests.folder().contains(&id) {
+            self.make_room(0)?;
+        }
+        let in_use = self.retention.begin_use();
+        in_use.spare(manifest.files.iter().map(|file| file.hash).chain([id]));
+        self.manifests
+            .put(id, &manifest, previous, |base| in_use.spare([base]))?;
+        drop(in_use);
+        if let Some(previous) = previous {
+            locked(&self.indexes).supersede(&previous);
+        }
         let mut seen = HashSet::new();
         let missing = manifest
             .files
@@ -159,47 +142,48 @@ impl WorkspaceStore {
         })
     }
 
-    /// Stores one content under its BLAKE3 hash, at most 4 MiB. A full store first drops what
-    /// only old manifests name.
+    /// Stores one content under its BLAKE3 hash, at most 4 MiB. A full store first drops the workspaces that were not used
+    /// for longest.
     pub fn put(&self, hash: &ContentHash, bytes: &[u8]) -> Result<(), Error> {
-        match self.texts.contents().put(hash, bytes) {
-            Err(Error::Full { .. }) => {
-                self.sweep(MANIFESTS_KEPT)?;
-                self.texts.contents().put(hash, bytes)
-            }
-            other => other,
+        let size_bytes = bytes.len() as u64;
+        if size_bytes <= content_store::FILE_BYTES_MAX && !self.texts.contents().contains(hash) {
+            self.make_room(size_bytes)?;
         }
+        self.texts.contents().put(hash, bytes)
     }
 
     /// Gives the index of a synced and uploaded workspace. Only files that no earlier workspace
     /// had are analysed. What is not here is first looked for elsewhere.
     pub fn index(&self, workspace_id: &str) -> Result<Arc<ProjectIndex>, Error> {
-        match self.index_here(workspace_id) {
+        let id = content_store::from_hex(workspace_id).ok_or_else(|| unknown(workspace_id))?;
+        let cached = || locked(&self.indexes).get(&id);
+        if let Some(index) = cached() {
+            return Ok(index);
+        }
+        let _building = self.building.lock(id);
+        // another caller may have built it while this one waited
+        if let Some(index) = cached() {
+            return Ok(index);
+        }
+        match self.index_here(id, workspace_id) {
             Err(lacking @ (Error::UnknownWorkspace { .. } | Error::ContentMissing { .. })) => {
-                self.index_from_elsewhere(workspace_id, lacking)
+                self.bring(workspace_id, lacking)?;
+                self.index_here(id, workspace_id)
             }
             other => other,
         }
     }
 
-    fn index_here(&self, workspace_id: &str) -> Result<Arc<ProjectIndex>, Error> {
-        let unknown = || Error::UnknownWorkspace {
-            workspace_id: workspace_id.chars().take(80).collect(),
-        };
-        let id = content_store::from_hex(workspace_id).ok_or_else(unknown)?;
-        if let Some(index) = self.indexes.get(&id) {
-            return Ok(index);
-        }
-        let _turn = self.building.lock().unwrap_or_else(PoisonError::into_inner);
-        // another caller may have built it while this one waited
-        if let Some(index) = self.indexes.get(&id) {
-            return Ok(index);
-        }
+    fn index_here(&self, id: ContentHash, workspace_id: &str) -> Result<Arc<ProjectIndex>, Error> {
         let started = Instant::now();
-        let manifest = self.manifest(&id)?.ok_or_else(unknown)?;
+        let manifest = self
+            .manifests
+            .get(&id)?
+            .ok_or_else(|| unknown(workspace_id))?;
+        self.manifests.folder().touch(&id);
         let index = Arc::new(self.build(workspace_id, &manifest)?);
-        self.indexes.insert(id, Arc::clone(&index));
-        self.latest.insert(manifest.project, id);
+        let dropped = locked(&self.indexes).insert(id, manifest.project, Arc::clone(&index));
+        drop(dropped);
         histogram!(INDEX_SECONDS).record(started.elapsed());
         self.report_usage();
         Ok(index)
@@ -209,64 +193,19 @@ impl WorkspaceStore {
     pub fn usage(&self) -> StoreSize {
         StoreSize {
             content_disk_bytes: self.texts.contents().folder().used_bytes(),
+            list_disk_bytes: self.manifests.folder().used_bytes(),
             analysis_disk_bytes: self.analyses.folder().used_bytes(),
+            hot_index_bytes: locked(&self.indexes).used_bytes(),
             hot_analysis_bytes: self.analyses.hot_bytes(),
             hot_text_bytes: self.texts.hot_bytes(),
         }
     }
 
-    /// Drops all but the newest manifests, and every content and analysis that none of them
-    /// names. Gives the number of files dropped.
-    pub fn sweep(&self, manifests_kept: usize) -> Result<usize, Error> {
-        let mut by_age = Vec::new();
-        self.manifests.for_each_file(|path, _| {
-            let modified = path.metadata().and_then(|meta| meta.modified());
-            let name = path.file_name().and_then(|name| name.to_str());
-            if let (Ok(modified), Some(id)) = (modified, name.and_then(content_store::from_hex)) {
-                by_age.push((modified, id));
-            }
-        })?;
-        by_age.sort_unstable_by(|a, b| b.0.cmp(&a.0).then(b.1.cmp(&a.1)));
-        let mut contents = HashSet::new();
-        let mut analyses = HashSet::new();
-        let mut dropped = 0;
-        for (position, (_, id)) in by_age.iter().enumerate() {
-            if position >= manifests_kept {
-                self.manifests.remove(id);
-                self.indexes.invalidate(id);
-                dropped += 1;
-                continue;
-            }
-            for file in self
-                .manifest(id)?
-                .into_iter()
-                .flat_map(|manifest| manifest.files)
-            {
-                analyses.insert(self.analyses.key(&file.path, &file.hash));
-                contents.insert(file.hash);
-            }
-        }
-        dropped += retain(self.texts.contents().folder(), &contents)?;
-        dropped += retain(self.analyses.folder(), &analyses)?;
-        Ok(dropped)
-    }
-
-    fn manifest(&self, id: &ContentHash) -> Result<Option<Manifest>, Error> {
-        let Some(bytes) = self.manifests.get(id, MANIFEST_BYTES_MAX)? else {
-            return Ok(None);
-        };
-        match postcard::from_bytes::<Manifest>(&bytes) {
-            Ok(manifest) if manifest.workspace_id() == *id => Ok(Some(manifest)),
-            _ => {
-                self.manifests.remove(id);
-                Ok(None)
-            }
-        }
-    }
-
     fn build(&self, workspace_id: &str, manifest: &Manifest) -> Result<ProjectIndex, Error> {
         let threads = self.config.analysis_threads;
-        let loaded = worker_threads::map(&manifest.files, threads, |file| self.load(file))?;
+        let earlier = locked(&self.indexes).latest_of(&manifest.project);
+        let load = |file: &ManifestEntry| self.load(file, earlier.as_deref());
+        let loaded = worker_threads::map(&manifest.files, threads, load)?;
         let missing: Vec<&str> = manifest
             .files
             .iter()
@@ -293,8 +232,6 @@ impl WorkspaceStore {
                     Loaded::Plain | Loaded::Missing => None,
                 },
             });
-        let latest = self.latest.get(&manifest.project);
-        let earlier = latest.and_then(|id| self.indexes.get(&id));
         Ok(ProjectIndex::new(
             workspace_id,
             files.collect(),
@@ -303,10 +240,19 @@ impl WorkspaceStore {
         ))
     }
 
-    fn load(&self, file: &ManifestEntry) -> Result<Loaded, Error> {
+    fn load(&self, file: &ManifestEntry, earlier: Option<&ProjectIndex>) -> Result<Loaded, Error> {
         if !is_elixir(&file.path) {
             let here = self.texts.contents().contains(&file.hash);
             return Ok(if here { Loaded::Plain } else { Loaded::Missing });
+        }
+        // an index keeps its analyses, also those that their own cache has dropped
+        let known = earlier.and_then(|index| index.file(&file.path));
+        if let Some(kept) = known
+            .filter(|it| it.hash == file.hash)
+            .and_then(|it| it.indexed.clone())
+        {
+            counter!(ANALYSES_TOTAL, "tier" => TIER_HOT).increment(1);
+            return Ok(Loaded::Indexed(kept));
         }
         if let Some(hot) = self.analyses.hot(&file.path, &file.hash) {
             return Ok(Loaded::Indexed(hot));
@@ -315,7 +261,9 @@ impl WorkspaceStore {
             TextRead::Missing => Ok(Loaded::Missing),
             TextRead::Binary => Ok(Loaded::Plain),
             TextRead::Text(text) => {
-                let analysed = guarded(|| self.analyses.load(&file.path, &file.hash, &text));
+                let has_room = self.has_room_for_analyses();
+                let analysed =
+                    guarded(|| self.analyses.load(&file.path, &file.hash, &text, has_room));
                 analysed.map_or_else(
                     || {
                         tracing::error!(path = file.path, "a file could not be analysed");
@@ -329,9 +277,12 @@ impl WorkspaceStore {
 
     fn report_usage(&self) {
         let usage = self.usage();
+        gauge!(HOT_BYTES, "kind" => "indexes").set(usage.hot_index_bytes as f64);
         gauge!(HOT_BYTES, "kind" => "files").set(usage.hot_analysis_bytes as f64);
         gauge!(HOT_BYTES, "kind" => "texts").set(usage.hot_text_bytes as f64);
         gauge!(DISK_BYTES, "kind" => "contents").set(usage.content_disk_bytes as f64);
+        gauge!(DISK_LIMIT_BYTES).set(self.retention.limit_bytes() as f64);
+        gauge!(DISK_BYTES, "kind" => "lists").set(usage.list_disk_bytes as f64);
         gauge!(DISK_BYTES, "kind" => "analyses").set(usage.analysis_disk_bytes as f64);
     }
 }
@@ -355,19 +306,10 @@ fn is_elixir(path: &str) -> bool {
         .any(|ending| path.ends_with(ending))
 }
 
-fn retain(folder: &HashFolder, kept: &HashSet<ContentHash>) -> Result<usize, Error> {
-    let mut unnamed = Vec::new();
-    folder.for_each_file(|path, _| {
-        let name = path
-            .file_name()
-            .and_then(|name| name.to_str())
-            .and_then(content_store::from_hex);
-        unnamed.extend(name.filter(|name| !kept.contains(name)));
-    })?;
-    for name in &unnamed {
-        folder.remove(name);
+fn unknown(workspace_id: &str) -> Error {
+    Error::UnknownWorkspace {
+        workspace_id: workspace_id.chars().take(80).collect(),
     }
-    Ok(unnamed.len())
 }
 
 #[cfg(test)]

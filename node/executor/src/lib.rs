@@ -5,6 +5,7 @@
 mod approver;
 mod calls;
 mod clock;
+mod declare_files;
 mod driver;
 mod error;
 mod frontend;

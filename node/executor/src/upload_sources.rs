@@ -1,6 +1,7 @@
 //! Sends the sources of the project that the cluster does not have.
 
 use crate::Notice;
+use crate::declare_files::declare;
 use crate::error::Error;
 use crate::now_unix_ms;
 use crate::project_state::ProjectState;
@@ -54,7 +55,7 @@ pub async fn send_sources(
             project: place.project.to_owned(),
             files: entries(&tree.files),
         };
-        let reply = client.sync(request).await?;
+        let reply = declare(client, place.state, request).await?;
         let missing: HashSet<[u8; 32]> = reply
             .missing
             .iter()
@@ -219,7 +220,7 @@ fn tell_skipped(tree: &Tree, tell: &impl Fn(Notice<'_>)) {
 }
 
 /// Runs work on files on a thread that may block.
-async fn blocking<T: Send + 'static>(
+pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
     tokio::task::spawn_blocking(work)

@@ -1,9 +1,10 @@
 //! The client contract: messages, services and the error codes both sides agree on.
 //!
 //! Generated from `proto/aiex/v1/*.proto` without `protoc`. This crate holds no behaviour beyond the
-//! error-code table in [`code`]; conversions to and from domain types live with the crates that own them.
+//! error-code table in [`code`] and the differences of file lists; conversions to and from domain types live with the crates that own them.
 
 pub mod code;
+mod file_list;
 
 /// Version 1 of the contract.
 #[allow(clippy::all, clippy::pedantic, unreachable_pub)]

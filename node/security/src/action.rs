@@ -69,7 +69,7 @@ actions! {
     /// Brings a session's document in.
     SessionImport = "session.import" ["Sessions/Import"];
     /// Declares and uploads a project's files, and changes them outside of a session.
-    WorkspaceWrite = "workspace.write" ["Workspaces/Sync", "Workspaces/Upload", "Policies/ReportCall"];
+    WorkspaceWrite = "workspace.write" ["Workspaces/Sync", "Workspaces/SyncChanges", "Workspaces/Upload", "Policies/ReportCall"];
     /// Indexes and searches a project's files.
     WorkspaceRead = "workspace.read" ["Workspaces/Index", "Workspaces/Search", "Policies/DecideCall"];
     /// Sees nodes and shards.

@@ -45,7 +45,7 @@ impl Workbench {
         let folder = tempfile::tempdir()?;
         let store = WorkspaceStore::open(Config {
             dir: folder.path().to_owned(),
-            hot_indexes: 1,
+            index_memory_bytes_max: 0,
             ..Config::default()
         })?;
         Ok(Self {

@@ -286,6 +286,12 @@ impl Workspaces for Node {
             missing,
         }))
     }
+    async fn sync_changes(
+        &self,
+        _: Request<aiex_proto::v1::SyncChangesRequest>,
+    ) -> Result<Response<SyncReply>, Status> {
+        Err(Status::unimplemented("not part of this test"))
+    }
     async fn upload(
         &self,
         request: Request<Streaming<FileContent>>,

@@ -1,7 +1,7 @@
 //! What this node tells the others about projects' files. Stands on the peer port only.
 
 use crate::convert::error::Refusal;
-use crate::grpc::workspace_service::{blocking, hash_from_wire};
+use crate::grpc::workspace_service::{blocking, hash_from_wire, list_to_wire};
 use crate::services::Services;
 use aiex_context::FILES_MAX;
 use aiex_proto::code::ErrorCode;
@@ -35,15 +35,7 @@ impl WorkspaceCopies for WorkspaceCopiesService {
         let found = blocking(move || workspaces.files(&workspace_id)).await??;
         let found = found
             .ok_or_else(|| Refusal::new(ErrorCode::NotFound, "the workspace is not here", ""))?;
-        let files = found.files.into_iter().map(|file| v1::FileEntry {
-            hash: Bytes::copy_from_slice(&file.hash),
-            path: file.path,
-            size_bytes: file.size_bytes,
-        });
-        Ok(Response::new(v1::SyncRequest {
-            files: files.collect(),
-            project: found.project,
-        }))
+        Ok(Response::new(list_to_wire(found)))
     }
 
     async fn read_contents(

@@ -6,7 +6,7 @@ use crate::layers::audit;
 use crate::relay::Caller;
 use crate::services::Services;
 use crate::workspace_replication::Copies;
-use aiex_context::{FILES_MAX, ManifestEntry, Question};
+use aiex_context::{FILES_MAX, ManifestEntry, Question, WorkspaceFiles};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, workspaces_server::Workspaces};
 use aiex_security::{Permit, WorkspaceRead, WorkspaceWrite};
@@ -19,6 +19,8 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// Most bytes of one upload call.
 const UPLOAD_BYTES_MAX: usize = 256 << 20;
+/// The feature level from which nodes tell each other lists as differences.
+const CHANGES_LEVEL: u32 = 4;
 /// Most hits of one search.
 const HITS_MAX: u32 = 100;
 
@@ -36,60 +38,31 @@ impl Workspaces for WorkspaceService {
     ) -> Result<Response<v1::SyncReply>, Status> {
         let permit = permit(&request, WorkspaceWrite)?;
         let caller = Caller::of(&request);
-        let mut wanted = request.into_inner();
-        if wanted.files.len() > FILES_MAX {
-            let message = format!(
-                "the project has {} files, over the limit of {FILES_MAX}",
-                wanted.files.len()
-            );
-            return Err(Refusal::new(
-                ErrorCode::LimitReached,
-                message,
-                "leave generated files out with .gitignore",
-            )
-            .into());
-        }
-        let policy = &self.services.security.policy;
-        let ruling = policy.require(&permit.principal().user, &wanted.project, Vec::new())?;
-        audit::about(
-            &wanted.project,
-            policy.record_of("", &ruling).details.into(),
-        );
-        let closed = leave_out(&mut wanted.files, &ruling.restrictions.unreadable);
-        let manifest = wanted
-            .files
-            .iter()
-            .map(entry_from_wire)
-            .collect::<Result<Vec<_>, _>>()?;
+        self.declare(&permit, &caller, request.into_inner(), None)
+            .await
+    }
+
+    async fn sync_changes(
+        &self,
+        request: Request<v1::SyncChangesRequest>,
+    ) -> Result<Response<v1::SyncReply>, Status> {
+        let permit = permit(&request, WorkspaceWrite)?;
+        let caller = Caller::of(&request);
+        let changes = request.into_inner();
         let workspaces = Arc::clone(&self.services.workspaces);
-        let project = wanted.project.clone();
-        let list = closed.clone();
-        let here = blocking(move || {
-            if let Some(list) = list {
-                workspaces.put(blake3::hash(&list.content).as_bytes(), &list.content)?;
-            }
-            workspaces.sync(&project, &manifest)
+        let found = blocking(move || {
+            let base = workspaces
+                .files(&changes.base_workspace_id)?
+                .map(list_to_wire);
+            Ok(base.and_then(|base| {
+                let wanted = changes.applied_to(&base.files)?;
+                Some((wanted, (changes.base_workspace_id, base.files)))
+            }))
         });
-        let (here, elsewhere) = tokio::join!(here, self.copies.declare(&caller, &wanted));
-        let here = here??;
-        audit::describe(|record| {
-            record.add(json!({"workspace": audit::workspace_name(&here.workspace_id)}));
-        });
-        let missing_here = here.missing.iter().map(|hash| Bytes::copy_from_slice(hash));
-        let mut missing: BTreeSet<Bytes> = missing_here.collect();
-        missing.extend(elsewhere);
-        // the caller does not have this one
-        if let Some(list) = closed.as_ref().filter(|list| missing.remove(&list.hash)) {
-            let mut copies = self.copies.upload(&caller, &self.services);
-            copies.pass(list).await;
-            copies.finish().await;
+        match found.await?? {
+            Some((wanted, base)) => self.declare(&permit, &caller, wanted, Some(base)).await,
+            None => Ok(Response::new(v1::SyncReply::default())),
         }
-        let closed = closed.unwrap_or_default().content;
-        Ok(Response::new(v1::SyncReply {
-            workspace_id: here.workspace_id,
-            missing: missing.into_iter().collect(),
-            closed_json: String::from_utf8_lossy(&closed).into_owned(),
-        }))
     }
 
     async fn upload(
@@ -180,6 +153,81 @@ impl Workspaces for WorkspaceService {
 }
 
 impl WorkspaceService {
+    /// Stores a list here and on the other nodes. `base` is the workspace that it was told as a difference from.
+    async fn declare(
+        &self,
+        permit: &Permit<WorkspaceWrite>,
+        caller: &Caller,
+        mut wanted: v1::SyncRequest,
+        base: Option<(String, Vec<v1::FileEntry>)>,
+    ) -> Result<Response<v1::SyncReply>, Status> {
+        if wanted.files.len() > FILES_MAX {
+            let message = format!(
+                "the project has {} files, over the limit of {FILES_MAX}",
+                wanted.files.len()
+            );
+            return Err(Refusal::new(
+                ErrorCode::LimitReached,
+                message,
+                "leave generated files out with .gitignore",
+            )
+            .into());
+        }
+        let policy = &self.services.security.policy;
+        let ruling = policy.require(&permit.principal().user, &wanted.project, Vec::new())?;
+        audit::about(
+            &wanted.project,
+            policy.record_of("", &ruling).details.into(),
+        );
+        let closed = leave_out(&mut wanted.files, &ruling.restrictions.unreadable);
+        let manifest = wanted
+            .files
+            .iter()
+            .map(entry_from_wire)
+            .collect::<Result<Vec<_>, _>>()?;
+        let workspaces = Arc::clone(&self.services.workspaces);
+        let project = wanted.project.clone();
+        let list = closed.clone();
+        let previous = base.as_ref().map(|(id, _)| id.clone()).unwrap_or_default();
+        let here = blocking(move || {
+            let mut synced = workspaces.sync_after(&previous, &project, &manifest)?;
+            // after the sync: a sweep drops a content that no list names
+            if let Some(list) = list {
+                workspaces.put(blake3::hash(&list.content).as_bytes(), &list.content)?;
+                synced.missing.retain(|hash| list.hash != hash[..]);
+            }
+            Ok(synced)
+        });
+        let level = self.services.coordinator.table().feature_level;
+        let changes = base.filter(|_| level >= CHANGES_LEVEL).map(|(id, files)| {
+            let base = files
+                .iter()
+                .map(|file| (file.path.as_str(), &file.hash[..]));
+            v1::SyncChangesRequest::between(&id, base, &wanted)
+        });
+        let elsewhere = self.copies.declare(caller, &wanted, changes.as_ref());
+        let (here, elsewhere) = tokio::join!(here, elsewhere);
+        let here = here??;
+        audit::describe(|record| {
+            record.add(json!({"workspace": audit::workspace_name(&here.workspace_id)}));
+        });
+        let missing_here = here.missing.iter().map(|hash| Bytes::copy_from_slice(hash));
+        let mut missing: BTreeSet<Bytes> = missing_here.collect();
+        missing.extend(elsewhere);
+        // the caller does not have this one
+        if let Some(list) = closed.as_ref().filter(|list| missing.remove(&list.hash)) {
+            let mut copies = self.copies.upload(caller, &self.services);
+            copies.pass(list).await;
+            copies.finish().await;
+        }
+        let closed = closed.unwrap_or_default().content;
+        Ok(Response::new(v1::SyncReply {
+            workspace_id: here.workspace_id,
+            missing: missing.into_iter().collect(),
+            closed_json: String::from_utf8_lossy(&closed).into_owned(),
+        }))
+    }
+
     async fn open(
         &self,
         permit: &Permit<WorkspaceRead>,
@@ -232,6 +280,18 @@ pub(crate) async fn blocking<T: Send + 'static>(
         )
     })?;
     Ok(done.map_err(Refusal::from))
+}
+
+pub(crate) fn list_to_wire(list: WorkspaceFiles) -> v1::SyncRequest {
+    let files = list.files.into_iter().map(|file| v1::FileEntry {
+        hash: Bytes::copy_from_slice(&file.hash),
+        path: file.path,
+        size_bytes: file.size_bytes,
+    });
+    v1::SyncRequest {
+        files: files.collect(),
+        project: list.project,
+    }
 }
 
 fn entry_from_wire(file: &v1::FileEntry) -> Result<ManifestEntry, Refusal> {

@@ -4,7 +4,9 @@ use crate::two_nodes::Town;
 use aiex_proto::peer::v1::ReadFilesRequest;
 use aiex_proto::peer::v1::workspace_copies_client::WorkspaceCopiesClient;
 use aiex_proto::v1::workspaces_client::WorkspacesClient;
-use aiex_proto::v1::{FileContent, FileEntry, SearchRequest, SyncReply, SyncRequest};
+use aiex_proto::v1::{
+    FileContent, FileEntry, SearchRequest, SyncChangesRequest, SyncReply, SyncRequest,
+};
 use tonic::Code;
 use tonic::transport::Channel;
 
@@ -106,4 +108,53 @@ async fn clients_cannot_make_the_calls_of_nodes() {
     let mut as_node = WorkspaceCopiesClient::new(town.near.peer_port());
     let files = as_node.read_files(read).await.unwrap().into_inner().files;
     assert_eq!(files.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_difference_makes_the_same_workspace_on_all_nodes() {
+    let town = Town::start().await;
+    let near = town.near.client_port();
+    let hash = content().hash;
+    let base = [("lib/shop/cart.ex", &hash[..])];
+    let list = |paths: &[&str]| SyncRequest {
+        project: "shop".to_owned(),
+        files: Vec::from_iter(paths.iter().map(|path| FileEntry {
+            path: (*path).to_owned(),
+            hash: hash.clone(),
+            size_bytes: CART.len() as u64,
+        })),
+    };
+    let tell = async |changes: SyncChangesRequest| {
+        let mut client = WorkspacesClient::new(near.clone());
+        client
+            .sync_changes(town.call(changes))
+            .await
+            .unwrap()
+            .into_inner()
+    };
+    // the other node first lacks the base, then has it
+    let file = aiex_context::ManifestEntry {
+        path: base[0].0.to_owned(),
+        hash: *blake3::hash(CART.as_bytes()).as_bytes(),
+        size_bytes: CART.len() as u64,
+    };
+    let synced = town.near.services.workspaces.sync("shop", &[file]);
+    let base_id = synced.unwrap().workspace_id;
+    for added in ["lib/a.ex", "lib/b.ex"] {
+        let wanted = list(&[added, base[0].0]);
+        let reply = tell(SyncChangesRequest::between(&base_id, base, &wanted)).await;
+        let there = town.owner.services.workspaces.files(&reply.workspace_id);
+        assert_eq!(there.unwrap().unwrap().files[0].path, added);
+        let whole = WorkspacesClient::new(near.clone())
+            .sync(town.call(wanted))
+            .await;
+        assert_eq!(whole.unwrap().into_inner(), reply);
+        declare(&town, near.clone()).await;
+    }
+
+    let unknown_base = SyncChangesRequest::between(&"0".repeat(64), base, &list(&[base[0].0]));
+    let knows_only_the_id = SyncChangesRequest::between(&base_id, [], &list(&[]));
+    for changes in [unknown_base, knows_only_the_id] {
+        assert_eq!(tell(changes).await, SyncReply::default());
+    }
 }

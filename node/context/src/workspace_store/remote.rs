@@ -1,10 +1,10 @@
 //! Workspaces that this store lacks but another one has: how they are read there and brought here.
 
 use super::{WorkspaceStore, content_store};
+use crate::Error;
 use crate::content_store::ContentHash;
 use crate::manifest::{Manifest, ManifestEntry};
-use crate::{Error, ProjectIndex};
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 /// The files of a workspace by name, as another store can take them over.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl WorkspaceStore {
         let Some(id) = content_store::from_hex(workspace_id) else {
             return Ok(None);
         };
-        let manifest = self.manifest(&id)?;
+        let manifest = self.manifests.get(&id)?;
         Ok(manifest.map(|Manifest { project, files }| WorkspaceFiles { project, files }))
     }
 
@@ -58,20 +58,11 @@ impl WorkspaceStore {
         self.texts.contents().get(hash)
     }
 
-    /// Builds an index that lacked something, after bringing it here. `lacking` is why it failed.
-    pub(super) fn index_from_elsewhere(
-        &self,
-        workspace_id: &str,
-        lacking: Error,
-    ) -> Result<Arc<ProjectIndex>, Error> {
+    /// Brings here what a workspace lacks. `lacking` is why its index could not be built.
+    pub(super) fn bring(&self, workspace_id: &str, lacking: Error) -> Result<(), Error> {
         let Some(elsewhere) = self.elsewhere.get() else {
             return Err(lacking);
         };
-        // after a takeover many sessions of one project ask at once
-        let _turn = self.bringing.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Ok(index) = self.index_here(workspace_id) {
-            return Ok(index);
-        }
         let Some(list) = self.files_anywhere(workspace_id)? else {
             return Err(lacking);
         };
@@ -90,9 +81,6 @@ impl WorkspaceStore {
             brought,
             "fetched a workspace from another node"
         );
-        match refused {
-            Some(error) => Err(error),
-            None => self.index_here(workspace_id),
-        }
+        refused.map_or(Ok(()), Err)
     }
 }

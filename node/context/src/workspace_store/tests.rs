@@ -35,9 +35,11 @@ const TEST: &str = r#"defmodule Shop.CartTest do
 end
 "#;
 
+mod teams;
+
 type Files<'a> = [(&'a str, &'a str)];
 
-fn store(dir: &std::path::Path) -> WorkspaceStore {
+pub(super) fn store(dir: &std::path::Path) -> WorkspaceStore {
     WorkspaceStore::open(Config {
         dir: dir.into(),
         ..Config::default()
@@ -45,7 +47,7 @@ fn store(dir: &std::path::Path) -> WorkspaceStore {
     .unwrap()
 }
 
-fn entries(files: &Files<'_>) -> Vec<ManifestEntry> {
+pub(super) fn entries(files: &Files<'_>) -> Vec<ManifestEntry> {
     let entry = |(path, text): &(&str, &str)| ManifestEntry {
         path: (*path).into(),
         hash: content_hash(text.as_bytes()),
@@ -54,7 +56,7 @@ fn entries(files: &Files<'_>) -> Vec<ManifestEntry> {
     files.iter().map(entry).collect()
 }
 
-fn upload(store: &WorkspaceStore, files: &Files<'_>) -> String {
+pub(super) fn upload(store: &WorkspaceStore, files: &Files<'_>) -> String {
     let synced = store.sync("shop", &entries(files)).unwrap();
     for (_, text) in files {
         let hash = content_hash(text.as_bytes());
@@ -313,29 +315,6 @@ fn a_defect_in_one_file_is_contained() {
     assert_eq!(guarded(|| -> u8 { panic!("on purpose") }), None);
 }
 
-/// Every edit is a new workspace; the newest must be kept, or each look at it would build it again.
-#[test]
-fn the_newest_indexes_stay_in_memory() {
-    let folder = tempfile::tempdir().unwrap();
-    let config = Config {
-        dir: folder.path().into(),
-        hot_indexes: 2,
-        ..Config::default()
-    };
-    let store = WorkspaceStore::open(config).unwrap();
-    for edit in 0..20 {
-        let text = format!("defmodule A do\n  def f, do: {edit}\nend\n");
-        let id = upload(&store, &[("lib/a.ex", &text)]);
-        let first = store.index(&id).unwrap();
-        assert!(
-            Arc::ptr_eq(&first, &store.index(&id).unwrap()),
-            "edit {edit}"
-        );
-    }
-    store.indexes.run_pending_tasks();
-    assert_eq!(store.indexes.entry_count(), 2);
-}
-
 #[test]
 fn many_callers_share_one_build() {
     let folder = tempfile::tempdir().unwrap();
@@ -351,25 +330,6 @@ fn many_callers_share_one_build() {
             .collect()
     });
     assert!(indexes.iter().all(|index| Arc::ptr_eq(index, &indexes[0])));
-}
-
-#[test]
-fn a_sweep_drops_what_only_old_manifests_name() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = store(folder.path());
-    let old = upload(&store, &shop());
-    store.index(&old).unwrap();
-    assert_eq!(store.sweep(1).unwrap(), 0, "all of it is named");
-    store.sweep(0).unwrap();
-    assert_eq!(store.usage().content_disk_bytes, 0);
-    assert_eq!(store.usage().analysis_disk_bytes, 0);
-    assert!(matches!(
-        store.index(&old),
-        Err(Error::UnknownWorkspace { .. })
-    ));
-    let again = upload(&store, &shop());
-    assert_eq!(again, old);
-    assert!(store.index(&again).is_ok());
 }
 
 /// Another store, as a node reaches it; it may lack something too.
