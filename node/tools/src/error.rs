@@ -140,7 +140,9 @@ impl Error {
             Self::Unreadable { .. } => "ask the owner of the file for access",
             Self::NotRegular { .. } => "name a regular file; list_files lists a directory",
             Self::NotDirectory { .. } => "name a directory",
-            Self::Binary { .. } | Self::NotUtf8 { .. } => "text tools handle UTF-8 text only",
+            Self::Binary { .. } | Self::NotUtf8 { .. } => {
+                "only text can be read, and only UTF-8 edited"
+            }
             Self::TooLarge { .. } => "work on a smaller file, or split this one",
             Self::Call(error) => error.hint(),
             Self::Stale { .. } => "read the file again and base the change on its present text",

@@ -29,6 +29,7 @@ pub mod sandbox;
 mod search;
 mod syntax_check_trait;
 mod test_report;
+mod text_stream;
 mod toolchain;
 mod verification_plan;
 mod walk;

@@ -1,32 +1,55 @@
-//! Regular-expression search over the files of a walk, line by line.
+//! Regular-expression search over the files of a walk, line by line. What it leaves out, it names.
+
+use std::collections::BTreeMap;
 
 use globset::GlobMatcher;
+use grep_matcher::Matcher as _;
 use grep_regex::{RegexMatcher, RegexMatcherBuilder};
 use grep_searcher::{Searcher, SearcherBuilder, sinks::Lossy};
 
 use crate::{
-    confined_directory::Root,
+    confined_directory::{Root, TEXT_BYTES_MAX},
     error::{Error, Result},
+    output_sanitizing::floor_boundary,
     path::WorkspacePath,
-    walk::Walk,
+    text_stream::TextStream,
 };
 
 /// Longest part of a matching line that is shown, in characters.
 const LINE_CHARS_MAX: usize = 300;
-/// Most bytes one search reads.
+/// What is shown in front of a match that stands later in its line than that.
+const BEFORE_MATCH_BYTES: usize = 80;
+/// Longest line that is searched: the memory of a search.
+const LINE_BYTES_MAX: usize = 32 << 20;
+/// Most bytes one search of a directory reads.
 const SEARCH_BYTES_MAX: u64 = 512 << 20;
+/// Skipped paths that are named for each reason; the rest is counted.
+const SKIPPED_NAMED_MAX: usize = 5;
 /// Memory a compiled pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 /// Longest pattern text in bytes.
 const PATTERN_TEXT_MAX: usize = 4096;
 
-/// The matching lines, bounded.
-#[derive(Debug, Default)]
-pub(crate) struct Matches {
-    pub(crate) lines: Vec<String>,
+/// Why something was not searched, or not to its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum SkipReason {
+    OverBudget,
+    TooLarge,
+    LongLine,
+    Unreadable,
+    Binary,
+}
+
+/// A search, and what it has found so far.
+pub(crate) struct TextSearch {
+    searcher: Searcher,
+    matcher: RegexMatcher,
+    limit: usize,
+    lines: Vec<String>,
+    has_more: bool,
+    skipped: BTreeMap<SkipReason, Vec<WorkspacePath>>,
     pub(crate) files_searched: usize,
     pub(crate) bytes_searched: u64,
-    pub(crate) truncated: bool,
 }
 
 /// Compiles a pattern; `fixed` takes it literally.
@@ -65,64 +88,133 @@ pub(crate) fn glob_matches(glob: &GlobMatcher, path: &WorkspacePath) -> bool {
             .is_some_and(|(_, name)| glob.is_match(name))
 }
 
-/// Searches text files; binary, over-large and unreadable ones are passed over.
-pub(crate) fn search(
-    root: &Root,
-    walk: &Walk,
-    matcher: &RegexMatcher,
-    glob: Option<&GlobMatcher>,
-    limit: usize,
-) -> Matches {
-    let mut found = Matches {
-        truncated: walk.truncated,
-        ..Matches::default()
-    };
-    let mut searcher = SearcherBuilder::new().line_number(true).build();
-    for path in &walk.files {
-        if glob.is_some_and(|glob| !glob_matches(glob, path)) {
-            continue;
-        }
-        if found.lines.len() >= limit || found.bytes_searched > SEARCH_BYTES_MAX {
-            found.truncated = true;
-            break;
-        }
-        let Ok(file) = root.read_text(path) else {
-            continue;
-        };
-        found.files_searched += 1;
-        found.bytes_searched += file.content.len() as u64;
-        search_file(
-            &mut searcher,
+impl TextSearch {
+    /// Finds at most `limit` lines.
+    pub(crate) fn new(matcher: RegexMatcher, limit: usize) -> Self {
+        let mut searcher = SearcherBuilder::new();
+        searcher.line_number(true).bom_sniffing(false);
+        Self {
+            searcher: searcher.heap_limit(Some(LINE_BYTES_MAX)).build(),
             matcher,
-            path,
-            &file.content,
             limit,
-            &mut found,
-        );
+            lines: Vec::new(),
+            has_more: false,
+            skipped: BTreeMap::new(),
+            files_searched: 0,
+            bytes_searched: 0,
+        }
     }
-    found
+
+    /// Searches files in their order, but the large ones last: a log must not use up what the sources need.
+    pub(crate) fn in_files(&mut self, root: &Root, files: &[&WorkspacePath]) {
+        let mut large = Vec::new();
+        for path in files {
+            match self.open(root, path) {
+                Some(text) if text.size_bytes > TEXT_BYTES_MAX => large.push(path),
+                Some(text) => self.within_budget(path, text),
+                None => {}
+            }
+        }
+        for path in large {
+            if let Some(text) = self.open(root, path) {
+                self.within_budget(path, text);
+            }
+        }
+    }
+
+    /// Searches one file, whatever its size.
+    pub(crate) fn in_file(&mut self, path: &WorkspacePath, text: TextStream) {
+        self.files_searched += 1;
+        self.bytes_searched += text.size_bytes;
+        let sink = Lossy(|number, line: &str| {
+            self.has_more = self.lines.len() >= self.limit;
+            if !self.has_more {
+                let shown = excerpt(line.trim_end_matches(['\n', '\r']), &self.matcher);
+                self.lines.push(format!("{path}:{number}:{shown}"));
+            }
+            Ok(!self.has_more)
+        });
+        match self.searcher.search_reader(&self.matcher, text, sink) {
+            Ok(()) => {}
+            Err(error) if error.raw_os_error().is_some() => self.skip(SkipReason::Unreadable, path),
+            Err(_) => self.skip(SkipReason::LongLine, path),
+        }
+    }
+
+    pub(crate) fn skip(&mut self, reason: SkipReason, path: &WorkspacePath) {
+        self.skipped.entry(reason).or_default().push(path.clone());
+    }
+
+    /// The matching lines, then a line for each reason why there may be more.
+    pub(crate) fn into_lines(self) -> Vec<String> {
+        let mut lines = self.lines;
+        if self.has_more {
+            lines.push("[more matches; raise `limit` or narrow the search]".into());
+        }
+        if lines.is_empty() {
+            lines.push(format!("no matches in {} files", self.files_searched));
+        }
+        for (reason, paths) in self.skipped {
+            let named = Vec::from_iter(
+                paths
+                    .iter()
+                    .take(SKIPPED_NAMED_MAX)
+                    .map(WorkspacePath::as_str),
+            );
+            let more = match paths.len() - named.len() {
+                0 => String::new(),
+                more => format!(" and {more} more"),
+            };
+            let why = match reason {
+                SkipReason::OverBudget => ", as one search reads 512 MiB; give a file as `path`",
+                SkipReason::TooLarge => ", above 4 GiB",
+                SkipReason::LongLine => " from a line above 32 MiB on",
+                SkipReason::Unreadable => ", cannot be read",
+                SkipReason::Binary => ", binary",
+            };
+            lines.push(format!("[not searched{why}: {}{more}]", named.join(", ")));
+        }
+        lines
+    }
+
+    fn open(&mut self, root: &Root, path: &WorkspacePath) -> Option<TextStream> {
+        if self.has_more {
+            return None;
+        }
+        let reason = match TextStream::open(root, path) {
+            Ok(text) => return Some(text),
+            // the policy's remark names the first; the second is gone since the walk
+            Err(Error::Restricted { .. } | Error::Missing { .. }) => return None,
+            Err(Error::Binary { .. }) => SkipReason::Binary,
+            Err(Error::TooLarge { .. }) => SkipReason::TooLarge,
+            Err(_) => SkipReason::Unreadable,
+        };
+        self.skip(reason, path);
+        None
+    }
+
+    fn within_budget(&mut self, path: &WorkspacePath, text: TextStream) {
+        if self.bytes_searched + text.size_bytes > SEARCH_BYTES_MAX {
+            self.skip(SkipReason::OverBudget, path);
+        } else {
+            self.in_file(path, text);
+        }
+    }
 }
 
-fn search_file(
-    searcher: &mut Searcher,
-    matcher: &RegexMatcher,
-    path: &WorkspacePath,
-    content: &str,
-    limit: usize,
-    found: &mut Matches,
-) {
-    let sink = Lossy(|number, line: &str| {
-        if found.lines.len() >= limit {
-            found.truncated = true;
-            return Ok(false);
-        }
-        let line = line.trim_end_matches(['\n', '\r']);
-        let shown: String = line.chars().take(LINE_CHARS_MAX).collect();
-        let cut = if shown.len() < line.len() { "…" } else { "" };
-        found.lines.push(format!("{path}:{number}:{shown}{cut}"));
-        Ok(true)
-    });
-    if let Err(error) = searcher.search_slice(matcher, content.as_bytes(), sink) {
-        tracing::debug!(%path, %error, "file left out of a search");
-    }
+/// The start of a line, or the part around its first match when that stands further back.
+fn excerpt(line: &str, matcher: &RegexMatcher) -> String {
+    let end_from = |start: usize| {
+        let after = line[start..].char_indices().nth(LINE_CHARS_MAX);
+        after.map_or(line.len(), |(length, _)| start + length)
+    };
+    let found = matcher.find(line.as_bytes()).ok().flatten();
+    let start = found
+        .filter(|found| found.end() > end_from(0))
+        .map_or(0, |found| {
+            floor_boundary(line, found.start().saturating_sub(BEFORE_MATCH_BYTES))
+        });
+    let end = end_from(start);
+    let mark = |is_cut: bool| if is_cut { "…" } else { "" };
+    [mark(start > 0), &line[start..end], mark(end < line.len())].concat()
 }

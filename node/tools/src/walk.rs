@@ -26,6 +26,8 @@ pub(crate) struct Walk {
     pub(crate) files: Vec<WorkspacePath>,
     /// Entries that tools never write (`.git`, `.aiex…`), at any depth; what they hold is not in `files`.
     pub(crate) protected: Vec<WorkspacePath>,
+    /// Directories that could not be entered.
+    pub(crate) unreadable: Vec<WorkspacePath>,
     /// The limit was met and files are missing.
     pub(crate) truncated: bool,
 }
@@ -87,12 +89,13 @@ impl Walker<'_> {
         }
         let handle = match self.root.open_directory(directory) {
             // a directory below the start may be closed to us or vanish; the rest is still worth listing
-            Err(
-                Error::Unreadable { .. }
-                | Error::Missing { .. }
-                | Error::Escape { .. }
-                | Error::PathRefused { .. },
-            ) if depth > 0 => {
+            Err(Error::Unreadable { .. }) if depth > 0 => {
+                self.found.unreadable.push(directory.clone());
+                return Ok(());
+            }
+            Err(Error::Missing { .. } | Error::Escape { .. } | Error::PathRefused { .. })
+                if depth > 0 =>
+            {
                 return Ok(());
             }
             other => other?,

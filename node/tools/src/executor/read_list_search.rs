@@ -1,6 +1,9 @@
 //! The tools that only look: read, list, search.
 
+use std::io::{self, BufRead, BufReader, Read as _};
+
 use aiex_tool_calls::{ListFiles, ReadFile, SearchText};
+use rustix::fs::FileType;
 
 use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
@@ -10,7 +13,8 @@ use crate::{
     digest::short,
     error::{Error, Result},
     output_sanitizing::floor_boundary,
-    search::{glob, glob_matches, matcher, search},
+    search::{SkipReason, TextSearch, glob, glob_matches, matcher},
+    text_stream::TextStream,
     walk::{WalkFilter, walk},
 };
 
@@ -22,6 +26,23 @@ const MATCHES_DEFAULT: usize = 100;
 const MATCHES_MAX: usize = 1_000;
 /// Room kept in an answer for the lines around the text.
 const HEADER_BYTES: usize = 4_400;
+
+/// A file that is open to be shown.
+enum OpenText {
+    Editable(TextFile),
+    /// With why it cannot be edited.
+    Streamed(Box<TextStream>, &'static str),
+}
+
+/// The part of a file that fits into an answer.
+#[derive(Default)]
+struct ShownLines {
+    text: String,
+    count: usize,
+    /// The size of the first line, when even that does not fit.
+    cut_line_bytes: Option<usize>,
+    lines_of_file: usize,
+}
 
 /// Answers with what a tool that only looks has found.
 pub(super) fn read(look: impl FnOnce(&mut AccessLog) -> Result<String>) -> ToolOutcome {
@@ -36,16 +57,34 @@ impl Executor {
     pub(super) fn read_file(&self, wanted: &ReadFile, trail: &mut AccessLog) -> Result<String> {
         let read = |path: &str| {
             let place = self.workspace.place(path)?;
-            Ok((place.root.read_text(&place.path)?, place.shown))
+            let why = match place.root.read_text(&place.path) {
+                Ok(file) => return Ok((OpenText::Editable(file), place.shown)),
+                Err(Error::TooLarge { .. }) => "it is above 4 MiB",
+                Err(Error::NotUtf8 { .. }) => "it is not UTF-8, and is shown converted",
+                Err(Error::Binary { .. }) => "it has NUL bytes, and is shown converted",
+                Err(error) => return Err(error),
+            };
+            let text = Box::new(TextStream::open(place.root, &place.path)?);
+            Ok((OpenText::Streamed(text, why), place.shown))
         };
         let read = match read(&wanted.path) {
             Err(Error::Missing { path }) => self.meant_file(path).and_then(|path| read(&path)),
             other => other,
         };
         let (file, shown) = read.inspect_err(|error| trail.refused("read", &wanted.path, error))?;
-        trail.allowed("read", &shown, file.content.len() as u64);
-        self.contents.saw(&shown, &file.content);
-        show_lines(&shown, &file, wanted)
+        match file {
+            OpenText::Editable(file) => {
+                trail.allowed("read", &shown, file.content.len() as u64);
+                self.contents.saw(&shown, &file.content);
+                let hash = format!("hash {}", short(&file.hash));
+                show_lines(&shown, file.content.as_bytes(), &hash, wanted)
+            }
+            OpenText::Streamed(text, why) => {
+                trail.allowed("read", &shown, text.size_bytes);
+                let remark = format!("(cannot be edited: {why})");
+                show_lines(&shown, BufReader::new(text), &remark, wanted)
+            }
+        }
     }
 
     pub(super) fn list_files(&self, wanted: &ListFiles, trail: &mut AccessLog) -> Result<String> {
@@ -99,34 +138,38 @@ impl Executor {
             .as_deref()
             .map(|text| glob(text).map_err(SearchText::unusable))
             .transpose()?;
-        let start = directory(wanted.path.as_deref());
-        let found = self
-            .workspace
-            .place(start)
-            .and_then(|place| Ok((walk(place.root, &place.path, WalkFilter::Sources)?, place)));
-        let (found, place) = found.inspect_err(|error| trail.refused("search", start, error))?;
         let limit = wanted
             .limit
             .unwrap_or(MATCHES_DEFAULT)
             .clamp(1, MATCHES_MAX);
-        let matches = search(place.root, &found, &matcher, pattern.as_ref(), limit);
-        trail.allowed_with(
-            "search",
-            &place.shown,
-            format!("{} files read", matches.files_searched),
-            matches.bytes_searched,
-        );
-        let mut lines = matches.lines;
-        if matches.truncated {
-            lines.push("[more matches; raise `limit` or narrow the search]".into());
-        }
-        if lines.is_empty() {
-            lines.push(format!("no matches in {} files", matches.files_searched));
-        }
-        let meant = found.files.iter();
-        let meant = meant.filter(|path| pattern.as_ref().is_none_or(|it| glob_matches(it, path)));
-        let closed = self.rules.closed(place.root.location(), meant);
-        lines.extend(closed.remark().map(|remark| format!("[{remark}]")));
+        let mut search = TextSearch::new(matcher, limit);
+        let start = directory(wanted.path.as_deref());
+        let searched = self.workspace.place(start).and_then(|place| {
+            if matches!(place.root.kind(&place.path), Ok(FileType::RegularFile)) {
+                search.in_file(&place.path, TextStream::open(place.root, &place.path)?);
+                return Ok((place.shown, Vec::new()));
+            }
+            let found = walk(place.root, &place.path, WalkFilter::Sources)?;
+            let meant = found.files.iter();
+            let meant =
+                meant.filter(|path| pattern.as_ref().is_none_or(|it| glob_matches(it, path)));
+            search.in_files(place.root, &Vec::from_iter(meant.clone()));
+            for directory in &found.unreadable {
+                search.skip(SkipReason::Unreadable, directory);
+            }
+            let closed = self.rules.closed(place.root.location(), meant).remark();
+            let cut = "the tree is too large to search whole; give a `path`";
+            let remarks = closed
+                .into_iter()
+                .chain(found.truncated.then(|| cut.to_owned()));
+            Ok((place.shown, remarks.collect()))
+        });
+        let (shown, remarks) =
+            searched.inspect_err(|error| trail.refused("search", start, error))?;
+        let files = format!("{} files read", search.files_searched);
+        trail.allowed_with("search", &shown, files, search.bytes_searched);
+        let mut lines = search.into_lines();
+        lines.extend(remarks.iter().map(|remark| format!("[{remark}]")));
         Ok(lines.join("\n"))
     }
 }
@@ -136,49 +179,60 @@ fn directory(given: Option<&str>) -> &str {
     given.filter(|path| !path.is_empty()).unwrap_or(".")
 }
 
-/// A first line that says what follows, then the file's own bytes.
-fn show_lines(shown: &str, file: &TextFile, wanted: &ReadFile) -> Result<String> {
-    let lines: Vec<&str> = file.content.split_inclusive('\n').collect();
+/// A first line that says what follows and ends with `version`, then the file's own text.
+fn show_lines(shown: &str, file: impl BufRead, version: &str, wanted: &ReadFile) -> Result<String> {
     let start = wanted.start_line.unwrap_or(1).max(1);
-    let end = wanted.end_line.unwrap_or(lines.len()).min(lines.len());
-    if start > lines.len().max(1) || (start > end && !lines.is_empty()) {
-        let reason = format!(
-            "lines {start}-{end} are asked for, the file has {}",
-            lines.len()
-        );
+    let end = wanted.end_line.unwrap_or(usize::MAX);
+    let lines = ShownLines::read(file, start, end)
+        .map_err(|error| Error::io(format!("reading {shown}"), error))?;
+    let (all, text) = (lines.lines_of_file, &lines.text);
+    let (end, last) = (end.min(all), start - 1 + lines.count);
+    if start > all.max(1) || (start > end && all > 0) {
+        let reason = format!("lines {start}-{end} are asked for, the file has {all}");
         return Err(ReadFile::unusable(reason).into());
     }
-    let room = OUTPUT_BYTES_MAX - HEADER_BYTES;
-    let (mut text, mut last) = (String::new(), start - 1);
-    for line in lines.get(start - 1..end).unwrap_or_default() {
-        if text.len() + line.len() > room {
-            break;
-        }
-        text.push_str(line);
-        last += 1;
-    }
-    let header = |last| {
-        format!(
-            "{shown} lines {start}-{last} of {} hash {}\n",
-            lines.len(),
-            short(&file.hash)
-        )
-    };
-    if last < start && !lines.is_empty() {
-        // one line longer than the whole answer: its beginning is still worth something
-        let line = lines[start - 1];
-        let cut = &line[..floor_boundary(line, room)];
-        return Ok(format!(
-            "{}{cut}\n[line {start} is cut: it has {} bytes]",
-            header(start),
-            line.len()
-        ));
-    }
-    let note = if last < end {
-        let newline = if text.ends_with('\n') { "" } else { "\n" };
-        format!("{newline}[cut; continue with start_line {}]", last + 1)
+    let note = if let Some(bytes) = lines.cut_line_bytes {
+        format!("\n[line {start} is cut: it has {bytes} bytes]")
+    } else if last < end {
+        format!("[cut; continue with start_line {}]", last + 1)
     } else {
         String::new()
     };
-    Ok(format!("{}{text}{note}", header(last)))
+    Ok(format!(
+        "{shown} lines {start}-{last} of {all} {version}\n{text}{note}"
+    ))
+}
+
+impl ShownLines {
+    /// Keeps what fits of the lines `start..=end`, and counts all.
+    fn read(mut file: impl BufRead, start: usize, end: usize) -> io::Result<Self> {
+        const ROOM_BYTES: usize = OUTPUT_BYTES_MAX - HEADER_BYTES;
+        let (mut lines, mut is_full) = (Self::default(), false);
+        while !file.fill_buf()?.is_empty() {
+            lines.lines_of_file += 1;
+            if is_full || !(start..=end).contains(&lines.lines_of_file) {
+                file.skip_until(b'\n')?;
+                continue;
+            }
+            let mut line = Vec::new();
+            // some bytes more than fit, so that the last character that does is whole
+            let mut size = (&mut file)
+                .take(ROOM_BYTES as u64 + 4)
+                .read_until(b'\n', &mut line)?;
+            if !line.ends_with(b"\n") {
+                size += file.skip_until(b'\n')?;
+            }
+            let line = String::from_utf8_lossy(&line);
+            is_full = lines.text.len() + size > ROOM_BYTES;
+            if !is_full || lines.count == 0 {
+                // of one line longer than the whole answer, the beginning is still worth something
+                lines
+                    .text
+                    .push_str(&line[..floor_boundary(&line, ROOM_BYTES)]);
+                lines.cut_line_bytes = is_full.then_some(size);
+                lines.count += 1;
+            }
+        }
+        Ok(lines)
+    }
 }

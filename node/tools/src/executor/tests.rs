@@ -8,6 +8,7 @@ use super::*;
 use crate::{ToolStatus, digest::content_hash, policy::OutsideDirectory};
 
 mod guess_path;
+mod large_files;
 mod once_only;
 mod traversal;
 
@@ -140,26 +141,11 @@ fn every_bad_path_has_its_message_and_is_denied_or_failed() {
     let kit = kit();
     symlink("/etc", kit.project.path().join("link")).unwrap();
     fs::write(kit.project.path().join("binary"), b"a\0b").unwrap();
-    fs::write(kit.project.path().join("latin"), b"caf\xe9").unwrap();
-    fs::File::create(kit.project.path().join("huge"))
-        .unwrap()
-        .set_len(100 << 20)
-        .unwrap();
     for (path, status, message) in [
         ("../../etc/passwd", ToolStatus::Denied, "it contains `..`"),
         ("/etc/passwd", ToolStatus::Denied, "it is absolute"),
         ("link/passwd", ToolStatus::Denied, "passes a symbolic link"),
         ("a\0b", ToolStatus::Denied, "NUL byte"),
-        (
-            "huge",
-            ToolStatus::Failed,
-            "104857600 bytes, more than the limit of 4194304",
-        ),
-        (
-            "latin",
-            ToolStatus::Failed,
-            "not valid UTF-8 (first bad byte at offset 3)",
-        ),
         (
             "binary",
             ToolStatus::Failed,
