@@ -10,6 +10,8 @@ use uuid::Uuid;
 
 /// Tries of one idempotent call, the first included.
 const ATTEMPTS_MAX: u32 = 4;
+/// A fork or an import may take so many times as long as another call. A dead link is noticed before.
+const COPY_TIMEOUTS: u64 = 20;
 /// First ceiling of the delay between tries.
 const RETRY_BASE_MS: u64 = 100;
 /// Longest delay between tries.
@@ -57,10 +59,41 @@ impl Client {
         M: Clone,
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
+        self.repeated(self.config().call_timeout_ms, message, call)
+            .await
+    }
+
+    /// The same for a call that copies a session, and takes as long as that is.
+    pub(crate) async fn copying<M, R, F>(&self, message: M, call: F) -> Result<R, Error>
+    where
+        M: Clone,
+        F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
+    {
+        self.repeated(self.copy_timeout_ms(), message, call).await
+    }
+
+    /// Runs such a call once.
+    pub(crate) async fn copying_once<M, R, F>(&self, message: M, call: F) -> Result<R, Error>
+    where
+        F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
+    {
+        self.attempt(&self.call_ids(), self.copy_timeout_ms(), message, &call)
+            .await
+    }
+
+    fn copy_timeout_ms(&self) -> u64 {
+        self.config().call_timeout_ms.saturating_mul(COPY_TIMEOUTS)
+    }
+
+    async fn repeated<M, R, F>(&self, timeout_ms: u64, message: M, call: F) -> Result<R, Error>
+    where
+        M: Clone,
+        F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
+    {
         let ids = self.call_ids();
         let mut backoff = Backoff::new(RETRY_BASE_MS, RETRY_DELAY_MS_MAX);
         loop {
-            match self.attempt(&ids, message.clone(), &call).await {
+            match self.attempt(&ids, timeout_ms, message.clone(), &call).await {
                 Err(error) if error.retryable && backoff.attempts() + 1 < ATTEMPTS_MAX => {
                     tokio::time::sleep(backoff.draw()).await;
                 }
@@ -74,22 +107,33 @@ impl Client {
     where
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
-        self.attempt(&self.call_ids(), message, &call).await
+        self.attempt(
+            &self.call_ids(),
+            self.config().call_timeout_ms,
+            message,
+            &call,
+        )
+        .await
     }
 
-    async fn attempt<M, R, F>(&self, ids: &CallIds, message: M, call: &F) -> Result<R, Error>
+    async fn attempt<M, R, F>(
+        &self,
+        ids: &CallIds,
+        timeout_ms: u64,
+        message: M,
+        call: &F,
+    ) -> Result<R, Error>
     where
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
         let (channel, generation) = self.channel().await?;
         let mut request = ids.request(message);
-        let timeout = Duration::from_millis(self.config().call_timeout_ms);
+        let timeout = Duration::from_millis(timeout_ms);
         request.set_timeout(timeout);
         let answer = match tokio::time::timeout(timeout, call(channel, request)).await {
             Ok(answer) => answer.map(Response::into_inner).map_err(Error::from),
             Err(_) => Err(Error::unreachable(format!(
-                "no answer within {} ms",
-                self.config().call_timeout_ms
+                "no answer within {timeout_ms} ms"
             ))),
         };
         if let Err(error) = &answer

@@ -308,7 +308,7 @@ unary! {
     /// Gives a session's summary and the first events of a range. Nodes before 0.3.0 refuse it.
     idempotent HistoryClient.read_events(ReadEventsRequest) -> ReadEventsReply;
     /// Makes a new session from the events of another.
-    idempotent SessionsClient.fork(ForkSessionRequest) -> SessionSummary;
+    copying SessionsClient.fork(ForkSessionRequest) -> SessionSummary;
     /// Puts a session away; it can still be read.
     idempotent SessionsClient.archive(ArchiveSessionRequest) -> SessionSummary;
     /// Renames, shares or steers a session, or answers an approval.
@@ -451,7 +451,7 @@ impl Client {
     /// # Errors
     /// What the node refused: a damaged document is named by its line.
     pub async fn import(&self, document: Vec<DocumentChunk>) -> Result<SessionSummary, Error> {
-        self.once(document, async |channel: Channel, request| {
+        self.copying_once(document, async |channel: Channel, request| {
             let request = request.map(tokio_stream::iter);
             service!(SessionsClient, channel).import(request).await
         })

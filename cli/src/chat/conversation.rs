@@ -155,6 +155,7 @@ impl Conversation {
                 }
             }
             Event::ModelCallIntended { prompt_tokens, .. } => self.prompt_tokens = prompt_tokens,
+            Event::ConversationCompacted(compaction) => self.compacted(actor, &compaction),
             Event::ModelReplied { content, .. } => {
                 self.restart_answer();
                 let pieces = markdown::pieces(text_of(&content), true).into_iter();
@@ -177,6 +178,14 @@ impl Conversation {
             Event::NoteAdded { text, .. } => self.told(&transcript::note(actor, &text, THEME)),
             Event::TurnFinished { turn, end } => self.turn_finished(turn, &end),
             other => self.told(&team_events::line(&other, THEME).unwrap_or_default()),
+        }
+    }
+
+    /// Who asked for it gets the line from their command.
+    fn compacted(&mut self, actor: &str, compaction: &aiex_contract::Compaction) {
+        self.prompt_tokens = compaction.tokens_after;
+        if team_events::name(actor) != self.you {
+            self.told(&THEME.faint(&transcript::compaction_line(compaction)));
         }
     }
 

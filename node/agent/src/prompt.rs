@@ -16,8 +16,8 @@ use aiex_context::{
 };
 use aiex_llm::{ModelRequest, OFFLINE, Payer, ToolSpec};
 use aiex_session::{
-    Compaction, CompactionStrategy, KeptConversation, ErrorCode, ExternalTool, Message, Shown, State,
-    Task,
+    Compaction, CompactionStrategy, ErrorCode, ExternalTool, KeptConversation, Message, Shown,
+    State, Task,
 };
 use std::sync::Arc;
 
@@ -291,7 +291,11 @@ impl PromptFrame {
         let input = AssembleInput {
             system: &standing.system,
             tools: &self.tools,
-            rules: rules.map(|(source, text)| Rules { source, text }),
+            rules: rules.map(|(source, text)| Rules {
+                source,
+                text,
+                prompt_tokens_max: self.tokens_max,
+            }),
             earlier,
             transcript: &conversation.messages,
             turn_begins: conversation

@@ -8,8 +8,8 @@ use crate::tasks;
 use aiex_context::Assembled;
 use aiex_security::{Marker, Permit, SessionRead};
 use aiex_session::{
-    ContentBlock, KeptConversation, ErrorCode, Message, Participant, Role, STANDING_KINDS, SessionId,
-    SessionSummary, Task, project,
+    ContentBlock, ErrorCode, KeptConversation, Message, Participant, Role, STANDING_KINDS,
+    SessionId, SessionSummary, Task, project,
 };
 use std::sync::Arc;
 

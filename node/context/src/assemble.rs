@@ -31,6 +31,8 @@ pub struct Rules<'a> {
     /// The file they are from.
     pub source: &'a str,
     pub text: &'a str,
+    /// They get a share of this. Unlike the budget it does not move during a session, or every prompt would begin anew.
+    pub prompt_tokens_max: u32,
 }
 
 /// The parts of a prompt.
@@ -237,7 +239,7 @@ fn prefix(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> (String, Vec<Item>
         });
     }
     if let Some(rules) = input.rules.filter(|rules| !rules.text.trim().is_empty()) {
-        let limit = input.budget.total_tokens / RULES_SHARE;
+        let limit = rules.prompt_tokens_max / RULES_SHARE;
         let text = shorten(tokenizer, rules.text.trim(), limit);
         let shortened = text.len() < rules.text.trim().len();
         let text = format!("\n\n# Rules of the project ({})\n\n{text}\n", rules.source);

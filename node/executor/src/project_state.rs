@@ -6,15 +6,17 @@ use crate::source_hashes::Hashes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Decisions that are read back; older ones belong to turns long finished.
-const DECISIONS_MAX: usize = 10_000;
+/// The newest decisions, and those before them.
+const DECISIONS: [&str; 2] = ["decisions.ndjson", "decisions.earlier.ndjson"];
+/// Size from which the newest become the earlier ones: some thousand, so those that go belong to turns long finished.
+const DECISIONS_BYTES_MAX: u64 = 1 << 20;
 
-/// The state directory of one project. Each file is replaced as a whole, except the decisions, which grow.
+/// The state directory of one project. Each file is replaced as a whole, except the decisions, which are appended.
 #[derive(Debug, Clone)]
 pub struct ProjectState {
     dir: PathBuf,
@@ -108,23 +110,33 @@ impl ProjectState {
     /// The answer a person gave about this call before, so that nobody is asked twice and an applied change is
     /// never reported as denied.
     pub fn decision(&self, call_id: &str) -> Option<Decision> {
-        let file = File::open(self.dir.join("decisions.ndjson")).ok()?;
-        BufReader::new(file)
-            .lines()
-            .map_while(Result::ok)
-            .filter_map(|line| serde_json::from_str::<Decision>(&line).ok())
-            .filter(|decision| decision.call_id == call_id)
-            .take(DECISIONS_MAX)
-            .last()
+        let quoted = serde_json::to_string(call_id).ok()?;
+        DECISIONS.iter().find_map(|name| {
+            let bytes = fs::read(self.dir.join(name)).ok()?;
+            let text = String::from_utf8_lossy(&bytes);
+            let newest_first = text.lines().rev().filter(|line| line.contains(&quoted));
+            newest_first
+                .filter_map(|line| serde_json::from_str::<Decision>(line).ok())
+                .find(|decision| decision.call_id == call_id)
+        })
     }
 
     /// Makes an answer durable before it has any effect.
     pub fn remember_decision(&self, decision: &Decision) -> Result<(), Error> {
-        let path = self.dir.join("decisions.ndjson");
+        let [path, earlier] = DECISIONS.map(|name| self.dir.join(name));
         let mut line =
             serde_json::to_vec(decision).map_err(|error| Error::internal(error.to_string()))?;
         line.push(b'\n');
+        let is_full = || fs::metadata(&path).is_ok_and(|it| it.len() >= DECISIONS_BYTES_MAX);
         let append = || {
+            if is_full() {
+                let dir = File::open(&self.dir)?;
+                dir.lock()?;
+                // another process may have been first
+                if is_full() {
+                    fs::rename(&path, &earlier)?;
+                }
+            }
             let mut file = OpenOptions::new()
                 .create(true)
                 .append(true)
@@ -261,5 +273,23 @@ mod tests {
         file.write_all(b"{\"call_id\":\"c-1\",\"gran")
             .expect("torn");
         assert_eq!(state.decision("c-1"), Some(decide(true)));
+    }
+
+    #[test]
+    fn old_decisions_go_and_recent_ones_stay() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let state = ProjectState::open(dir.path()).expect("a state");
+        for number in 0..12 {
+            let decision = Decision {
+                call_id: format!("c-{number}"),
+                granted: true,
+                reason: "x".repeat(DECISIONS_BYTES_MAX as usize / 4),
+                plan: String::new(),
+                partial: None,
+            };
+            state.remember_decision(&decision).expect("written");
+        }
+        let known = (0..12).filter(|number| state.decision(&format!("c-{number}")).is_some());
+        assert_eq!(Vec::from_iter(known), Vec::from_iter(4..12));
     }
 }

@@ -56,7 +56,7 @@ pub use projections::{
 pub use session_query::{ListPlace, SessionPage, SessionQuery, SummaryFilter, newest_first};
 pub use snapshot::{SNAPSHOT_SCHEMA, restore_snapshot, take_snapshot};
 pub use state::{
-    AbandonedCall, Approval, KeptConversation, FinishedToolCall, KeptPart, NOTE_REQUESTS_MAX,
+    AbandonedCall, Approval, FinishedToolCall, KeptConversation, KeptPart, NOTE_REQUESTS_MAX,
     NoteRequest, Notes, OpenModelCall, OpenToolCall, REMEMBERED_MIN, RecordedPlan, STANDING_KINDS,
     State, Status, Turn, TurnRequest,
 };

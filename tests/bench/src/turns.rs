@@ -12,6 +12,7 @@ use crate::cluster::driver::Cluster as _;
 use crate::cluster::members::{MEMBERS, wait_for};
 use crate::report::{Goal, Line, Report};
 use aiex_proto::v1::ForkSessionRequest;
+use anyhow::Context as _;
 use std::time::{Duration, Instant};
 use worker::{QUICK, Work, Worker};
 
@@ -30,10 +31,18 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
     let start =
         async |name| Aiex::configured(&bench.binaries, &bench.folder(name)?, &settings).await;
     tokio::runtime::Runtime::new()?.block_on(async {
-        steps(&mut start("steps").await?, report).await?;
-        long_session(&mut start("long-session").await?, report).await?;
-        many_sessions::lists(&mut start("lists").await?, report).await?;
-        many_sessions::at_work(&mut start("at-work").await?, report).await
+        steps(&mut start("steps").await?, report)
+            .await
+            .context("steps")?;
+        long_session(&mut start("long-session").await?, report)
+            .await
+            .context("a long session")?;
+        many_sessions::lists(&mut start("lists").await?, report)
+            .await
+            .context("lists")?;
+        many_sessions::at_work(&mut start("at-work").await?, report)
+            .await
+            .context("sessions at work")
     })
 }
 

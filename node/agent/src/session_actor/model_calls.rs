@@ -191,7 +191,10 @@ impl SessionActor {
         if let Some(call) = self.model_call.take() {
             metrics::model_call("ok", call.begun.elapsed());
             let (ratios, (model, counted)) = (&self.dependencies.token_ratios, &call.counted);
-            ratios.learn(model, *counted, reply.usage.input_tokens);
+            // where compactions are worked out anew each time, another ratio would move them
+            if self.dependencies.records_compactions() {
+                ratios.learn(model, *counted, reply.usage.input_tokens);
+            }
         }
         let Some(turn) = &self.state.turn else {
             return Ok(());

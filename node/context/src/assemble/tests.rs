@@ -143,6 +143,7 @@ fn everything_goes_in_when_there_is_room() {
     let rules = Rules {
         source: "AGENTS.md",
         text: "Use pipes.",
+        prompt_tokens_max: 10_000,
     };
     let input = AssembleInput {
         tools: &tools,
@@ -258,7 +259,10 @@ fn a_prompt_begins_like_the_one_before_but_for_new_beginnings() {
 #[test]
 fn recorded_compactions_give_the_prompts_that_all_messages_give() {
     let (transcript, _) = planted(25, 250);
-    let (mut recorded, mut earlier) = (aiex_session::KeptConversation::default(), Earlier::default());
+    let (mut recorded, mut earlier) = (
+        aiex_session::KeptConversation::default(),
+        Earlier::default(),
+    );
     let (mut turn_begins, mut compactions) = (0, 0);
     for (at, message) in transcript.iter().enumerate() {
         if history_truncation::is_request(message) {

@@ -82,7 +82,8 @@ pub(super) async fn at_work(aiex: &mut Aiex, report: &mut Report) -> anyhow::Res
         sleep_until(start + STEP).await;
         let (before, began) = (members.processor_times()?, Instant::now());
         sleep_until(start + STEP * 4).await;
-        let used = members.processor_times()?.iter().sum::<Duration>() - before.iter().sum::<Duration>();
+        let used =
+            members.processor_times()?.iter().sum::<Duration>() - before.iter().sum::<Duration>();
         let cores = used.as_secs_f64() / began.elapsed().as_secs_f64();
         members.kill(leader).await?;
         anyhow::Ok(cores)
