@@ -69,13 +69,13 @@ fn annotate(file: &ParsedFile<'_>, draft: &mut Draft<'_>, chunk: &Chunk, attribu
         return;
     };
     let mut first: Option<Node<'_>> = None;
-    aiex_syntax::walk(file.root(), |node| {
-        let inside = (span.start_byte as usize) <= node.start_byte()
-            && node.end_byte() <= span.end_byte as usize;
+    let (start, end) = (span.start_byte as usize, span.end_byte as usize);
+    file.walk_range((start, end), |node| {
+        let inside = start <= node.start_byte() && node.end_byte() <= end;
         if first.is_none() && inside && call_name(node, file.text) == Some("def") {
             first = Some(node);
         }
-        first.is_none() && node.start_byte() < span.end_byte as usize
+        first.is_none()
     });
     // What a macro defines elsewhere is described there.
     let own = first.filter(|first| file.outside_quote(*first).is_ok());

@@ -176,7 +176,9 @@ impl Woven<'_> {
             let TextOrigin::Old(start) = self.origin(hidden.start) else {
                 continue;
             };
-            let Some(before) = file.scopes.hidden.iter().find(|old| old.start == start) else {
+            let old = &file.scopes.hidden;
+            let before = old.get(old.partition_point(|old| old.start < start));
+            let Some(before) = before.filter(|old| old.start == start) else {
                 continue;
             };
             if !sees_the_same(before, hidden, &means) {

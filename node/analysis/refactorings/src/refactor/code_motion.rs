@@ -19,7 +19,7 @@ pub(super) use lexical_context::{means_the_same, of_its_module, sets_of};
 use super::evaluation_order::Way;
 use super::extract_variable::shown;
 use super::parsed_file::{ParsedFile, Rejection};
-use aiex_syntax::{named_children, operator, walk};
+use aiex_syntax::{named_children, operator};
 use control_flow::journey;
 use tree_sitter::Node;
 
@@ -135,7 +135,7 @@ pub(super) const fn may_swap(moved: Grade, passed: Grade) -> bool {
 /// `&1` of a capture that begins outside of a range.
 pub(super) fn cut_capture(file: &ParsedFile<'_>, (start, end): (usize, usize)) -> Option<usize> {
     let mut found = None;
-    walk(file.root(), |node| {
+    file.walk_range((start, end), |node| {
         let is_inside = start <= node.start_byte() && node.end_byte() <= end;
         if is_inside && operator(node, file.text) == "&" {
             let operand = named_children(node).into_iter().next();
@@ -145,7 +145,7 @@ pub(super) fn cut_capture(file: &ParsedFile<'_>, (start, end): (usize, usize)) -
                 found = found.or(Some(node.start_byte()));
             }
         }
-        found.is_none() && node.start_byte() < end && start < node.end_byte()
+        found.is_none()
     });
     found
 }

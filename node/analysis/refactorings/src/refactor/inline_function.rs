@@ -61,12 +61,12 @@ pub(super) fn inline_function<'a>(
     let sites = call_sites::sites(file, &analysis, chunk).map_err(about)?;
     let mut draft = Draft::new(file);
     draft.subject = Some(name);
-    for site in &sites {
+    // what holds as far as the first and the last call holds for all between
+    for site in sites.first().into_iter().chain(sites.last()) {
         means_the_same(file, template.range(), site.node.start_byte())?;
+    }
+    for (site, is_nested) in call_sites::with_nesting(&sites) {
         check_arguments(file, &template, site)?;
-        let is_nested = sites
-            .iter()
-            .any(|outer| outer != site && outer.contains(site));
         if !template.before.is_empty() {
             let statement = room(file, site).filter(|_| !is_nested);
             let statement = statement.ok_or_else(|| no_room(site.node))?;
@@ -340,7 +340,7 @@ fn filled(
     for (read, argument) in places {
         pieces.push(Piece::Copy(from, read.start_byte()));
         // Another call of the function comes as its body, too.
-        let inner = sites
+        let inner = call_sites::beginning_in(sites, argument)
             .iter()
             .find(|inner| inner.node.byte_range() == argument.byte_range());
         let value = inner.map_or(argument, |_| template.body);
@@ -365,18 +365,16 @@ fn copied(
     sites: &[CallSite<'_>],
 ) -> Vec<Piece> {
     let (start, end) = (argument.start_byte(), argument.end_byte());
-    let inside: Vec<&CallSite<'_>> = sites
+    let inside = call_sites::beginning_in(sites, argument);
+    // a pipe into the function begins with its first argument
+    let around = inside
         .iter()
-        .filter(|site| start <= site.node.start_byte() && site.node.end_byte() <= end)
-        .collect();
-    let outermost = inside.iter().filter(|site| {
-        !inside
-            .iter()
-            .any(|outer| outer != *site && outer.contains(site))
-    });
+        .take_while(|site| site.node.end_byte() > end)
+        .count();
+    let outermost = call_sites::with_nesting(&inside[around..]).filter(|(_, is_nested)| !is_nested);
     let mut pieces = Vec::new();
     let mut from = start;
-    for site in outermost {
+    for (site, _) in outermost {
         pieces.push(Piece::Copy(from, site.node.start_byte()));
         pieces.extend(expanded(file, template, site, sites));
         from = site.node.end_byte();

@@ -3,7 +3,7 @@
 mod body;
 mod callers;
 
-pub(super) use callers::{documented, redirected};
+pub(super) use callers::{CallerTree, documented, redirected};
 
 use super::call_preservation::same_calls;
 use super::compile_order::deadlock;

@@ -6,7 +6,8 @@ use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 use aiex_syntax::scope::Scopes;
 use aiex_syntax::{call_name, named_children, parse_tree, right, slice, walk};
-use std::collections::BTreeMap;
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, HashMap};
 use tree_sitter::{Node, Tree};
 
 /// Why a refactoring changes nothing: where, and what the person can do about it.
@@ -36,6 +37,9 @@ impl Rejection {
     }
 }
 
+/// The bytes of nodes by the name and arity of the function that they are about, in the order of the text.
+pub(super) type PlacesByFunction = HashMap<(String, usize), Vec<(usize, usize)>>;
+
 /// A file that parses.
 pub(super) struct ParsedFile<'a> {
     pub(super) path: &'a str,
@@ -44,6 +48,9 @@ pub(super) struct ParsedFile<'a> {
     pub(super) scopes: Scopes,
     /// Where a name calls something of the project, and whether that is a macro.
     pub(super) macros: BTreeMap<usize, bool>,
+    /// The clauses and the `@spec`s, each found once for all the places that ask.
+    pub(super) clauses: OnceCell<PlacesByFunction>,
+    pub(super) specs: OnceCell<PlacesByFunction>,
 }
 
 impl<'a> ParsedFile<'a> {
@@ -57,6 +64,8 @@ impl<'a> ParsedFile<'a> {
             tree,
             scopes,
             macros: BTreeMap::new(),
+            clauses: OnceCell::new(),
+            specs: OnceCell::new(),
         })
     }
 
@@ -83,6 +92,40 @@ impl<'a> ParsedFile<'a> {
 
     pub(super) fn root(&self) -> Node<'_> {
         self.tree.root_node()
+    }
+
+    /// Visits the nodes that reach into a range of bytes, top down; `visit` says whether to go inside. What stands before
+    /// and behind the range costs nothing.
+    pub(super) fn walk_range<'t>(
+        &'t self,
+        (start, end): (usize, usize),
+        mut visit: impl FnMut(Node<'t>) -> bool,
+    ) {
+        let mut cursor = self.tree.walk();
+        while cursor.node().start_byte() < end {
+            if visit(cursor.node()) && cursor.goto_first_child_for_byte(start).is_some() {
+                continue;
+            }
+            while !cursor.goto_next_sibling() {
+                if !cursor.goto_parent() {
+                    return;
+                }
+            }
+        }
+    }
+
+    /// The nodes that `places` has for a function.
+    pub(super) fn nodes_for(
+        &self,
+        places: &PlacesByFunction,
+        name: &str,
+        arity: usize,
+    ) -> Vec<Node<'_>> {
+        let places = places.get(&(name.to_owned(), arity)).into_iter().flatten();
+        let node = |(start, end): &(usize, usize)| {
+            self.root().named_descendant_for_byte_range(*start, *end)
+        };
+        places.filter_map(node).collect()
     }
 
     pub(super) fn slice(&self, node: Node<'_>) -> &'a str {

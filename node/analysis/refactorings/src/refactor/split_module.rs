@@ -9,7 +9,7 @@ use super::compile_order::deadlock;
 use super::component_declarations::refuse_parting;
 use super::indentation::whole_lines;
 use super::move_blockers::{atoms_left_behind, call_left_behind, companion, own_operator};
-use super::move_function::{documented, redirected};
+use super::move_function::{CallerTree, documented, redirected};
 use super::parsed_file::ParsedFile;
 use super::rename_preconditions::family;
 use super::template_files::TemplateFiles;
@@ -283,13 +283,14 @@ impl<'a> Split<'a> {
     /// The calls of the moved functions from everywhere else, and what shows them in documentation.
     fn callers(&self, sources: &dyn SourceText) -> Result<BTreeMap<String, Vec<Splice>>, Error> {
         let mut edits: BTreeMap<String, Vec<Splice>> = BTreeMap::new();
+        let mut tree = CallerTree::default();
         for chunk in &self.moved {
             for edge in self.graph.callers_of_chunk(&chunk.id) {
                 if self.moves(&edge.call.from_chunk) {
                     continue;
                 }
-                let text = text_of(sources, edge.path)?;
-                let splice = redirected(&edge, &text, self.new, false).map_err(|reason| {
+                let root = tree.of(&edge, sources)?;
+                let splice = redirected(&edge, root, self.new, false).map_err(|reason| {
                     self.refuse_at(reason, format!("{}:{}", edge.path, edge.call.line))
                 })?;
                 edits.entry(edge.path.to_owned()).or_default().push(splice);

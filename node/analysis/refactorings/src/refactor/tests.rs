@@ -6,6 +6,7 @@ mod components;
 mod computed_names;
 mod conventions;
 mod expected_definitions;
+mod large_modules;
 mod many_files;
 mod markdown_and_mix_tasks;
 mod marked_changes;

@@ -35,7 +35,7 @@ pub(in crate::refactor) fn means_the_same(
 /// Code that speaks of the function it stands in.
 fn of_its_function(file: &ParsedFile<'_>, (start, end): (usize, usize)) -> Option<(usize, String)> {
     let mut found = None;
-    walk(file.root(), |node| {
+    file.walk_range((start, end), |node| {
         let is_inside = start <= node.start_byte() && node.end_byte() <= end;
         let is_own = match node.kind() {
             _ if !is_inside => false,
@@ -59,7 +59,7 @@ fn of_its_function(file: &ParsedFile<'_>, (start, end): (usize, usize)) -> Optio
             let reason = format!("`{text}` belongs to this one function");
             found = Some((node.start_byte(), reason));
         }
-        found.is_none() && node.start_byte() < end && start < node.end_byte()
+        found.is_none()
     });
     found
 }
@@ -72,7 +72,7 @@ pub(in crate::refactor) fn of_its_module(
 ) -> Option<(usize, String)> {
     let folder = |path: &str| path.rsplit_once('/').map(|(folder, _)| folder.to_owned());
     let mut found = None;
-    walk(file.root(), |node| {
+    file.walk_range((start, end), |node| {
         let is_inside = start <= node.start_byte() && node.end_byte() <= end;
         let is_own = is_inside
             && node.kind() == "identifier"
@@ -91,7 +91,7 @@ pub(in crate::refactor) fn of_its_module(
             let reason = format!("{} is another one there", file.slice(node));
             found = Some((node.start_byte(), reason));
         }
-        found.is_none() && node.start_byte() < end && start < node.end_byte()
+        found.is_none()
     });
     found
 }
@@ -180,7 +180,7 @@ fn touched(
         _ => Vec::new(),
     };
     let mut found = None;
-    walk(file.root(), |node| {
+    file.walk_range((start, end), |node| {
         let is_inside = start <= node.start_byte() && node.end_byte() <= end;
         let text = file.slice(node);
         let reason = match change.what {
@@ -211,7 +211,7 @@ fn touched(
             }
         };
         found = found.take().or(reason);
-        found.is_none() && node.start_byte() < end && start < node.end_byte()
+        found.is_none()
     });
     found
 }

@@ -1,7 +1,7 @@
 //! What the functions of the same module do, as far as their text shows it.
 
 use super::effects::{Grade, Reader};
-use crate::refactor::parsed_file::ParsedFile;
+use crate::refactor::parsed_file::{ParsedFile, PlacesByFunction};
 use aiex_reading::parse_head;
 use aiex_syntax::{argument_nodes, call_name, do_block, keyword_value, named_children, walk};
 use tree_sitter::Node;
@@ -21,20 +21,9 @@ pub(super) fn of_own_function(
         return Grade::Effect;
     }
     let module = module_around(file, call);
-    let mut clauses = Vec::new();
-    walk(file.root(), |node| {
-        let is_function = matches!(call_name(node, file.text), Some("def" | "defp"));
-        let head = argument_nodes(node)
-            .first()
-            .filter(|_| is_function)
-            .and_then(|head| parse_head(*head, file.text));
-        if head.is_some_and(|head| head.name == name && usize::from(head.arity) == arity)
-            && module_around(file, node) == module
-        {
-            clauses.push(node);
-        }
-        !is_function
-    });
+    let all = file.clauses.get_or_init(|| all_clauses(file));
+    let mut clauses = file.nodes_for(all, name, arity);
+    clauses.retain(|clause| module_around(file, *clause) == module);
     let Some(last) = clauses.last() else {
         return Grade::Effect;
     };
@@ -58,6 +47,24 @@ pub(super) fn of_own_function(
     bodies
         .map(|part| inner.expression(part).grade)
         .fold(own, Grade::max)
+}
+
+fn all_clauses(file: &ParsedFile<'_>) -> PlacesByFunction {
+    let mut all = PlacesByFunction::new();
+    walk(file.root(), |node| {
+        if !matches!(call_name(node, file.text), Some("def" | "defp")) {
+            return true;
+        }
+        let first = argument_nodes(node).into_iter().next();
+        if let Some(head) = first.and_then(|head| parse_head(head, file.text)) {
+            let clauses = all.entry((head.name.to_owned(), head.arity.into()));
+            clauses
+                .or_default()
+                .push((node.start_byte(), node.end_byte()));
+        }
+        false
+    });
+    all
 }
 
 fn module_around(file: &ParsedFile<'_>, node: Node<'_>) -> Option<usize> {

@@ -1,9 +1,11 @@
 //! The kinds of value that a function's `@spec` promises for its parameters.
 
 use super::type_inference::ValueKind;
-use crate::refactor::parsed_file::ParsedFile;
+use crate::refactor::parsed_file::{ParsedFile, PlacesByFunction};
 use aiex_reading::parse_head;
-use aiex_syntax::{argument_nodes, call_name, left, named_children, operand, operator, right};
+use aiex_syntax::{
+    argument_nodes, call_name, left, named_children, operand, operator, right, walk,
+};
 use tree_sitter::Node;
 
 /// The kind of a parameter, given its name in the head of a function.
@@ -13,13 +15,33 @@ pub(super) fn declared(file: &ParsedFile<'_>, parameter: Node<'_>) -> Option<Val
     let index = argument_nodes(head.call)
         .iter()
         .position(|it| *it == parameter)?;
-    let above = std::iter::successors(definition.prev_named_sibling(), Node::prev_named_sibling);
-    let mut specs = above.filter_map(|node| spec(file, node));
-    let spec = specs.find(|spec| {
-        let is_same = call_name(*spec, file.text) == Some(head.name);
-        is_same && argument_nodes(*spec).len() == usize::from(head.arity)
+    let all = file.specs.get_or_init(|| all_specs(file));
+    let mut own = file
+        .nodes_for(all, head.name, head.arity.into())
+        .into_iter();
+    let above = own.rfind(|node| {
+        node.start_byte() < definition.start_byte() && node.parent() == definition.parent()
     })?;
-    of_type(file, argument_nodes(spec).get(index).copied()?)
+    of_type(
+        file,
+        argument_nodes(spec(file, above)?).get(index).copied()?,
+    )
+}
+
+fn all_specs(file: &ParsedFile<'_>) -> PlacesByFunction {
+    let mut all = PlacesByFunction::new();
+    walk(file.root(), |node| {
+        if let Some(spec) = spec(file, node)
+            && let Some(name) = call_name(spec, file.text)
+        {
+            let specs = all.entry((name.to_owned(), argument_nodes(spec).len()));
+            specs
+                .or_default()
+                .push((node.start_byte(), node.end_byte()));
+        }
+        true
+    });
+    all
 }
 
 /// `name(types)` of `@spec name(types) :: type`.

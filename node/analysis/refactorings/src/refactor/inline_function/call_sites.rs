@@ -5,6 +5,7 @@ use crate::refactor::parsed_file::{ParsedFile, Rejection};
 use aiex_reading::module_facts::{CallForm, FileAnalysis};
 use aiex_syntax::chunk::Chunk;
 use aiex_syntax::{argument_nodes, left, operator, right, target};
+use std::cmp::Reverse;
 use tree_sitter::Node;
 
 /// One call: the expression that is replaced, and the arguments with a piped one in front.
@@ -14,14 +15,27 @@ pub(super) struct CallSite<'t> {
     pub(super) arguments: Vec<Node<'t>>,
 }
 
-impl CallSite<'_> {
-    pub(super) fn contains(&self, other: &Self) -> bool {
-        self.node.start_byte() <= other.node.start_byte()
-            && other.node.end_byte() <= self.node.end_byte()
-    }
+/// Each of the ordered sites, and whether it stands inside another.
+pub(super) fn with_nesting<'s, 't>(
+    sites: &'s [CallSite<'t>],
+) -> impl Iterator<Item = (&'s CallSite<'t>, bool)> {
+    sites.iter().scan(0, |reached, site| {
+        let is_nested = site.node.end_byte() <= *reached;
+        *reached = site.node.end_byte().max(*reached);
+        Some((site, is_nested))
+    })
 }
 
-/// All calls of a private function.
+/// Those of the ordered sites that begin inside a node.
+pub(super) fn beginning_in<'s, 't>(
+    sites: &'s [CallSite<'t>],
+    node: Node<'_>,
+) -> &'s [CallSite<'t>] {
+    let before = |byte| sites.partition_point(|site| site.node.start_byte() < byte);
+    &sites[before(node.start_byte())..before(node.end_byte())]
+}
+
+/// All calls of a private function in the order of the text, an outer one before those inside it.
 ///
 /// # Errors
 /// When there are none, when the function calls itself, or is only named (`&name/1`).
@@ -66,6 +80,7 @@ pub(super) fn sites<'t>(
             "remove it by hand if it is not needed",
         ));
     }
+    sites.sort_by_key(|site| (site.node.start_byte(), Reverse(site.node.end_byte())));
     Ok(sites)
 }
 

@@ -11,19 +11,45 @@ use aiex_syntax::chunk::Chunk;
 use aiex_syntax::left;
 use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::Splice;
+use tree_sitter::{Node, Tree};
+
+/// The tree of the file that was asked for last. Callers come file by file, so each file is parsed once.
+#[derive(Default)]
+pub(in crate::refactor) struct CallerTree<'g>(Option<(&'g str, Option<Tree>)>);
+
+impl<'g> CallerTree<'g> {
+    /// The root of the file that a call stands in; `None` when it does not parse.
+    pub(in crate::refactor) fn of(
+        &mut self,
+        edge: &Edge<'g>,
+        sources: &dyn SourceText,
+    ) -> Result<Option<Node<'_>>, Error> {
+        if self.0.as_ref().is_none_or(|(path, _)| *path != edge.path) {
+            self.0 = Some((
+                edge.path,
+                parsed(edge.path, &text_of(sources, edge.path)?).ok(),
+            ));
+        }
+        Ok(self
+            .0
+            .as_ref()
+            .and_then(|(_, tree)| tree.as_ref())
+            .map(Tree::root_node))
+    }
+}
 
 pub(super) fn follow(
     moved: &Move<'_>,
     sources: &dyn SourceText,
     edits: &mut Edits,
 ) -> Result<(), Error> {
+    let mut tree = CallerTree::default();
     for edge in moved.graph.callers_of_chunk(&moved.chunk.id) {
         // A call of itself stays a local one.
         if edge.call.from_chunk == moved.chunk.id && edge.call.module.is_none() {
             continue;
         }
-        let text = text_of(sources, edge.path)?;
-        let splice = call(moved, &edge, &text)?;
+        let splice = call(moved, &edge, tree.of(&edge, sources)?)?;
         edits.entry(edge.path.to_owned()).or_default().push(splice);
     }
     for file in moved.graph.files().filter(|file| !file.is_template()) {
@@ -40,9 +66,9 @@ pub(super) fn follow(
     Ok(())
 }
 
-fn call(moved: &Move<'_>, edge: &Edge<'_>, text: &str) -> Result<Splice, Error> {
+fn call(moved: &Move<'_>, edge: &Edge<'_>, root: Option<Node<'_>>) -> Result<Splice, Error> {
     let to = &moved.to.0.name;
-    let reason = match redirected(edge, text, to, edge.call.from_module == *to) {
+    let reason = match redirected(edge, root, to, edge.call.from_module == *to) {
         Ok(splice) => return Ok(splice),
         Err(reason) => reason,
     };
@@ -54,7 +80,7 @@ fn call(moved: &Move<'_>, edge: &Edge<'_>, text: &str) -> Result<Splice, Error> 
 /// Gives the reason when it cannot be written so.
 pub(in crate::refactor) fn redirected(
     edge: &Edge<'_>,
-    text: &str,
+    root: Option<Node<'_>>,
     to: &str,
     at_home: bool,
 ) -> Result<Splice, &'static str> {
@@ -77,9 +103,8 @@ pub(in crate::refactor) fn redirected(
         CallForm::Child | CallForm::Association => return Err("its module is named here"),
     }
     let start = edge.call.name_start_byte as usize;
-    let tree = parsed(edge.path, text).map_err(|_| "this file does not parse")?;
-    let name = tree
-        .root_node()
+    let name = root
+        .ok_or("this file does not parse")?
         .named_descendant_for_byte_range(start, edge.call.name_end_byte as usize);
     let receiver = name
         .and_then(|node| node.parent())

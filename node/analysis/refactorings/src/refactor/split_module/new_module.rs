@@ -144,7 +144,7 @@ fn calls(split: &Split<'_>, file: &ParsedFile<'_>) -> Result<Vec<Splice>, Error>
         if split.moves(edge.to_chunk) {
             // With its module written, the call must lead to the new one.
             if edge.call.module.is_some() {
-                let splice = redirected(&edge, file.text, split.new, true);
+                let splice = redirected(&edge, Some(file.root()), split.new, true);
                 found.push(splice.map_err(|reason| split.refuse(reason, line))?);
             }
             continue;
