@@ -120,7 +120,7 @@ pub(crate) fn sweep_workspaces(services: &Services, every: Duration) {
                 Ok(Ok(0)) => {}
                 Ok(Ok(files)) => tracing::info!(files, "removed unused files of projects"),
                 Ok(Err(error)) => {
-                    tracing::warn!(%error, "could not remove unused files of projects")
+                    tracing::warn!(%error, "could not remove unused files of projects");
                 }
                 Err(error) => tracing::error!(%error, "the sweep of projects' files ended early"),
             }
