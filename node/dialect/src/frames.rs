@@ -78,7 +78,7 @@ impl Frames {
                 continue;
             }
             let rest = &chunk[at..];
-            let end = rest.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
+            let end = memchr::memchr2(b'\n', b'\r', rest);
             let text = &rest[..end.unwrap_or(rest.len())];
             if self.line.len() + text.len() > FRAME_BYTES_MAX {
                 return Err(too_large());

@@ -7,8 +7,12 @@ use crate::frames::Frame;
 use crate::lone_surrogates::without_half_characters;
 use crate::reader::StreamReader;
 use bytes::Bytes;
+use memchr::memmem::Finder;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use std::sync::LazyLock;
+
+static USAGE: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("\"usage\""));
 
 /// One stream on its way to a client.
 ///
@@ -97,7 +101,11 @@ struct UsageChunk {
 
 /// True for the last chunk of a chat stream, which has a usage and no choice.
 fn is_usage_alone(frame: &Frame) -> bool {
-    frame.data.contains("\"usage\"")
+    // every other chunk has `"usage":null`, and is not read a second time
+    let mut behind_names = USAGE
+        .find_iter(frame.data.as_bytes())
+        .map(|at| &frame.data[at + USAGE.needle().len()..]);
+    behind_names.any(|behind| !behind.starts_with(":null"))
         && serde_json::from_str(&frame.data)
             .is_ok_and(|chunk: UsageChunk| chunk.choices.is_empty() && chunk.usage.is_some())
 }

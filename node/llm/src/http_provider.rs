@@ -7,6 +7,7 @@ mod connect_errors;
 mod embeddings_and_counts;
 mod model_quirks;
 mod passthrough;
+mod scheduler_yield;
 
 use crate::client_call::{ClientCall, ClientSteps};
 use crate::config::{ProviderConfig, TimeoutConfig};

@@ -159,7 +159,11 @@ impl Passing {
     async fn step(&mut self) -> Result<ClientStep, Error> {
         let (mut held, mut events) = (Bytes::new(), Vec::new());
         loop {
-            let chunk = self.body.next().await?;
+            // the first output waits for nothing
+            let chunk = match self.committed {
+                true => self.body.next_joined().await?,
+                false => self.body.next().await?,
+            };
             let is_last = chunk.is_none();
             let bytes = match self.read(chunk, &mut events) {
                 Ok(bytes) => bytes,

@@ -238,3 +238,31 @@ async fn a_client_hears_that_a_silent_model_lives() {
     );
     assert_eq!(last.as_ref().unwrap_err().kind, ErrorKind::Cut);
 }
+
+#[tokio::test(start_paused = true)]
+async fn pieces_that_have_arrived_go_on_together_and_none_waits() {
+    // when each piece arrives, in milliseconds of the paused clock
+    let begun = tokio::time::Instant::now();
+    let pieces = stream::iter([0, 0, 0, 0, 20, 40, 40, 40]).then(move |at_ms| async move {
+        let at = begun + Duration::from_millis(at_ms);
+        if tokio::time::Instant::now() < at {
+            tokio::time::sleep_until(at).await;
+        }
+        let piece = "data: {\"choices\":[{\"index\":0,\"delta\":{\"content\":\"word\"}}]}\n\n";
+        Ok(Bytes::from(piece))
+    });
+    let body = Body {
+        chunks: pieces.boxed(),
+        silence_ms: 1_000,
+        taken: 0,
+    };
+    let relay = aiex_dialect::Relay::new(Dialect::OpenaiChat, false);
+    let steps = passthrough::Passing::new(body, passthrough::Reading::Relay(relay)).into_steps();
+    let words_at = |step: Result<crate::ClientStep, Error>| {
+        step.map(|step| (step.said_bytes() / 4, begun.elapsed().as_millis()))
+            .map_err(|error| error.kind)
+    };
+    let steps: Vec<_> = steps.map(words_at).collect().await;
+    let expected = [(1, 0), (3, 0), (1, 20), (1, 40), (2, 40)].map(Ok);
+    assert_eq!(steps, [&expected[..], &[Err(ErrorKind::Cut)]].concat());
+}
