@@ -70,34 +70,60 @@ impl AuditRecord {
 
     /// Gives the leaf and the body, one line of JSON. The salt keeps a destroyed body from being guessed.
     pub fn encode(&self, subject: &str, salt: [u8; 16]) -> (String, Vec<u8>) {
-        #[derive(Serialize)]
-        struct Salted<'a> {
-            #[serde(flatten)]
-            record: &'a AuditRecord,
-            salt: String,
-        }
-        let salted = Salted {
-            record: self,
-            salt: BASE64_STANDARD.encode(salt),
-        };
         // texts and numbers always encode
-        let body = serde_json::to_vec(&salted).unwrap_or_default();
-        (
-            format!(
-                "{} {} {subject} {}",
-                self.at_unix_ms,
-                self.action,
-                digest(&body)
-            ),
-            body,
-        )
+        let json = serde_json::to_vec(self).unwrap_or_default();
+        salted(json, (self.at_unix_ms, &self.action), subject, salt)
+    }
+
+    /// As [`Self::encode`], for a record that is JSON already: its bytes stay, and no tree is built.
+    ///
+    /// # Errors
+    /// When `json` is no whole record.
+    pub fn encode_json(
+        json: &[u8],
+        subject: &str,
+        salt: [u8; 16],
+    ) -> Result<(String, Vec<u8>), Error> {
+        #[derive(Deserialize)]
+        struct LeafFields {
+            at_unix_ms: i64,
+            action: String,
+        }
+        let fields: LeafFields = serde_json::from_slice(json).map_err(unreadable)?;
+        if !json.ends_with(b"}") {
+            return Err(unreadable("it does not end as an object"));
+        }
+        Ok(salted(
+            json.to_vec(),
+            (fields.at_unix_ms, &fields.action),
+            subject,
+            salt,
+        ))
     }
 
     /// Reads a body.
     pub fn decode(body: &[u8]) -> Result<Self, Error> {
-        serde_json::from_slice(body)
-            .map_err(|error| Error(format!("a record cannot be read: {error}")))
+        serde_json::from_slice(body).map_err(unreadable)
     }
+}
+
+/// Adds the salt as the last field of an object, and gives the leaf and that body.
+fn salted(
+    mut json: Vec<u8>,
+    (at_unix_ms, action): (i64, &str),
+    subject: &str,
+    salt: [u8; 16],
+) -> (String, Vec<u8>) {
+    json.pop();
+    json.extend_from_slice(format!(r#","salt":"{}"}}"#, BASE64_STANDARD.encode(salt)).as_bytes());
+    (
+        format!("{at_unix_ms} {action} {subject} {}", digest(&json)),
+        json,
+    )
+}
+
+fn unreadable(reason: impl fmt::Display) -> Error {
+    Error(format!("a record cannot be read: {reason}"))
 }
 
 /// `TIME ACTION SUBJECT DIGEST`.

@@ -292,3 +292,22 @@ fn a_replaced_key_vouches_for_kept_checkpoints_and_for_nothing_else() {
         "{refused}"
     );
 }
+
+#[test]
+fn a_line_of_the_spool_gives_the_body_of_its_record_and_a_torn_one_none() {
+    let line = br#"{"at_unix_ms":7,"action":"model.send","outcome":"intended","user":"a\"}","details":{"redacted":{}}}"#;
+    let expected = AuditRecord::decode(line).unwrap().encode("-", [0; 16]);
+    let body = r#"{"at_unix_ms":7,"action":"model.send","outcome":"intended","user":"a\"}","details":{"redacted":{}},"salt":"AAAAAAAAAAAAAAAAAAAAAA=="}"#;
+    assert_eq!(str::from_utf8(&expected.1), Ok(body));
+    assert_eq!(
+        expected.0,
+        format!("7 model.send - {}", digest(body.as_bytes()))
+    );
+    assert_eq!(
+        AuditRecord::encode_json(line, "-", [0; 16]).unwrap(),
+        expected
+    );
+    for end in 0..line.len() {
+        assert!(AuditRecord::encode_json(&line[..end], "-", [0; 16]).is_err());
+    }
+}

@@ -23,8 +23,18 @@ pub enum Durability {
     Synced,
 }
 
+/// What is written at once.
+pub(crate) struct SpoolWrite {
+    /// Each with its end of line.
+    pub(crate) lines: Vec<u8>,
+    pub(crate) records: usize,
+    pub(crate) durability: Durability,
+    /// File work of the caller's, which the writer does before.
+    pub(crate) before: Option<Box<dyn FnOnce() + Send>>,
+}
+
 enum SpoolRequest {
-    Write(Vec<u8>, Durability, oneshot::Sender<Result<(), Error>>),
+    Write(SpoolWrite, oneshot::Sender<Result<(), Error>>),
     /// Lists the closed files, after closing the open one if asked to.
     List(bool, oneshot::Sender<io::Result<Vec<PathBuf>>>),
 }
@@ -53,19 +63,18 @@ impl Spool {
         Ok(Self { requests, bytes })
     }
 
-    /// The line is written whether or not the answer is awaited.
+    /// The lines are written whether or not the answer is awaited.
     pub(crate) fn write(
         &self,
-        line: Vec<u8>,
-        durability: Durability,
+        write: SpoolWrite,
     ) -> impl Future<Output = Result<(), Error>> + use<> {
-        let (done, answer) = oneshot::channel();
+        let ((done, answer), records) = (oneshot::channel(), write.records);
         if self
             .requests
-            .try_send(SpoolRequest::Write(line, durability, done))
+            .try_send(SpoolRequest::Write(write, done))
             .is_err()
         {
-            count_unwritten(1);
+            count_unwritten(records);
         }
         async { answer.await.map_err(|_| stalled())? }
     }
@@ -102,29 +111,31 @@ impl SpoolWriter {
     fn run(mut self, waiting: &mpsc::Receiver<SpoolRequest>) {
         while let Ok(first) = waiting.recv() {
             let (mut lines, mut writers, mut listers) = (Vec::new(), Vec::new(), Vec::new());
+            let (mut records, mut sync) = (0, false);
             for request in [first]
                 .into_iter()
                 .chain(waiting.try_iter().take(WAITING_MAX))
             {
                 match request {
-                    SpoolRequest::Write(line, durability, done) => {
-                        lines.extend(line);
-                        lines.push(b'\n');
-                        writers.push((durability, done));
+                    SpoolRequest::Write(write, done) => {
+                        if let Some(work) = write.before {
+                            work();
+                        }
+                        lines.extend(write.lines);
+                        records += write.records;
+                        sync |= write.durability == Durability::Synced;
+                        writers.push(done);
                     }
                     SpoolRequest::List(close, done) => listers.push((close, done)),
                 }
             }
             if !writers.is_empty() {
-                let sync = writers
-                    .iter()
-                    .any(|(durability, _)| *durability == Durability::Synced);
                 let written = self
                     .write(&lines, sync)
-                    .inspect_err(|_| count_unwritten(writers.len()));
-                writers.into_iter().for_each(|(_, done)| {
-                    drop(done.send(written.as_ref().copied().map_err(Error::from)))
-                });
+                    .inspect_err(|_| count_unwritten(records));
+                for done in writers {
+                    drop(done.send(written.as_ref().copied().map_err(Error::from)));
+                }
             }
             for (close, done) in listers {
                 self.open.take_if(|_| close);
@@ -201,16 +212,38 @@ fn count_unwritten(records: usize) {
 mod tests {
     use super::*;
 
+    fn line(text: &str, durability: Durability) -> SpoolWrite {
+        SpoolWrite {
+            lines: format!("{text}\n").into_bytes(),
+            records: 1,
+            durability,
+            before: None,
+        }
+    }
+
+    #[tokio::test]
+    async fn the_callers_own_work_is_done_when_its_line_is_written() {
+        let folder = tempfile::tempdir().unwrap();
+        let spool = Spool::open(folder.path().to_owned(), 100).unwrap();
+        let (done, is_done) = mpsc::channel();
+        let write = SpoolWrite {
+            before: Some(Box::new(move || done.send(()).unwrap())),
+            ..line("first", Durability::Written)
+        };
+        spool.write(write).await.unwrap();
+        is_done.try_recv().unwrap();
+    }
+
     #[tokio::test]
     async fn a_full_spool_refuses_until_its_files_are_gone_also_after_a_restart() {
         let folder = tempfile::tempdir().unwrap();
         let open = || Spool::open(folder.path().to_owned(), 4).unwrap();
         open()
-            .write(b"first".to_vec(), Durability::Synced)
+            .write(line("first", Durability::Synced))
             .await
             .unwrap();
         let spool = open();
-        let write = || spool.write(b"second".to_vec(), Durability::Written);
+        let write = || spool.write(line("second", Durability::Written));
         assert!(
             write()
                 .await

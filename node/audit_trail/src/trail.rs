@@ -1,6 +1,6 @@
 //! Takes a node's records in, and forwards them to the replicated log exactly once.
 
-use crate::spool::{Durability, Spool};
+use crate::spool::{Durability, Spool, SpoolWrite};
 use crate::{Error, SinkConfig};
 use aiex_audit::AuditRecord;
 use aiex_coordinator::{MAX_ENTRY_BYTES, ShardId};
@@ -15,6 +15,7 @@ use tokio::sync::{Mutex, Notify};
 /// How long records gather for one entry.
 const GATHER: Duration = Duration::from_millis(500);
 const UNWRITTEN_MAX: usize = 4_096;
+const LINE_BYTES_USUAL: usize = 640;
 /// Leaf, salt and seal of a record, at most.
 const OVERHEAD_BYTES: usize = 256;
 /// Must stay as it is: a file is cut into the same batches after a restart.
@@ -76,18 +77,31 @@ impl AuditTrail {
     /// Records what must not happen without its record.
     pub fn record(
         &self,
-        mut record: AuditRecord,
+        record: AuditRecord,
         durability: Durability,
     ) -> impl Future<Output = Result<(), Error>> + use<> {
-        let written = self.journal.is_audited().then(|| {
-            record.node.clone_from(&self.node);
-            let written = self
-                .spool
-                .write(serde_json::to_vec(&record).unwrap_or_default(), durability);
-            self.news.notify_one();
-            written
-        });
+        let written = self
+            .is_on()
+            .then(|| self.spool.write(self.announce([record], durability)));
         async { OptionFuture::from(written).await.unwrap_or(Ok(())) }
+    }
+
+    /// False while the cluster has no audit log: nothing is recorded then. Once true, it stays so.
+    pub fn is_on(&self) -> bool {
+        self.journal.is_audited()
+    }
+
+    /// Writes `record` as [`Durability::Written`], and does `work` before on the same thread: a caller that has to write
+    /// another file too then waits for one thread. Only for a trail that [`is_on`](Self::is_on).
+    pub fn record_after<W: FnOnce() + Send + 'static>(
+        &self,
+        work: W,
+        record: AuditRecord,
+    ) -> impl Future<Output = Result<(), Error>> + use<W> {
+        self.spool.write(SpoolWrite {
+            before: Some(Box::new(work)),
+            ..self.announce([record], Durability::Written)
+        })
     }
 
     /// Records what has happened already, or must work whatever the disk does. A failure is counted.
@@ -139,7 +153,12 @@ impl AuditTrail {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner),
         );
-        unwritten.into_iter().for_each(|record| self.note(record));
+        if !unwritten.is_empty() && self.is_on() {
+            drop(
+                self.spool
+                    .write(self.announce(unwritten, Durability::Written)),
+            );
+        }
         let _turn = self.forwarding.lock().await;
         let (mut flushed, mut away) = (Ok(()), Vec::new());
         for file in self.spool.files(true).await? {
@@ -157,6 +176,29 @@ impl AuditTrail {
         self.spool.files(false).await.and(flushed)
     }
 
+    /// Encodes records as this node's, and tells the forwarder that there is news.
+    fn announce(
+        &self,
+        records: impl IntoIterator<Item = AuditRecord>,
+        durability: Durability,
+    ) -> SpoolWrite {
+        let (mut lines, mut count) = (Vec::with_capacity(LINE_BYTES_USUAL), 0);
+        for mut record in records {
+            record.node.clone_from(&self.node);
+            // texts and numbers always encode
+            let _ = serde_json::to_writer(&mut lines, &record);
+            lines.push(b'\n');
+            count += 1;
+        }
+        self.news.notify_one();
+        SpoolWrite {
+            lines,
+            records: count,
+            durability,
+            before: None,
+        }
+    }
+
     async fn forward_file(&self, file: &Path, name: &str, shard: ShardId) -> Result<(), Error> {
         let text = tokio::fs::read(file).await?;
         let (mut batches, mut bytes): (Vec<Vec<&[u8]>>, _) = (Vec::new(), 0);
@@ -172,7 +214,11 @@ impl AuditTrail {
             let torn = |error: &aiex_audit::Error| tracing::warn!(%error, "a torn line of the audit spool is left out");
             let records: Vec<_> = lines
                 .into_iter()
-                .filter_map(|line| AuditRecord::decode(line).inspect_err(torn).ok())
+                .filter_map(|line| {
+                    AuditRecord::encode_json(line, "-", rand::random())
+                        .inspect_err(torn)
+                        .ok()
+                })
                 .collect();
             self.journal
                 .append_audit(shard, &format!("{name}.{number}"), &records)

@@ -9,11 +9,11 @@ use futures_util::{FutureExt, future::BoxFuture};
 
 use crate::{
     Budgets, Error, Figures, Measure, Name, Price, Row, Subject,
-    attempt_journal::OpenAttempt,
+    attempt_journal::{OpenAttempt, UnwrittenAttempt},
     budgets::Inner,
     calendar::day_number,
     refusal::{Limited, to_llm},
-    unpriced,
+    tasks, unpriced,
     usage_sync::Pause,
 };
 
@@ -37,12 +37,29 @@ impl Meter for Budgets {
         &self,
         intent: Intent,
     ) -> BoxFuture<'_, Result<Box<dyn Reservation>, aiex_llm::Error>> {
-        self.admit(intent).boxed()
+        async {
+            let (reservation, line) = self.set_aside(intent).await?;
+            let write = || {
+                line.write();
+                Ok(())
+            };
+            // No answer: the node is stopping, and the attempt will be cut off as well.
+            let _ = tasks::on_disk(write).await;
+            Ok(reservation)
+        }
+        .boxed()
     }
 }
 
 impl Budgets {
-    async fn admit(&self, intent: Intent) -> Result<Box<dyn Reservation>, aiex_llm::Error> {
+    /// As [`Meter::reserve`], for a caller that has a thread for files and writes the attempt's line there.
+    ///
+    /// # Errors
+    /// As [`Meter::reserve`].
+    pub async fn set_aside(
+        &self,
+        intent: Intent,
+    ) -> Result<(Box<dyn Reservation>, UnwrittenAttempt), aiex_llm::Error> {
         let (book, quota) = (self.book().await, self.inner.cluster.quota());
         let (team, price) = (book.team(&intent.payer.user), book.price(&intent.target));
         let names = binding(&intent, team, quota.limited());
@@ -76,16 +93,14 @@ impl Budgets {
             micro_usd: price.of(&expected),
             ..Figures::default()
         };
-        let (entry, written) = self.inner.journal.begin(row, expected);
+        let (entry, line) = self.inner.journal.begin(row, expected);
         let admission = Admission {
             budgets: Arc::clone(&self.inner),
             held: Some((reserved, entry)),
             names,
             price,
         };
-        // No answer: the node is stopping, and the attempt will be cut off as well.
-        let _ = written.await;
-        Ok(Box::new(admission))
+        Ok((Box::new(admission), line))
     }
 
     /// Says which budget it was, and how it stands as far as this node knows.
@@ -141,6 +156,7 @@ impl Drop for Admission {
         if let Some((reserved, entry)) = self.held.take() {
             reserved.give_back();
             self.budgets.journal.end(entry, Figures::default());
+            self.budgets.ended.notify_one();
         }
     }
 }

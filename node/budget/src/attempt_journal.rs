@@ -1,15 +1,20 @@
 //! The file in which attempts are written down before they are sent. It survives the death of the process; what the cluster
 //! has heard of is dropped from it.
+//!
+//! It has no thread of its own. Lines wait in memory until an attempt has to be in the file or a report is made, and then
+//! go in one write. So a crash may lose the ends of the last second, and those attempts count as uncertain.
 
 use std::{
     fs::File,
     io::{self, Read, Seek, SeekFrom, Write},
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU64, Ordering},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use aiex_coordinator::Addition;
-use tokio::sync::{mpsc, oneshot};
 use uuid::Uuid;
 
 use crate::{
@@ -20,16 +25,21 @@ use crate::{
 
 /// A longer file is written anew as soon as the cluster has heard everything.
 const FILE_BYTES_MAX: u64 = 4 << 20;
+const LINE_BYTES_USUAL: usize = 320;
 
-/// The door to the file. Clones are the same; the file is closed behind the last one.
-#[derive(Clone, Debug)]
-pub(crate) struct Journal {
-    /// Unbounded, because ends of attempts cannot wait; there are never more than attempts under way.
-    wishes: mpsc::UnboundedSender<JournalCommand>,
-    last_id: std::sync::Arc<AtomicU64>,
+/// The door to the file. Clones are the same; the file is written and closed behind the last one.
+#[derive(Clone)]
+pub(crate) struct Journal(Arc<JournalFile>);
+
+struct JournalFile {
+    /// Hardly more than the attempts under way: each beginning is followed by a write.
+    unwritten: Mutex<Vec<JournalLine>>,
+    /// Held during file work, so never by an async worker.
+    book: Mutex<Book>,
+    last_id: AtomicU64,
 }
 
-/// An attempt that was written down. It has to be closed.
+/// An attempt that was begun. It has to be closed.
 #[derive(Debug)]
 pub(crate) struct OpenAttempt {
     pub(crate) id: u64,
@@ -37,10 +47,15 @@ pub(crate) struct OpenAttempt {
     pub(crate) expected: Figures,
 }
 
-enum JournalCommand {
-    Write(JournalLine, Option<oneshot::Sender<()>>),
-    /// Answered with what the cluster should hear next, and the file, which has to reach the disk before.
-    Report(oneshot::Sender<Option<(Addition, File)>>),
+/// The line of an attempt, which has to be in the journal before the attempt is sent.
+#[must_use = "write it before the attempt is sent"]
+pub struct UnwrittenAttempt(Journal);
+
+impl UnwrittenAttempt {
+    /// Writes it, with all other lines that wait. Blocks.
+    pub fn write(self) {
+        drop(self.0.0.written());
+    }
 }
 
 impl Journal {
@@ -49,70 +64,85 @@ impl Journal {
     /// # Errors
     /// Those of the disk.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        let mut book = Book::open(path)?;
-        let (wishes, mut waiting) = mpsc::unbounded_channel();
-        tasks::keep_journal(move || {
-            while let Some(wish) = waiting.blocking_recv() {
-                book.grant(wish);
-            }
-        });
-        Ok(Self {
-            wishes,
-            last_id: std::sync::Arc::default(),
-        })
+        Ok(Self(Arc::new(JournalFile {
+            unwritten: Mutex::default(),
+            book: Mutex::new(Book::open(path)?),
+            last_id: AtomicU64::default(),
+        })))
     }
 
-    /// Writes down an attempt that may be sent as soon as the receiver resolves.
-    pub(crate) fn begin(
-        &self,
-        row: Row,
-        expected: Figures,
-    ) -> (OpenAttempt, oneshot::Receiver<()>) {
-        let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-        let line = JournalLine::Opened {
+    /// Begins an attempt, which may be sent once its line is written.
+    pub(crate) fn begin(&self, row: Row, expected: Figures) -> (OpenAttempt, UnwrittenAttempt) {
+        let id = self.0.last_id.fetch_add(1, Ordering::Relaxed) + 1;
+        lock(&self.0.unwritten).push(JournalLine::Opened {
             id,
             row: row.clone(),
             expected,
-        };
-        let (written, is_written) = oneshot::channel();
-        self.wish(JournalCommand::Write(line, Some(written)));
-        (OpenAttempt { id, row, expected }, is_written)
+        });
+        (
+            OpenAttempt { id, row, expected },
+            UnwrittenAttempt(self.clone()),
+        )
     }
 
-    /// Writes down what became of it.
+    /// Notes what became of it.
     pub(crate) fn end(&self, entry: OpenAttempt, figures: Figures) {
         let OpenAttempt { id, row, .. } = entry;
-        self.wish(JournalCommand::Write(
-            JournalLine::Closed { id, row, figures },
-            None,
-        ));
+        lock(&self.0.unwritten).push(JournalLine::Closed { id, row, figures });
     }
 
     /// Returns what the cluster should hear next, once it is safe on this disk.
     pub(crate) async fn next_report(&self) -> Option<Addition> {
-        let (reply, told) = oneshot::channel();
-        self.wish(JournalCommand::Report(reply));
-        let (report, file) = told.await.ok().flatten()?;
-        match tasks::sync(file).await {
-            Ok(()) => Some(report),
-            Err(error) => {
-                tracing::warn!(%error, "the journal of model calls did not reach the disk");
-                None
-            }
-        }
+        let file = Arc::clone(&self.0);
+        let report = tasks::on_disk(move || file.next_report()).await;
+        report.unwrap_or_else(|error| {
+            tracing::warn!(%error, "the journal of model calls did not reach the disk");
+            None
+        })
     }
 
     /// Notes that the cluster has the last report.
     pub(crate) fn reported(&self) {
-        self.wish(JournalCommand::Write(JournalLine::Reported, None));
+        lock(&self.0.unwritten).push(JournalLine::Reported);
+    }
+}
+
+impl JournalFile {
+    /// Returns the book with every line that waited. Blocks.
+    fn written(&self) -> MutexGuard<'_, Book> {
+        // The book first: whoever has taken my line has written it before I get the book.
+        let mut book = lock(&self.book);
+        let lines = std::mem::take(&mut *lock(&self.unwritten));
+        book.write(lines);
+        if book.bytes > FILE_BYTES_MAX && !book.tally.is_reporting() {
+            book.shorten();
+        }
+        book
     }
 
-    fn wish(&self, wish: JournalCommand) {
-        // The keeper outlives everybody who can ask, unless it panicked; then nothing can be written down.
-        if self.wishes.send(wish).is_err() {
-            tracing::error!("the writer of the usage journal has stopped");
-        }
+    fn next_report(&self) -> io::Result<Option<Addition>> {
+        let mut book = self.written();
+        let line = book.tally.next_report();
+        book.write(line.into_iter().collect());
+        let Some(report) = book.tally.report() else {
+            return Ok(None);
+        };
+        let file = book.file.try_clone()?;
+        // Attempts do not wait for the sync.
+        drop(book);
+        file.sync_data()?;
+        Ok(Some(report))
     }
+}
+
+impl Drop for JournalFile {
+    fn drop(&mut self) {
+        drop(self.written());
+    }
+}
+
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The file, and what its lines come to.
@@ -148,44 +178,21 @@ impl Book {
             tally,
         };
         if bytes == 0 {
-            book.write(JournalLine::Writer {
+            book.write(vec![JournalLine::Writer {
                 id: Uuid::new_v4(),
                 reported: 0,
-            });
+            }]);
         }
-        for line in book.tally.last_words() {
-            book.write(line);
-        }
+        book.write(book.tally.last_words());
         Ok(book)
     }
 
-    fn grant(&mut self, wish: JournalCommand) {
-        match wish {
-            JournalCommand::Write(line, written) => {
-                self.write(line);
-                if let Some(written) = written {
-                    let _ = written.send(());
-                }
-                if self.bytes > FILE_BYTES_MAX && !self.tally.is_reporting() {
-                    self.shorten();
-                }
-            }
-            JournalCommand::Report(reply) => {
-                if let Some(line) = self.tally.next_report() {
-                    self.write(line);
-                }
-                let report = self.tally.report();
-                let _ = reply.send(report.and_then(|it| Some((it, self.file.try_clone().ok()?))));
-            }
-        }
-    }
-
-    /// Counts a line although it may not reach the file: then it is lost only if the process dies as well.
-    fn write(&mut self, line: JournalLine) {
-        if let Err(error) = write(&mut self.file, &line).map(|bytes| self.bytes += bytes) {
+    /// Counts lines although they may not reach the file: then they are lost only if the process dies as well.
+    fn write(&mut self, lines: Vec<JournalLine>) {
+        if let Err(error) = write(&mut self.file, &lines).map(|bytes| self.bytes += bytes) {
             tracing::warn!(%error, "could not write a model call to the usage journal");
         }
-        self.tally.take(line);
+        lines.into_iter().for_each(|line| self.tally.take(line));
     }
 
     fn shorten(&mut self) {
@@ -200,9 +207,12 @@ impl Book {
     }
 }
 
-fn write(file: &mut File, line: &JournalLine) -> io::Result<u64> {
-    let mut text = serde_json::to_vec(line)?;
-    text.push(b'\n');
+fn write(file: &mut File, lines: &[JournalLine]) -> io::Result<u64> {
+    let mut text = Vec::with_capacity(lines.len() * LINE_BYTES_USUAL);
+    for line in lines {
+        serde_json::to_writer(&mut text, line)?;
+        text.push(b'\n');
+    }
     file.write_all(&text)?;
     Ok(text.len() as u64)
 }
@@ -211,10 +221,7 @@ fn write(file: &mut File, line: &JournalLine) -> io::Result<u64> {
 fn rewritten(path: &Path, tally: &Tally) -> io::Result<(File, u64)> {
     let beside = path.with_extension("new");
     let mut file = File::create(&beside)?;
-    let mut bytes = 0;
-    for line in tally.short() {
-        bytes += write(&mut file, &line)?;
-    }
+    let bytes = write(&mut file, &tally.short())?;
     file.sync_data()?;
     std::fs::rename(&beside, path)?;
     // A power cut could bring the old file back, whose next report has a number that the cluster has heard. The new file
@@ -254,8 +261,8 @@ mod tests {
         let journal = Journal::open(&path).unwrap();
         let (ended, _) = journal.begin(row(), cost(90));
         journal.end(ended, cost(50));
-        let (_open, written) = journal.begin(row(), cost(70));
-        written.await.unwrap();
+        let (_open, line) = journal.begin(row(), cost(70));
+        line.write();
         let first = journal.next_report().await.unwrap();
         // The other process sees the file as it is, with half a line more.
         let copy = dir.path().join("copy");
@@ -279,18 +286,37 @@ mod tests {
     }
 
     #[test]
+    fn an_end_is_written_with_the_next_beginning_or_when_the_journal_closes() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("journal");
+        let journal = Journal::open(&path).unwrap();
+        let in_file = || {
+            let text = std::fs::read_to_string(&path).unwrap();
+            ["Opened", "Closed"].map(|kind| text.matches(kind).count())
+        };
+        for number in 1..=2 {
+            let (attempt, line) = journal.begin(row(), cost(90));
+            line.write();
+            journal.end(attempt, cost(50));
+            assert_eq!(in_file(), [number, number - 1]);
+        }
+        drop(journal);
+        assert_eq!(in_file(), [2, 2]);
+    }
+
+    #[test]
     fn a_shorter_file_says_the_same() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("journal");
         let mut book = Book::open(&path).unwrap();
         for id in 1..50 {
             let (row, figures) = (row(), cost(id));
-            book.write(JournalLine::Closed { id, row, figures });
+            book.write(vec![JournalLine::Closed { id, row, figures }]);
         }
         let long = book.bytes;
         book.shorten();
         assert!(book.bytes < long / 10);
-        book.write(JournalLine::Report { number: 1 });
+        book.write(vec![JournalLine::Report { number: 1 }]);
         let report = book.tally.report();
         assert_eq!(Book::open(&path).unwrap().tally.report(), report);
     }

@@ -20,6 +20,7 @@ mod unreported_usage;
 mod usage;
 mod usage_sync;
 
+pub use attempt_journal::UnwrittenAttempt;
 pub use budgets::{BudgetStatus, Budgets, Clock};
 pub use calendar::day_text;
 pub use error::Error;

@@ -44,7 +44,7 @@ impl Budgets {
         let (mut is_news, mut begun, mut paused) = (true, None, BTreeMap::new());
         loop {
             tokio::select! {
-                () = self.inner.ended.notified() => is_news = true,
+                () = self.inner.ended.notified(), if !is_news => is_news = true,
                 _ = reports.tick(), if is_news => match self.report().await {
                     Ok(is_more) => is_news = is_more,
                     Err(error) => tracing::debug!(%error, "the cluster did not hear yet what was used"),

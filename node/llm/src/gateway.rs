@@ -7,11 +7,13 @@ mod affinity;
 mod attempt;
 mod billing;
 mod call_kind;
+mod call_meters;
 mod redaction;
 mod target;
 mod token_calibration;
 
 use self::affinity::{Affinity, ConversationKey};
+use self::call_meters::CallMeters;
 use crate::OFFLINE;
 use crate::client_answer::{self, ClientAnswer};
 use crate::client_call::ClientCall;
@@ -202,19 +204,14 @@ impl Gateway {
     }
 
     /// The targets of a route that the payer may ask.
-    fn targets_for(&self, model: &str, payer: &Payer) -> Result<Vec<Arc<Target>>, Error> {
-        let (mut targets, mut refusal) = (self.inner.targets_of(model)?, None);
-        targets.retain(|target| {
-            !target.provider.is_metered()
-                || self
-                    .meter
-                    .permit(payer, &target.name)
-                    .map_err(|error| refusal = Some(error))
-                    .is_ok()
-        });
-        refusal
-            .filter(|_| targets.is_empty())
-            .map_or(Ok(targets), Err)
+    fn targets_for(
+        &self,
+        model: &str,
+        payer: &Payer,
+    ) -> Result<(Vec<Arc<Target>>, CallMeters<'_>), Error> {
+        let mut targets = self.inner.targets_of(model)?;
+        let meters = CallMeters::permit(&*self.meter, payer, &mut targets)?;
+        Ok((targets, meters))
     }
 
     /// Every route, in the order of the configuration; `offline` last unless configured.
@@ -253,15 +250,15 @@ impl Gateway {
         if request.model.is_empty() {
             request.model.clone_from(&self.inner.default_model);
         }
-        let targets = self.targets_for(&request.model, &request.payer)?;
+        let (targets, meters) = self.targets_for(&request.model, &request.payer)?;
         if targets.len() < 2 {
-            let (_, answer) = attempt::run(&self.inner, &*self.meter, targets, &request).await?;
+            let (_, answer) = attempt::run(&self.inner, &meters, targets, &request).await?;
             return Ok(answer);
         }
         let first = targets[0].name.clone();
         let (conversation, affinity) = (ConversationKey::of(&request), &self.inner.affinity);
         let targets = affinity.order(conversation, targets, self.inner.clock.now_ms());
-        let (target, answer) = attempt::run(&self.inner, &*self.meter, targets, &request).await?;
+        let (target, answer) = attempt::run(&self.inner, &meters, targets, &request).await?;
         let now_ms = self.inner.clock.now_ms();
         affinity.answered(conversation, &first, &target.name, now_ms);
         Ok(answer)
@@ -289,8 +286,8 @@ impl Gateway {
         call: ClientCall,
         ended: BoxFuture<'static, Error>,
     ) -> Result<ClientAnswer, Error> {
-        let targets = self.targets_for(call.model(), &call.payer)?;
-        let asked = attempt::run(&self.inner, &*self.meter, targets, &call);
+        let (targets, meters) = self.targets_for(call.model(), &call.payer)?;
+        let asked = attempt::run(&self.inner, &meters, targets, &call);
         let ((target, steps), ended) = match future::select(pin!(asked), ended).await {
             Either::Left((answered, ended)) => (answered?, ended),
             Either::Right((error, _)) => return Err(error.billed()),
@@ -304,8 +301,8 @@ impl Gateway {
     /// # Errors
     /// As [`Self::pass`].
     pub async fn embed(&self, call: &EmbeddingCall) -> Result<EmbeddingAnswer, Error> {
-        let targets = self.targets_for(&call.model, &call.payer)?;
-        let (_, mut steps) = attempt::run(&self.inner, &*self.meter, targets, call).await?;
+        let (targets, meters) = self.targets_for(&call.model, &call.payer)?;
+        let (_, mut steps) = attempt::run(&self.inner, &meters, targets, call).await?;
         let none = || Error::new(ErrorKind::Cut, "the answer ended before it began");
         steps.next().await.ok_or_else(none)?
     }
@@ -316,7 +313,7 @@ impl Gateway {
     /// # Errors
     /// [`ErrorKind::UnknownModel`], and what the provider finds wrong with the request.
     pub async fn count_input(&self, call: &ClientCall) -> Result<u64, Error> {
-        let targets = self.targets_for(call.model(), &call.payer)?;
+        let (targets, meters) = self.targets_for(call.model(), &call.payer)?;
         let Some(target) = targets.first() else {
             return Ok(call.input_tokens());
         };
@@ -326,7 +323,10 @@ impl Gateway {
             return Ok(expected);
         }
         let redacted = self.inner.redactor.for_target(target, call)?;
-        self.meter.announce(redacted.intent(&target.name)).await?;
+        meters
+            .of(target)
+            .announce(redacted.intent(&target.name))
+            .await?;
         match target
             .provider
             .count_input(&target.model, &redacted.call)

@@ -86,12 +86,13 @@ pub struct Bill {
 
 /// Admits attempts and learns what became of them.
 pub trait Meter: Send + Sync + 'static {
-    /// Says whether the payer may ask this `provider/model` at all.
+    /// Says whether the payer may ask this `provider/model` at all, once for a call. A meter that needs its decision again
+    /// returns one that holds it, which then admits the call's attempts at that target.
     ///
     /// # Errors
     /// [`crate::ErrorKind::Forbidden`].
-    fn permit(&self, _payer: &Payer, _target: &str) -> Result<(), Error> {
-        Ok(())
+    fn permit(&self, _payer: &Payer, _target: &str) -> Result<Option<Box<dyn Meter>>, Error> {
+        Ok(None)
     }
 
     /// Learns of a request that is about to leave and costs nothing; an error keeps it here.

@@ -1,5 +1,6 @@
 //! Puts the parts together, once a process, and takes them down within a limit.
 
+use crate::log_batch::LogBatch;
 use crate::log_line::{LogLayer, Sink};
 use crate::prometheus::{self, MetricsText};
 use crate::tasks::{self, Upkeep};
@@ -8,6 +9,7 @@ use metrics_exporter_prometheus::PrometheusRecorder;
 use opentelemetry::trace::TracerProvider as _;
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use std::io::Write as _;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tracing::level_filters::LevelFilter;
@@ -26,7 +28,7 @@ const LOG_QUIETED: &str = "h2=warn,hyper=warn,hyper_util=warn,tonic=warn,tower=w
 /// Keeps telemetry running. Hold it until the end of the process.
 pub struct Guard {
     metrics: MetricsText,
-    provider: SdkTracerProvider,
+    provider: Option<SdkTracerProvider>,
     upkeep: Upkeep,
 }
 
@@ -45,7 +47,10 @@ impl Guard {
     /// traces were left behind; nothing else is lost then.
     pub async fn shutdown(self) -> bool {
         self.upkeep.stop().await;
-        tasks::flush_traces(self.provider, SHUTDOWN_LIMIT).await
+        match self.provider {
+            Some(provider) => tasks::flush_traces(provider, SHUTDOWN_LIMIT).await,
+            None => true,
+        }
     }
 }
 
@@ -78,28 +83,35 @@ pub(crate) fn build(config: &Config, process: &Process, sink: Sink) -> Result<Bu
     // spans carry ids, so the log layer sees them even where its filter wants warnings only
     let spans = filter_fn(|meta| meta.is_span() && *meta.level() <= Level::INFO)
         .with_max_level_hint(LevelFilter::INFO);
+    let lines = Arc::new(LogBatch::new(sink));
     let logs = LogLayer {
         format: config.log_format,
         redact: process.redact,
         now: jiff::Timestamp::now,
-        sink,
+        lines: Arc::clone(&lines),
+        unexported_ratio: provider.is_none().then_some(config.trace_ratio),
     };
-    let traces = tracing_opentelemetry::layer()
-        .with_tracer(provider.tracer("aiex"))
-        .with_location(false)
-        .with_threads(false);
-    let subscriber = Registry::default()
-        .with(traces.with_filter(trace_filter))
-        .with(logs.with_filter(log_filter.or(spans)));
+    let subscriber = Registry::default();
+    let dispatch = match &provider {
+        None => Dispatch::new(subscriber.with(logs.with_filter(log_filter.or(spans)))),
+        Some(provider) => {
+            let traces = tracing_opentelemetry::layer()
+                .with_tracer(provider.tracer("aiex"))
+                .with_location(false)
+                .with_threads(false);
+            let subscriber = subscriber.with(traces.with_filter(trace_filter));
+            Dispatch::new(subscriber.with(logs.with_filter(log_filter.or(spans))))
+        }
+    };
 
-    let upkeep = Upkeep::start(&runtime, metrics.clone());
+    let upkeep = Upkeep::start(&runtime, metrics.clone(), lines);
     let guard = Guard {
         metrics,
         provider,
         upkeep,
     };
     Ok(Built {
-        dispatch: Dispatch::new(subscriber),
+        dispatch,
         recorder,
         guard,
     })

@@ -5,15 +5,18 @@
 //!
 //! Log lines carry the identifiers of the work they belong to. A span gives them by having a
 //! field of one of the names in [`CARRIED_FIELDS`]; every line below that span shows them.
+//! An event with the field `may_wait` may be written up to 100 ms later, together with others; a crash loses it then.
 
 mod config;
 mod error;
 mod install;
+mod log_batch;
 mod log_line;
 mod prometheus;
 mod propagation;
 mod tasks;
 mod traces;
+mod unexported_trace;
 
 pub use config::{Config, LogFormat, Process, Redact};
 pub use error::Error;

@@ -1,11 +1,13 @@
 //! One log line an event: written whole, redacted, with the ids of the work around it.
 
-use crate::{LogFormat, Redact};
+use crate::log_batch::LogBatch;
+use crate::{LogFormat, Redact, unexported_trace};
 use opentelemetry::trace::TraceContextExt;
 use serde::Serializer;
 use serde::ser::SerializeMap;
 use serde_json::Value;
 use std::fmt::{self, Write as _};
+use std::sync::Arc;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Metadata, Subscriber};
@@ -18,7 +20,8 @@ pub const CARRIED_FIELDS: [&str; 6] = ["session", "shard", "turn", "call", "requ
 
 const VALUE_BYTES_MAX: usize = 8 << 10;
 const FIELDS_MAX: usize = 64;
-const RESERVED: [&str; 5] = ["time", "level", "target", "trace_id", "span"];
+const MAY_WAIT: &str = "may_wait";
+const RESERVED: [&str; 6] = ["time", "level", "target", "trace_id", "span", MAY_WAIT];
 
 /// Where finished lines go, newline included.
 pub(crate) type Sink = Box<dyn Fn(&[u8]) + Send + Sync>;
@@ -30,7 +33,9 @@ pub(crate) struct LogLayer {
     pub(crate) format: LogFormat,
     pub(crate) redact: Redact,
     pub(crate) now: Now,
-    pub(crate) sink: Sink,
+    pub(crate) lines: Arc<LogBatch>,
+    /// `trace_ratio` in a process that exports no traces, where this layer gives spans their ids.
+    pub(crate) unexported_ratio: Option<f64>,
 }
 
 type Fields = Vec<(&'static str, Value)>;
@@ -56,6 +61,9 @@ where
         };
         attributes.record(&mut fields);
         span.extensions_mut().replace(Carried(fields.fields));
+        if let Some(ratio) = self.unexported_ratio {
+            unexported_trace::begin(&span, ratio);
+        }
     }
 
     fn on_record(&self, id: &Id, values: &Record<'_>, context: Context<'_, S>) {
@@ -88,7 +96,11 @@ where
             }
             fields.push(("span", span.name().into()));
         }
-        if let Some(trace) = current_trace_id() {
+        let unexported = span.as_ref().and_then(unexported_trace::of_span);
+        if let Some(trace) = unexported
+            .map(|ids| ids.trace_id().to_string())
+            .or_else(current_trace_id)
+        {
             fields.push(("trace_id", trace.into()));
         }
         fields.extend(
@@ -97,7 +109,8 @@ where
                 .filter(|(name, _)| !RESERVED.contains(name)),
         );
         let line = self.line(event.metadata(), &fields);
-        (self.sink)((self.redact)(&line).as_bytes());
+        let may_wait = event.metadata().fields().field(MAY_WAIT).is_some();
+        self.lines.write((self.redact)(&line).as_bytes(), may_wait);
     }
 }
 

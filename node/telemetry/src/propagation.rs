@@ -2,7 +2,9 @@
 //!
 //! Works on HTTP headers; tonic's metadata gives its headers by `as_ref` and `as_mut`.
 
+use crate::unexported_trace;
 use http::{HeaderMap, HeaderName, HeaderValue};
+use opentelemetry::Context;
 use opentelemetry::propagation::{Extractor, Injector, TextMapPropagator};
 use opentelemetry::trace::TraceContextExt;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
@@ -13,7 +15,8 @@ use tracing_opentelemetry::OpenTelemetrySpanExt;
 /// Headers without a valid context change nothing.
 pub fn adopt_parent(span: &Span, headers: &HeaderMap) {
     let context = TraceContextPropagator::new().extract(&Incoming(headers));
-    if context.span().span_context().is_valid() {
+    let parent = context.span().span_context().clone();
+    if parent.is_valid() && !unexported_trace::adopt(span, &parent) {
         // fails only when the span is not recorded, and then there is nothing to connect
         let _ = span.set_parent(context);
     }
@@ -21,15 +24,22 @@ pub fn adopt_parent(span: &Span, headers: &HeaderMap) {
 
 /// Writes the span's context into outgoing headers, replacing what is there.
 pub fn inject(span: &Span, headers: &mut HeaderMap) {
-    TraceContextPropagator::new().inject_context(&span.context(), &mut Outgoing(headers));
+    TraceContextPropagator::new().inject_context(&context_of(span), &mut Outgoing(headers));
 }
 
 /// Gives the span's trace id, 32 hexadecimal digits, to be told to the caller.
 pub fn trace_id(span: &Span) -> Option<String> {
-    let context = span.context();
+    let context = context_of(span);
     let inner = context.span();
     let ids = inner.span_context();
     ids.is_valid().then(|| ids.trace_id().to_string())
+}
+
+fn context_of(span: &Span) -> Context {
+    match unexported_trace::of(span) {
+        Some(ids) => Context::new().with_remote_span_context(ids),
+        None => span.context(),
+    }
 }
 
 struct Incoming<'a>(&'a HeaderMap);

@@ -1,7 +1,9 @@
-//! The two jobs that run beside requests: metrics upkeep, and the last flush of traces.
+//! The two jobs that run beside requests: the upkeep of metrics and logs, and the last flush of traces.
 
+use crate::log_batch::LogBatch;
 use crate::prometheus::MetricsText;
 use opentelemetry_sdk::trace::SdkTracerProvider;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -9,21 +11,25 @@ use tokio::task::JoinHandle;
 
 const UPKEEP_PERIOD: Duration = Duration::from_secs(5);
 
-/// Task "metrics upkeep": owned by the guard, ends when this is stopped or dropped.
+/// Task "upkeep": owned by the guard, ends when this is stopped or dropped.
 pub(crate) struct Upkeep {
     // dropping the sender ends the task too
     stop: Option<oneshot::Sender<()>>,
     task: JoinHandle<()>,
+    lines: Arc<LogBatch>,
 }
 
 impl Upkeep {
-    pub(crate) fn start(runtime: &Handle, metrics: MetricsText) -> Self {
+    pub(crate) fn start(runtime: &Handle, metrics: MetricsText, lines: Arc<LogBatch>) -> Self {
         let (stop, mut stopped) = oneshot::channel::<()>();
+        let waiting = Arc::clone(&lines);
         let task = runtime.spawn(async move {
+            let mut writing = std::pin::pin!(waiting.write_in_time());
             let mut period = tokio::time::interval(UPKEEP_PERIOD);
             loop {
                 tokio::select! {
                     _ = period.tick() => metrics.run_upkeep(),
+                    () = &mut writing => {}
                     _ = &mut stopped => return,
                 }
             }
@@ -31,13 +37,20 @@ impl Upkeep {
         Self {
             stop: Some(stop),
             task,
+            lines,
         }
     }
 
     pub(crate) async fn stop(mut self) {
         self.stop.take();
         // an aborted or panicked upkeep has nothing left to end
-        let _ = self.task.await;
+        let _ = (&mut self.task).await;
+    }
+}
+
+impl Drop for Upkeep {
+    fn drop(&mut self) {
+        self.lines.close();
     }
 }
 

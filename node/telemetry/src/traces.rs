@@ -32,10 +32,15 @@ pub(crate) fn check(config: &Config) -> Result<(), Error> {
     }
 }
 
-/// Builds the provider. Without an endpoint it still gives every span its ids, so that logs and
-/// calls to other nodes carry them.
-pub(crate) fn provider(config: &Config, process: &Process) -> Result<SdkTracerProvider, Error> {
+/// Builds the provider; none without an endpoint.
+pub(crate) fn provider(
+    config: &Config,
+    process: &Process,
+) -> Result<Option<SdkTracerProvider>, Error> {
     check(config)?;
+    let Some(endpoint) = &config.trace_endpoint else {
+        return Ok(None);
+    };
     let sampler = Sampler::TraceIdRatioBased(config.trace_ratio);
     let mut resource = Resource::builder_empty()
         .with_service_name("aiex-node")
@@ -44,17 +49,15 @@ pub(crate) fn provider(config: &Config, process: &Process) -> Result<SdkTracerPr
         resource =
             resource.with_attribute(KeyValue::new("service.instance.id", process.node.clone()));
     }
-    let mut builder = SdkTracerProvider::builder()
+    let exporter = RedactingExporter {
+        inner: otlp(endpoint)?,
+        redact: process.redact,
+    };
+    let builder = SdkTracerProvider::builder()
         .with_sampler(Sampler::ParentBased(Box::new(sampler)))
-        .with_resource(resource.build());
-    if let Some(endpoint) = &config.trace_endpoint {
-        let exporter = RedactingExporter {
-            inner: otlp(endpoint)?,
-            redact: process.redact,
-        };
-        builder = builder.with_span_processor(batched(exporter));
-    }
-    Ok(builder.build())
+        .with_resource(resource.build())
+        .with_span_processor(batched(exporter));
+    Ok(Some(builder.build()))
 }
 
 /// Connects lazily: an absent collector is no error.

@@ -284,7 +284,10 @@ struct Visit {
 
 impl Visit {
     fn begin(request: &Request) -> Self {
-        let id = uuid::Uuid::now_v7()
+        // the thread's generator spares a system call
+        let now_ms = SystemClock.now_unix_ms().unsigned_abs();
+        let id = uuid::Builder::from_unix_timestamp_millis(now_ms, &rand::random())
+            .into_uuid()
             .simple()
             .to_string()
             .split_off(CALL_ID_SKIPPED);

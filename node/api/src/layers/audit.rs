@@ -18,8 +18,10 @@ use aiex_session::SessionId;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use http::Uri;
 use serde_json::{Value, json};
-use std::net::SocketAddr;
+use std::borrow::Cow;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use tonic::Status;
 
@@ -42,7 +44,12 @@ pub(crate) struct CallAuditor {
 /// Writes its record when it is dropped, which is also when the caller has gone away.
 struct AuditedCall {
     auditor: Arc<CallAuditor>,
+    /// What inner code has added. Most calls need no record of their own, so the rest is filled in only for one that does.
     record: AuditRecord,
+    uri: Uri,
+    from: Option<IpAddr>,
+    action: &'static str,
+    outcome: Cow<'static, str>,
     shows_content: bool,
     /// True when another record says all there is to say about a success.
     is_covered: bool,
@@ -81,7 +88,7 @@ impl StreamAuditor {
     /// For the call that is being served.
     pub(crate) fn of_call() -> Self {
         Self(with_call(|call| {
-            Arc::new((Arc::clone(&call.auditor.trail), call.record.clone()))
+            Arc::new((Arc::clone(&call.auditor.trail), call.whole_record()))
         }))
     }
 
@@ -99,9 +106,30 @@ impl StreamAuditor {
     }
 }
 
+impl AuditedCall {
+    fn whole_record(&self) -> AuditRecord {
+        let mut record = AuditRecord {
+            outcome: self.outcome.to_string(),
+            ..self.record.clone()
+        };
+        if record.action.is_empty() {
+            self.action.clone_into(&mut record.action);
+        }
+        self.add_origin(&mut record);
+        record
+    }
+
+    /// Adds where the call came from, and what it asked for.
+    fn add_origin(&self, record: &mut AuditRecord) {
+        record.address = self.from.map(|from| from.to_string()).unwrap_or_default();
+        let path = format!("{:.NAME_CHARS_MAX$}", self.uri.path());
+        record.details.entry("call").or_insert(path.into());
+    }
+}
+
 impl Drop for AuditedCall {
     fn drop(&mut self) {
-        if self.is_covered && self.record.outcome == OK {
+        if self.is_covered && self.outcome == OK {
             return;
         }
         if self.record.user.is_empty() {
@@ -110,7 +138,7 @@ impl Drop for AuditedCall {
             };
             self.record.add(json!({"left_out_before": left_out}));
         }
-        self.auditor.trail.note(std::mem::take(&mut self.record));
+        self.auditor.trail.note(self.whole_record());
     }
 }
 
@@ -120,33 +148,30 @@ pub(crate) async fn audit(
     request: Request,
     next: Next,
 ) -> Response {
-    let mut record = AuditRecord {
-        outcome: "cancelled".to_owned(),
-        address: request
-            .extensions()
-            .get::<SocketAddr>()
-            .map(|from| from.ip().to_string())
-            .unwrap_or_default(),
-        ..AuditRecord::new("anonymous.request", now_unix_ms())
-    };
-    record.add(json!({"call": format!("{:.NAME_CHARS_MAX$}", request.uri().path())}));
     let speaks_grpc = is_grpc(request.headers());
     let call = AuditedCall {
         auditor,
-        record,
+        record: AuditRecord {
+            at_unix_ms: now_unix_ms(),
+            ..AuditRecord::default()
+        },
+        uri: request.uri().clone(),
+        from: request.extensions().get().map(SocketAddr::ip),
+        action: "anonymous.request",
+        outcome: "cancelled".into(),
         shows_content: false,
         is_covered: false,
     };
     CALL.scope(Arc::new(Mutex::new(call)), async {
         let response = next.run(request).await;
         let written = with_call(|call| {
-            call.record.outcome = outcome(&response);
-            let must_wait = call.shows_content && call.record.outcome == OK;
+            call.outcome = outcome(&response);
+            let must_wait = call.shows_content && call.outcome == OK;
             call.is_covered |= must_wait;
             must_wait.then(|| {
                 call.auditor
                     .trail
-                    .record(call.record.clone(), Durability::Synced)
+                    .record(call.whole_record(), Durability::Synced)
             })
         });
         let Some(written) = written.flatten() else {
@@ -168,7 +193,8 @@ pub(crate) fn identify(principal: &Principal, action: Action) {
         if call.record.user.is_empty() {
             call.record.user.clone_from(&principal.user);
             call.record.token_id.clone_from(&principal.token_id);
-            call.record.action = action.name().to_owned();
+            call.action = action.name();
+            call.record.action.clear();
         }
         call.shows_content |= matches!(
             action,
@@ -216,8 +242,8 @@ pub(crate) fn describe(change: impl FnOnce(&mut AuditRecord)) {
 pub(crate) fn stand_for_call(other: &mut AuditRecord) {
     with_call(|call| {
         call.is_covered = true;
-        other.address.clone_from(&call.record.address);
         other.details.extend(call.record.details.clone());
+        call.add_origin(other);
         if other.token_id.is_empty() {
             other.token_id.clone_from(&call.record.token_id);
         }
@@ -230,7 +256,7 @@ pub(crate) fn of_success() -> Option<AuditRecord> {
         call.is_covered = true;
         AuditRecord {
             outcome: OK.to_owned(),
-            ..call.record.clone()
+            ..call.whole_record()
         }
     })
 }
@@ -259,13 +285,13 @@ fn with_call<T>(work: impl FnOnce(&mut AuditedCall) -> T) -> Option<T> {
         .ok()
 }
 
-fn outcome(response: &Response) -> String {
+fn outcome(response: &Response) -> Cow<'static, str> {
     match (code_of(response.headers()), response.status().as_u16()) {
-        (_, 403) => DENIED.to_owned(),
-        (Some(code), _) => outcome_of_code(code).to_owned(),
-        (_, 200..300) => OK.to_owned(),
-        (_, 401) => "unauthenticated".to_owned(),
-        (_, status) => format!("http_{status}"),
+        (_, 403) => DENIED.into(),
+        (Some(code), _) => outcome_of_code(code).into(),
+        (_, 200..300) => OK.into(),
+        (_, 401) => "unauthenticated".into(),
+        (_, status) => format!("http_{status}").into(),
     }
 }
 

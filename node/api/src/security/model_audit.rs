@@ -3,12 +3,11 @@
 use super::now_unix_ms;
 use super::policy_in_force::PolicyInForce;
 use crate::layers::audit;
-use aiex_agent::PolicyEnforcer as _;
 use aiex_audit::{AuditRecord, OK};
 use aiex_audit_trail::{AuditTrail, Durability};
-use aiex_budget::Budgets;
+use aiex_budget::{Budgets, UnwrittenAttempt};
 use aiex_llm::{Bill, Error, ErrorKind, Intent, Meter, Outcome, Payer, Reservation};
-use aiex_policy::AccessKind;
+use aiex_policy::{AccessKind, Ruling};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use serde_json::json;
@@ -22,72 +21,112 @@ pub struct AuditedMeter {
     pub unredacted: Vec<String>,
 }
 
+/// The meter of one call at one target, with the decision that allowed it.
+struct PermittedTarget {
+    budgets: Budgets,
+    policy: Arc<PolicyInForce>,
+    ruling: Ruling,
+    policy_version: u32,
+    is_unredacted: bool,
+}
+
 impl Meter for AuditedMeter {
-    fn permit(&self, payer: &Payer, target: &str) -> Result<(), Error> {
-        let permitted = self.policy.require(
-            &payer.user,
-            &payer.project,
-            vec![(AccessKind::Model, target.to_owned())],
-        );
-        permitted
-            .map(drop)
-            .map_err(|refusal| Error::new(ErrorKind::Forbidden, refusal.message))
+    fn permit(&self, payer: &Payer, target: &str) -> Result<Option<Box<dyn Meter>>, Error> {
+        Ok(Some(Box::new(self.decide(payer, target)?)))
     }
 
     fn announce(&self, intent: Intent) -> BoxFuture<'_, Result<(), Error>> {
-        self.write(self.intent_record(&intent)).boxed()
+        async move {
+            self.decide(&intent.payer, &intent.target)?
+                .announce(intent)
+                .await
+        }
+        .boxed()
     }
 
     fn reserve(&self, intent: Intent) -> BoxFuture<'_, Result<Box<dyn Reservation>, Error>> {
         async move {
-            let record = self.intent_record(&intent);
-            let mut outcome = AuditRecord {
-                outcome: "not_sent".to_owned(),
-                user: record.user.clone(),
-                resource: record.resource.clone(),
-                ..AuditRecord::new("model.outcome", 0)
-            };
-            outcome.add(json!({"attempt": record.details["attempt"]}));
-            let mut attempt = AuditedAttempt {
-                reservation: None,
-                outcome,
-                trail: Arc::clone(&self.policy.trail),
-            };
-            // side by side: each waits for a thread that writes
-            let (written, reserved) =
-                tokio::join!(self.write(record), self.budgets.reserve(intent));
-            attempt.reservation = Some(written.and(reserved)?);
-            Ok(Box::new(attempt) as Box<dyn Reservation>)
+            self.decide(&intent.payer, &intent.target)?
+                .reserve(intent)
+                .await
         }
         .boxed()
     }
 }
 
 impl AuditedMeter {
+    fn decide(&self, payer: &Payer, target: &str) -> Result<PermittedTarget, Error> {
+        let accesses = vec![(AccessKind::Model, target.to_owned())];
+        let ruling = self.policy.require(&payer.user, &payer.project, accesses);
+        Ok(PermittedTarget {
+            ruling: ruling.map_err(|refusal| Error::new(ErrorKind::Forbidden, refusal.message))?,
+            policy_version: self.policy.version(),
+            budgets: self.budgets.clone(),
+            policy: Arc::clone(&self.policy),
+            is_unredacted: self
+                .unredacted
+                .iter()
+                .any(|name| name == provider_of(target)),
+        })
+    }
+}
+
+impl Meter for PermittedTarget {
+    fn announce(&self, intent: Intent) -> BoxFuture<'_, Result<(), Error>> {
+        let written = self
+            .policy
+            .trail
+            .record(self.intent_record(&intent), Durability::Written);
+        written.map(|written| written.map_err(unrecorded)).boxed()
+    }
+
+    fn reserve(&self, intent: Intent) -> BoxFuture<'_, Result<Box<dyn Reservation>, Error>> {
+        let trail = &self.policy.trail;
+        let record = self.intent_record(&intent);
+        if !trail.is_on() {
+            return self.budgets.reserve(intent);
+        }
+        async move {
+            let (reserved, line) = match self.budgets.set_aside(intent).await {
+                Ok((reservation, line)) => (Ok(reservation), Some(line)),
+                Err(error) => (Err(error), None),
+            };
+            let mut attempt = AuditedAttempt::of(&record, trail);
+            // one thread writes both files
+            let write_line = || line.into_iter().for_each(UnwrittenAttempt::write);
+            trail
+                .record_after(write_line, record)
+                .await
+                .map_err(unrecorded)?;
+            attempt.reservation = Some(reserved?);
+            Ok(Box::new(attempt) as Box<dyn Reservation>)
+        }
+        .boxed()
+    }
+}
+
+impl PermittedTarget {
     fn intent_record(&self, intent: &Intent) -> AuditRecord {
         let Intent {
-            payer,
             model,
             target,
             input_tokens,
             redacted,
             ..
         } = intent;
-        let ruling = self.policy.decide(
-            &payer.user,
-            &payer.project,
-            vec![(AccessKind::Model, target.clone())].into(),
-        );
         let mut record = AuditRecord {
+            at_unix_ms: now_unix_ms(),
             outcome: "intended".to_owned(),
-            ..self.policy.record_of("model.send", &ruling)
+            ..self.policy.record_of("model.send", &self.ruling)
         };
+        if let Some(version) = record.details.get_mut("policy") {
+            *version = self.policy_version.into();
+        }
         audit::stand_for_call(&mut record);
         let attempt = format!("{:016x}", rand::random::<u64>());
         record.add(json!({"attempt": attempt, "route": model, "estimated_tokens": input_tokens, "redacted": redacted}));
-        let provider = target.split('/').next().unwrap_or_default();
-        if self.unredacted.iter().any(|name| name == provider) {
-            record.add(json!({"unredacted_providers": [provider]}));
+        if self.is_unredacted {
+            record.add(json!({"unredacted_providers": [provider_of(target)]}));
         }
         for (kind, count) in redacted {
             metrics::counter!("aiex_redacted_secrets_total", "kind" => kind.clone())
@@ -95,11 +134,10 @@ impl AuditedMeter {
         }
         record
     }
+}
 
-    async fn write(&self, record: AuditRecord) -> Result<(), Error> {
-        let written = self.policy.trail.record(record, Durability::Written).await;
-        written.map_err(unrecorded)
-    }
+fn provider_of(target: &str) -> &str {
+    target.split('/').next().unwrap_or_default()
 }
 
 fn unrecorded(error: aiex_audit_trail::Error) -> Error {
@@ -115,6 +153,23 @@ struct AuditedAttempt {
     reservation: Option<Box<dyn Reservation>>,
     outcome: AuditRecord,
     trail: Arc<AuditTrail>,
+}
+
+impl AuditedAttempt {
+    fn of(intent: &AuditRecord, trail: &Arc<AuditTrail>) -> Self {
+        let mut outcome = AuditRecord {
+            outcome: "not_sent".to_owned(),
+            user: intent.user.clone(),
+            resource: intent.resource.clone(),
+            ..AuditRecord::new("model.outcome", 0)
+        };
+        outcome.add(json!({"attempt": intent.details["attempt"]}));
+        Self {
+            reservation: None,
+            outcome,
+            trail: Arc::clone(trail),
+        }
+    }
 }
 
 impl Reservation for AuditedAttempt {

@@ -263,7 +263,7 @@ impl PolicyInForce {
         record
     }
 
-    fn version(&self) -> u32 {
+    pub(super) fn version(&self) -> u32 {
         self.policy.borrow().0
     }
 

@@ -119,8 +119,8 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     budgets.set(&tokens, 1_500, None).await.unwrap();
 
     // 1000 in and 1000 out are reserved for 11000 millionths of a dollar.
-    let admission = budgets.admit(asking("ana", 1_000)).await.unwrap();
-    let refused = budgets.admit(asking("ana", 1_000)).await.err().unwrap();
+    let admission = budgets.reserve(asking("ana", 1_000)).await.unwrap();
+    let refused = budgets.reserve(asking("ana", 1_000)).await.err().unwrap();
     let ErrorKind::Budget { elsewhere, .. } = refused.kind else {
         panic!("{refused:?}")
     };
@@ -143,11 +143,11 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     until(async || used(&money).await == cost && used(&tokens).await == 600).await;
 
     // Somebody else has the model's budget only, and nobody more than is left of it.
-    let admission = budgets.admit(asking("ben", 900)).await.unwrap();
+    let admission = budgets.reserve(asking("ben", 900)).await.unwrap();
     let error = aiex_llm::Error::new(ErrorKind::Server, "down");
     let (usage, outcome) = (Usage::default(), Outcome::Refused(error));
     admission.settle(&Bill { usage, outcome });
-    let refused = budgets.admit(asking("ben", 2_000)).await.err().unwrap();
+    let refused = budgets.reserve(asking("ben", 2_000)).await.err().unwrap();
     assert!(refused.message.contains(&tokens.to_string()), "{refused}");
 
     // The cluster hears of it once; a call that was refused used nothing.

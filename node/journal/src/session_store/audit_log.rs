@@ -41,9 +41,18 @@ pub fn audit_entry(
     batch: &str,
     records: &[AuditRecord],
 ) -> Result<Vec<u8>, Error> {
+    let encode = |record: &AuditRecord| record.encode("-", Uuid::new_v4().into_bytes());
+    entry_of_encoded(keys, batch, &records.iter().map(encode).collect::<Vec<_>>())
+}
+
+fn entry_of_encoded(
+    keys: &DataKeys,
+    batch: &str,
+    records: &[(String, Vec<u8>)],
+) -> Result<Vec<u8>, Error> {
     let sealed: Vec<_> = records
         .iter()
-        .map(|record| seal(keys, record, "-"))
+        .map(|(leaf, body)| seal_body(keys, leaf, body))
         .collect::<Result<_, _>>()?;
     Ok(to_bytes(&Entry::Audit {
         batch,
@@ -77,14 +86,14 @@ impl SessionStore {
         self.handle.shard_of(file.as_bytes())
     }
 
-    /// Commits records of this node, once for each `batch`.
+    /// Commits records of this node, each as its leaf and its body, once for each `batch`.
     pub async fn append_audit(
         &self,
         shard: ShardId,
         batch: &str,
-        records: &[AuditRecord],
+        records: &[(String, Vec<u8>)],
     ) -> Result<(), Error> {
-        self.commit_sealed(Some(shard), |keys| audit_entry(keys, batch, records))
+        self.commit_sealed(Some(shard), |keys| entry_of_encoded(keys, batch, records))
             .await?
             .then_some(())
             .ok_or(Error::Refused)
@@ -282,9 +291,13 @@ pub(super) fn group_of(log: u32) -> Option<ShardId> {
 
 fn seal(keys: &DataKeys, record: &AuditRecord, subject: &str) -> Result<Vec<u8>, Error> {
     let (leaf, body) = record.encode(subject, Uuid::new_v4().into_bytes());
+    seal_body(keys, &leaf, &body)
+}
+
+fn seal_body(keys: &DataKeys, leaf: &str, body: &[u8]) -> Result<Vec<u8>, Error> {
     Ok(to_bytes(&SealedRecord {
-        leaf: &leaf,
-        body: &keys.seal(PURPOSE, leaf.as_bytes(), &body)?,
+        leaf,
+        body: &keys.seal(PURPOSE, leaf.as_bytes(), body)?,
     }))
 }
 

@@ -60,7 +60,7 @@ async fn mentions(node: &Node, key: KeyId) -> usize {
 
 /// More than two pages of them, in the log of shard 0.
 async fn record_reads(store: &SessionStore, batch: &str) {
-    let records = vec![AuditRecord::new("session.read", 1); RECORDS];
+    let records = vec![AuditRecord::new("session.read", 1).encode("-", [0; 16]); RECORDS];
     store
         .append_audit(ShardId(0), batch, &records)
         .await

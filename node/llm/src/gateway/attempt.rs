@@ -3,12 +3,13 @@
 use super::GatewayState;
 use super::billing::Account;
 use super::call_kind::{CallKind, Steps};
+use super::call_meters::CallMeters;
 use super::redaction::Redactable;
 use super::target::{Rest, Target, Ticket, lock};
 use crate::breaker::scatter;
 use crate::config::RetryConfig;
 use crate::error::{Error, ErrorKind, Stage};
-use crate::metering_trait::{Meter, Unlimited};
+use crate::metering_trait::Meter;
 use crate::metrics;
 use crate::retry::{RetryDecision, backoff_ms, verdict};
 use aiex_dialect::Usage;
@@ -61,7 +62,7 @@ enum NextAttempt {
 /// answers, and its answer.
 pub(super) async fn run<Q: Redactable>(
     inner: &Arc<GatewayState>,
-    meter: &dyn Meter,
+    meters: &CallMeters<'_>,
     targets: Vec<Arc<Target>>,
     question: &Q,
 ) -> Result<(Arc<Target>, Steps<Q>), Error> {
@@ -103,6 +104,7 @@ pub(super) async fn run<Q: Redactable>(
         attempts += 1;
         let candidate = &mut candidates[index];
         let target = &candidate.target;
+        let meter = meters.of(target);
         let attempt = attempt(inner, meter, (target, ticket), question, deadline_ms);
         let error = match attempt.await {
             Ok(steps) => return Ok((Arc::clone(target), steps)),
@@ -208,11 +210,6 @@ async fn attempt<Q: Redactable>(
     deadline_ms: u64,
 ) -> Result<Steps<Q>, Error> {
     let redacted = inner.redactor.for_target(target, question)?;
-    let meter = if target.provider.is_metered() {
-        meter
-    } else {
-        &Unlimited
-    };
     let account = Account::open(meter, redacted.intent(&target.name), &target.token_scale).await?;
     let steps = commit(
         inner,

@@ -97,6 +97,7 @@ impl Account {
                 input_tokens = usage.input,
                 cached_tokens = usage.cache_read,
                 output_tokens = usage.output,
+                may_wait = true,
                 "model call"
             );
             reservation.settle(&Bill { usage, outcome });

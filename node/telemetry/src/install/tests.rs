@@ -137,9 +137,23 @@ async fn a_text_line_reads_well() {
 }
 
 #[tokio::test]
-async fn trace_context_crosses_the_wire() {
+async fn trace_context_crosses_the_wire_with_and_without_an_exporter() {
+    let collector = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    for trace_endpoint in [
+        None,
+        Some(format!("http://{}", collector.local_addr().unwrap())),
+    ] {
+        let (built, lines) = built(&Config {
+            trace_endpoint,
+            ..Config::default()
+        });
+        check_trace_context(&built, &lines);
+        built.guard.shutdown().await;
+    }
+}
+
+fn check_trace_context(built: &Built, lines: &Lines) {
     let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-    let (built, lines) = built(&Config::default());
     tracing::dispatcher::with_default(&built.dispatch, || {
         let mut incoming = HeaderMap::new();
         incoming.insert("traceparent", HeaderValue::from_static(parent));
@@ -147,7 +161,7 @@ async fn trace_context_crosses_the_wire() {
         adopt_parent(&span, &incoming);
         let mut outgoing = HeaderMap::new();
         span.in_scope(|| {
-            info!("inside");
+            info_span!("child").in_scope(|| info!("inside"));
             inject(&span, &mut outgoing);
         });
         assert_eq!(trace_id(&span).unwrap(), "0af7651916cd43dd8448eb211c80319c");
@@ -156,6 +170,7 @@ async fn trace_context_crosses_the_wire() {
             sent.starts_with("00-0af7651916cd43dd8448eb211c80319c-"),
             "{sent}"
         );
+        assert!(sent.ends_with("-01"), "{sent}");
         assert_ne!(sent, parent, "the child has an id of its own");
 
         let mut broken = HeaderMap::new();
@@ -167,6 +182,61 @@ async fn trace_context_crosses_the_wire() {
     assert_eq!(
         json(&lines.lock().unwrap()[0])["trace_id"],
         "0af7651916cd43dd8448eb211c80319c"
+    );
+}
+
+#[tokio::test]
+async fn without_an_exporter_only_ids_are_made_and_the_ratio_still_marks_traces() {
+    use opentelemetry::trace::TraceContextExt as _;
+    use tracing_opentelemetry::OpenTelemetrySpanExt as _;
+    for (trace_ratio, flags) in [(0.0, "-00"), (1.0, "-01")] {
+        let mut outgoing = HeaderMap::new();
+        logged(
+            &Config {
+                trace_ratio,
+                ..Config::default()
+            },
+            || {
+                let span = info_span!("rpc");
+                assert!(!span.context().has_active_span());
+                inject(&span, &mut outgoing);
+            },
+        );
+        assert!(outgoing["traceparent"].to_str().unwrap().ends_with(flags));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn lines_that_may_wait_share_a_write_and_keep_their_order() {
+    let (built, writes) = built(&Config::default());
+    let _default = tracing::dispatcher::set_default(&built.dispatch);
+    let call = || info!(may_wait = true, "call");
+    let sizes = || {
+        writes
+            .lock()
+            .unwrap()
+            .iter()
+            .map(|write| write.lines().count())
+            .collect::<Vec<_>>()
+    };
+    (0..3).for_each(|_| call());
+    assert_eq!(sizes(), [1], "one on its own is written at once");
+    warn!("other");
+    (0..4).for_each(|_| call());
+    assert_eq!(sizes(), [1, 3]);
+    for _ in 0..3 {
+        tokio::task::yield_now().await;
+        tokio::time::advance(Duration::from_millis(51)).await;
+    }
+    call();
+    assert_eq!(sizes(), [1, 3, 4]);
+    built.guard.shutdown().await;
+    call();
+    assert_eq!(sizes(), [1, 3, 4, 1, 1]);
+    let all = writes.lock().unwrap().concat();
+    assert!(
+        all.lines().nth(3).unwrap().contains("other") && !all.contains("may_wait"),
+        "{all}"
     );
 }
 
