@@ -12,3 +12,4 @@ mod sdk_matrix;
 mod stops;
 mod streams;
 mod team;
+mod work_per_call;
