@@ -16,7 +16,7 @@ pub(crate) struct Args {
     /// Folder that holds the `aiex` and `aiex-node` to measure
     #[arg(long, value_name = "DIR", default_value_os_t = own_folder())]
     pub(crate) binaries: PathBuf,
-    /// The same folder of the last release, for `--only release`
+    /// The same folder of the last release, for `--only release` and `--only gateway`
     #[arg(long, value_name = "DIR")]
     pub(crate) earlier: Option<PathBuf>,
     /// Elixir source tree to analyse, index and search

@@ -7,6 +7,7 @@ mod caller;
 mod peers;
 mod plot;
 mod provider;
+mod real_size;
 mod rounds;
 mod verdict;
 
@@ -34,6 +35,12 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
     let rounds = Rounds::run(bench, &provider, &gateways)?;
     verdict::tell(&rounds, report);
     report.attach(AREA, serde_json::to_value(&rounds)?);
+    let earlier = bench
+        .earlier
+        .as_ref()
+        .map(|binaries| peers::Gateway::Aiex.start(bench, binaries, provider.address()));
+    let earlier = earlier.map(|start| runtime.block_on(start)).transpose()?;
+    real_size::measure(bench, &gateways, earlier.as_ref(), report)?;
     plot::draw(&rounds, &bench.results.join("gateway.png"))
 }
 
@@ -43,8 +50,6 @@ pub(crate) fn processor_us(bench: &Bench, binaries: &Path) -> anyhow::Result<f64
     let runtime = tokio::runtime::Runtime::new()?;
     let _entered = runtime.enter();
     let gateway = peers::Gateway::Aiex;
-    // another version may have left its data there
-    std::fs::remove_dir_all(bench.folder(&format!("gateway-{gateway}"))?)?;
     let node = runtime.block_on(gateway.start(bench, binaries, provider.address()))?;
     let load = rounds::load(Some(&node), node.target(peers::Lane::Same), bench.window)?;
     Ok(load.processor_us)

@@ -43,14 +43,9 @@ impl Caller {
         let stream = TcpStream::connect(target.address)?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(PATIENCE))?;
-        let Target {
-            address,
-            headers,
-            model,
-        } = target;
         let instructions = "Answer briefly. ".repeat(INSTRUCTIONS_BYTES / 16);
         let body = serde_json::json!({
-            "model": model,
+            "model": target.model,
             "stream": streamed,
             "max_tokens": 100,
             "messages": [
@@ -58,16 +53,25 @@ impl Caller {
                 {"role": "user", "content": "Count some words."}
             ]
         });
-        let body = body.to_string();
+        let mut caller = Self {
+            stream,
+            question: Vec::new(),
+            answer: Vec::with_capacity(64 << 10),
+        };
+        caller.set_question(target, &body.to_string());
+        Ok(caller)
+    }
+
+    /// Asks `body` from now on.
+    pub(crate) fn set_question(&mut self, target: &Target, body: &str) {
+        let Target {
+            address, headers, ..
+        } = target;
         let length = body.len();
         let question = format!(
             "POST /v1/chat/completions HTTP/1.1\r\nhost: {address}\r\ncontent-type: application/json\r\n{headers}content-length: {length}\r\n\r\n{body}"
         );
-        Ok(Self {
-            stream,
-            question: question.into_bytes(),
-            answer: Vec::with_capacity(64 << 10),
-        })
+        self.question = question.into_bytes();
     }
 
     /// Asks once.

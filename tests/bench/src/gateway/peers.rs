@@ -65,8 +65,9 @@ impl Gateway {
         binaries: &Path,
         provider: SocketAddr,
     ) -> anyhow::Result<Running> {
-        let home = bench.folder(&format!("gateway-{self}"))?;
         let [port] = free_ports()?;
+        // two releases of Aiex may run side by side
+        let home = bench.folder(&format!("gateway-{self}-{port}-{}", provider.port()))?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let launch = match self {
             Self::Aiex => aiex(binaries, &home, address, provider)?,

@@ -10,22 +10,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Pieces of text in a streamed answer.
-const PIECES: usize = 64;
+pub(crate) const PIECES: usize = 64;
 /// Pause behind the first word: no model says all at once, and the rest must not push the first aside.
-const NEXT_WORDS_AFTER: Duration = Duration::from_millis(2);
+pub(crate) const NEXT_WORDS_AFTER: Duration = Duration::from_millis(2);
+/// A request with these words gets each piece on its own, [`NEXT_WORDS_AFTER`] the one before.
+pub(crate) const PIECE_BY_PIECE: &str = "Say it piece by piece.";
 /// Most bytes of a request, headers included.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
 
 /// Runs until the program ends; nothing else in it listens or waits.
 pub(crate) struct Provider(SocketAddr);
 
-/// An answer in two parts: a stream's first word is sent before the rest.
-type Answer = [Vec<u8>; 2];
+/// An answer in the parts between which the provider pauses.
+type Answer = Vec<Vec<u8>>;
 
 /// Every answer there is.
 struct Answers {
     chat: Answer,
     chat_stream: Answer,
+    chat_pieces: Answer,
     messages: Answer,
     messages_stream: Answer,
 }
@@ -62,11 +65,11 @@ fn serve(mut stream: TcpStream, answers: &Answers) -> anyhow::Result<()> {
         request.extend_from_slice(&chunk[..read]);
         anyhow::ensure!(request.len() <= REQUEST_BYTES_MAX, "too large");
         if let Some(body) = whole_body(&request)? {
-            let [first, rest] = answers.to(&request, body);
-            stream.write_all(first)?;
-            if !rest.is_empty() {
-                std::thread::park_timeout(NEXT_WORDS_AFTER);
-                stream.write_all(rest)?;
+            for (number, part) in answers.to(&request, body).iter().enumerate() {
+                if number > 0 {
+                    std::thread::park_timeout(NEXT_WORDS_AFTER);
+                }
+                stream.write_all(part)?;
             }
             request.clear();
         }
@@ -92,9 +95,10 @@ impl Answers {
     fn new() -> Self {
         Self {
             chat: whole(&chat_whole()),
-            chat_stream: streamed(chat_events()),
+            chat_stream: streamed(chat_events(), FIRST_WORD),
+            chat_pieces: streamed(chat_events(), "\"content\""),
             messages: whole(&messages_whole()),
-            messages_stream: streamed(messages_events()),
+            messages_stream: streamed(messages_events(), FIRST_WORD),
         }
     }
 
@@ -103,6 +107,7 @@ impl Answers {
         let stream = find(body, b"\"stream\":true").or_else(|| find(body, b"\"stream\": true"));
         match (find(line, b"/messages").is_some(), stream.is_some()) {
             (false, false) => &self.chat,
+            (false, true) if find(body, PIECE_BY_PIECE.as_bytes()).is_some() => &self.chat_pieces,
             (false, true) => &self.chat_stream,
             (true, false) => &self.messages,
             (true, true) => &self.messages_stream,
@@ -115,25 +120,23 @@ fn whole(body: &str) -> Answer {
     let head = format!(
         "HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n\r\n{body}"
     );
-    [head.into_bytes(), Vec::new()]
+    vec![head.into_bytes()]
 }
 
-/// One event a chunk, as providers send them.
-fn streamed(events: Vec<String>) -> Answer {
-    let mut parts = [
+/// One event a chunk, as providers send them, and a pause behind each event with `pause_after`.
+fn streamed(events: Vec<String>, pause_after: &str) -> Answer {
+    let mut parts = Vec::new();
+    let mut part =
         "HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\ntransfer-encoding: chunked\r\n\r\n"
-            .to_owned(),
-        String::new(),
-    ];
-    let mut part = 0;
+            .to_owned();
     for event in events {
-        parts[part].push_str(&format!("{:x}\r\n{event}\r\n", event.len()));
-        if event.contains(FIRST_WORD) {
-            part = 1;
+        part.push_str(&format!("{:x}\r\n{event}\r\n", event.len()));
+        if event.contains(pause_after) {
+            parts.push(std::mem::take(&mut part).into_bytes());
         }
     }
-    parts[1].push_str("0\r\n\r\n");
-    parts.map(String::into_bytes)
+    parts.push((part + "0\r\n\r\n").into_bytes());
+    parts
 }
 
 fn words() -> impl Iterator<Item = String> {
