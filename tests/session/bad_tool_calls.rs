@@ -125,9 +125,10 @@ fn not_to_be_done() -> Vec<Case> {
     let shell = json!({ "argv": ["sh", "-c", "cat ../secret.txt"] });
     let large = "104857600 bytes";
     vec![
-        ("read_file", read("lib/large.ex"), "failed", large),
+        ("read_file", read("lib/large.ex"), "failed", "binary"),
         ("read_file", read("lib/bin.ex"), "failed", "binary"),
-        ("read_file", read("lib/latin.ex"), "failed", "UTF-8"),
+        ("read_file", read("lib/latin.ex"), "ok", "café"),
+        ("edit_file", edit("lib/latin.ex"), "failed", "UTF-8"),
         ("read_file", read("lib/pipe.ex"), "failed", "lib/pipe.ex"),
         ("read_file", read("lib/absent.ex"), "failed", "not exist"),
         ("read_file", wrong_key, "failed", "not usable"),

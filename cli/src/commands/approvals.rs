@@ -14,14 +14,15 @@ use crate::{session_calls, session_history};
 use aiex_client::Client;
 use aiex_contract::{
     CallPlan, Event, OpenApproval, Participant, PlannedEffect, SessionAccess, SessionChange,
+    SessionRole,
 };
 use aiex_proto::code::ErrorCode;
-use aiex_proto::v1::WhoAmIRequest;
+use aiex_proto::v1::{SessionSummary, WhoAmIRequest};
 use aiex_tool_calls::needs_approval;
 use aiex_tools::ToolCall;
 use serde::Serialize;
 use serde_json::json;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// A call that waits for the caller's word.
 #[derive(Debug, Serialize)]
@@ -214,13 +215,7 @@ async fn waiting_in(
             _ => {}
         }
     }
-    // it may have been shared long before this turn
-    let members = session.members.iter();
-    access.members = members
-        .filter_map(|(subject, role)| {
-            Some((subject.clone(), serde_json::from_value(json!(role)).ok()?))
-        })
-        .collect();
+    access.members = members(&session);
     let waiting = calls.into_iter().filter_map(|(call, awaits_plan)| {
         let (plan, approval) = (
             plans.remove(&call.call_id),
@@ -242,6 +237,14 @@ async fn waiting_in(
         )
     });
     Ok(waiting.collect())
+}
+
+/// By the summary: a session may have been shared long before the events that were read.
+fn members(session: &SessionSummary) -> BTreeMap<String, SessionRole> {
+    let member = |(subject, role): (&String, &String)| {
+        Some((subject.clone(), serde_json::from_value(json!(role)).ok()?))
+    };
+    session.members.iter().filter_map(member).collect()
 }
 
 fn text(waiting: &WaitingCall, theme: Theme) -> String {

@@ -104,7 +104,8 @@ mod tests {
         );
         assert_eq!(after(10_000, 12_400), 125);
         assert_eq!([after(10_000, 12_000), after(10_000, 13_000)], [125; 2]);
-        assert_eq!((0..20).map(|_| after(10_000, 10_900)).last(), Some(110));
+        let later = [(); 20].map(|()| after(10_000, 10_900));
+        assert_eq!(later[19], 110);
         assert_eq!(ratios.of("m").counted_max(110_000), 100_000);
         assert_eq!(ratios.of("other"), TokenRatio::SAME);
     }

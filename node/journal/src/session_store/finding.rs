@@ -21,9 +21,11 @@ struct Changes {
     position: Option<u64>,
     /// These are all sessions of the shard.
     are_all: bool,
-    /// Head and stored summary; `None` for a session that was erased.
-    sessions: Vec<(SessionId, Option<(Seq, Option<SessionSummary>)>)>,
+    /// `None` for a session that was erased.
+    sessions: Vec<(SessionId, Option<HeadAndSummary>)>,
 }
+
+type HeadAndSummary = (Seq, Option<SessionSummary>);
 
 impl SessionStore {
     pub(super) async fn find_sessions(&self, query: SessionQuery) -> Result<SessionPage, Error> {
