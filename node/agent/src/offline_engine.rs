@@ -4,6 +4,7 @@
 //! workspace, so every node gives the same (ADR 0005). It acts only by asking for tools, like a model does.
 
 mod answer;
+mod answer_size;
 mod create_module;
 mod create_tests;
 mod edits_as_byte_ranges;
@@ -85,7 +86,10 @@ impl OfflineEngine for AnalysisEngine {
             .map_err(|error| refused(EngineRefusal::new(error.to_string(), error.hint())))?;
         let mut replay = Replay::of_turn(&request.messages);
         let (content, stop) = match run(&request.task, &index, &mut replay) {
-            Ok(text) => (vec![ContentBlock::Text { text }], StopReason::EndTurn),
+            Ok(text) => {
+                let text = answer_size::fitted(text, "The rest of the answer is not shown.");
+                (vec![ContentBlock::Text { text }], StopReason::EndTurn)
+            }
             Err(Halt::Call(tool, ToolRequest { text, arguments })) => {
                 let call = ContentBlock::ToolUse {
                     id: "next".to_owned(),

@@ -1,5 +1,6 @@
 //! Refactors the project: plan from the graph, one all-or-nothing edit, verification, and everything back if that fails.
 
+use super::answer_size::{ANSWER_BYTES_MAX, fitted};
 use super::create_module::first_line;
 use super::edits_as_byte_ranges;
 use super::path_dependencies::{check_open, not_found};
@@ -21,6 +22,11 @@ use std::fmt::Write as _;
 const PLACES_SHOWN_MAX: usize = 50;
 /// The same for places that only read alike, and for texts.
 const ALIKE_SHOWN_MAX: usize = 10;
+
+/// Files of a plan that are listed; the rest is counted.
+const FILES_SHOWN_MAX: usize = 2_000;
+/// Places times bytes of one file, above which no search texts are made: each is looked for in the whole file.
+const SEARCHED_BYTES_MAX: usize = 256 << 20;
 
 /// The request behind the older task for functions.
 pub(super) fn rename_function(target: &str, new_name: &str) -> Request {
@@ -63,11 +69,14 @@ pub(super) fn run(
         ));
     }
     if dry_run {
-        return Ok(format!(
-            "Would {title}:\n\n{}\n```diff\n{}```\n",
-            describe(&plan),
-            diff(&plan, &sources)?
-        ));
+        let (described, diff) = (describe(&plan), diff(&plan, &sources)?);
+        let remark = format!(
+            "Without --dry-run the whole change is made: {} in {}.",
+            counted(plan.places(), "place"),
+            counted(plan.edits.len(), "file")
+        );
+        let answer = format!("Would {title}:\n\n{described}\n```diff\n{diff}```\n");
+        return Ok(fitted(answer, &remark));
     }
     let edited = replay.try_call(EditFiles::NAME, || edit_request(&plan, &sources))?;
     if edited.was_refused() {
@@ -164,6 +173,13 @@ fn refused(error: aiex_analysis::refactor::Error) -> EngineRefusal {
 
 /// The files of a call, which the session keeps: with places for texts where those are too large to be written out.
 fn recorded_files(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, EngineRefusal> {
+    let is_costly = |file: &FileEdit| {
+        let bytes = sources.text(&file.path).map_or(0, |text| text.len());
+        file.splices.len() * bytes > SEARCHED_BYTES_MAX
+    };
+    if plan.edits.iter().any(is_costly) {
+        return by_place(plan, sources);
+    }
     let files = files(plan, sources)?;
     match edits_as_byte_ranges::fit(&files) {
         true => Ok(files),
@@ -193,12 +209,16 @@ fn by_place(plan: &Plan, sources: &IndexedSources<'_>) -> Result<Vec<Value>, Eng
     Ok(files)
 }
 
+/// The diff, as far as an answer can show it.
 fn diff(plan: &Plan, sources: &IndexedSources<'_>) -> Result<String, EngineRefusal> {
     let mut diffs = String::new();
     for file in &plan.edits {
         let (before, after) = before_and_after(file, sources)?;
         let before = (!file.is_new()).then_some(before.as_str());
         diffs.push_str(&line_diff(&file.path, before, Some(&after)).unified);
+        if diffs.len() > ANSWER_BYTES_MAX {
+            break;
+        }
     }
     Ok(diffs)
 }
@@ -247,7 +267,7 @@ fn originals(plan: &Plan, sources: &IndexedSources<'_>) -> Vec<Value> {
 
 fn describe(plan: &Plan) -> String {
     let mut text = String::new();
-    for file in &plan.edits {
+    for file in plan.edits.iter().take(FILES_SHOWN_MAX) {
         if file.is_new() {
             let _ = writeln!(text, "- {}: new", file.path);
             continue;
@@ -261,6 +281,9 @@ fn describe(plan: &Plan) -> String {
             .as_ref()
             .map_or_else(String::new, |path| format!(", moves to {path}"));
         let _ = writeln!(text, "- {}: {places}{moved}", file.path);
+    }
+    if let more @ 1.. = plan.edits.len().saturating_sub(FILES_SHOWN_MAX) {
+        let _ = writeln!(text, "- and {}", counted(more, "more file"));
     }
     for (weight, message, places) in warned(&plan.warnings) {
         let most = match weight {

@@ -1,6 +1,7 @@
 //! Given these results of the turn, the engine's next move is …
 
 mod created_tests;
+mod large_answers;
 
 use super::*;
 use aiex_context::{Config, ManifestEntry};

@@ -2,6 +2,9 @@
 
 use super::{Evidence, Explanation, Fact};
 
+/// Bytes after which the rest of a section is counted; generated functions have thousands of clauses.
+const SECTION_BYTES_MAX: usize = 128 << 10;
+
 /// Renders headings, lists and `path:line` after each statement.
 pub fn render_markdown(explanation: &Explanation) -> String {
     let mut out = format!(
@@ -13,7 +16,13 @@ pub fn render_markdown(explanation: &Explanation) -> String {
     for section in &explanation.sections {
         out.push_str(&format!("\n## {}\n\n", section.title));
         let prose = section.facts.len() == 1 && section.facts.iter().all(|f| f.details.is_empty());
-        for fact in &section.facts {
+        let begun = out.len();
+        for (shown, fact) in section.facts.iter().enumerate() {
+            if out.len() - begun > SECTION_BYTES_MAX {
+                let (rest, from) = (section.facts.len() - shown, places(&fact.evidence));
+                out.push_str(&format!("- … and {rest} more, not shown{from}\n"));
+                break;
+            }
             if prose {
                 out.push_str(&format!("{}{}\n", fact.text, places(&fact.evidence)));
             } else {
