@@ -4,7 +4,7 @@ use crate::args::Args;
 use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::config::{Config, NodeConfig, is_everywhere};
 use crate::data_dir::DataDir;
-use crate::security::{self, NodeSecrets, Secured};
+use crate::security::{self, NodeSecrets};
 use crate::shutdown::{self, StopSignals};
 use crate::{first_token, llm_gateway, open_files, peer_settings, restore, secrets, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
@@ -75,11 +75,8 @@ impl App {
         let (handle, coordinator) =
             start_coordinator(&config, &layout, &ports, restore.clone(), keys).await?;
         let workspaces = open_context(&config, &layout).await?;
-        let Secured {
-            journal,
-            tokens,
-            security,
-        } = security::open(&config, &handle, keys, &workspaces).await?;
+        let secured = security::open(&config, &handle, keys, &workspaces).await?;
+        let (journal, tokens, security) = (secured.journal, secured.tokens, secured.security);
         let restored = restore.filter(|_| handle.node_id() == FOUNDER);
         security::record_start(&security, &config, restored.as_ref());
         if restored.is_some() {
