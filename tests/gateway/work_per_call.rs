@@ -57,7 +57,6 @@ fn measure(world: &World, messages: u64) -> Result<WorkCounts> {
     let searched = metric_total(node, SEARCHED)? - searched;
     // A call has no entry or sync of its own: audit records go twice a second, and usage once.
     let batches = 3 * (begun.elapsed().as_secs() + 2);
-    println!("{CALLS} calls of {messages} kB: {calls:?}, {searched} bytes searched");
     for (what, count, most) in [
         ("Raft entries", calls.raft_entries, batches),
         ("syncs", calls.syncs, batches),

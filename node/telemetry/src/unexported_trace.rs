@@ -11,7 +11,7 @@ use tracing_subscriber::registry::{LookupSpan, SpanRef};
 struct UnexportedTrace(SpanContext);
 
 /// Gives a new span its ids. `ratio` of the traces that begin here are marked as sampled, for nodes that export.
-pub(crate) fn begin<'a>(span: &SpanRef<'a, impl LookupSpan<'a>>, ratio: f64) {
+pub(crate) fn begin<R: for<'a> LookupSpan<'a>>(span: &SpanRef<'_, R>, ratio: f64) {
     let ids = match span.parent().as_ref().and_then(of_span) {
         Some(parent) => child_of(&parent),
         None => {
@@ -30,13 +30,13 @@ pub(crate) fn begin<'a>(span: &SpanRef<'a, impl LookupSpan<'a>>, ratio: f64) {
     span.extensions_mut().replace(UnexportedTrace(ids));
 }
 
-pub(crate) fn of_span<'a>(span: &SpanRef<'a, impl LookupSpan<'a>>) -> Option<SpanContext> {
+pub(crate) fn of_span<R: for<'a> LookupSpan<'a>>(span: &SpanRef<'_, R>) -> Option<SpanContext> {
     Some(span.extensions().get::<UnexportedTrace>()?.0.clone())
 }
 
 /// `None` in a process that exports.
 pub(crate) fn of(span: &Span) -> Option<SpanContext> {
-    with_data(span, |span| of_span(span))
+    with_data(span, of_span)
 }
 
 /// Makes `span` a child of `parent`; false in a process that exports.
