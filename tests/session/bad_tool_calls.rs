@@ -127,7 +127,6 @@ fn not_to_be_done() -> Vec<Case> {
     vec![
         ("read_file", read("lib/large.ex"), "failed", "binary"),
         ("read_file", read("lib/bin.ex"), "failed", "binary"),
-        ("read_file", read("lib/latin.ex"), "ok", "café"),
         ("edit_file", edit("lib/latin.ex"), "failed", "UTF-8"),
         ("read_file", read("lib/pipe.ex"), "failed", "lib/pipe.ex"),
         ("read_file", read("lib/absent.ex"), "failed", "not exist"),

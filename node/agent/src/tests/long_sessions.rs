@@ -184,7 +184,10 @@ async fn an_undo_reads_back_to_its_turn_and_a_fork_is_written_in_batches() {
         .result(&call_id, outcome("ok").replace(r#""changes":[]"#, change))
         .await;
     client.serve(&mut Ledger::default()).await;
-    turns(&mut client, 60..70).await;
+    for number in 0..10 {
+        client.ask(&format!("later{number}")).await;
+        client.serve(&mut Ledger::default()).await;
+    }
 
     let (appends, target) = (store.appends(), SessionId::from_bytes([8; 16]));
     let forker = permit("ana", SessionFork);

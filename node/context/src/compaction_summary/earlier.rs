@@ -54,7 +54,10 @@ impl Earlier {
         }
         let (full, bare) = messages_of(&conversation.messages, &shown);
         let from = conversation.kept_from(compaction.kept_messages);
-        let request = conversation.turn_begins.filter(|request| *request < from);
+        let request = match from {
+            0 => self.keeps_request.then_some(0),
+            _ => conversation.turn_begins.filter(|request| *request < from),
+        };
         let mut next = self.extended(&bare[..from], request, &full);
         match compaction.strategy {
             CompactionStrategy::Summary => {}
@@ -62,7 +65,7 @@ impl Earlier {
             CompactionStrategy::Window => (next.said, next.work) = Default::default(),
         }
         next.keeps_request = request.is_some();
-        next.read_messages = usize::from(next.keeps_request) + full.len() - from;
+        next.read_messages = usize::from(next.keeps_request && from > 0) + full.len() - from;
         next.summary_tokens_max = Some(compaction.summary_tokens_max);
         next
     }

@@ -58,6 +58,10 @@ impl State {
     }
 
     pub(super) fn compact(&mut self, kept_messages: u32) {
+        // the request before the newest messages is among those that stay
+        if kept_messages as usize > self.messages.len().saturating_sub(self.kept.from) {
+            return;
+        }
         let from = kept_from(&self.messages, self.kept.from, kept_messages);
         let turn_begins = self.turn_begins();
         self.kept.advance(from, turn_begins, &mut self.shown);
