@@ -23,16 +23,20 @@ pub(super) fn run(invocation: &Invocation, args: &CompactSession) -> Result<Exit
         let change = SessionChange::Compact { strategy };
         let head = session_calls::update(&client, &session_id, &change).await?;
         let reach =
-            |events: &[(u64, Event)]| Ok(events.first().is_some_and(|(seq, _)| *seq <= head));
+            |events: &[(u64, Event)]| Ok(events.first().is_some_and(|(seq, _)| *seq <= before + 1));
         let events = session_history::recent(&client, &session_id, reach)
             .await?
             .events;
-        let compaction = events.into_iter().find_map(|(seq, event)| match event {
-            Event::ConversationCompacted(compaction) if seq == head && head > before => {
-                Some(compaction)
-            }
-            _ => None,
-        });
+        // the compaction need not be the newest event: another client may have written behind it
+        let compaction = events
+            .into_iter()
+            .rev()
+            .find_map(|(seq, event)| match event {
+                Event::ConversationCompacted(compaction) if before < seq && seq <= head => {
+                    Some(compaction)
+                }
+                _ => None,
+            });
         Ok((head, compaction))
     })?;
     let document =

@@ -68,7 +68,13 @@ async fn erase(services: &Services, days: f64) -> Result<(), Refusal> {
         let id = session.to_string();
         // both anew for each: a round may be long, and an erasure cannot be undone
         let holds = holds(services).await?;
-        let summary = services.journal.summary(session).await?;
+        let summary = match services.journal.summary(session).await {
+            Ok(summary) => summary,
+            Err(error) => {
+                tracing::warn!(%session, %error, "an old session was not erased");
+                continue;
+            }
+        };
         let is_held = holds
             .iter()
             .any(|hold| hold.session_id.is_empty() || hold.session_id == id);

@@ -143,10 +143,13 @@ impl SessionStore {
                 session: *session.as_bytes(),
             })
         };
-        while is_erased
-            && self.has_growth_formats()
-            && self.commit_record(shard, purge()).await.unwrap_or(false)
-        {}
+        let mut has_more = is_erased && self.has_growth_formats();
+        while has_more {
+            has_more = self.commit_record(shard, purge()).await.unwrap_or_else(|error| {
+                tracing::warn!(%session, %error, "unreadable events of an erased session are still stored; erase it again");
+                false
+            });
+        }
         Ok(is_erased)
     }
 
