@@ -9,6 +9,7 @@ mod codec;
 mod current_replica;
 mod error;
 mod group;
+mod hot_values;
 mod log_adapter;
 mod log_compaction;
 pub mod metrics;

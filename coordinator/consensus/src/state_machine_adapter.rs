@@ -21,6 +21,7 @@ use crate::{
     StateMachine,
     codec::AppliedState,
     current_replica::CurrentReplica,
+    hot_values::{HotReader, HotValues},
     log_adapter::io_error,
     log_compaction::UnflushedBytes,
     metrics as names,
@@ -55,6 +56,7 @@ pub(crate) struct GroupStateMachine {
     group: GroupId,
     machine: Arc<dyn StateMachine>,
     replica: CurrentReplica,
+    hot: HotValues,
     applied_state: AppliedState,
     applied: watch::Sender<u64>,
     unflushed: UnflushedBytes,
@@ -108,6 +110,7 @@ impl GroupStateMachine {
             group,
             machine,
             replica: CurrentReplica::new(replica),
+            hot: HotValues::default(),
             applied_state,
             applied,
             unflushed,
@@ -147,14 +150,16 @@ impl GroupStateMachine {
             self.replica.clone(),
             self.applied_state.clone(),
         );
-        let group = self.group;
+        // lost with a failure, after which the replica may hold anything
+        let (group, hot) = (self.group, std::mem::take(&mut self.hot));
         let applied = tasks::run_on_disk(self.receiver.never_blocks(), move || {
-            replica.change(|replica| apply_entries(&*machine, replica, applied_state, &entries))
+            replica
+                .change(|replica| apply_entries(&*machine, replica, hot, applied_state, &entries))
         })
         .await
         .map_err(|e| io::Error::other(format!("the state machine of group {group} failed: {e}")))?
         .map_err(io_error)?;
-        self.applied_state = applied.applied_state;
+        (self.applied_state, self.hot) = (applied.applied_state, applied.hot);
         self.unflushed.add(applied.bytes);
         let index = index_of(self.applied_state.applied.as_ref());
         metrics::gauge!(names::APPLIED_INDEX, "group" => group.to_string()).set(index as f64);
@@ -180,6 +185,7 @@ fn meta_of(applied_state: &AppliedState) -> SnapshotMeta {
 }
 
 struct Applied {
+    hot: HotValues,
     applied_state: AppliedState,
     replies: Vec<Replies>,
     bytes: u64,
@@ -189,11 +195,13 @@ struct Applied {
 fn apply_entries(
     machine: &dyn StateMachine,
     replica: &dyn Replica,
+    mut hot: HotValues,
     mut applied_state: AppliedState,
     entries: &[Entry],
 ) -> Result<Applied, Error> {
     let after = index_of(applied_state.applied.as_ref());
-    let mut tx = WriteTx::new(replica);
+    let reader = HotReader { hot: &hot, replica };
+    let mut tx = WriteTx::new(&reader);
     let mut replies = Vec::with_capacity(entries.len());
     let mut bytes = 0;
     for entry in entries {
@@ -214,8 +222,11 @@ fn apply_entries(
     }
     let upto = index_of(applied_state.applied.as_ref());
     let span = EntrySpan { after, upto };
-    replica.apply(span, &tx.finish()?, &applied_state.encode())?;
+    let changes = tx.finish()?;
+    replica.apply(span, &changes, &applied_state.encode())?;
+    hot.follow(changes);
     Ok(Applied {
+        hot,
         applied_state,
         replies,
         bytes,
@@ -286,6 +297,7 @@ impl RaftStateMachine<TypeConfig> for GroupStateMachine {
             generation,
             replica: next,
         } = received;
+        self.hot = HotValues::default();
         let never_blocks = receiver.never_blocks();
         on_disk(never_blocks, move || {
             replica.replace(next, || receiver.adopt(generation))
