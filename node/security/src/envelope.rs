@@ -8,7 +8,7 @@
 //! Wrapped key: `version 1 | algorithm 1 | master key id 8 | nonce 24 | ciphertext 32 | tag 16`.
 
 use crate::Error;
-use crate::entropy::random_bytes;
+use crate::entropy::{random_bytes, random_nonce};
 use crate::token::hex;
 use crate::xaes::{self, KEY_BYTES, NONCE_BYTES, TAG_BYTES};
 use hkdf::Hkdf;
@@ -175,7 +175,7 @@ impl SessionSealer {
             });
         }
         let place = self.place(session, aad)?;
-        let nonce = random_bytes::<NONCE_BYTES>()?;
+        let nonce = random_nonce::<NONCE_BYTES>()?;
         let sealed = xaes::encrypt(&self.key, &nonce, &place, plaintext)?;
         Ok([HEADER.as_slice(), nonce.as_ref(), &sealed].concat())
     }

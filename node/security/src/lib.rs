@@ -31,6 +31,7 @@ pub use cluster_secret::{
     CLUSTER_SECRET_CHARACTERS_MIN, ClusterSecret, ClusterSecrets, PeerCertificates,
 };
 pub use data_keys::{DataKeys, KeyAge, data_key_of};
+pub use entropy::random_nonce;
 pub use envelope::{
     KeyId, MasterKey, RECORD_OVERHEAD_BYTES, SessionSealer, WRAPPED_KEY_BYTES, wrapped_by,
 };
