@@ -43,7 +43,7 @@ pub use aiex_consensus::{
 };
 pub use aiex_placement::{
     Liveness, NodeEntry, NodeFacts, NodeId, NodeState, PlacementTable, ShardEntry, ShardId,
-    shard_count,
+    shard_count, slot_of,
 };
 pub use aiex_quota::{IsolationPolicy, Limit, LimitKind, LimitUsage, Rate};
 pub use aiex_storage::{BlobHash, MAX_BLOB_BYTES, RocksDbLimits};

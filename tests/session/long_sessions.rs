@@ -97,6 +97,64 @@ fn a_late_step_costs_what_an_early_one_does() -> Result<()> {
 }
 
 #[test]
+fn a_rewind_copies_nothing_and_its_fork_outlives_the_parent() -> Result<()> {
+    let mut world = reading_world()?;
+    let ask = |world: &World, more: &[&str]| {
+        let args = [&["ask", "--model", "scripted", "Look at all parts"], more].concat();
+        world.run(&args)?.expect(0).map(drop)
+    };
+    ask(&world, &[])?;
+    (0..11).try_for_each(|_| ask(&world, &["--continue"]))?;
+    let parent = world.last_session()?;
+    let all = world.events(&parent)?;
+    let count = |world: &World, name: &str| metric_total(&world.node, name);
+    let rewind = |world: &World| {
+        let names = [
+            "aiex_journal_events_read_total",
+            "aiex_journal_events_appended_total",
+        ];
+        let before = [count(world, names[0])?, count(world, names[1])?];
+        world
+            .run(&["rewind", "session", "--yes", "--only", "conversation"])?
+            .expect(0)?;
+        let (read, written) = (
+            count(world, names[0])? - before[0],
+            count(world, names[1])? - before[1],
+        );
+        ensure!(read < 300 && written == 0, "{read} read, {written} written");
+        world.last_session()
+    };
+    let (first, second) = (rewind(&world)?, rewind(&world)?);
+    ask(&world, &["--continue"])?;
+    ask(&world, &["--continue"])?;
+    let third = rewind(&world)?;
+    let in_a_turn = world.document(&["fork", "session", &third, "--at", "400"])?;
+    let in_a_turn = in_a_turn["session_id"]
+        .as_str()
+        .context("no fork")?
+        .to_owned();
+
+    let forks = [first, second, third, in_a_turn];
+    let before: Vec<_> = forks
+        .iter()
+        .map(|id| world.events(id))
+        .collect::<Result<_>>()?;
+    ensure!(all.len() > 600 && before.iter().all(|events| events[1..400] == all[1..400]));
+    for erased in [&parent, &forks[1]] {
+        let erase = ["erase", "session", erased, "--reason", "asked", "--yes"];
+        world.run(&erase)?.expect(0)?;
+        ensure!(world.run(&["show", "session", erased])?.code == Some(1));
+    }
+    world.node.stop()?;
+    world.node.restart()?;
+    for kept in [0, 2, 3] {
+        ensure!(world.events(&forks[kept])? == before[kept]);
+        world.check_whole(&forks[kept])?;
+    }
+    Ok(())
+}
+
+#[test]
 fn a_list_reads_no_other_session_says_when_it_is_cut_and_searches_all() -> Result<()> {
     let world = World::shop()?;
     world.run(&["ask", "where is the zebra in Shop.Price?"])?;

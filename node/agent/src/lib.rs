@@ -28,6 +28,7 @@ mod proposed_tests;
 mod request_intent;
 mod session_actor;
 mod session_copies;
+mod session_forks;
 mod session_memory;
 mod session_operations;
 mod session_reads;

@@ -1,70 +1,30 @@
-//! Copying sessions page by page: fork, export, import.
+//! Copying sessions page by page: export, import, and what a fork writes.
 
 use crate::agent::{Agent, Dependencies};
 use crate::error::Error;
 use crate::session_memory::SessionMemory;
 use crate::session_operations::wrong_point;
-use crate::session_reads::{event_or_head, read_page};
+use crate::session_reads::read_page;
 use crate::tasks;
-use aiex_security::{Permit, SessionExport, SessionFork, SessionImport};
+use aiex_security::{Permit, SessionExport, SessionImport};
 use aiex_session::{
-    Append, ErrorCode, Event, EventStore, ExpectedSeq, ForkPoint, Forking, Projection, Recorded,
-    Recorder, Seq, SessionDocument, SessionId, SessionSummary, StoreError, appends_of,
-    export_header, export_lines, project,
+    Append, ErrorCode, Event, EventStore, ExpectedSeq, Projection, Recorded, Recorder, Seq,
+    SessionDocument, SessionId, SessionSummary, StoreError, appends_of, export_header,
+    export_lines, project,
 };
 use futures_util::stream::{self, BoxStream, StreamExt};
 use std::sync::Arc;
 
 /// A new session that is being written.
-struct SessionCopy {
+pub(crate) struct SessionCopy {
     dependencies: Arc<Dependencies>,
-    target: SessionId,
+    pub(crate) target: SessionId,
     request_id: String,
-    summary: SessionSummary,
-    memory: SessionMemory,
+    pub(crate) summary: SessionSummary,
+    pub(crate) memory: SessionMemory,
 }
 
 impl Agent {
-    /// Copies a session up to `at` (0: the head) into `target`, which the caller owns.
-    ///
-    /// # Errors
-    /// As [`Agent::events`]; repeating it with the same target is harmless. A caller that goes away in the middle
-    /// leaves a whole copy behind.
-    pub async fn fork(
-        &self,
-        permit: &Permit<SessionFork>,
-        session: SessionId,
-        at: Seq,
-        target: SessionId,
-        title: Option<String>,
-    ) -> Result<SessionSummary, Error> {
-        let summary = self.summary(permit, session).await?;
-        let point = ForkPoint {
-            session,
-            seq: event_or_head(at, &summary)?,
-        };
-        let store = Arc::clone(&self.dependencies().store);
-        let title = match title {
-            Some(title) => title,
-            None => title_at(&*store, point).await?,
-        };
-        let recorder = self.recorder(&permit.principal().user);
-        let (mut forking, header) = Forking::begin(point, title, summary.project, &recorder);
-        let mut copy = self.copy(target, "fork");
-        let write = async move {
-            let (mut events, mut after) = (vec![header], 0);
-            while after < point.seq {
-                let page = read_page(&*store, session, after, point.seq).await?;
-                after += page.len() as Seq;
-                events.extend(page.into_iter().filter_map(|it| forking.copy(it)));
-                copy.write(std::mem::take(&mut events)).await?;
-            }
-            copy.write(Vec::from_iter(forking.end())).await?;
-            Ok(copy.end().await)
-        };
-        tasks::to_the_end(self.tracker(), write).await
-    }
-
     /// The session as one document, in pieces.
     ///
     /// # Errors
@@ -106,7 +66,7 @@ impl Agent {
         let user = permit.principal().user.clone();
         let recorder = self.recorder(&user);
         let events = tasks::computing(move || brought_in(&document, &user, &recorder)).await?;
-        let mut copy = self.copy(target, "import");
+        let mut copy = SessionCopy::new(self.dependencies(), target, "import");
         let write = async move {
             copy.write(events).await?;
             Ok(copy.end().await)
@@ -114,17 +74,7 @@ impl Agent {
         tasks::to_the_end(self.tracker(), write).await
     }
 
-    fn copy(&self, target: SessionId, kind: &str) -> SessionCopy {
-        SessionCopy {
-            dependencies: Arc::clone(self.dependencies()),
-            target,
-            request_id: format!("{kind}-{target}"),
-            summary: SessionSummary::default(),
-            memory: SessionMemory::default(),
-        }
-    }
-
-    fn recorder(&self, user: &str) -> Recorder {
+    pub(crate) fn recorder(&self, user: &str) -> Recorder {
         Recorder {
             owner: user.to_owned(),
             actor: format!("user:{user}"),
@@ -134,7 +84,21 @@ impl Agent {
 }
 
 impl SessionCopy {
-    async fn write(&mut self, events: Vec<Recorded>) -> Result<(), Error> {
+    pub(crate) fn new(dependencies: &Arc<Dependencies>, target: SessionId, kind: &str) -> Self {
+        Self {
+            dependencies: Arc::clone(dependencies),
+            target,
+            request_id: format!("{kind}-{target}"),
+            summary: SessionSummary::default(),
+            memory: SessionMemory::default(),
+        }
+    }
+
+    pub(crate) fn store(&self) -> &dyn EventStore {
+        &*self.dependencies.store
+    }
+
+    pub(crate) async fn write(&mut self, events: Vec<Recorded>) -> Result<(), Error> {
         self.dependencies
             .check_feature_level(events.iter().map(|recorded| &recorded.event))?;
         events.iter().for_each(|it| self.summary.apply(it));
@@ -146,7 +110,7 @@ impl SessionCopy {
         Ok(())
     }
 
-    async fn end(self) -> SessionSummary {
+    pub(crate) async fn end(self) -> SessionSummary {
         if self.memory.unsaved.is_due() {
             self.memory
                 .save(&*self.dependencies.store, self.target)
@@ -173,26 +137,6 @@ async fn append_once(store: &dyn EventStore, append: Append) -> Result<(), Store
         }
         other => other.map(drop),
     }
-}
-
-/// The title that a session had then. Only one that was renamed since is read for it.
-async fn title_at(store: &dyn EventStore, point: ForkPoint) -> Result<String, Error> {
-    let state = SessionMemory::load(store, point.session).await?.state;
-    if state.titled_at <= point.seq {
-        return Ok(state.title);
-    }
-    let (mut found, mut after) = (String::new(), 0);
-    while after < point.seq {
-        for recorded in read_page(store, point.session, after, point.seq).await? {
-            after = recorded.seq;
-            if let Event::SessionCreated { title, .. } | Event::SessionRetitled { title } =
-                recorded.event
-            {
-                found = title;
-            }
-        }
-    }
-    Ok(found)
 }
 
 /// The events of an imported document, as a fork unless the document is the caller's own.

@@ -61,16 +61,35 @@ impl SessionMemory {
     /// # Errors
     /// [`Error::SessionNotFound`] or the store's.
     pub(crate) async fn load(store: &dyn EventStore, session: SessionId) -> Result<Self, Error> {
-        let mut memory = match store.snapshot(session).await? {
+        Self::load_until(store, session, Seq::MAX).await
+    }
+
+    /// Loads a session as it was after one of its events.
+    pub(crate) async fn load_until(
+        store: &dyn EventStore,
+        session: SessionId,
+        until: Seq,
+    ) -> Result<Self, Error> {
+        let mut memory = match store.snapshot(session, until).await? {
             Some(bytes) => tasks::computing(move || Ok(Self::restored(&bytes))).await?,
             None => Self::default(),
         };
-        loop {
-            let page = read_page(store, session, memory.state.head, Seq::MAX).await?;
+        while memory.state.head < until {
+            let page = read_page(store, session, memory.state.head, until).await?;
             if page.is_empty() {
-                return Ok(memory);
+                break;
             }
             memory = memory.with(page).await?.0;
+        }
+        Ok(memory)
+    }
+
+    /// That of a fork which shares all these events; see [`State::forked`].
+    pub(crate) fn forked(self, header: &Recorded) -> Self {
+        Self {
+            state: self.state.forked(header),
+            earlier: self.earlier,
+            unsaved: Unsaved(REPLAY_COST_MAX),
         }
     }
 
@@ -95,12 +114,13 @@ impl SessionMemory {
 
     /// Saves a snapshot. Without it the next load only takes longer, so a failure is logged and no more.
     pub(crate) async fn save(self, store: &dyn EventStore, session: SessionId) {
+        let head = self.state.head;
         let encode =
             move || take_snapshot(&self).map_err(|error| Error::Damaged(error.to_string()));
         let saved = async {
             Ok::<_, Error>(
                 store
-                    .save_snapshot(session, tasks::computing(encode).await?)
+                    .save_snapshot(session, head, tasks::computing(encode).await?)
                     .await?,
             )
         };

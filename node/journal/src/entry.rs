@@ -3,6 +3,7 @@
 //! A first byte names the version; old versions stay readable as long as logs may hold them.
 //! Nothing in here is readable text of a session: events, summaries and keys are sealed before.
 
+use crate::fork_machine::SharedRange;
 use aiex_security::KeyId;
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -40,7 +41,7 @@ pub(crate) enum Entry<'a> {
         batch: &'a str,
         record: &'a [u8],
     },
-    /// Destroys a session's key.
+    /// Destroys a session's key. Refused while a fork reads its events.
     Erase {
         session: [u8; 16],
         tombstone: &'a [u8],
@@ -57,15 +58,31 @@ pub(crate) enum Entry<'a> {
     Reseal(#[serde(borrow)] Resealed<'a>),
     /// From now on the shard notes which sessions change. From feature level 4, as those below.
     BeginChangeFeed,
-    /// A session's sealed snapshot, in the place of the last one.
+    /// A session's sealed snapshot of the events up to `head`.
     Snapshot {
         session: [u8; 16],
+        head: u64,
         #[serde(serialize_with = "serde_bytes::serialize")]
         sealed: &'a [u8],
     },
     /// Deletes some of the records of an erased session, which nobody can read. Refused when none is left.
     Purge {
         session: [u8; 16],
+    },
+    /// Begins a session whose events after `header` are its parent's. Refused when that was erased.
+    Fork {
+        #[serde(borrow)]
+        header: AppendEntry<'a>,
+        shared: SharedRange,
+        #[serde(borrow, serialize_with = "each_as_bytes")]
+        audit: Vec<&'a [u8]>,
+    },
+    /// Some of those events under the fork's own key.
+    CopyShared {
+        fork: [u8; 16],
+        first: u64,
+        #[serde(borrow, serialize_with = "each_as_bytes")]
+        events: Vec<&'a [u8]>,
     },
 }
 
@@ -130,6 +147,19 @@ pub(crate) enum ApplyResult {
     /// The cluster's key that wraps the new session's was retired, or the data key of a record.
     KeyRetired,
     Done,
+}
+
+impl ApplyResult {
+    /// False for a repeat, too.
+    pub(crate) const fn has_appended(&self) -> bool {
+        matches!(
+            self,
+            Self::Appended {
+                repeated: false,
+                ..
+            }
+        )
+    }
 }
 
 /// A session's last number and what else appends are judged by.

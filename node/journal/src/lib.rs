@@ -10,6 +10,7 @@ mod cluster_keys;
 mod entry;
 mod error;
 mod event_audit;
+mod fork_machine;
 #[cfg(test)]
 mod in_memory_state;
 pub mod metrics;
@@ -20,6 +21,7 @@ mod session_index;
 mod session_keys;
 mod session_store;
 mod shard_machine;
+mod snapshot_machine;
 mod text_patch;
 
 pub use cluster_keys::ClusterKeys;

@@ -58,9 +58,29 @@ pub(crate) fn summary(session: SessionId) -> Vec<u8> {
     joined(b"PS", session, b"")
 }
 
-/// `PN ‖ session`: the session's sealed snapshot.
-pub(crate) fn snapshot(session: SessionId) -> Vec<u8> {
+/// `PN ‖ session`: which snapshots the session has.
+pub(crate) fn snapshots(session: SessionId) -> Vec<u8> {
     joined(b"PN", session, b"")
+}
+
+/// `PN ‖ session ‖ place`: one of them, sealed.
+pub(crate) fn snapshot(session: SessionId, place: u8) -> Vec<u8> {
+    joined(b"PN", session, &[place])
+}
+
+/// `I ‖ fork`: its [`crate::fork_machine::SharedRange`].
+pub(crate) fn shared_range(fork: SessionId) -> Vec<u8> {
+    joined(b"I", fork, b"")
+}
+
+/// `F ‖ parent`: the prefix of the forks that read its events.
+pub(crate) fn forks(parent: SessionId) -> Vec<u8> {
+    joined(b"F", parent, b"")
+}
+
+/// `F ‖ parent ‖ fork`: one of them.
+pub(crate) fn fork(parent: SessionId, fork: SessionId) -> Vec<u8> {
+    joined(b"F", parent, fork.as_bytes())
 }
 
 /// How many changes the shard's feed has had; absent until it is begun.
@@ -83,9 +103,8 @@ pub(crate) fn session_after(prefix: &[u8], key: &[u8]) -> Option<SessionId> {
 /// Says what a key belongs to, for the split of a shard. An audit log is one signed tree, and stays whole.
 pub fn scope_of(key: &[u8]) -> Option<KeyScope<'_>> {
     match key {
-        [b'E' | b'H' | b'K' | b'D' | b'X', rest @ ..] | [b'P', b'S' | b'N', rest @ ..] => {
-            Some(KeyScope::Entity(rest.first_chunk::<16>()?))
-        }
+        [b'E' | b'H' | b'K' | b'D' | b'X' | b'I' | b'F', rest @ ..]
+        | [b'P', b'S' | b'N', rest @ ..] => Some(KeyScope::Entity(rest.first_chunk::<16>()?)),
         [b'O'] | [b'R', ..] => Some(KeyScope::EveryPart),
         [b'A' | b'C', ..] => Some(KeyScope::ThisShard),
         _ => None,
@@ -110,7 +129,10 @@ mod tests {
             request(id, "r"),
             expiry(id, 1),
             summary(id),
-            snapshot(id),
+            snapshots(id),
+            snapshot(id, 3),
+            shared_range(id),
+            fork(id, SessionId::from_bytes([8; 16])),
         ];
         for key in of_session {
             assert_eq!(scope_of(&key), Some(KeyScope::Entity(id.as_bytes())));

@@ -11,6 +11,7 @@ mod listing;
 mod ownership;
 mod read;
 mod rotation;
+mod shared_events;
 mod snapshots;
 
 pub use audit_log::{LoggedRecord, audit_entry};
@@ -28,7 +29,7 @@ use aiex_coordinator::{Handle, ShardId, StateReader};
 use aiex_security::MasterKey;
 use aiex_session::{
     Append, Appended, EventStore, LostFuture, OwnerEpoch, Recorded, Seq, SessionId, SessionPage,
-    SessionQuery, SessionSummary, StoreError, StoreFuture,
+    SessionQuery, SessionSummary, SharingStore, StoreError, StoreFuture,
 };
 use ownership::Claims;
 use std::collections::BTreeMap;
@@ -40,7 +41,7 @@ const TURNSTILES: usize = 64;
 /// Most sessions whose summary is kept at hand.
 const KEPT_SUMMARIES_MAX: u64 = 10_000;
 
-/// The feature level from which every node knows snapshots, the change feed and patches.
+/// The feature level from which every node knows snapshots, the change feed, patches and forks that share events.
 const GROWTH_LEVEL: u32 = 4;
 
 /// Keeps sessions in the cluster.
@@ -187,16 +188,25 @@ impl EventStore for SessionStore {
         Box::pin(async move { self.find_sessions(query).await.map_err(refused) })
     }
 
-    fn snapshot(&self, session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
-        Box::pin(async move { self.stored_snapshot(session).await.map_err(refused) })
+    fn snapshot(&self, session: SessionId, until: Seq) -> StoreFuture<'_, Option<Vec<u8>>> {
+        Box::pin(async move { self.stored_snapshot(session, until).await.map_err(refused) })
     }
 
-    fn save_snapshot(&self, session: SessionId, snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
+    fn save_snapshot(
+        &self,
+        session: SessionId,
+        head: Seq,
+        snapshot: Vec<u8>,
+    ) -> StoreFuture<'_, ()> {
         Box::pin(async move {
-            self.store_snapshot(session, snapshot)
+            self.store_snapshot(session, head, snapshot)
                 .await
                 .map_err(refused)
         })
+    }
+
+    fn sharing(&self) -> Option<&dyn SharingStore> {
+        self.has_growth_formats().then_some(self)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Judges appends, in the order of the shard's log. Deterministic: no clock, no randomness, no panic.
 //!
-//! Per session it keeps the events, the head, the wrapped key, the summary, a snapshot, and the results of the
+//! Per session it keeps the events, the head, the wrapped key, the summary, snapshots, and the results of the
 //! last [`DEDUPE_REQUESTS_MAX`] requests. A result leaves by the order of the log alone. Per shard it keeps the last
 //! claim: one entry fences an old owner off every session, also off those the new one has not written yet; and which of
 //! the cluster's keys were retired.
@@ -8,8 +8,9 @@
 use crate::entry::{
     Answered, AppendEntry, ApplyResult, Entry, Head, Wrapped, from_bytes, to_bytes,
 };
+use crate::fork_machine::{self, SharedRange};
 use crate::session_keys::wrapper_of;
-use crate::{audit_machine, change_feed, record_key};
+use crate::{audit_machine, change_feed, record_key, snapshot_machine};
 use aiex_coordinator::{StateMachine, StateReader, StateTx};
 use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId, UNCLAIMED, UNNAMED};
 
@@ -31,16 +32,7 @@ impl StateMachine for SessionMachine {
                 ApplyResult::Done
             }
             Some(Entry::WrapAnew(keys)) => wrap_anew(tx, &keys),
-            Some(Entry::AuditedAppend(append, records)) => {
-                let applied = apply_append(tx, &append);
-                if let ApplyResult::Appended {
-                    repeated: false, ..
-                } = applied
-                {
-                    audit_machine::append(tx, &records);
-                }
-                applied
-            }
+            Some(Entry::AuditedAppend(append, records)) => audited_append(tx, &append, &records),
             Some(Entry::Audit { batch, records }) => {
                 audit_machine::append_once(tx, batch, &records)
             }
@@ -65,9 +57,21 @@ impl StateMachine for SessionMachine {
                 change_feed::begin(tx);
                 ApplyResult::Done
             }
-            Some(Entry::Snapshot { session, sealed }) => {
-                keep_snapshot(tx, SessionId::from_bytes(session), sealed)
-            }
+            Some(Entry::Snapshot {
+                session,
+                head,
+                sealed,
+            }) => snapshot_machine::keep(tx, SessionId::from_bytes(session), head, sealed),
+            Some(Entry::Fork {
+                header,
+                shared,
+                audit,
+            }) => begin_fork(tx, &header, &shared, &audit),
+            Some(Entry::CopyShared {
+                fork,
+                first,
+                events,
+            }) => fork_machine::copy_shared(tx, SessionId::from_bytes(fork), first, &events),
             Some(Entry::Purge { session }) => purge(tx, SessionId::from_bytes(session)),
             None => ApplyResult::Refused,
         };
@@ -108,6 +112,9 @@ fn erase(tx: &mut dyn StateTx, session: SessionId, tombstone: &[u8]) -> ApplyRes
     let Some(head) = stored::<Head>(tx, &record_key::head(session)) else {
         return ApplyResult::Refused;
     };
+    if fork_machine::first_fork(tx, session).is_some() {
+        return ApplyResult::Refused;
+    }
     if head.owner_epoch != u64::MAX {
         tx.put(
             &record_key::head(session),
@@ -118,7 +125,8 @@ fn erase(tx: &mut dyn StateTx, session: SessionId, tombstone: &[u8]) -> ApplyRes
         );
         tx.delete(&record_key::wrapped_key(session));
         tx.delete(&record_key::summary(session));
-        tx.delete(&record_key::snapshot(session));
+        snapshot_machine::delete(tx, session);
+        fork_machine::unlink(tx, session);
         change_feed::note(tx, session);
         audit_machine::append(tx, &[tombstone]);
     }
@@ -140,12 +148,39 @@ fn purge(tx: &mut dyn StateTx, session: SessionId) -> ApplyResult {
     result
 }
 
-fn keep_snapshot(tx: &mut dyn StateTx, session: SessionId, sealed: &[u8]) -> ApplyResult {
-    if tx.get(&record_key::wrapped_key(session)).is_none() {
+fn audited_append(
+    tx: &mut dyn StateTx,
+    append: &AppendEntry<'_>,
+    records: &[&[u8]],
+) -> ApplyResult {
+    let applied = apply_append(tx, append);
+    if applied.has_appended() {
+        audit_machine::append(tx, records);
+    }
+    applied
+}
+
+fn begin_fork(
+    tx: &mut dyn StateTx,
+    header: &AppendEntry<'_>,
+    shared: &SharedRange,
+    audit: &[&[u8]],
+) -> ApplyResult {
+    let parent = record_key::wrapped_key(SessionId::from_bytes(shared.parent));
+    if tx.get(&parent).is_none() {
         return ApplyResult::Refused;
     }
-    tx.put(&record_key::snapshot(session), sealed);
-    ApplyResult::Done
+    let applied = audited_append(tx, header, audit);
+    if applied.has_appended() {
+        let fork = SessionId::from_bytes(header.session);
+        let head = Head {
+            seq: shared.last,
+            ..Head::default()
+        };
+        tx.put(&record_key::head(fork), &to_bytes(&head));
+        fork_machine::link(tx, fork, shared);
+    }
+    applied
 }
 
 fn wrap_anew(tx: &mut dyn StateTx, keys: &[Wrapped<'_>]) -> ApplyResult {

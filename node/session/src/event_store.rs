@@ -2,6 +2,7 @@
 
 use crate::projections::{Projection, SessionSummary};
 use crate::session_query::{SessionPage, SessionQuery, newest_first};
+use crate::shared_past::SharingStore;
 use aiex_audit::AuditRecord;
 use aiex_contract::{Event, Recorded, Seq, SessionId};
 use std::future::Future;
@@ -150,7 +151,7 @@ pub trait EventStore: Send + Sync + 'static {
     /// Every session this node can see, with its last event number.
     fn list(&self) -> StoreFuture<'_, Vec<(SessionId, Seq)>>;
 
-    /// As [`EventStore::read`], and fewer when they are large: one at least, and none after [`PAGE_BYTES`] are reached.
+    /// As [`EventStore::read`], and maybe fewer: one at least, and none after [`PAGE_BYTES`] are reached.
     fn read_page(
         &self,
         session: SessionId,
@@ -199,13 +200,23 @@ pub trait EventStore: Send + Sync + 'static {
         Box::pin(async move { Ok(self.find(SessionQuery::default()).await?.sessions) })
     }
 
-    /// The last snapshot that was saved; a store may keep none.
-    fn snapshot(&self, _session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
+    /// The newest snapshot that covers no event after `until`; a store may keep few, or none.
+    fn snapshot(&self, _session: SessionId, _until: Seq) -> StoreFuture<'_, Option<Vec<u8>>> {
         Box::pin(async { Ok(None) })
     }
 
-    /// Keeps a snapshot of committed events in the place of the last one. It is erased with its session.
-    fn save_snapshot(&self, _session: SessionId, _snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
+    /// Keeps a snapshot of the committed events up to `head`. It is erased with its session.
+    fn save_snapshot(
+        &self,
+        _session: SessionId,
+        _head: Seq,
+        _snapshot: Vec<u8>,
+    ) -> StoreFuture<'_, ()> {
         Box::pin(async { Ok(()) })
+    }
+
+    /// `None` while every fork has to be a copy.
+    fn sharing(&self) -> Option<&dyn SharingStore> {
+        None
     }
 }

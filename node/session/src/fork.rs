@@ -68,6 +68,15 @@ impl Forking {
         (forking, by.record(1, header))
     }
 
+    /// Goes on behind the events that gave a fork this state.
+    pub fn after(fork: &State, by: &Recorder) -> Self {
+        Self {
+            by: by.clone(),
+            head: fork.head,
+            running: fork.turn.as_ref().map(|turn| turn.number),
+        }
+    }
+
     /// The parent's next event as the copy has it; `None` for one that is left out.
     pub fn copy(&mut self, mut recorded: Recorded) -> Option<Recorded> {
         match &recorded.event {
@@ -115,7 +124,7 @@ impl Recorder {
     }
 }
 
-fn is_header(event: &Event) -> bool {
+pub(crate) fn is_header(event: &Event) -> bool {
     matches!(
         event,
         Event::SessionCreated { .. }

@@ -14,6 +14,7 @@ mod fork;
 mod memory_store;
 mod projections;
 mod session_query;
+mod shared_past;
 mod snapshot;
 mod state;
 #[cfg(any(test, feature = "store-suite"))]
@@ -54,11 +55,12 @@ pub use projections::{
     Transcript, TranscriptNote, TurnChanges, TurnTranscript, TurnUsage, project,
 };
 pub use session_query::{ListPlace, SessionPage, SessionQuery, SummaryFilter, newest_first};
+pub use shared_past::{FIRST_SHARED, SharedPast, SharingStore};
 pub use snapshot::{SNAPSHOT_SCHEMA, restore_snapshot, take_snapshot};
 pub use state::{
-    AbandonedCall, Approval, FinishedToolCall, KeptConversation, KeptPart, NOTE_REQUESTS_MAX,
-    NoteRequest, Notes, OpenModelCall, OpenToolCall, REMEMBERED_MIN, RecordedPlan, STANDING_KINDS,
-    State, Status, Turn, TurnRequest,
+    AbandonedCall, Approval, FinishedToolCall, KeptConversation, KeptForForks, KeptPart,
+    NOTE_REQUESTS_MAX, NoteRequest, Notes, OpenModelCall, OpenToolCall, REMEMBERED_MIN,
+    RecordedPlan, STANDING_KINDS, State, Status, Turn, TurnRequest,
 };
 pub use time_travel::{At, events_until, state_at};
 pub use undo::{UndoStep, undo_plan};

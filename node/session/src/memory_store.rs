@@ -29,7 +29,7 @@ struct Shared {
 #[derive(Debug, Default)]
 struct Session {
     events: Vec<Recorded>,
-    snapshot: Option<Vec<u8>>,
+    snapshot: Option<(Seq, Vec<u8>)>,
     /// The claim of the last writer that had one.
     owner_epoch: OwnerEpoch,
     /// Oldest first; the oldest leaves when [`DEDUPE_REQUESTS_MAX`] is passed.
@@ -195,21 +195,27 @@ impl EventStore for MemoryStore {
         }))
     }
 
-    fn snapshot(&self, session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
+    fn snapshot(&self, session: SessionId, until: Seq) -> StoreFuture<'_, Option<Vec<u8>>> {
         Box::pin(async move {
             let shared = self.lock();
             Ok(shared
                 .sessions
                 .get(&session)
-                .and_then(|it| it.snapshot.clone()))
+                .and_then(|it| it.snapshot.clone())
+                .and_then(|(head, snapshot)| (head <= until).then_some(snapshot)))
         })
     }
 
-    fn save_snapshot(&self, session: SessionId, snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
+    fn save_snapshot(
+        &self,
+        session: SessionId,
+        head: Seq,
+        snapshot: Vec<u8>,
+    ) -> StoreFuture<'_, ()> {
         Box::pin(async move {
             let mut shared = self.lock();
             let known = shared.sessions.get_mut(&session);
-            known.ok_or(StoreError::NotFound)?.snapshot = Some(snapshot);
+            known.ok_or(StoreError::NotFound)?.snapshot = Some((head, snapshot));
             Ok(())
         })
     }

@@ -5,6 +5,7 @@
 
 mod conversation;
 mod evolve;
+mod forked;
 mod notes;
 
 use aiex_contract::{
@@ -12,6 +13,7 @@ use aiex_contract::{
     StopReason, Task, TurnNumber, Usage, Verdict,
 };
 pub use conversation::{KeptConversation, KeptPart, STANDING_KINDS};
+pub use forked::KeptForForks;
 pub(crate) use notes::text_digest;
 pub use notes::{NOTE_REQUESTS_MAX, NoteRequest, Notes};
 use serde::{Deserialize, Serialize};
@@ -38,8 +40,6 @@ pub enum Status {
 pub struct State {
     pub status: Status,
     pub title: String,
-    /// The event that gave it its title.
-    pub titled_at: Seq,
     pub project: String,
     pub owner: String,
     pub forked_from: Option<ForkPoint>,
@@ -76,6 +76,7 @@ pub struct State {
     pub steered_by: Vec<String>,
     /// What they said while a call was open.
     pub unread_steering: Vec<String>,
+    pub for_forks: KeptForForks,
 }
 
 /// A turn that a request started, kept to recognise the request's repeat.

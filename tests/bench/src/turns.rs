@@ -98,19 +98,25 @@ async fn long_session(aiex: &mut Aiex, report: &mut Report) -> anyhow::Result<()
         while worker.head() < events {
             worker.turn(QUICK, Work::Reads(10), SHORT_BYTES).await?;
         }
+        let mut ends = Vec::new();
         for _ in 0..REPEATS {
+            ends.push(worker.head());
             turn[size] += cost(aiex, worker.turn(QUICK, Work::Edit, SHORT_BYTES)).await? / REPEATS;
             undo[size] += cost(aiex, worker.turn(QUICK, Work::Undo, 0)).await? / REPEATS;
         }
         head = worker.head();
         drop(worker);
-        let request = ForkSessionRequest {
-            request_id: uuid::Uuid::now_v7().to_string(),
-            session_id: session.to_string(),
-            at_seq: head - 1,
-            title: String::new(),
-        };
-        rewind[size] = cost(aiex, async { Ok(client.fork(request).await.map(drop)?) }).await?;
+        // to before each of the last edits
+        for at_seq in ends {
+            let request = ForkSessionRequest {
+                request_id: uuid::Uuid::now_v7().to_string(),
+                session_id: session.to_string(),
+                at_seq,
+                title: String::new(),
+            };
+            let fork = async { Ok(client.fork(request).await.map(drop)?) };
+            rewind[size] += cost(aiex, fork).await? / REPEATS;
+        }
         if events > 1_000 {
             let line = Line::new(
                 AREA,

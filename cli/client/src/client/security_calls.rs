@@ -19,7 +19,7 @@ unary! {
     /// Places or lifts a legal hold.
     once AuditClient.set_hold(SetHoldRequest) -> SetHoldReply;
     /// Destroys a session's key.
-    idempotent AuditClient.erase_session(EraseSessionRequest) -> EraseSessionReply;
+    copying AuditClient.erase_session(EraseSessionRequest) -> EraseSessionReply;
     /// Reads a version of the policy.
     idempotent PoliciesClient.get_policy(GetPolicyRequest) -> PolicyInfo;
     /// Adds one.

@@ -195,7 +195,7 @@ async fn an_undo_reads_back_to_its_turn_and_a_fork_is_written_in_batches() {
         .fork(&forker, world.session, 0, target, None)
         .await
         .unwrap();
-    assert!(copy.head_seq > 560 && store.appends() - appends <= 5);
+    assert!(copy.1.head_seq > 560 && store.appends() - appends <= 5);
     assert!(world.kept.read(target, 1, usize::MAX).await.unwrap() == world.events().await[1..]);
     assert_eq!(
         agent.fork(&forker, world.session, 0, target, None).await,

@@ -13,6 +13,7 @@ use aiex_proto::v1::{self, audit_server::Audit};
 use aiex_security::{
     AccessRole, Action, AuditExport, AuditHold, AuditRead, Scope, SessionErase, reach_of,
 };
+use aiex_session::SessionId;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -170,13 +171,11 @@ impl Audit for AuditService {
         let session = session_id(&wanted.session_id)?;
         check_text("the reason", &wanted.reason)?;
         audit::about("", json!({"reason": wanted.reason}));
-        if let Some(hold) = holds(&self.0)
-            .await?
-            .iter()
-            .find(|hold| hold.session_id.is_empty() || hold.session_id == session.to_string())
-        {
-            let message = format!("the legal hold {:?} keeps this session", hold.name);
-            return Err(Refusal::new(ErrorCode::Conflict, message, "see: aiex show audit").into());
+        refuse_if_held(&self.0, session).await?;
+        let copied = self.0.journal.copy_into_forks(session).await;
+        if copied.map_err(Refusal::from)? {
+            // that may have taken long
+            refuse_if_held(&self.0, session).await?;
         }
         let record = audit::of_success()
             .ok_or_else(|| Refusal::invalid("an erasure is not relayed", "use the client port"))?;
@@ -191,6 +190,22 @@ impl Audit for AuditService {
             false => Err(Refusal::from(aiex_session::StoreError::NotFound).into()),
         }
     }
+}
+
+async fn refuse_if_held(services: &Services, session: SessionId) -> Result<(), Refusal> {
+    let keeps = |id: &str| id.is_empty() || id == session.to_string();
+    let holds = holds(services).await?;
+    holds
+        .iter()
+        .find(|hold| keeps(&hold.session_id))
+        .map_or(Ok(()), |hold| {
+            let message = format!("the legal hold {:?} keeps this session", hold.name);
+            Err(Refusal::new(
+                ErrorCode::Conflict,
+                message,
+                "see: aiex show audit",
+            ))
+        })
 }
 
 fn fits(wanted: &v1::ListAuditRequest, record: &AuditRecord) -> bool {

@@ -123,12 +123,13 @@ impl Sessions for SessionService {
         let target = derived_session_id(&permit.principal().user, &wanted.request_id)?;
         audit::about(&target.to_string(), serde_json::Value::Null);
         let title = (!wanted.title.is_empty()).then_some(wanted.title);
-        let summary = self
+        let (target, summary) = self
             .services
             .agent
             .fork(&permit, session, wanted.at_seq, target, title)
             .await
             .map_err(Refusal::from)?;
+        audit::about(&target.to_string(), serde_json::Value::Null);
         Ok(Response::new(self.summary_to_wire(target, &summary)))
     }
 

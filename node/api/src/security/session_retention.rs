@@ -17,9 +17,11 @@ use std::time::Duration;
 const HOUR_MS: f64 = 3_600_000.0;
 /// Sessions that one round archives at most: each is at work for a minute afterwards.
 const ARCHIVED_MAX: usize = 2_000;
+/// A private node seldom lives for an hour.
+const FIRST_LOOK_AFTER: Duration = Duration::from_secs(20);
 const PAGE_SESSIONS: usize = 1_000;
 
-/// Looks once an hour, more often for an age below a day. Ends at once when sessions are kept for ever.
+/// Looks soon after the start and then once an hour, more often for an age below a day. Ends at once when sessions are kept for ever.
 pub(super) async fn retire_old_sessions(services: Arc<Services>) {
     let config = services.agent.config();
     let (archive_days, erase_days) = (config.archive_after_days, config.erase_archived_after_days);
@@ -29,9 +31,9 @@ pub(super) async fn retire_old_sessions(services: Arc<Services>) {
     let Some(shortest) = set.reduce(f64::min) else {
         return;
     };
-    loop {
-        let pause_ms = (shortest * HOUR_MS).clamp(500.0, HOUR_MS);
-        tokio::time::sleep(Duration::from_millis(pause_ms as u64)).await;
+    let pause = Duration::from_millis((shortest * HOUR_MS).clamp(500.0, HOUR_MS) as u64);
+    for pause in std::iter::once(pause.min(FIRST_LOOK_AFTER)).chain(std::iter::repeat(pause)) {
+        tokio::time::sleep(pause).await;
         for outcome in [
             archive(&services, archive_days).await,
             erase(&services, erase_days).await,
@@ -65,31 +67,39 @@ async fn erase(services: &Services, days: f64) -> Result<(), Refusal> {
         return Ok(());
     }
     for session in own_older_than(services, days, "archived").await? {
-        let id = session.to_string();
-        // both anew for each: a round may be long, and an erasure cannot be undone
-        let holds = holds(services).await?;
-        let summary = match services.journal.summary(session).await {
-            Ok(summary) => summary,
-            Err(error) => {
-                tracing::warn!(%session, %error, "an old session was not erased");
-                continue;
-            }
-        };
+        // one that cannot be read must not keep the others
+        if let Err(refusal) = erase_one(services, session, days).await {
+            tracing::warn!(%session, reason = refusal.message, "an old session was not erased");
+        }
+    }
+    Ok(())
+}
+
+async fn erase_one(services: &Services, session: SessionId, days: f64) -> Result<(), Refusal> {
+    let id = session.to_string();
+    // anew for each, and after copying: either may take long, and an erasure cannot be undone
+    let is_due = async || {
+        let (holds, summary) = (
+            holds(services).await?,
+            services.journal.summary(session).await?,
+        );
         let is_held = holds
             .iter()
             .any(|hold| hold.session_id.is_empty() || hold.session_id == id);
-        if is_held || summary.state() != "archived" || summary.updated_unix_ms > moment_before(days)
-        {
-            continue;
-        }
-        let mut record = AuditRecord {
-            session: id,
-            user: Actor::Node.to_string(),
-            ..AuditRecord::new("", now_unix_ms())
-        };
-        record.add(json!({"reason": format!("agent.erase_archived_after_days = {days}")}));
-        services.journal.erase(session, record).await?;
+        let is_old =
+            summary.state() == "archived" && summary.updated_unix_ms <= moment_before(days);
+        Ok::<_, Refusal>(is_old && !is_held)
+    };
+    if !is_due().await? || services.journal.copy_into_forks(session).await? && !is_due().await? {
+        return Ok(());
     }
+    let mut record = AuditRecord {
+        session: id,
+        user: Actor::Node.to_string(),
+        ..AuditRecord::new("", now_unix_ms())
+    };
+    record.add(json!({"reason": format!("agent.erase_archived_after_days = {days}")}));
+    services.journal.erase(session, record).await?;
     Ok(())
 }
 

@@ -144,13 +144,7 @@ impl SessionStore {
             let shard = self.shard_of(append.session);
             let reply = self.handle.propose(shard, Bytes::from(entry)).await?;
             let reply: ApplyResult = from_bytes(&reply).ok_or(Error::Refused)?;
-            if let (
-                ApplyResult::Appended {
-                    repeated: false, ..
-                },
-                Some(summary),
-            ) = (&reply, summary)
-            {
+            if let Some(summary) = summary.filter(|_| reply.has_appended()) {
                 self.keep_summary(append.session, summary);
             }
             Ok::<_, Error>(reply)
@@ -213,6 +207,19 @@ impl SessionStore {
                 })
             }
         }
+    }
+
+    /// The records of events that need no more room in their entry than their own.
+    pub(super) async fn sealed_copies(
+        &self,
+        append: &Append,
+        payloads: &[Vec<u8>],
+        keys: &Arc<SessionKeys>,
+        after: Seq,
+    ) -> Result<Vec<Vec<u8>>, Error> {
+        let prepared = self.prepare(append, payloads, keys).await?;
+        self.seal_events(append, keys, after, &prepared, EVENTS_BYTES_MAX)
+            .await
     }
 
     /// Moves large contents to the blob store.

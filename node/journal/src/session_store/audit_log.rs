@@ -11,13 +11,16 @@ use crate::sealed_blob::blocking;
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_audit::{AuditRecord, ERASED, EXPIRED, Frontier, Leaf, RecordId};
 use aiex_coordinator::{Owner, SECURITY_LEVEL, ShardId, StateReader};
-use aiex_security::{DataKeys, Error as KeyError};
+use aiex_security::{DataKeys, Error as KeyError, random_nonce};
 use aiex_session::{Append, Seq, SessionId, SessionSummary};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use uuid::Uuid;
 
 pub(super) const PURPOSE: &str = "audit";
+
+/// How often new forks may keep a session from being erased.
+const ERASE_REFUSALS_MAX: u32 = 8;
 
 type KeysBySession = HashMap<SessionId, Arc<SessionKeys>>;
 
@@ -136,21 +139,31 @@ impl SessionStore {
             }))
         };
         let shard = Some(self.shard_of(session));
-        let is_erased = self.commit_sealed(shard, entry).await?;
+        let mut refusals = 0;
+        while !self.commit_sealed(shard, &entry).await? {
+            if self.head_of(session).await? == 0 {
+                return Ok(false);
+            }
+            refusals += 1;
+            if refusals > ERASE_REFUSALS_MAX {
+                return Err(Error::Refused);
+            }
+            self.copy_into_forks(session).await?;
+        }
         // what a failure leaves is unreadable, and goes when the erasure is repeated
         let purge = || {
             to_bytes(&Entry::Purge {
                 session: *session.as_bytes(),
             })
         };
-        let mut has_more = is_erased && self.has_growth_formats();
+        let mut has_more = self.has_growth_formats();
         while has_more {
             has_more = self.commit_record(shard, purge()).await.unwrap_or_else(|error| {
                 tracing::warn!(%session, %error, "unreadable events of an erased session are still stored; erase it again");
                 false
             });
         }
-        Ok(is_erased)
+        Ok(true)
     }
 
     /// Drops the bodies of some old records; false when none is left to drop.
@@ -317,7 +330,7 @@ fn seal_body(keys: &DataKeys, leaf: &str, body: &[u8]) -> Result<Vec<u8>, Error>
 }
 
 fn seal_with_session(keys: &SessionKeys, record: &AuditRecord) -> Result<Vec<u8>, Error> {
-    let (leaf, body) = record.encode(&keys.session().to_string(), Uuid::new_v4().into_bytes());
+    let (leaf, body) = record.encode(&keys.session().to_string(), random_nonce()?);
     Ok(to_bytes(&SealedRecord {
         leaf: &leaf,
         body: &keys.seal(leaf.as_bytes(), &body)?,

@@ -63,9 +63,7 @@ impl SessionStore {
         };
         let is_due = append.at_unix_ms / 1000 != summary.updated_unix_ms / 1000
             || !append.events.iter().all(Event::is_note);
-        for recorded in append.recorded(expected) {
-            summary.apply(&recorded);
-        }
+        summary.apply_append(append);
         (Some(summary), is_due)
     }
 

@@ -1,8 +1,10 @@
 //! Reading: raw records in pages, opened on a blocking thread, contents fetched where they are missing.
 
+use super::shared_events::stretch;
 use super::{SessionStore, stored_head, stored_keys};
 use crate::entry::from_bytes;
 use crate::error::Error;
+use crate::fork_machine::shared_range;
 use crate::metrics as names;
 use crate::record_key;
 use crate::sealed_blob::{apply_patch, blocking, get_sealed, get_text};
@@ -20,8 +22,13 @@ const FETCHES_AT_ONCE: usize = 8;
 
 /// A page of records, and the keys to what is still elsewhere.
 struct Page {
+    /// Of the session that stores the records: the one that is read, or one whose events it shares.
     keys: Arc<SessionKeys>,
     records: Vec<Found>,
+    /// By how much their numbers are higher there.
+    shift: Seq,
+    /// The last event of the session that is read.
+    head: Seq,
 }
 
 /// A record as the shard had it.
@@ -46,9 +53,9 @@ impl SessionStore {
             let Some(page) = self.page(session, from, wanted).await? else {
                 return Ok(None);
             };
-            let full = page.records.len() == PAGE_RECORDS;
+            let is_last = from.saturating_add(page.records.len() as Seq) >= page.head;
             events.extend(self.whole(page).await?);
-            if !full || events.len() >= limit {
+            if is_last || events.len() >= limit {
                 return Ok(Some(events));
             }
         }
@@ -61,14 +68,18 @@ impl SessionStore {
         after: Seq,
         limit: usize,
     ) -> Result<Option<Vec<Recorded>>, Error> {
-        let Some(Page { keys, records }) =
-            self.page(session, after, limit.min(PAGE_RECORDS)).await?
+        let Some(Page {
+            keys,
+            records,
+            shift,
+            ..
+        }) = self.page(session, after, limit.min(PAGE_RECORDS)).await?
         else {
             return Ok(None);
         };
         let fetches: Vec<_> = records
             .into_iter()
-            .map(|found| fetch(&self.handle, &keys, found))
+            .map(|found| fetch(&self.handle, &keys, found, shift))
             .collect();
         let mut fetched = stream::iter(fetches).buffered(FETCHES_AT_ONCE);
         let (mut events, mut bytes) = (Vec::new(), 0);
@@ -92,8 +103,16 @@ impl SessionStore {
                 return Ok(None);
             };
             let head = stored_head(state, session)?;
-            let records = open_records(state, &keys, after, head, limit)?;
-            Ok(Some(Page { keys, records }))
+            let there = stretch(state, opened, keys, after)?;
+            let count = there.count.min(head.saturating_sub(after));
+            let records =
+                open_records(state, &there.keys, there.after, there.after + count, limit)?;
+            Ok(Some(Page {
+                keys: there.keys,
+                records,
+                shift: there.after - after,
+                head,
+            }))
         };
         self.read_opened(self.shard_of(session), read).await
     }
@@ -106,9 +125,17 @@ impl SessionStore {
     ) -> Result<(), Error> {
         let mut after = 0;
         while let Some(page) = self.page(session, after, PAGE_RECORDS).await? {
-            let Page { keys, records } = page;
+            let Page { keys, records, .. } = page;
             if records.is_empty() {
                 break;
+            }
+            if keys.session() != session {
+                // the parent names those; a copy that is made meanwhile has young blobs
+                let range = self.handle.read(self.shard_of(session), move |state| {
+                    shared_range(state, session)
+                });
+                after = range.await?.map_or(after, |range| range.last);
+                continue;
             }
             for found in records {
                 if let Found::Elsewhere(_, address) = found {
@@ -128,8 +155,15 @@ impl SessionStore {
 
     async fn whole(&self, page: Page) -> Result<Vec<Recorded>, Error> {
         let handle = &self.handle;
-        let Page { keys, records } = page;
-        let fetches = records.into_iter().map(|found| fetch(handle, &keys, found));
+        let Page {
+            keys,
+            records,
+            shift,
+            ..
+        } = page;
+        let fetches = records
+            .into_iter()
+            .map(|found| fetch(handle, &keys, found, shift));
         stream::iter(fetches)
             .buffered(FETCHES_AT_ONCE)
             .try_collect()
@@ -137,7 +171,7 @@ impl SessionStore {
     }
 }
 
-/// Opens the records after `after`, and notices when one is missing.
+/// Opens the records after `after` up to `head`, and notices when one is missing.
 fn open_records(
     state: &dyn StateReader,
     keys: &Arc<SessionKeys>,
@@ -149,6 +183,7 @@ fn open_records(
     let Some(first) = after.checked_add(1).filter(|first| *first <= head) else {
         return Ok(Vec::new());
     };
+    let limit = limit.min(usize::try_from(head - after).unwrap_or(usize::MAX));
     let prefix = record_key::events(session);
     let pairs = state.scan_prefix(&prefix, &record_key::event(session, first), limit);
     let mut found = Vec::with_capacity(pairs.len());
@@ -187,7 +222,12 @@ async fn opened(handle: &Handle, keys: &Arc<SessionKeys>, found: Found) -> Resul
     }
 }
 
-async fn fetch(handle: &Handle, keys: &Arc<SessionKeys>, found: Found) -> Result<Recorded, Error> {
+async fn fetch(
+    handle: &Handle,
+    keys: &Arc<SessionKeys>,
+    found: Found,
+    shift: Seq,
+) -> Result<Recorded, Error> {
     let Opened {
         mut recorded,
         outside,
@@ -207,6 +247,7 @@ async fn fetch(handle: &Handle, keys: &Arc<SessionKeys>, found: Found) -> Result
             None => text,
         });
     }
+    recorded.seq -= shift;
     Ok(recorded)
 }
 

@@ -4,12 +4,12 @@ use super::{SessionStore, stored_keys};
 use crate::entry::{Entry, to_bytes};
 use crate::error::Error;
 use crate::metrics as names;
-use crate::record_key;
 use crate::sealed_blob::blocking;
 use crate::session_keys::OpenedKeys;
+use crate::snapshot_machine;
 use crate::text_patch::unpacked;
 use aiex_coordinator::StateReader;
-use aiex_session::SessionId;
+use aiex_session::{Seq, SessionId};
 
 const PLACE: &[u8] = b"snapshot";
 const ZSTD_LEVEL: i32 = 3;
@@ -21,9 +21,10 @@ impl SessionStore {
     pub(super) async fn stored_snapshot(
         &self,
         session: SessionId,
+        until: Seq,
     ) -> Result<Option<Vec<u8>>, Error> {
         let read = move |state: &dyn StateReader, ring: &OpenedKeys| {
-            let Some(sealed) = state.get(&record_key::snapshot(session)) else {
+            let Some(sealed) = snapshot_machine::newest(state, session, until) else {
                 return Ok(None);
             };
             let keys = stored_keys(state, ring, session)?;
@@ -36,6 +37,7 @@ impl SessionStore {
     pub(super) async fn store_snapshot(
         &self,
         session: SessionId,
+        head: Seq,
         plain: Vec<u8>,
     ) -> Result<(), Error> {
         if !self.has_growth_formats() {
@@ -50,6 +52,7 @@ impl SessionStore {
             let packed = packed.map_err(|error| Error::Seal(error.to_string()))?;
             Ok::<_, Error>(to_bytes(&Entry::Snapshot {
                 session: *session.as_bytes(),
+                head,
                 sealed: &keys.seal(PLACE, &packed)?,
             }))
         });

@@ -137,18 +137,21 @@ async fn a_snapshot_outlives_a_restart_and_an_erasure_leaves_only_the_head() {
         let many = append(id, &format!("r{number}"), vec![retitled("t"); 200]);
         node.store.append(many).await.unwrap();
     }
-    assert_eq!(node.store.snapshot(id).await, Ok(None));
+    assert_eq!(node.store.snapshot(id, 9).await, Ok(None));
     node.store
-        .save_snapshot(id, b"state".to_vec())
+        .save_snapshot(id, 9, b"state".to_vec())
         .await
         .unwrap();
     node.stop().await;
     let node = Node::start(dir.path()).await;
-    assert_eq!(node.store.snapshot(id).await, Ok(Some(b"state".to_vec())));
+    assert_eq!(
+        node.store.snapshot(id, 9).await,
+        Ok(Some(b"state".to_vec()))
+    );
     assert!(node.store.erase(id, AuditRecord::default()).await.unwrap());
     assert!(
         node.store
-            .save_snapshot(id, b"late".to_vec())
+            .save_snapshot(id, 9, b"late".to_vec())
             .await
             .is_err()
     );

@@ -9,3 +9,4 @@ mod races;
 mod restart;
 mod rotation;
 mod shard_split;
+mod shared_events;

@@ -1,6 +1,8 @@
 //! What a list of sessions shows of one.
 
 use super::Projection;
+use crate::event_store::Append;
+use crate::state::State;
 use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionAccess, TurnNumber};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -27,6 +29,29 @@ pub struct SessionSummary {
 }
 
 impl SessionSummary {
+    /// The summary of a fork with this [`State::forked`].
+    pub fn of_fork(state: &State) -> Self {
+        let open = state.turn.iter().flat_map(|turn| &turn.open_tool_calls);
+        Self {
+            title: match state.title.is_empty() {
+                true => state.for_forks.first_asked.clone(),
+                false => state.title.clone(),
+            },
+            project: state.project.clone(),
+            owner: state.owner.clone(),
+            head_seq: state.head,
+            turns: state.turns,
+            created_unix_ms: state.created_at_unix_ms,
+            updated_unix_ms: state.updated_at_unix_ms,
+            forked_from: state.forked_from,
+            preview: state.for_forks.last_asked.clone(),
+            access: state.access.clone(),
+            archived: false,
+            running: state.turn.is_some(),
+            open_tool_calls: open.map(|call| call.call_id.clone()).collect(),
+        }
+    }
+
     /// "idle", "running", "waiting" (a tool call has no outcome yet) or "archived".
     pub fn state(&self) -> &'static str {
         match (self.archived, self.running) {
@@ -40,10 +65,22 @@ impl SessionSummary {
 
 impl Projection for SessionSummary {
     fn apply(&mut self, recorded: &Recorded) {
-        self.head_seq = recorded.seq;
-        self.updated_unix_ms = recorded.at_unix_ms;
-        self.access.apply(&self.owner, &recorded.event);
-        match &recorded.event {
+        self.take(recorded.seq, recorded.at_unix_ms, &recorded.event);
+    }
+}
+
+impl SessionSummary {
+    /// Takes the events of an append behind the head into account, without copying them.
+    pub fn apply_append(&mut self, append: &Append) {
+        for (index, event) in append.events.iter().enumerate() {
+            self.take(self.head_seq + 1, append.origin(index).0, event);
+        }
+    }
+
+    fn take(&mut self, seq: Seq, at_unix_ms: i64, event: &Event) {
+        (self.head_seq, self.updated_unix_ms) = (seq, at_unix_ms);
+        self.access.apply(&self.owner, event);
+        match event {
             Event::SessionCreated {
                 title,
                 project,
@@ -54,7 +91,7 @@ impl Projection for SessionSummary {
                 self.project.clone_from(project);
                 self.owner.clone_from(owner);
                 self.forked_from = *forked_from;
-                self.created_unix_ms = recorded.at_unix_ms;
+                self.created_unix_ms = at_unix_ms;
             }
             Event::SessionRetitled { title } => self.title.clone_from(title),
             Event::SessionArchived => self.archived = true,

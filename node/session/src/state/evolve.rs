@@ -17,6 +17,7 @@ impl State {
     pub fn evolve(&mut self, recorded: &Recorded) {
         self.head = recorded.seq;
         self.updated_at_unix_ms = recorded.at_unix_ms;
+        self.keep_for_forks(recorded);
         match &recorded.event {
             Event::SessionCreated {
                 title,
@@ -26,14 +27,12 @@ impl State {
             } => {
                 self.status = Status::Idle;
                 self.created_at_unix_ms = recorded.at_unix_ms;
-                (self.title, self.titled_at) = (title.clone(), recorded.seq);
+                self.title.clone_from(title);
                 self.project.clone_from(project);
                 self.owner.clone_from(owner);
                 self.forked_from = *forked_from;
             }
-            Event::SessionRetitled { title } => {
-                (self.title, self.titled_at) = (title.clone(), recorded.seq);
-            }
+            Event::SessionRetitled { title } => self.title.clone_from(title),
             Event::SessionUnarchived => self.status = Status::Idle,
             Event::ConversationCompacted(compaction) => self.compact(compaction.kept_messages),
             Event::SessionArchived => self.status = Status::Archived,

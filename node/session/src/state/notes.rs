@@ -100,6 +100,10 @@ impl Notes {
         text
     }
 
+    pub(super) fn seqs_mut(&mut self) -> impl Iterator<Item = &mut Seq> {
+        self.requests.values_mut().map(|request| &mut request.seq)
+    }
+
     fn unread_bytes(&self) -> usize {
         self.unread.iter().map(|note| note.text.len()).sum()
     }

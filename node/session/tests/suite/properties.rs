@@ -120,7 +120,7 @@ fn team_change(kind: u8, state: &State) -> SessionChange {
     match kind {
         0 => SessionChange::Share {
             with: "user:bo".to_owned(),
-            role: Some(SessionRole::Watch),
+            role: Some([SessionRole::Watch, SessionRole::Drive][state.head as usize % 2]),
         },
         1 => SessionChange::Steer {
             request_id: format!("s{}", state.head),
@@ -314,6 +314,29 @@ proptest! {
         }
         if let Err(error) = read {
             prop_assert!(error.line.abs_diff(line) <= 1, "{} for a change in line {}", error, line);
+        }
+    }
+
+    #[test]
+    fn a_fork_that_shares_is_the_same_as_a_copy(given in runs(), cut in any::<prop::sample::Index>()) {
+        let at = cut.index(given.events.len()) + 1;
+        let copy = fork(session(), &given.events, at as u64, None, &by()).unwrap();
+        let parent = State::replay(&given.events[..at]);
+        let Some(left_out) = parent.left_out_by_forks().map(<[_]>::to_vec) else {
+            prop_assert_eq!(copy.len(), 1);
+            return Ok(());
+        };
+        let state = parent.forked(&copy[0]);
+        let (shared, end) = copy.split_at(state.head as usize);
+        prop_assert_eq!(&state, &State::replay(shared));
+        prop_assert_eq!(aiex_session::SessionSummary::of_fork(&state), aiex_session::project(shared));
+        prop_assert_eq!(Vec::from_iter(aiex_session::Forking::after(&state, &by()).end()), end);
+        let past = aiex_session::SharedPast { parent: session(), last: state.head, left_out, depth: 1 };
+        for seq in 2..=past.last {
+            let (there, count) = past.in_parent(seq);
+            let here = &shared[seq as usize - 1..][..count as usize];
+            let there = &given.events[there as usize - 1..][..count as usize];
+            prop_assert!(count > 0 && here.iter().map(|it| &it.event).eq(there.iter().map(|it| &it.event)));
         }
     }
 

@@ -181,12 +181,17 @@ impl EventStore for FaultyStore {
         self.kept.wait_beyond(session, after)
     }
 
-    fn snapshot(&self, session: SessionId) -> StoreFuture<'_, Option<Vec<u8>>> {
-        self.kept.snapshot(session)
+    fn snapshot(&self, session: SessionId, until: Seq) -> StoreFuture<'_, Option<Vec<u8>>> {
+        self.kept.snapshot(session, until)
     }
 
-    fn save_snapshot(&self, session: SessionId, snapshot: Vec<u8>) -> StoreFuture<'_, ()> {
-        self.kept.save_snapshot(session, snapshot)
+    fn save_snapshot(
+        &self,
+        session: SessionId,
+        head: Seq,
+        snapshot: Vec<u8>,
+    ) -> StoreFuture<'_, ()> {
+        self.kept.save_snapshot(session, head, snapshot)
     }
 
     fn list(&self) -> StoreFuture<'_, Vec<(SessionId, Seq)>> {
