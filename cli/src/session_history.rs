@@ -128,6 +128,10 @@ pub(crate) fn known(events: &[SessionEvent]) -> Vec<(u64, Event)> {
     known.collect()
 }
 
+/// What a person is told when [`waiting`] is not complete.
+pub(crate) const ONLY_NEWEST: &str =
+    "this node is older than 0.3.0, so only its newest 1,000 sessions were searched for approvals";
+
 /// One page of a list. The second is false when an old node's limit may have hidden some that match.
 pub(crate) async fn find(
     client: &Client,
@@ -141,8 +145,8 @@ pub(crate) async fn find(
     }
 }
 
-/// The sessions that concern the caller and have a tool call without an outcome.
-pub(crate) async fn waiting(client: &Client) -> Result<Vec<SessionSummary>, Error> {
+/// The sessions that concern the caller and have a tool call without an outcome. The second is as that of [`find`].
+pub(crate) async fn waiting(client: &Client) -> Result<(Vec<SessionSummary>, bool), Error> {
     let mut wanted = FindSessionsRequest {
         relation: Relation::Involved.into(),
         only_waiting: true,
@@ -150,10 +154,10 @@ pub(crate) async fn waiting(client: &Client) -> Result<Vec<SessionSummary>, Erro
     };
     let mut sessions = Vec::new();
     loop {
-        let (page, _) = find(client, wanted.clone()).await?;
+        let (page, is_complete) = find(client, wanted.clone()).await?;
         sessions.extend(page.sessions);
         if page.next_cursor.is_empty() {
-            return Ok(sessions);
+            return Ok((sessions, is_complete));
         }
         wanted.cursor = page.next_cursor;
     }

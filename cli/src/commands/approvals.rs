@@ -48,7 +48,7 @@ struct ShownPlan {
 }
 
 pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
-    let calls = invocation.call(async |client| waiting(&client).await)?;
+    let calls = invocation.call(async |client| waiting(invocation, &client).await)?;
     invocation
         .output
         .either(&json!({"approvals": calls}), |theme| {
@@ -68,7 +68,7 @@ pub(super) fn decide(
     granted: bool,
 ) -> Result<Exit, Error> {
     let DecideWhat::Call { id, plan, reason } = call;
-    let mut calls = invocation.call(async |client| waiting(&client).await)?;
+    let mut calls = invocation.call(async |client| waiting(invocation, &client).await)?;
     calls.retain(|waiting| !id.is_empty() && waiting.call.call_id.starts_with(&id));
     let [waiting] = &calls[..] else {
         let count = if calls.is_empty() {
@@ -155,9 +155,13 @@ async fn caller(client: &Client) -> Result<Participant, Error> {
     })
 }
 
-async fn waiting(client: &Client) -> Result<Vec<WaitingCall>, Error> {
+async fn waiting(invocation: &Invocation, client: &Client) -> Result<Vec<WaitingCall>, Error> {
     let (person, mut calls) = (caller(client).await?, Vec::new());
-    for session in session_history::waiting(client).await? {
+    let (sessions, is_complete) = session_history::waiting(client).await?;
+    if !is_complete {
+        invocation.output.note(session_history::ONLY_NEWEST);
+    }
+    for session in sessions {
         let is_member = session.owner == person.user
             || session.members.keys().any(|subject| person.is(subject));
         if is_member || !session.awaited_calls.is_empty() {

@@ -24,15 +24,30 @@ pub(super) fn run(invocation: &Invocation, model: Option<&str>) -> Result<Exit, 
         let lag_ms = asked.elapsed().as_millis();
         let model = settings.model.unwrap_or(models.default_model);
         let left = budget_left(&client, &caller, &model).await;
-        let sessions = crate::session_history::waiting(&client).await.unwrap_or_default();
-        let waiting: Vec<_> = sessions.into_iter().flat_map(|session| session.awaited_calls).collect();
+        let (waiting, requested) = awaited_calls(&client).await;
         let document = json!({"user": caller.user, "model": model, "lag_ms": lag_ms, "budget_left": left, "awaited_calls": waiting});
         let rows = [
             ("user", caller.user), ("model", model), ("lag", format!("{lag_ms} ms")),
-            ("budget left", left.unwrap_or_else(|| "no limit is known".to_owned())), ("approvals requested", waiting.len().to_string()),
+            ("budget left", left.unwrap_or_else(|| "no limit is known".to_owned())), ("approvals requested", requested),
         ];
         invocation.output.either(&document, |theme| pairs(&rows, theme)).map(|()| Exit::Done)
     })
+}
+
+/// The calls that wait for the caller, and their count in words.
+async fn awaited_calls(client: &Client) -> (Vec<String>, String) {
+    let (sessions, is_complete) = match crate::session_history::waiting(client).await {
+        Ok(found) => found,
+        Err(error) => return (Vec::new(), format!("unknown: {error}")),
+    };
+    let calls = Vec::from_iter(sessions.into_iter().flat_map(|it| it.awaited_calls));
+    let among = if is_complete {
+        ""
+    } else {
+        " in the newest 1,000 sessions"
+    };
+    let count = format!("{}{among}", calls.len());
+    (calls, count)
 }
 
 /// What is left of the caller's budget that is nearest to its end.
