@@ -60,7 +60,7 @@ fn a_late_step_costs_what_an_early_one_does() -> Result<()> {
         let before = (events(world)?, appends(world)?);
         let counts = WorkCounts::during(&world.node, || turns(world, 2))?;
         ensure!(events(world)? - before.0 <= 2 * 4, "the history was read");
-        ensure!(appends(world)? - before.1 == 2 * 3 * (STEPS + 1));
+        ensure!(appends(world)? - before.1 == 2 * (2 * STEPS + 3));
         Ok(counts)
     };
     turns(&world, 2)?;
@@ -186,6 +186,36 @@ fn a_list_reads_no_other_session_says_when_it_is_cut_and_searches_all() -> Resul
         "{}",
         wrong.transcript()
     );
+    Ok(())
+}
+
+#[test]
+fn a_page_among_many_sessions_costs_what_one_among_few_does() -> Result<()> {
+    let world = World::shop()?;
+    world.run(&["ask", "Shop.Price"])?.expect(0)?;
+    let parent = world.last_session()?;
+    let page = || {
+        world
+            .run(&["list", "sessions", "--limit", "5"])?
+            .expect(0)
+            .map(drop)
+    };
+    let mut costs = Vec::new();
+    for more in [6, 60] {
+        for _ in 0..more {
+            world
+                .run(&["fork", "session", &parent, "--at", "1"])?
+                .expect(0)?;
+        }
+        page()?;
+        let decrypted = || metric_total(&world.node, "aiex_journal_summaries_read_total");
+        let before = decrypted()?;
+        // the least of some, as a node's timers allocate, too
+        let counts = (0..5).map(|_| Ok(WorkCounts::during(&world.node, page)?.allocations));
+        costs.extend(counts.collect::<Result<Vec<_>>>()?.into_iter().min());
+        ensure!(decrypted()? == before);
+    }
+    ensure!(costs[1] * 10 <= costs[0] * 13, "{costs:?} allocations");
     Ok(())
 }
 

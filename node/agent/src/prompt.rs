@@ -70,6 +70,11 @@ pub(crate) struct PromptInput {
 }
 
 impl PromptInput {
+    /// True when its prompt needs the project's index.
+    pub(crate) fn looks_up(&self) -> bool {
+        self.is_first || self.shown.is_empty()
+    }
+
     /// The call the running turn makes next; `None` when no turn runs.
     pub(crate) fn of_turn(state: &State, earlier: &Arc<Earlier>, call_id: String) -> Option<Self> {
         let (turn, messages) = (state.turn.as_ref()?, state.turn_messages());
@@ -169,7 +174,7 @@ pub(crate) fn assembled(
     };
     let mut begins = frame.begins(&conversation, &call.earlier);
     let mut shown = Vec::new();
-    if call.is_first || call.shown.is_empty() {
+    if call.looks_up() {
         let index = workspace(dependencies, &call.workspace_id)?;
         let look_up = LookUp {
             templates: &dependencies.templates,

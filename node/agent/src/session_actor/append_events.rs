@@ -17,6 +17,8 @@ use tokio::time::Instant;
 
 /// Events of the node that the state has and the log has not yet.
 pub(super) struct Staged {
+    /// The last event that the log has.
+    after: Seq,
     pub(super) events: Vec<Event>,
     pub(super) decisions: Vec<AuditRecord>,
     at_unix_ms: i64,
@@ -44,15 +46,30 @@ impl SessionActor {
         &mut self,
         stage: impl FnOnce(&mut Self, &mut Staged) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let head = self.state.head;
-        let mut staged = Staged {
+        let mut staged = self.nothing_staged();
+        let staging = stage(self, &mut staged);
+        self.commit_staged(staged, staging).await
+    }
+
+    pub(super) fn nothing_staged(&self) -> Staged {
+        Staged {
+            after: self.state.head,
             events: Vec::new(),
             decisions: Vec::new(),
             at_unix_ms: self.dependencies.clock.now_unix_ms(),
-        };
-        let outcome = match stage(self, &mut staged) {
+        }
+    }
+
+    /// Commits what was staged, or takes it back because staging was refused.
+    pub(super) async fn commit_staged(
+        &mut self,
+        staged: Staged,
+        staging: Result<(), Error>,
+    ) -> Result<(), Error> {
+        let head = staged.after;
+        let outcome = match staging {
             Ok(()) if staged.events.is_empty() => Ok(Vec::new()),
-            Ok(()) => self.append(head, staged, &Actor::Node).await,
+            Ok(()) => self.append(staged, &Actor::Node).await,
             Err(error) => Err(error),
         };
         // after any other error the actor ends
@@ -110,10 +127,9 @@ impl SessionActor {
         self.announce_plans(&mut events);
         let staged = Staged {
             events,
-            decisions: Vec::new(),
-            at_unix_ms: self.dependencies.clock.now_unix_ms(),
+            ..self.nothing_staged()
         };
-        for recorded in self.append(self.state.head, staged, actor).await? {
+        for recorded in self.append(staged, actor).await? {
             evolve(
                 &mut self.state,
                 &mut self.earlier,
@@ -125,18 +141,13 @@ impl SessionActor {
         Ok(())
     }
 
-    async fn append(
-        &self,
-        after: Seq,
-        staged: Staged,
-        actor: &Actor,
-    ) -> Result<Vec<Recorded>, Error> {
+    async fn append(&self, staged: Staged, actor: &Actor) -> Result<Vec<Recorded>, Error> {
         self.dependencies
             .check_feature_level(staged.events.iter())?;
         let append = Append {
             session: self.session,
             owner_epoch: self.epoch,
-            expected: ExpectedSeq::Exact(after),
+            expected: ExpectedSeq::Exact(staged.after),
             request_id: self.name_for(&staged.events),
             actor: actor.to_string(),
             at_unix_ms: staged.at_unix_ms,
@@ -146,7 +157,7 @@ impl SessionActor {
         };
         self.append_with_retry(&append).await?;
         Ok(Recorded::sequence(
-            after,
+            staged.after,
             append.at_unix_ms,
             &append.actor,
             append.events,

@@ -1,7 +1,8 @@
 //! Model calls: assemble, record the intent, call, pass deltas on, record the outcome.
 //!
-//! Assembling and calling run in tasks of their own; the actor stays free to hear a cancel.
+//! Calling, and assembling a turn's first prompt, run in tasks of their own; the actor stays free to hear a cancel.
 
+use super::append_events::Staged;
 use super::model_tasks::{self, ModelTask};
 use super::{ModelFailure, SessionActor};
 use crate::answer_checks::{self, Answer};
@@ -11,12 +12,14 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::metrics;
 use crate::offline_fallback;
-use crate::prompt::{Compacted, PreparedCall, PromptInput};
-use crate::turn::with_own_call_ids;
-use aiex_llm::{Reply, StreamEvent};
+use crate::prompt::{Compacted, PreparedCall, PromptInput, prepare};
+use crate::tasks;
+use crate::turn::{Step, next_step, with_own_call_ids};
+use aiex_llm::{OFFLINE, Reply, StreamEvent};
 use aiex_session::{Command, Event, TurnEnd};
 use std::sync::Arc;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use tracing::Instrument;
 
 /// Most text of an unfinished answer kept for clients that attach in the middle of it.
 const SAID_BYTES_MAX: usize = 1 << 20;
@@ -65,10 +68,19 @@ impl SessionActor {
         let Some(call) = PromptInput::of_turn(&self.state, &self.earlier, call_id.clone()) else {
             return;
         };
+        if let Some(task) = self.open_model_call(call_id) {
+            model_tasks::model_preparation(
+                &self.tracker,
+                task,
+                Arc::clone(&self.dependencies),
+                call,
+            );
+        }
+    }
+
+    fn open_model_call(&mut self, call_id: String) -> Option<ModelTask> {
         let token = CancellationToken::new();
-        let Some(task) = self.model_task(&call_id, &token) else {
-            return;
-        };
+        let task = self.model_task(&call_id, &token)?;
         self.model_call = Some(ModelCall {
             call_id,
             _ends_with_this: token.clone().drop_guard(),
@@ -79,7 +91,42 @@ impl SessionActor {
             said: String::new(),
             said_more: false,
         });
-        model_tasks::model_preparation(&self.tracker, task, Arc::clone(&self.dependencies), call);
+        Some(task)
+    }
+
+    /// Records a tool's outcome. Where the model goes on after it, the intent of that call shares the append.
+    pub(super) async fn record_and_go_on(&mut self, outcome: Command) -> Result<(), Error> {
+        let mut staged = self.nothing_staged();
+        self.stage(&mut staged, outcome)?;
+        let next = match staged.events.is_empty() {
+            true => None,
+            false => self.prepare_next_call().await,
+        };
+        // what fails or is refused here does so again, and is dealt with, as a step of its own
+        let next = next.filter(|prepared| self.stage_intent(&mut staged, prepared).is_ok());
+        self.commit_staged(staged, Ok(())).await?;
+        if let Some(prepared) = next {
+            self.open_model_call(prepared.request.call_id.clone());
+            self.send_prompt(prepared);
+        }
+        Ok(())
+    }
+
+    /// The actor waits for this, so it is not done where an index may have to be built.
+    async fn prepare_next_call(&self) -> Option<PreparedCall> {
+        let limits = &self.dependencies.config;
+        let step = next_step(&self.state, self.session, None, limits, self.worked_ms());
+        let Step::CallModel { call_id } = step.filter(|_| self.model_call.is_none())? else {
+            return None;
+        };
+        let span = tracing::info_span!("model_prompt", call = %call_id);
+        let call = PromptInput::of_turn(&self.state, &self.earlier, call_id);
+        let (call, dependencies) = (
+            call.filter(|it| it.model == OFFLINE || !it.looks_up())?,
+            Arc::clone(&self.dependencies),
+        );
+        let work = tasks::computing(move || Ok(prepare(&dependencies, call)));
+        work.instrument(span).await.ok()?.ok()
     }
 
     pub(super) async fn model_prepared(
@@ -100,44 +147,52 @@ impl SessionActor {
             self.ask_again(call_id);
             return Ok(());
         }
-        let intent = (!self.is_intended(call_id)).then(|| Command::IntendModelCall {
-            call_id: call_id.to_owned(),
-            model: prepared.request.model.clone(),
-            prompt_tokens: prepared.prompt_tokens,
-            prompt_digest: prepared.digest,
-            shown: prepared.shown,
-            worked_ms: self.worked_ms(),
-        });
-        let compaction = match &prepared.compacted {
-            Some(compacted) => Some(compacted.compaction),
-            None if prepared.counted_tokens == 0 => self.uncounted_compaction(),
-            None => None,
-        };
-        let recorded = self.together(|actor, staged| {
-            intent.map_or(Ok(()), |intent| actor.stage(staged, intent))?;
-            if let Some(compaction) = compaction {
-                actor.stage_event(staged, Event::ConversationCompacted(compaction));
-            }
-            Ok(())
-        });
+        let recorded = self.together(|actor, staged| actor.stage_intent(staged, &prepared));
         if let Err(error) = recorded.await {
             return self.end_impossible(error).await;
         }
+        self.send_prompt(prepared);
+        Ok(())
+    }
+
+    fn stage_intent(&mut self, staged: &mut Staged, prepared: &PreparedCall) -> Result<(), Error> {
+        let uncounted = self
+            .uncounted_compaction()
+            .filter(|_| prepared.counted_tokens == 0);
+        if !self.is_intended(&prepared.request.call_id) {
+            let intent = Command::IntendModelCall {
+                call_id: prepared.request.call_id.clone(),
+                model: prepared.request.model.clone(),
+                prompt_tokens: prepared.prompt_tokens,
+                prompt_digest: prepared.digest.clone(),
+                shown: prepared.shown.clone(),
+                worked_ms: self.worked_ms(),
+            };
+            self.stage(staged, intent)?;
+        }
+        let counted = prepared.compacted.as_ref().map(|it| it.compaction);
+        if let Some(compaction) = counted.or(uncounted) {
+            self.stage_event(staged, Event::ConversationCompacted(compaction));
+        }
+        Ok(())
+    }
+
+    /// Asks the model, once the intent of the open call is committed.
+    fn send_prompt(&mut self, prepared: PreparedCall) {
         if let Some(Compacted { earlier, .. }) = prepared.compacted {
             self.take_summary(earlier);
         }
         let Some(call) = &mut self.model_call else {
-            return Ok(());
+            return;
         };
         call.counted = (prepared.request.model.clone(), prepared.counted_tokens);
         let token = call.token.clone();
-        if let Some(task) = self.model_task(call_id, &token) {
+        if let Some(task) = self.model_task(&prepared.request.call_id, &token) {
             let dependencies = Arc::clone(&self.dependencies);
             let turn = self.state.turn.as_ref();
             let reading = turn.and_then(|turn| Reading::of(&prepared.request, turn));
             model_tasks::model_call(&self.tracker, task, dependencies, prepared.request, reading);
         }
-        Ok(())
     }
 
     fn model_task(&self, call_id: &str, token: &CancellationToken) -> Option<ModelTask> {

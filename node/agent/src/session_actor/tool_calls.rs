@@ -91,7 +91,7 @@ impl SessionActor {
         };
         let dispatched_at = self.dispatched.get(call_id).map(|dispatched| dispatched.at);
         let outcome = to_session_outcome(outcome)?;
-        match self.command(finish(outcome), &Actor::Node).await {
+        match self.record_and_go_on(finish(outcome)).await {
             // the executor would give the same answer for ever, and the turn would wait for another one
             Err(error @ Error::LimitReached { .. }) => {
                 let told = too_large_to_record(&error);

@@ -46,7 +46,7 @@ async fn at_the_end(world: &World, agent: &Agent) -> Client {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_step_is_three_appends_and_reads_nothing() {
+async fn a_step_is_two_appends_and_reads_nothing() {
     let world = world();
     let (agent, store) = world.node_with_session().await;
     let mut client = at_the_end(&world, &agent).await;
@@ -56,7 +56,7 @@ async fn a_step_is_three_appends_and_reads_nothing() {
     // beside the step: the turn's start, and the intent and the answer of its last call
     assert_eq!(
         (store.appends(), store.events_read()),
-        (before.0 + 30 * (3 + 3), before.1)
+        (before.0 + 30 * (2 + 3), before.1)
     );
     agent.shutdown().await;
 }
