@@ -180,6 +180,8 @@ pub struct TimeoutConfig {
     /// Until the first output of the model, retries and waits included, or until the end of an answer that comes whole. An
     /// answer under way has no limit but silence.
     pub total_ms: u64,
+    /// How long a piece of a fast stream may wait for the next ones before it goes to the gateway's client; 0: not at all.
+    pub join_pieces_ms: u64,
 }
 
 /// What a provider has of its own in the place of `llm.timeouts`.
@@ -211,6 +213,7 @@ impl Default for TimeoutConfig {
             first_output_ms: 1_800_000,
             silence_ms: 300_000,
             total_ms: 3_600_000,
+            join_pieces_ms: 50,
         }
     }
 }
@@ -388,7 +391,12 @@ impl TimeoutConfig {
         for (name, value) in all {
             in_range(&format!("{key}.{name}"), value, 1, TIMEOUT_MS_MAX)?;
         }
-        Ok(())
+        in_range(
+            &format!("{key}.join_pieces_ms"),
+            self.join_pieces_ms,
+            0,
+            1_000,
+        )
     }
 }
 

@@ -336,7 +336,7 @@ impl Attempt {
         let url = response.url().clone();
         let kind = headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes);
         let is = |name: &[u8]| kind.is_some_and(|kind| kind.starts_with(name));
-        let mut body = Body::new(response, self.timeouts.silence_ms);
+        let mut body = Body::new(Box::pin(response.bytes_stream()), &self.timeouts);
         if status.is_success() && !is(b"text/html") {
             return Ok((body, is(b"application/json")));
         }

@@ -2,31 +2,45 @@
 
 use super::scheduler_yield::let_other_tasks_run;
 use super::{ANSWER_BYTES_MAX, connect_errors, timed_out};
+use crate::config::TimeoutConfig;
 use crate::error::{Error, ErrorKind, Stage};
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt};
 use std::time::Duration;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 /// A chunk that is there so soon after it was asked for came with the one before, and more may have.
 const BURST_GAP: Duration = Duration::from_millis(1);
 /// Bytes above which no further chunk is joined.
 const JOINED_BYTES_MAX: usize = 32 << 10;
+/// So many times chunks go on without waiting, so that a short answer is never held up.
+const UNDELAYED: u32 = 3;
 
 /// The bytes of an answer, with the limits on silence and size.
 pub(super) struct Body {
     pub(super) chunks: BoxStream<'static, reqwest::Result<Bytes>>,
-    pub(super) silence_ms: u64,
-    pub(super) taken: usize,
+    silence_ms: u64,
+    taken: usize,
+    join_within: Duration,
+    /// How often joined chunks were given, and when at last.
+    given: (u32, Instant),
+    /// All that is left in `chunks` is their end or a failure.
+    has_ended: bool,
 }
 
 impl Body {
-    pub(super) fn new(response: reqwest::Response, silence_ms: u64) -> Self {
+    pub(super) fn new(
+        chunks: BoxStream<'static, reqwest::Result<Bytes>>,
+        timeouts: &TimeoutConfig,
+    ) -> Self {
         Self {
-            chunks: response.bytes_stream().boxed(),
-            silence_ms,
+            chunks,
+            silence_ms: timeouts.silence_ms,
             taken: 0,
+            join_within: Duration::from_millis(timeouts.join_pieces_ms),
+            given: (0, Instant::now()),
+            has_ended: false,
         }
     }
 
@@ -47,15 +61,33 @@ impl Body {
         Ok(Some(chunk))
     }
 
-    /// As [`Self::next`], joined with the chunks that have arrived behind it, so that a burst goes on in one write. It
-    /// never waits for the provider to send more.
+    /// As [`Self::next`], joined with the chunks that have arrived behind it, so that a burst goes on in one write. A
+    /// chunk that comes within `join_within` of the last write waits for the end of that time, and for those behind it.
     pub(super) async fn next_joined(&mut self) -> Result<Option<Bytes>, Error> {
         let asked = Instant::now();
-        let first = match self.next().await? {
-            Some(first) if asked.elapsed() < BURST_GAP => first,
-            other => return Ok(other),
+        let Some(first) = self.next().await? else {
+            return Ok(None);
         };
-        let (mut bytes, mut chunks) = (first.len(), vec![first]);
+        let (times, due) = (self.given.0, self.given.1 + self.join_within);
+        let waits = times >= UNDELAYED && Instant::now() < due;
+        let mut chunks = vec![first];
+        if waits || asked.elapsed() < BURST_GAP {
+            let has_room = self.add_arrived(&mut chunks).await?;
+            if waits && has_room && !self.has_ended {
+                sleep_until(due).await;
+                self.add_arrived(&mut chunks).await?;
+            }
+        }
+        self.given = (times.saturating_add(1), Instant::now());
+        Ok(match chunks.len() {
+            1 => chunks.pop(),
+            _ => Some(chunks.concat().into()),
+        })
+    }
+
+    /// False when no more may be joined.
+    async fn add_arrived(&mut self, chunks: &mut Vec<Bytes>) -> Result<bool, Error> {
+        let mut bytes: usize = chunks.iter().map(Bytes::len).sum();
         while bytes < JOINED_BYTES_MAX
             && let Some(chunk) = self.arrived().await
         {
@@ -63,10 +95,7 @@ impl Body {
             bytes += chunk.len();
             chunks.push(chunk);
         }
-        Ok(match chunks.len() {
-            1 => chunks.pop(),
-            _ => Some(chunks.concat().into()),
-        })
+        Ok(bytes < JOINED_BYTES_MAX)
     }
 
     /// The next chunk if it has arrived. An end or a failure is left for [`Self::next`].
@@ -80,7 +109,7 @@ impl Body {
         match next? {
             Some(Ok(chunk)) => Some(chunk),
             last => {
-                self.chunks = stream::iter(last).boxed();
+                (self.chunks, self.has_ended) = (stream::iter(last).boxed(), true);
                 None
             }
         }

@@ -71,11 +71,10 @@ async fn read(
         of_session: false,
         learned: Arc::default(),
     };
-    let body = Body {
-        chunks: stream::iter(pieces).boxed(),
-        silence_ms: 1_000,
-        taken: 0,
-    };
+    let body = Body::new(
+        stream::iter(pieces).boxed(),
+        &crate::TimeoutConfig::default(),
+    );
     let mut streaming = Streaming::new(attempt, body);
     let mut events = Vec::new();
     while let Some(event) = streaming.next().await {
@@ -175,11 +174,7 @@ async fn damaged_bytes_never_break_the_reader() {
 async fn an_endless_answer_is_stopped() {
     let piece = Bytes::from(vec![b':'; 1 << 20]);
     let pieces = stream::iter((0..70).map(move |_| Ok(piece.clone())));
-    let mut body = Body {
-        chunks: pieces.boxed(),
-        silence_ms: 1_000,
-        taken: 0,
-    };
+    let mut body = Body::new(pieces.boxed(), &crate::TimeoutConfig::default());
     let ended = loop {
         match body.next().await {
             Ok(Some(_)) => {}
@@ -218,11 +213,7 @@ async fn a_client_hears_that_a_silent_model_lives() {
         Some((Ok(Bytes::from(ping)), beat))
     });
     let streaming = passthrough::Passing::new(
-        Body {
-            chunks: pings.take(31).boxed(),
-            silence_ms: 60_000,
-            taken: 0,
-        },
+        Body::new(pings.take(31).boxed(), &crate::TimeoutConfig::default()),
         passthrough::Reading::Reader(
             StreamReader::new(Dialect::Anthropic, "c"),
             aiex_dialect::ToolNames::default(),
@@ -239,11 +230,10 @@ async fn a_client_hears_that_a_silent_model_lives() {
     assert_eq!(last.as_ref().unwrap_err().kind, ErrorKind::Cut);
 }
 
-#[tokio::test(start_paused = true)]
-async fn pieces_that_have_arrived_go_on_together_and_none_waits() {
-    // when each piece arrives, in milliseconds of the paused clock
+/// How many words go on when, of pieces that arrive at these milliseconds of the paused clock.
+async fn words_passed_on(arrivals: Vec<u64>, join_pieces_ms: u64) -> Vec<(u64, u128)> {
     let begun = tokio::time::Instant::now();
-    let pieces = stream::iter([0, 0, 0, 0, 20, 40, 40, 40]).then(move |at_ms| async move {
+    let pieces = stream::iter(arrivals).then(move |at_ms| async move {
         let at = begun + Duration::from_millis(at_ms);
         if tokio::time::Instant::now() < at {
             tokio::time::sleep_until(at).await;
@@ -251,18 +241,41 @@ async fn pieces_that_have_arrived_go_on_together_and_none_waits() {
         let piece = "data: {\"choices\":[{\"index\":0,\"delta\":{\"content\":\"word\"}}]}\n\n";
         Ok(Bytes::from(piece))
     });
-    let body = Body {
-        chunks: pieces.boxed(),
-        silence_ms: 1_000,
-        taken: 0,
+    let timeouts = crate::TimeoutConfig {
+        join_pieces_ms,
+        ..Default::default()
     };
+    let body = Body::new(pieces.boxed(), &timeouts);
     let relay = aiex_dialect::Relay::new(Dialect::OpenaiChat, false);
     let steps = passthrough::Passing::new(body, passthrough::Reading::Relay(relay)).into_steps();
     let words_at = |step: Result<crate::ClientStep, Error>| {
-        step.map(|step| (step.said_bytes() / 4, begun.elapsed().as_millis()))
+        step.map(|step| (step.said_bytes() as u64 / 4, begun.elapsed().as_millis()))
             .map_err(|error| error.kind)
     };
-    let steps: Vec<_> = steps.map(words_at).collect().await;
-    let expected = [(1, 0), (3, 0), (1, 20), (1, 40), (2, 40)].map(Ok);
-    assert_eq!(steps, [&expected[..], &[Err(ErrorKind::Cut)]].concat());
+    let mut steps: Vec<_> = steps.map(words_at).collect().await;
+    assert_eq!(steps.pop(), Some(Err(ErrorKind::Cut)));
+    steps.into_iter().map(Result::unwrap).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn pieces_that_have_arrived_go_on_together_and_none_waits_at_0() {
+    let passed = words_passed_on(vec![0, 0, 0, 0, 20, 40, 40, 40], 0).await;
+    assert_eq!(passed, [(1, 0), (3, 0), (1, 20), (1, 40), (2, 40)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_fast_stream_is_joined_but_not_its_beginning_a_late_piece_or_the_last() {
+    let passed = words_passed_on(vec![0, 10, 20, 30, 40, 50, 75, 200, 210], 50).await;
+    assert_eq!(
+        passed,
+        [
+            (1, 0),
+            (1, 10),
+            (1, 20),
+            (1, 30),
+            (3, 80),
+            (1, 200),
+            (1, 210)
+        ]
+    );
 }

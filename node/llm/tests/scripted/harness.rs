@@ -196,6 +196,7 @@ fn quick() -> TimeoutConfig {
         first_output_ms: 8_000,
         silence_ms: 1_000,
         total_ms: 30_000,
+        ..TimeoutConfig::default()
     }
 }
 
