@@ -1,9 +1,10 @@
 //! The parts of a node that say who somebody is, what they may do, and what they did.
 
 pub(crate) mod audit_checkpoints;
-pub(crate) mod audit_retention;
+mod audit_retention;
 pub(crate) mod audit_search;
 pub(crate) mod kms_plugin;
+pub(crate) mod legal_holds;
 pub(crate) mod master_key;
 pub(crate) mod model_audit;
 pub(crate) mod node_keys;

@@ -3,7 +3,7 @@
 use crate::convert::error::Refusal;
 use crate::grpc::caller::{permit, session_id};
 use crate::layers::audit;
-use crate::security::audit_retention::{HOLDS, holds};
+use crate::security::legal_holds::{HOLDS, hold_of, holds};
 use crate::security::{audit_checkpoints, audit_search, need_level};
 use crate::services::Services;
 use aiex_audit::{AuditRecord, OK, RecordId, TILE_WIDTH};
@@ -193,19 +193,17 @@ impl Audit for AuditService {
 }
 
 async fn refuse_if_held(services: &Services, session: SessionId) -> Result<(), Refusal> {
-    let keeps = |id: &str| id.is_empty() || id == session.to_string();
-    let holds = holds(services).await?;
-    holds
-        .iter()
-        .find(|hold| keeps(&hold.session_id))
-        .map_or(Ok(()), |hold| {
-            let message = format!("the legal hold {:?} keeps this session", hold.name);
-            Err(Refusal::new(
-                ErrorCode::Conflict,
-                message,
-                "see: aiex show audit",
-            ))
-        })
+    hold_of(services, session).await?.map_or(Ok(()), |hold| {
+        let mut message = format!("the legal hold {:?} keeps this session", hold.name);
+        if !hold.session_id.is_empty() && hold.session_id != session.to_string() {
+            message += &format!(", as it has audit records of its fork {}", hold.session_id);
+        }
+        Err(Refusal::new(
+            ErrorCode::Conflict,
+            message,
+            "see: aiex show audit",
+        ))
+    })
 }
 
 fn fits(wanted: &v1::ListAuditRequest, record: &AuditRecord) -> bool {

@@ -1,27 +1,13 @@
 //! Lets old audit records expire, unless a legal hold stands.
 
+use super::legal_holds::holds;
 use super::now_unix_ms;
 use crate::convert::error::Refusal;
 use crate::services::Services;
-use aiex_proto::v1::Hold;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// In the register: by the name of a hold, its session or nothing.
-pub(crate) const HOLDS: &str = "holds";
 const HOUR_MS: f64 = 3_600_000.0;
-
-pub(crate) async fn holds(services: &Services) -> Result<Vec<Hold>, Refusal> {
-    let text = |bytes| String::from_utf8(bytes).unwrap_or_default();
-    let entries = services.coordinator.registry_list(HOLDS).await?;
-    Ok(entries
-        .into_iter()
-        .map(|entry| Hold {
-            name: text(entry.key),
-            session_id: text(entry.value),
-        })
-        .collect())
-}
 
 /// Looks once an hour, more often for a retention below a day. Ends at once when records are kept for ever.
 pub(super) async fn expire_old_records(services: Arc<Services>) {

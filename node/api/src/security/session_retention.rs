@@ -2,7 +2,7 @@
 //!
 //! Each node does so for the shards that it leads.
 
-use super::audit_retention::holds;
+use super::legal_holds::hold_of;
 use super::now_unix_ms;
 use crate::convert::error::Refusal;
 use crate::services::Services;
@@ -76,16 +76,10 @@ async fn erase(services: &Services, days: f64) -> Result<(), Refusal> {
 }
 
 async fn erase_one(services: &Services, session: SessionId, days: f64) -> Result<(), Refusal> {
-    let id = session.to_string();
     // anew for each, and after copying: either may take long, and an erasure cannot be undone
     let is_due = async || {
-        let (holds, summary) = (
-            holds(services).await?,
-            services.journal.summary(session).await?,
-        );
-        let is_held = holds
-            .iter()
-            .any(|hold| hold.session_id.is_empty() || hold.session_id == id);
+        let is_held = hold_of(services, session).await?.is_some();
+        let summary = services.journal.summary(session).await?;
         let is_old =
             summary.state() == "archived" && summary.updated_unix_ms <= moment_before(days);
         Ok::<_, Refusal>(is_old && !is_held)
@@ -94,7 +88,7 @@ async fn erase_one(services: &Services, session: SessionId, days: f64) -> Result
         return Ok(());
     }
     let mut record = AuditRecord {
-        session: id,
+        session: session.to_string(),
         user: Actor::Node.to_string(),
         ..AuditRecord::new("", now_unix_ms())
     };
