@@ -23,6 +23,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::future::Future;
 use std::path::Path;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 /// How long nodes that refuse a connection are tried again: a start takes less.
@@ -41,6 +42,8 @@ pub(crate) struct Invocation {
     pub(crate) interrupt: Interrupt,
     /// Who is asked before something changes.
     pub(crate) person: Person,
+    /// The first session that the command line named.
+    pub(crate) named: OnceLock<String>,
 }
 
 /// A project with its settings and its memory.
@@ -154,9 +157,15 @@ impl Invocation {
     /// As [`default_session::last`]; `Usage` for what is no id.
     pub(crate) fn session_id(&self, argument: Option<&str>) -> Result<String, Error> {
         if let Some(id) = argument.or(self.global.session.as_deref()) {
-            return check_session_id(id);
+            return self.name_session(id);
         }
         default_session::last(self)
+    }
+
+    fn name_session(&self, id: &str) -> Result<String, Error> {
+        let id = check_session_id(id)?;
+        self.named.get_or_init(|| id.clone());
+        Ok(id)
     }
 
     /// Whether there is a cluster to ask, or a private node that was used before.
@@ -175,7 +184,7 @@ impl Invocation {
         self.global
             .session
             .as_deref()
-            .map(check_session_id)
+            .map(|id| self.name_session(id))
             .transpose()
     }
 
@@ -263,7 +272,8 @@ impl Invocation {
         })
     }
 
-    /// The error with the cause that only this program knows: a token for another cluster was shown to the private node.
+    /// The error with what only this program knows: a token for another cluster was shown to the private node, or which
+    /// session its hint is about.
     pub(crate) fn with_cause(&self, error: Error) -> Error {
         let is_elsewhere = self
             .settings(None)
@@ -274,6 +284,13 @@ impl Invocation {
             {
                 let hint = "no endpoint is configured, so the private node was asked: name the cluster of the token (AIEX_ENDPOINT), or unset AIEX_TOKEN";
                 Error::refused(code, message, hint)
+            }
+            Error::Refused {
+                code,
+                message,
+                hint,
+            } if let Some(id) = self.named.get() => {
+                Error::refused(code, message, crate::session_hints::naming(&hint, id))
             }
             other => other,
         }
@@ -352,6 +369,11 @@ pub(crate) fn to_end<T>(future: impl Future<Output = Result<T, Error>>) -> Resul
     let result = runtime.block_on(future);
     runtime.shutdown_background();
     result
+}
+
+/// For an argument that may be a text or an id.
+pub(crate) fn is_session_id(word: &str) -> bool {
+    word.contains('-') && uuid::Uuid::parse_str(word).is_ok()
 }
 
 /// Session ids are UUIDs; anything else is a slip of the hand and never leaves this machine.

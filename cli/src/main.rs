@@ -21,6 +21,7 @@ mod project;
 mod rulings;
 mod served_commands;
 mod session_calls;
+mod session_hints;
 mod session_history;
 mod single_calls;
 mod standard_input;
@@ -70,6 +71,7 @@ fn run() -> Exit {
         output.warn(&printable(&told));
     }
     let invocation = Invocation {
+        named: std::sync::OnceLock::new(),
         person: Person::at_terminal(&environment, &output),
         environment,
         global: cli.global,

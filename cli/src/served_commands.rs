@@ -89,6 +89,7 @@ impl Requests {
         let work = move || {
             let reply = Responder::new(id, write);
             let invocation = Invocation {
+                named: std::sync::OnceLock::new(),
                 environment,
                 global,
                 output: Output::served(reply, manner.text, manner.color),

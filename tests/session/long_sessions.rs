@@ -140,11 +140,26 @@ fn a_rewind_copies_nothing_and_its_fork_outlives_the_parent() -> Result<()> {
         .map(|id| world.events(id))
         .collect::<Result<_>>()?;
     ensure!(all.len() > 600 && before.iter().all(|events| events[1..400] == all[1..400]));
-    for erased in [&parent, &forks[1]] {
-        let erase = ["erase", "session", erased, "--reason", "asked", "--yes"];
-        world.run(&erase)?.expect(0)?;
+    world
+        .run(&["create", "hold", "case", "--session", &forks[3]])?
+        .expect(0)?;
+    let held = world.run(&["erase", "session", &parent, "--reason", "asked", "--yes"])?;
+    ensure!(
+        held.code == Some(1) && held.stderr.contains(&forks[3]),
+        "{}",
+        held.transcript()
+    );
+    world.run(&["remove", "hold", "case"])?.expect(0)?;
+    for (erased, its_forks) in [(&parent, 4), (&forks[1], 2)] {
+        let told = world.document(&["erase", "session", erased, "--reason", "asked", "--yes"])?;
+        ensure!(
+            told["forks"].as_array().map(Vec::len) == Some(its_forks),
+            "{told}"
+        );
         ensure!(world.run(&["show", "session", erased])?.code == Some(1));
     }
+    let undone = world.run(&["rewind", "session", "--undo", "--yes"])?;
+    ensure!(undone.stderr.contains("is gone"), "{}", undone.transcript());
     world.node.stop()?;
     world.node.restart()?;
     for kept in [0, 2, 3] {
@@ -185,6 +200,39 @@ fn a_list_reads_no_other_session_says_when_it_is_cut_and_searches_all() -> Resul
         wrong.code == Some(1) && wrong.stderr.contains("not a cursor"),
         "{}",
         wrong.transcript()
+    );
+    Ok(())
+}
+
+#[test]
+fn a_session_that_is_named_is_the_one_that_is_meant_also_by_hints() -> Result<()> {
+    let world = World::shop()?;
+    world.run(&["ask", "Shop.Price"])?.expect(0)?;
+    let named = world.last_session()?;
+    world.run(&["ask", "Shop.Order"])?.expect(0)?;
+    let first =
+        || Ok::<_, anyhow::Error>(world.document(&["list", "sessions"])?["sessions"][0].clone());
+    let fork = world.document(&["fork", "session", &named])?;
+    ensure!(
+        first()?["session_id"] == fork["session_id"],
+        "a new fork is the last changed"
+    );
+    world
+        .run(&["rename", "session", &named, "New", "title"])?
+        .expect(0)?;
+    ensure!(first()?["session_id"] == named && first()?["title"] == "New title");
+    ensure!(
+        world.document(&["show", "context", &named])?
+            == world.document(&["show", "context", "--session", &named])?
+    );
+    world.run(&["archive", "session", &named])?.expect(0)?;
+    let refused = world.run(&["compact", "session", &named])?;
+    ensure!(
+        refused
+            .stderr
+            .contains(&format!("aiex unarchive session {named}")),
+        "{}",
+        refused.transcript()
     );
     Ok(())
 }

@@ -87,7 +87,7 @@ pub(crate) enum ProveWhat {
 pub(crate) enum EraseWhat {
     /// Destroy the key of a session; needs the role admin
     ///
-    /// The audit log keeps the proof that its records existed. Forks, exports and earlier backups are copies, and stay.
+    /// The audit log keeps the proof that its records existed. Forks, exports and earlier backups stay.
     Session {
         /// The session
         #[arg(value_name = "ID")]

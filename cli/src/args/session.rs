@@ -59,7 +59,7 @@ pub(crate) struct ResumeSession {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ForkWhat {
-    /// Copy the events of a session up to a point into a new one
+    /// Make a new session that begins with the events of another, up to a point
     Session(ForkSession),
 }
 

@@ -4,9 +4,12 @@ use crate::approval::confirm;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
+use crate::session_history;
+use aiex_client::Client;
 use aiex_proto::code::ErrorCode;
-use aiex_proto::v1::{EraseSessionRequest, Hold, SetHoldRequest};
+use aiex_proto::v1::{EraseSessionRequest, FindSessionsRequest, Hold, SetHoldRequest};
 use serde_json::json;
+use std::collections::BTreeMap;
 
 pub(super) fn erase(
     invocation: &Invocation,
@@ -15,13 +18,17 @@ pub(super) fn erase(
     yes: bool,
 ) -> Result<Exit, Error> {
     let id = invocation.session_id(Some(id))?;
-    if !yes
-        && !confirm(
-            invocation,
-            "erase",
-            &format!("Nobody will be able to read session {id} again."),
-        )?
-    {
+    // who may erase need not be allowed to read; the erasure says what else is wrong
+    let forks = invocation.call(async |client| Ok(forks_of(&client, &id).await.ok()))?;
+    let kept = match forks.as_deref() {
+        None | Some([]) => String::new(),
+        Some(forks) => format!(
+            "\nthese forks and rewinds keep what was said before each of them:\n  {}",
+            forks.join("\n  ")
+        ),
+    };
+    let preview = format!("Nobody will be able to read session {id} again.{kept}");
+    if !yes && !confirm(invocation, "erase", &preview)? {
         return Err(Error::refused(
             ErrorCode::ApprovalDenied,
             "nothing was erased",
@@ -32,13 +39,46 @@ pub(super) fn erase(
         session_id: id.clone(),
         reason,
     };
+    if !kept.is_empty() {
+        invocation.output.note(
+            "copying shared events into the forks first; if that breaks off, repeat the erasure",
+        );
+    }
     invocation.call(async |client| Ok(client.erase_session(request).await?))?;
-    invocation
-        .output
-        .either(&json!({"session_id": id, "erased": true}), |_| {
-            format!("session {id} is erased; its forks, exports and earlier backups are not")
-        })?;
+    let document = json!({"session_id": id, "erased": true, "forks": forks});
+    invocation.output.either(&document, |_| {
+        format!("session {id} is erased; its forks, exports and earlier backups are not{kept}")
+    })?;
     Ok(Exit::Done)
+}
+
+/// The forks of a session and their forks, as far as none between them was erased.
+async fn forks_of(client: &Client, id: &str) -> Result<Vec<String>, Error> {
+    let mut wanted = FindSessionsRequest {
+        projects: vec![session_history::summary(client, id).await?.project],
+        include_archived: true,
+        ..Default::default()
+    };
+    let mut by_parent: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    loop {
+        let (page, _) = session_history::find(client, wanted.clone()).await?;
+        for session in page.sessions {
+            let forks = by_parent.entry(session.parent_session_id).or_default();
+            forks.push(session.session_id);
+        }
+        if page.next_cursor.is_empty() {
+            break;
+        }
+        wanted.cursor = page.next_cursor;
+    }
+    let (mut found, mut open) = (Vec::new(), vec![id.to_owned()]);
+    while let Some(parent) = open.pop() {
+        let forks = by_parent.remove(&parent).unwrap_or_default();
+        found.extend_from_slice(&forks);
+        open.extend(forks);
+    }
+    found.sort();
+    Ok(found)
 }
 
 pub(super) fn set_hold(invocation: &Invocation, name: &str, lift: bool) -> Result<Exit, Error> {

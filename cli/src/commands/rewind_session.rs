@@ -8,7 +8,7 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::take_back::Telling;
 use crate::session_calls::{is_running, leave_note, request_id};
-use crate::session_history::{RecentEvents, since_turn};
+use crate::session_history::{RecentEvents, since_turn, summary};
 use crate::turn::check_project;
 use aiex_checkpoints::TakeBackScope;
 use aiex_contract::Event;
@@ -171,6 +171,19 @@ fn plan_undo(invocation: &Invocation, scope: TakeBackScope) -> Result<RewindPlan
             "the files from before one that broke off are in: aiex list checkpoints",
         )
     })?;
+    invocation.call(
+        async |client| match summary(&client, &last.from_session).await {
+            Err(error) if error.code == ErrorCode::NotFound => Err(Error::refused(
+                error.code,
+                format!(
+                    "the session before the rewind, {}, is gone",
+                    last.from_session
+                ),
+                "the files from before the rewind are in: aiex list checkpoints",
+            )),
+            other => Ok(other?),
+        },
+    )?;
     let files = last.checkpoint.map(|number| {
         TakeBack::plan(invocation, |store| {
             store.plan_return(&store.find(&number.to_string())?, scope)

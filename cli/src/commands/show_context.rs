@@ -3,7 +3,7 @@
 use crate::args::ShowContext;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, is_session_id};
 use crate::present::table::table;
 use crate::standard_input;
 use crate::turn::send_sources;
@@ -11,7 +11,9 @@ use aiex_proto::v1::{ShowContextReply, ShowContextRequest};
 use serde_json::json;
 
 pub(super) fn run(invocation: &Invocation, args: ShowContext) -> Result<Exit, Error> {
-    let words: Vec<String> = args.text.into_iter().collect();
+    let mut text = args.text;
+    let named = text.take_if(|text| invocation.global.session.is_none() && is_session_id(text));
+    let words: Vec<String> = text.into_iter().collect();
     let prompt = match words.as_slice() {
         [] => String::new(),
         words => standard_input::text(invocation, words)?,
@@ -20,8 +22,8 @@ pub(super) fn run(invocation: &Invocation, args: ShowContext) -> Result<Exit, Er
     let settings = invocation.settings(args.turn.model.as_deref())?;
     // Without any session the cluster itemises what a first turn would contain.
     let session_id = match (&invocation.global.session, workplace.state.last_session()) {
-        (None, None) => String::new(),
-        _ => invocation.session_id(None)?,
+        (None, None) if named.is_none() => String::new(),
+        _ => invocation.session_id(named.as_deref())?,
     };
     let route = invocation.route(&settings)?;
     let reply = invocation.block_on(async {

@@ -3,7 +3,7 @@
 use crate::args::{SessionId, ShareSession, SharedRole};
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, is_session_id};
 use crate::present::team_events;
 use crate::session_calls::{self, is_running, request_id};
 use crate::session_history;
@@ -41,14 +41,17 @@ pub(super) fn share(invocation: &Invocation, args: ShareSession) -> Result<Exit,
 }
 
 pub(super) fn rename(invocation: &Invocation, title: &[String]) -> Result<Exit, Error> {
-    let change = SessionChange::Rename {
-        title: title.join(" "),
+    let (id, title) = match title {
+        [id, title @ ..] if !title.is_empty() && is_session_id(id) => (Some(id.as_str()), title),
+        title => (None, title),
     };
+    let (session_id, title) = (invocation.session_id(id)?, title.join(" "));
+    let told = format!("renamed {session_id}");
     update(
         invocation,
-        &invocation.session_id(None)?,
-        &change,
-        "renamed",
+        &session_id,
+        &SessionChange::Rename { title },
+        &told,
     )
 }
 

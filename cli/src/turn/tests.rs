@@ -51,6 +51,7 @@ fn scene(tool: &'static str, arguments: serde_json::Value) -> Scene {
         _dir: dir,
         node,
         invocation: Invocation {
+            named: std::sync::OnceLock::new(),
             environment,
             global: Global::default(),
             output,

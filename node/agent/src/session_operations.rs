@@ -182,6 +182,6 @@ pub(crate) fn wrong_point(error: aiex_session::Error) -> Error {
     Error::Rejected {
         code: ErrorCode::InvalidArgument,
         message: error.to_string(),
-        hint: "`aiex show session` lists the events with their numbers".to_owned(),
+        hint: "`aiex show session --events` lists the events with their numbers".to_owned(),
     }
 }

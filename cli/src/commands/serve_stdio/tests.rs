@@ -20,6 +20,7 @@ fn converse(input: &[u8]) -> Vec<Value> {
         ..Environment::default()
     };
     let invocation = Invocation {
+        named: std::sync::OnceLock::new(),
         output: Output::new(&environment, false, true, true),
         environment,
         global: Global::default(),

@@ -129,7 +129,8 @@ impl Sessions for SessionService {
             .fork(&permit, session, wanted.at_seq, target, title)
             .await
             .map_err(Refusal::from)?;
-        audit::about(&target.to_string(), serde_json::Value::Null);
+        let at_seq = summary.forked_from.map(|point| point.seq);
+        audit::about(&target.to_string(), serde_json::json!({"at_seq": at_seq}));
         Ok(Response::new(self.summary_to_wire(target, &summary)))
     }
 

@@ -249,7 +249,7 @@ async fn words_passed_on(arrivals: Vec<u64>, join_pieces_ms: u64) -> Vec<(u64, u
     let relay = aiex_dialect::Relay::new(Dialect::OpenaiChat, false);
     let steps = passthrough::Passing::new(body, passthrough::Reading::Relay(relay)).into_steps();
     let words_at = |step: Result<crate::ClientStep, Error>| {
-        step.map(|step| (step.said_bytes() as u64 / 4, begun.elapsed().as_millis()))
+        step.map(|step| (step.said_bytes() / 4, begun.elapsed().as_millis()))
             .map_err(|error| error.kind)
     };
     let mut steps: Vec<_> = steps.map(words_at).collect().await;
