@@ -212,11 +212,6 @@ fn a_session_that_is_named_is_the_one_that_is_meant_also_by_hints() -> Result<()
     world.run(&["ask", "Shop.Order"])?.expect(0)?;
     let first =
         || Ok::<_, anyhow::Error>(world.document(&["list", "sessions"])?["sessions"][0].clone());
-    let fork = world.document(&["fork", "session", &named])?;
-    ensure!(
-        first()?["session_id"] == fork["session_id"],
-        "a new fork is the last changed"
-    );
     world
         .run(&["rename", "session", &named, "New", "title"])?
         .expect(0)?;

@@ -102,15 +102,18 @@ async fn own_older_than(
     days: f64,
     state: &'static str,
 ) -> Result<Vec<SessionId>, Refusal> {
-    let mut found = Vec::new();
+    let (mut found, moment) = (Vec::new(), moment_before(days));
     let mut after = (days > 0.0).then(|| ListPlace {
-        updated_unix_ms: Reverse(moment_before(days)),
+        updated_unix_ms: Reverse(moment),
         session: SessionId::from_bytes([0; 16]),
     });
     while after.is_some() {
         let query = SessionQuery {
             include_archived: state == "archived",
-            filter: Some(Arc::new(move |summary| summary.state() == state)),
+            // a new fork was last changed when its last event happened in the parent
+            filter: Some(Arc::new(move |summary| {
+                summary.state() == state && summary.created_unix_ms <= moment
+            })),
             after,
             limit: PAGE_SESSIONS,
             ..SessionQuery::default()

@@ -42,7 +42,7 @@ impl SessionSummary {
             head_seq: state.head,
             turns: state.turns,
             created_unix_ms: state.created_at_unix_ms,
-            updated_unix_ms: state.updated_at_unix_ms.max(state.created_at_unix_ms),
+            updated_unix_ms: state.updated_at_unix_ms,
             forked_from: state.forked_from,
             preview: state.for_forks.last_asked.clone(),
             access: state.access.clone(),
@@ -78,8 +78,7 @@ impl SessionSummary {
     }
 
     fn take(&mut self, seq: Seq, at_unix_ms: i64, event: &Event) {
-        // the events that a fork begins with are older than the fork
-        (self.head_seq, self.updated_unix_ms) = (seq, at_unix_ms.max(self.created_unix_ms));
+        (self.head_seq, self.updated_unix_ms) = (seq, at_unix_ms);
         self.access.apply(&self.owner, event);
         match event {
             Event::SessionCreated {
