@@ -215,7 +215,14 @@ fn a_session_that_is_named_is_the_one_that_is_meant_also_by_hints() -> Result<()
     world
         .run(&["rename", "session", &named, "New", "title"])?
         .expect(0)?;
+    world.run(&["rename", "session", &named])?.expect(2)?;
     ensure!(first()?["session_id"] == named && first()?["title"] == "New title");
+    let other = world.last_session()?;
+    world
+        .run(&["rename", "session", &named, "again", "--session", &other])?
+        .expect(0)?;
+    ensure!(first()?["session_id"] == other && first()?["title"] == format!("{named} again"));
+    ensure!(world.document(&["show", "status"])?["awaited_calls_complete"] == true);
     ensure!(
         world.document(&["show", "context", &named])?
             == world.document(&["show", "context", "--session", &named])?

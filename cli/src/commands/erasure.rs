@@ -19,9 +19,12 @@ pub(super) fn erase(
 ) -> Result<Exit, Error> {
     let id = invocation.session_id(Some(id))?;
     // who may erase need not be allowed to read; the erasure says what else is wrong
-    let forks = invocation.call(async |client| Ok(forks_of(&client, &id).await.ok()))?;
+    let forks = invocation.call(async |client| Ok(forks_of(&client, &id).await.ok().flatten()))?;
     let kept = match forks.as_deref() {
-        None | Some([]) => String::new(),
+        None => {
+            "\nwhether it has forks is unknown: the sessions could not all be listed".to_owned()
+        }
+        Some([]) => String::new(),
         Some(forks) => format!(
             "\nthese forks and rewinds keep what was said before each of them:\n  {}",
             forks.join("\n  ")
@@ -39,9 +42,9 @@ pub(super) fn erase(
         session_id: id.clone(),
         reason,
     };
-    if !kept.is_empty() {
+    if forks.as_ref().is_some_and(|forks| !forks.is_empty()) {
         invocation.output.note(
-            "copying shared events into the forks first; if that breaks off, repeat the erasure",
+            "events that its forks share are copied into them first; if that breaks off, repeat the erasure",
         );
     }
     invocation.call(async |client| Ok(client.erase_session(request).await?))?;
@@ -52,8 +55,8 @@ pub(super) fn erase(
     Ok(Exit::Done)
 }
 
-/// The forks of a session and their forks, as far as none between them was erased.
-async fn forks_of(client: &Client, id: &str) -> Result<Vec<String>, Error> {
+/// The forks of a session and their forks, as far as none between them was erased; `None` when a node cuts its list.
+async fn forks_of(client: &Client, id: &str) -> Result<Option<Vec<String>>, Error> {
     let mut wanted = FindSessionsRequest {
         projects: vec![session_history::summary(client, id).await?.project],
         include_archived: true,
@@ -61,7 +64,9 @@ async fn forks_of(client: &Client, id: &str) -> Result<Vec<String>, Error> {
     };
     let mut by_parent: BTreeMap<String, Vec<String>> = BTreeMap::new();
     loop {
-        let (page, _) = session_history::find(client, wanted.clone()).await?;
+        let (page, true) = session_history::find(client, wanted.clone()).await? else {
+            return Ok(None);
+        };
         for session in page.sessions {
             let forks = by_parent.entry(session.parent_session_id).or_default();
             forks.push(session.session_id);
@@ -78,7 +83,7 @@ async fn forks_of(client: &Client, id: &str) -> Result<Vec<String>, Error> {
         open.extend(forks);
     }
     found.sort();
-    Ok(found)
+    Ok(Some(found))
 }
 
 pub(super) fn set_hold(invocation: &Invocation, name: &str, lift: bool) -> Result<Exit, Error> {

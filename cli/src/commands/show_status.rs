@@ -5,6 +5,7 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::amounts::of_budget;
 use crate::present::table::pairs;
+use crate::session_history;
 use aiex_client::Client;
 use aiex_proto::v1::{
     ListBudgetsRequest, ListModelsRequest, ListTeamsRequest, WhoAmIReply, WhoAmIRequest,
@@ -24,8 +25,9 @@ pub(super) fn run(invocation: &Invocation, model: Option<&str>) -> Result<Exit, 
         let lag_ms = asked.elapsed().as_millis();
         let model = settings.model.unwrap_or(models.default_model);
         let left = budget_left(&client, &caller, &model).await;
-        let (waiting, requested) = awaited_calls(&client).await;
-        let document = json!({"user": caller.user, "model": model, "lag_ms": lag_ms, "budget_left": left, "awaited_calls": waiting});
+        let (waiting, doubt) = awaited_calls(&client).await;
+        let document = json!({"user": caller.user, "model": model, "lag_ms": lag_ms, "budget_left": left, "awaited_calls": waiting, "awaited_calls_complete": doubt.is_none()});
+        let requested = doubt.map_or_else(|| waiting.len().to_string(), |why| format!("{} found; {why}", waiting.len()));
         let rows = [
             ("user", caller.user), ("model", model), ("lag", format!("{lag_ms} ms")),
             ("budget left", left.unwrap_or_else(|| "no limit is known".to_owned())), ("approvals requested", requested),
@@ -34,20 +36,21 @@ pub(super) fn run(invocation: &Invocation, model: Option<&str>) -> Result<Exit, 
     })
 }
 
-/// The calls that wait for the caller, and their count in words.
-async fn awaited_calls(client: &Client) -> (Vec<String>, String) {
-    let (sessions, is_complete) = match crate::session_history::waiting(client).await {
-        Ok(found) => found,
-        Err(error) => return (Vec::new(), format!("unknown: {error}")),
-    };
-    let calls = Vec::from_iter(sessions.into_iter().flat_map(|it| it.awaited_calls));
-    let among = if is_complete {
-        ""
-    } else {
-        " in the newest 1,000 sessions"
-    };
-    let count = format!("{}{among}", calls.len());
-    (calls, count)
+/// The calls that wait for the caller, and why there may be more.
+async fn awaited_calls(client: &Client) -> (Vec<String>, Option<String>) {
+    match session_history::waiting(client).await {
+        Ok((sessions, is_complete)) => (
+            sessions
+                .into_iter()
+                .flat_map(|it| it.awaited_calls)
+                .collect(),
+            (!is_complete).then(|| session_history::ONLY_NEWEST.to_owned()),
+        ),
+        Err(error) => (
+            Vec::new(),
+            Some(format!("sessions could not be listed: {error}")),
+        ),
+    }
 }
 
 /// What is left of the caller's budget that is nearest to its end.

@@ -42,9 +42,17 @@ pub(super) fn share(invocation: &Invocation, args: ShareSession) -> Result<Exit,
 
 pub(super) fn rename(invocation: &Invocation, title: &[String]) -> Result<Exit, Error> {
     let (id, title) = match title {
-        [id, title @ ..] if !title.is_empty() && is_session_id(id) => (Some(id.as_str()), title),
+        [id, rest @ ..] if invocation.global.session.is_none() && is_session_id(id) => {
+            (Some(id.as_str()), rest)
+        }
         title => (None, title),
     };
+    if title.is_empty() {
+        return Err(Error::usage(
+            "the new title is missing",
+            "aiex rename session ID TITLE",
+        ));
+    }
     let (session_id, title) = (invocation.session_id(id)?, title.join(" "));
     let told = format!("renamed {session_id}");
     update(

@@ -1,6 +1,6 @@
 //! Reading: raw records in pages, opened on a blocking thread, contents fetched where they are missing.
 
-use super::shared_events::stretch;
+use super::shared_events::{stretch, with_second_look};
 use super::{SessionStore, stored_head, stored_keys};
 use crate::entry::from_bytes;
 use crate::error::Error;
@@ -114,7 +114,8 @@ impl SessionStore {
                 head,
             }))
         };
-        self.read_opened(self.shard_of(session), read).await
+        self.read_opened(self.shard_of(session), with_second_look(read))
+            .await
     }
 
     /// Calls `named` with the address of every blob that the session's events name.

@@ -62,6 +62,14 @@ pub(super) fn stretch(
     Ok(found)
 }
 
+/// Entries are applied while a read runs, so a link may end, and its parent be erased, between two of its steps.
+/// Damage is still there at a second look.
+pub(super) fn with_second_look<T>(
+    read: impl Fn(&dyn StateReader, &OpenedKeys) -> Result<T, Error> + Clone,
+) -> impl Fn(&dyn StateReader, &OpenedKeys) -> Result<T, Error> + Clone {
+    move |state, opened| read(state, opened).or_else(|_| read(state, opened))
+}
+
 fn open_past(keys: &SessionKeys, range: &SharedRange) -> Result<SharedPast, Error> {
     let plain = keys.open(PLACE, &range.sealed).ok();
     let past = plain.and_then(|plain| from_bytes(&plain));
@@ -175,7 +183,7 @@ impl SessionStore {
             found.ok_or_else(missing).map(Some)
         };
         let (shard, mut last) = (self.shard_of(parent), None);
-        while let Some((range, keys)) = self.read_opened(shard, read).await? {
+        while let Some((range, keys)) = self.read_opened(shard, with_second_look(read)).await? {
             let next = Some((keys.session(), range.first));
             if std::mem::replace(&mut last, next) == next {
                 return Err(Error::Refused);

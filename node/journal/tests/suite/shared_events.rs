@@ -11,6 +11,8 @@ use aiex_session::{
 async fn fork(node: &Node, parent: SessionId, number: u8) -> (SessionId, Vec<Recorded>) {
     let (store, sharing) = (&node.store, node.store.sharing().unwrap());
     let id = sharing.id_beside(parent, session(number));
+    let slot = |id: SessionId| aiex_coordinator::slot_of(id.as_bytes());
+    assert!(slot(id) == slot(parent) && id == sharing.id_beside(parent, session(number)));
     let events = store.read(parent, 0, usize::MAX).await.unwrap();
     let by = Recorder {
         owner: "bo".to_owned(),

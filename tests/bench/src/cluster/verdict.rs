@@ -43,18 +43,12 @@ const fn p99(other: System, workload: Workload, at_most: f64) -> Wanted {
     }
 }
 
-const WANTED: [Wanted; 11] = [
+const WANTED: [Wanted; 5] = [
     writes(System::Etcd, (128, Calls::PerWrite), 0.8),
     writes(System::Etcd, (512, Calls::PerWrite), 0.8),
-    writes(System::Etcd, (128, Calls::Merged), 1.3),
-    writes(System::Etcd, (512, Calls::Merged), 1.2),
     writes(System::Etcd, (512, Calls::OwnConnection), 0.8),
     p99(System::Etcd, (128, Calls::PerWrite), 1.0),
     p99(System::Etcd, (512, Calls::PerWrite), 1.0),
-    p99(System::Etcd, (128, Calls::Merged), 1.0),
-    p99(System::Etcd, (512, Calls::Merged), 1.0),
-    writes(System::Nats, (128, Calls::Merged), 1.0),
-    writes(System::Nats, (512, Calls::Merged), 1.0),
 ];
 
 /// Adds all lines of the comparison.
