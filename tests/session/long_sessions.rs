@@ -11,7 +11,7 @@ use std::time::Duration;
 const STEPS: u64 = 12;
 
 /// "Look at all parts" reads one file after the other; each names the next.
-fn reading_world() -> Result<World> {
+fn reading_world(prompt_tokens: u32) -> Result<World> {
     let read = |part: u64| Step::tool("read_file", json!({"path": format!("docs/{part}.txt")}));
     let after = |text: String| When {
         last_tool_contains: Some(text),
@@ -26,7 +26,8 @@ fn reading_world() -> Result<World> {
         |script, part| script.with_rule(after(format!("next is {part}.")), read(part)),
     );
     let script = script.with_rule(When::default(), Step::text("They are in order."));
-    let world = World::scripted_shop_with(script, "[agent]\nprompt_tokens_max = 30000\n")?;
+    let config = format!("[agent]\nprompt_tokens_max = {prompt_tokens}\n");
+    let world = World::scripted_shop_with(script, &config)?;
     for part in 0..STEPS {
         let text = format!("Part {part} of the cart sums prices.\n").repeat(150);
         world.write(
@@ -39,7 +40,7 @@ fn reading_world() -> Result<World> {
 
 #[test]
 fn a_late_step_costs_what_an_early_one_does() -> Result<()> {
-    let mut world = reading_world()?;
+    let mut world = reading_world(30_000)?;
     world
         .run(&["ask", "--model", "scripted", "Hello"])?
         .expect(0)?;
@@ -97,8 +98,23 @@ fn a_late_step_costs_what_an_early_one_does() -> Result<()> {
 }
 
 #[test]
+fn a_summary_is_written_while_the_model_answers() -> Result<()> {
+    let world = reading_world(60_000)?;
+    let ask = ["ask", "--model", "scripted", "Look at all parts"];
+    world.run(&ask)?.expect(0)?;
+    for _ in 0..5 {
+        world
+            .run(&[&ask[..], &["--continue"]].concat())?
+            .expect(0)?;
+    }
+    // not all need be: this model answers at once
+    ensure!(metric_total(&world.node, "aiex_agent_compactions_prepared_total")? > 0);
+    world.check_whole(&world.last_session()?)
+}
+
+#[test]
 fn a_rewind_copies_nothing_and_its_fork_outlives_the_parent() -> Result<()> {
-    let mut world = reading_world()?;
+    let mut world = reading_world(30_000)?;
     let ask = |world: &World, more: &[&str]| {
         let args = [&["ask", "--model", "scripted", "Look at all parts"], more].concat();
         world.run(&args)?.expect(0).map(drop)

@@ -20,12 +20,18 @@ pub(crate) const SESSIONS_AT_WORK: &str = "aiex_agent_sessions_at_work";
 pub(crate) const LET_GO_TOTAL: &str = "aiex_agent_let_go_total";
 /// Counter by `strategy`: conversations compacted.
 const COMPACTIONS_TOTAL: &str = "aiex_agent_compactions_total";
+/// Counter: compactions whose summary was ready when a prompt needed it.
+const COMPACTIONS_PREPARED_TOTAL: &str = "aiex_agent_compactions_prepared_total";
 /// Counter by `strategy`: tokens by which compactions made the next prompt shorter.
 const COMPACTION_SAVED_TOKENS_TOTAL: &str = "aiex_agent_compaction_saved_tokens_total";
 
 /// Describes the metrics to the recorder; once, after it is installed.
 pub fn describe_metrics() {
     describe_counter!(TURNS_STARTED_TOTAL, "Turns started");
+    describe_counter!(
+        COMPACTIONS_PREPARED_TOTAL,
+        "Compactions whose summary was written ahead of time"
+    );
     describe_counter!(TURNS_FINISHED_TOTAL, "Turns finished, by how they ended");
     describe_histogram!(
         MODEL_CALL_SECONDS,
@@ -54,6 +60,10 @@ pub(crate) fn compacted(compaction: &Compaction) {
         .saturating_sub(compaction.tokens_after);
     metrics::counter!(COMPACTIONS_TOTAL, "strategy" => strategy).increment(1);
     metrics::counter!(COMPACTION_SAVED_TOKENS_TOTAL, "strategy" => strategy).increment(saved);
+}
+
+pub(crate) fn compaction_prepared() {
+    metrics::counter!(COMPACTIONS_PREPARED_TOTAL).increment(1);
 }
 
 pub(crate) fn turn_started() {

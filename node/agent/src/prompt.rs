@@ -32,6 +32,8 @@ pub(crate) struct PreparedCall {
     /// `prompt_tokens` as our tokenizer counts them.
     pub(crate) counted_tokens: u64,
     pub(crate) compacted: Option<Compacted>,
+    /// The next prompt will be compacted.
+    pub(crate) is_full: bool,
 }
 
 /// A prompt, and what must be recorded for later ones to begin like it.
@@ -46,6 +48,8 @@ pub(crate) struct MadePrompt {
 pub(crate) struct Compacted {
     pub(crate) compaction: Compaction,
     pub(crate) earlier: Arc<Earlier>,
+    /// Its summary was written ahead of time.
+    pub(crate) was_prepared: bool,
 }
 
 /// What one call is made from.
@@ -158,6 +162,7 @@ pub(crate) fn prepare(
         shown,
         counted_tokens,
         compacted,
+        is_full: assembled.is_full,
     })
 }
 
@@ -201,6 +206,7 @@ pub(crate) fn assembled(
         conversation = conversation.compacted(compaction.kept_messages);
         begins = frame.begins(&conversation, &earlier);
         compacted = Some(Compacted {
+            was_prepared: earlier.has_summary(compaction.summary_tokens_max),
             compaction,
             earlier,
         });
@@ -243,7 +249,24 @@ pub(crate) fn compacted(
     Ok(saves.then_some(Compacted {
         compaction,
         earlier,
+        was_prepared: false,
     }))
+}
+
+/// Writes the summary that the next prompt will need, if any. Blocks: it counts tokens.
+pub(crate) fn prepare_compaction(
+    dependencies: &Dependencies,
+    SessionMemory { state, earlier, .. }: &SessionMemory,
+) {
+    // the next prompt meets the same failure, and reports it
+    if let Ok(frame) = PromptFrame::of(dependencies, &state.last_model, &state.external_tools) {
+        frame.with(
+            &state.conversation(),
+            earlier,
+            0,
+            aiex_context::prepare_compaction,
+        );
+    }
 }
 
 /// What all prompts for a route have in common.
@@ -373,6 +396,7 @@ fn for_offline(dependencies: &Dependencies, call: PromptInput) -> PreparedCall {
         shown: Vec::new(),
         counted_tokens: 0,
         compacted: None,
+        is_full: false,
     }
 }
 

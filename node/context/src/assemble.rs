@@ -108,6 +108,8 @@ pub struct Assembled {
     pub budget_tokens: u32,
     /// Name of the vocabulary the tokens are counted in.
     pub tokenizer: String,
+    /// The next prompt will be compacted; see [`prepare_compaction`].
+    pub is_full: bool,
 }
 
 /// Assembles a prompt. Fails when what cannot be left out (system, tools, the turn's request, the newest step) is above the
@@ -128,6 +130,7 @@ pub fn assemble(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> Result<Assem
         needed_tokens: fixed.saturating_add(needed),
         budget_tokens: input.budget.total_tokens,
     })?;
+    let is_full = fitting.is_full;
     let messages = into_messages(tokenizer, fitting, input, &mut items);
     let total_tokens = items.iter().map(|item| item.tokens).sum();
     histogram!(PROMPT_TOKENS).record(f64::from(total_tokens));
@@ -138,6 +141,7 @@ pub fn assemble(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> Result<Assem
         total_tokens,
         budget_tokens: input.budget.total_tokens,
         tokenizer: tokenizer.name().to_owned(),
+        is_full,
     })
 }
 
@@ -155,6 +159,14 @@ pub fn due_compaction(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> Option
         due.tokens_before += fixed;
         Some(due)
     })
+}
+
+/// Writes the summary of a compaction that the next prompt will need, and leaves it with `input.earlier`. Prompts are the
+/// same without it.
+pub fn prepare_compaction(tokenizer: Tokenizer, input: &AssembleInput<'_>) {
+    measured(tokenizer, input, |history, room, _| {
+        history.prepare(tokenizer, room);
+    });
 }
 
 /// Gives a compaction that a person asks for between two turns, without `tokens_after`.

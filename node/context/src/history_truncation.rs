@@ -3,6 +3,7 @@
 //! A conversation only grows, so every prompt begins like the one before. When it is long it is compacted: a summary of
 //! what came before, the running request, and the newest steps as they are. That is decided step by step from the last recorded
 //! compaction, so a longer conversation repeats what a shorter one decided, also where none can be recorded.
+//! A summary does not depend on the newest step, so it can be written one prompt ahead.
 
 use crate::compaction_summary::Earlier;
 use crate::tokens::Tokenizer;
@@ -25,6 +26,8 @@ const NEWEST: Share = Share {
     tokens_min: 8_000,
     percent_max: 35,
 };
+/// Up to this share of the room a compaction waits for the next prompt, and is prepared meanwhile.
+const MAY_WAIT: u32 = 55;
 /// The most that the ledger may take of the room, in percent.
 const LEDGER: u32 = 20;
 /// The files that a request was shown with stay with it below this share.
@@ -68,6 +71,8 @@ pub(crate) struct Fitting {
     /// What came before the kept messages.
     pub(crate) ledger: Option<(String, u32)>,
     pub(crate) kept: Vec<Kept>,
+    /// The next prompt will be compacted.
+    pub(crate) is_full: bool,
 }
 
 /// Where the kept part of a conversation begins.
@@ -77,7 +82,7 @@ struct Beginning {
     from: usize,
     /// A request before it that is still worked on.
     request: Option<usize>,
-    /// What was known when it was decided: the messages before this one. 0 for the recorded one.
+    /// Its summary knows the messages before this one. 0 for the recorded one.
     until: usize,
     /// Room for what came before.
     ledger_tokens: u32,
@@ -129,16 +134,27 @@ impl<'a> History<'a> {
 
     /// Gives the place of the first message that stays as it is.
     pub(crate) fn begins(&self, tokenizer: Tokenizer, room: u32) -> usize {
-        self.beginning(tokenizer, room).from
+        self.beginnings(tokenizer, room).0.from
     }
 
     /// The compaction that the conversation is long enough for.
     pub(crate) fn due(&self, tokenizer: Tokenizer, room: u32) -> Option<Compaction> {
-        let beginning = self.beginning(tokenizer, room);
+        let (beginning, _) = self.beginnings(tokenizer, room);
         (beginning.until > 0).then(|| Compaction {
             summary_tokens_max: beginning.ledger_tokens,
             ..self.keeping(tokenizer, beginning.from, room)
         })
+    }
+
+    /// Writes the summary that the next prompt will need, if it needs a new one.
+    pub(crate) fn prepare(&self, tokenizer: Tokenizer, room: u32) {
+        if let (_, Some(next)) = self.beginnings(tokenizer, room) {
+            let earlier = self.earlier_at(next);
+            if let Some(text) = earlier.summary(tokenizer, next.ledger_tokens) {
+                tokenizer.count_once(&text);
+            }
+            self.earlier.keep_prepared(earlier);
+        }
     }
 
     /// A compaction between two turns. A summary stands for all messages; a window keeps the newest steps.
@@ -206,7 +222,7 @@ impl<'a> History<'a> {
 
     /// Gives the messages that fit into `room` tokens. `Err` gives the least number of tokens that would do.
     pub(crate) fn fit(&self, tokenizer: Tokenizer, room: u32) -> Result<Fitting, u32> {
-        let beginning = self.beginning(tokenizer, room);
+        let (beginning, next) = self.beginnings(tokenizer, room);
         let mut least = u32::MAX;
         for give in [
             Give::Nothing,
@@ -222,14 +238,16 @@ impl<'a> History<'a> {
                 .map(|kept| kept.tokens)
                 .fold(ledger, u32::saturating_add);
             if tokens <= room {
-                return Ok(fitting);
+                let is_full = next.is_some();
+                return Ok(Fitting { is_full, ..fitting });
             }
             least = least.min(tokens);
         }
         Err(least)
     }
 
-    fn beginning(&self, tokenizer: Tokenizer, room: u32) -> Beginning {
+    /// That of this prompt, and that of the next one if it is known to be another.
+    fn beginnings(&self, tokenizer: Tokenizer, room: u32) -> (Beginning, Option<Beginning>) {
         let mut beginning = self.recorded(room);
         let request = beginning
             .request
@@ -241,10 +259,7 @@ impl<'a> History<'a> {
             if cost <= full || at == first {
                 continue;
             }
-            // what steers the running request does not replace it
-            let request = (0..=self.steps[at].start.min(self.prompt))
-                .rev()
-                .find(|index| is_request(&self.full[*index]));
+            let request = self.request_at(at);
             let asked = request.map_or(0, |request| self.request(tokenizer, request, room).tokens);
             let beside = room.saturating_sub(asked);
             // at least one step goes, so the next new beginning is a later one
@@ -255,17 +270,45 @@ impl<'a> History<'a> {
             }
             first = newest;
             let from = self.steps[first].start;
-            let request = request.filter(|request| *request < from);
-            beginning = Beginning {
+            // the first prompt that holds it
+            let earliest = at + usize::from(cost <= share(room, MAY_WAIT));
+            let applied = (earliest..self.steps.len()).find(|step| self.ends_prompt(*step));
+            let request = match applied {
+                Some(step) => self.request_at(step),
+                None => self
+                    .request_at(self.steps.len() - 1)
+                    .filter(|_| self.prompt < self.full.len()),
+            };
+            let next = Beginning {
                 from,
-                request,
-                until: self.steps[at].end,
+                request: request.filter(|request| *request < from),
+                until: applied.map_or(self.full.len(), |step| self.steps[step].start),
                 ledger_tokens: share(beside, LEDGER),
             };
-            cost = kept.saturating_add(request.map_or(0, |_| asked));
+            if applied.is_none() {
+                return (beginning, Some(next));
+            }
+            beginning = next;
+            cost = kept.saturating_add(next.request.map_or(0, |_| asked));
             full = asked.saturating_add(FULL.of(beside));
         }
-        beginning
+        (beginning, None)
+    }
+
+    /// The request that a step works on; what steers the running one does not replace it.
+    fn request_at(&self, step: usize) -> Option<usize> {
+        let mut before = (0..=self.steps[step].start.min(self.prompt)).rev();
+        before.find(|index| is_request(&self.full[*index]))
+    }
+
+    /// True when a model is asked after this step.
+    fn ends_prompt(&self, step: usize) -> bool {
+        self.full[self.steps[step].end - 1].role == Role::User
+    }
+
+    fn earlier_at(&self, beginning: Beginning) -> Earlier {
+        let (before, known) = (&self.bare[..beginning.from], &self.full[..beginning.until]);
+        self.earlier.extended(before, beginning.request, known)
     }
 
     fn step_tokens(&self, step: usize) -> u32 {
@@ -296,6 +339,7 @@ impl<'a> History<'a> {
         Fitting {
             kept: request.into_iter().chain(kept).collect(),
             ledger: self.summary(tokenizer, beginning, give),
+            is_full: false,
         }
     }
 
@@ -320,10 +364,7 @@ impl<'a> History<'a> {
         } else if until == 0 {
             self.earlier.summary(tokenizer, ledger_tokens)
         } else {
-            let earlier = self
-                .earlier
-                .extended(&self.bare[..from], request, &self.full[..until]);
-            earlier.summary(tokenizer, ledger_tokens)
+            self.earlier_at(beginning).summary(tokenizer, ledger_tokens)
         };
         let text = text.unwrap_or_else(|| LEFT_OUT.to_owned());
         let tokens = tokenizer.count_once(&text) + BLOCK_TOKENS + MESSAGE_TOKENS;
@@ -395,7 +436,7 @@ pub(crate) fn is_request(message: &Message) -> bool {
 }
 
 /// A request is one step, and each answer with its results, so that no result loses its call.
-fn steps(transcript: &[Message]) -> Vec<Range<usize>> {
+pub(crate) fn steps(transcript: &[Message]) -> Vec<Range<usize>> {
     let begins = |at: usize| {
         let (before, message) = (&transcript[at - 1], &transcript[at]);
         is_request(message) || (message.role == Role::Assistant && before.role == Role::User)

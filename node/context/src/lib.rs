@@ -28,7 +28,7 @@ mod workspace_store;
 pub use aiex_graph::TRACED_CALLS_PATH;
 pub use assemble::{
     AssembleInput, Assembled, Budget, Item, ItemKind, Rules, asked_compaction, assemble, begins,
-    due_compaction, whole_tokens,
+    due_compaction, prepare_compaction, whole_tokens,
 };
 pub use compaction_summary::Earlier;
 pub use content_store::{ContentHash, FILE_BYTES_MAX, FileSealer};

@@ -184,6 +184,7 @@ impl SessionActor {
                 self.asked.clear();
                 self.rulings.clear();
                 self.turn_span = None;
+                self.prepare_compaction();
             }
             _ => {}
         }

@@ -6,6 +6,7 @@ use crate::prompt::{self, Compacted};
 use crate::session_memory::{SessionMemory, Unsaved};
 use crate::tasks;
 use aiex_context::Earlier;
+use aiex_llm::OFFLINE;
 use aiex_session::{Actor, Compaction, Event, Message};
 use std::sync::Arc;
 
@@ -30,6 +31,7 @@ impl SessionActor {
         if let Some(Compacted {
             compaction,
             earlier,
+            ..
         }) = tasks::computing(work).await?
         {
             self.commit(vec![Event::ConversationCompacted(compaction)], actor)
@@ -37,6 +39,19 @@ impl SessionActor {
             self.take_summary(earlier);
         }
         Ok(())
+    }
+
+    /// Writes the next compaction's summary while the model answers, or between turns. Owner of the task: the agent. Ends:
+    /// with the summary.
+    pub(super) fn prepare_compaction(&self) {
+        if !self.dependencies.records_compactions()
+            || ["", OFFLINE].contains(&&*self.state.last_model)
+        {
+            return;
+        }
+        let (dependencies, memory) = (Arc::clone(&self.dependencies), self.memory());
+        self.tracker
+            .spawn_blocking(move || prompt::prepare_compaction(&dependencies, &memory));
     }
 
     /// Takes over a summary that was written beside the actor, if it is of the same messages.

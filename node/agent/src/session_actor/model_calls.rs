@@ -12,7 +12,7 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::metrics;
 use crate::offline_fallback;
-use crate::prompt::{Compacted, PreparedCall, PromptInput, prepare};
+use crate::prompt::{PreparedCall, PromptInput, prepare};
 use crate::tasks;
 use crate::turn::{Step, next_step, with_own_call_ids};
 use aiex_llm::{OFFLINE, Reply, StreamEvent};
@@ -179,8 +179,14 @@ impl SessionActor {
 
     /// Asks the model, once the intent of the open call is committed.
     fn send_prompt(&mut self, prepared: PreparedCall) {
-        if let Some(Compacted { earlier, .. }) = prepared.compacted {
-            self.take_summary(earlier);
+        if let Some(compacted) = prepared.compacted {
+            if compacted.was_prepared {
+                metrics::compaction_prepared();
+            }
+            self.take_summary(compacted.earlier);
+        }
+        if prepared.is_full {
+            self.prepare_compaction();
         }
         let Some(call) = &mut self.model_call else {
             return;

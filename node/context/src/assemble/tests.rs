@@ -258,40 +258,62 @@ fn a_prompt_begins_like_the_one_before_but_for_new_beginnings() {
 
 #[test]
 fn recorded_compactions_give_the_prompts_that_all_messages_give() {
-    let (transcript, _) = planted(25, 250);
+    let (compactions, _) = compacted_along(&planted(25, 250).0, 24_000);
+    assert!(compactions >= 5);
+}
+
+#[test]
+fn in_a_large_window_every_summary_is_written_before_its_prompt() {
+    let (compactions, prepared) = compacted_along(&planted(60, 230).0, 60_000);
+    assert!(compactions >= 8, "{compactions}");
+    assert_eq!(prepared, compactions);
+}
+
+/// Prepares and records compactions as an actor does; gives how many there were, and how many of them were prepared.
+fn compacted_along(transcript: &[Message], tokens: u32) -> (usize, usize) {
+    fn short<'a>(
+        it: &'a aiex_session::KeptConversation,
+        earlier: &'a Earlier,
+        tokens: u32,
+    ) -> AssembleInput<'a> {
+        let turn_begins = it.turn_begins.unwrap_or(it.messages.len());
+        AssembleInput {
+            earlier,
+            ..input(&it.messages, turn_begins, tokens)
+        }
+    }
     let (mut recorded, mut earlier) = (
         aiex_session::KeptConversation::default(),
         Earlier::default(),
     );
-    let (mut turn_begins, mut compactions) = (0, 0);
+    let (mut turn_begins, mut compactions, mut prepared) = (0, 0, 0);
     for (at, message) in transcript.iter().enumerate() {
         if history_truncation::is_request(message) {
+            recorded.turn_begins = None;
+            prepare_compaction(tokenizer(), &short(&recorded, &earlier, tokens));
             (turn_begins, recorded.turn_begins) = (at, Some(recorded.messages.len()));
         }
         recorded.messages.push(message.clone());
         if message.role == Role::Assistant {
             continue;
         }
-        fn short<'a>(
-            it: &'a aiex_session::KeptConversation,
-            earlier: &'a Earlier,
-        ) -> AssembleInput<'a> {
-            AssembleInput {
-                earlier,
-                ..input(&it.messages, it.turn_begins.unwrap(), 24_000)
-            }
-        }
-        if let Some(due) = due_compaction(tokenizer(), &short(&recorded, &earlier)) {
+        if let Some(due) = due_compaction(tokenizer(), &short(&recorded, &earlier, tokens)) {
             earlier = earlier.after(&recorded, &due);
             recorded = recorded.compacted(due.kept_messages);
             compactions += 1;
+            prepared += usize::from(earlier.has_summary(due.summary_tokens_max));
         }
-        let prompt = assemble(tokenizer(), &short(&recorded, &earlier)).unwrap();
-        check(&prompt, &short(&recorded, &earlier));
-        let whole = assemble(tokenizer(), &input(&transcript[..=at], turn_begins, 24_000));
+        let asked = short(&recorded, &earlier, tokens);
+        let prompt = assemble(tokenizer(), &asked).unwrap();
+        check(&prompt, &asked);
+        if prompt.is_full {
+            prepare_compaction(tokenizer(), &asked);
+        }
+        let whole = assemble(tokenizer(), &input(&transcript[..=at], turn_begins, tokens));
         assert!(prompt.messages == whole.unwrap().messages, "message {at}");
     }
-    assert!(compactions >= 5 && recorded.messages.len() < transcript.len() / 5);
+    assert!(recorded.messages.len() < transcript.len() / 5);
+    (compactions, prepared)
 }
 
 #[test]

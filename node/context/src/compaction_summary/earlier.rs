@@ -5,12 +5,13 @@
 use super::file_activity::Work;
 use super::{Measure, SAID_TOKENS_MAX, summary, telling};
 use crate::assemble::messages_of;
+use crate::history_truncation::steps;
 use crate::tokens::Tokenizer;
 use aiex_session::{
     Compaction, CompactionStrategy, ContentBlock, KeptConversation, Message, Role, STANDING_KINDS,
 };
 use serde::{Deserialize, Serialize};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Most of what was said that is kept. A summary in the default window holds about a third of these bytes.
 const SAID_BYTES_MAX: usize = 320 << 10;
@@ -29,7 +30,11 @@ pub struct Earlier {
     pub(crate) keeps_request: bool,
     /// `None` before the first compaction.
     pub(crate) summary_tokens_max: Option<u32>,
-    written: WrittenSummary,
+    /// The last summary that was made, with its limit.
+    written: Memo<(u32, Option<String>)>,
+    /// What the next compaction is expected to come to, with its summary written.
+    #[serde(skip)]
+    prepared: Memo<Arc<Self>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,9 +45,9 @@ struct Words {
     is_kept: bool,
 }
 
-/// The last summary that was made, with its limit. It follows from the rest, so any two are equal.
-#[derive(Debug, Default, Serialize, Deserialize)]
-struct WrittenSummary(Mutex<Option<(u32, Option<String>)>>);
+/// A result that only saves work, so any two are equal.
+#[derive(Debug, Serialize, Deserialize)]
+struct Memo<T>(Mutex<Option<T>>);
 
 impl Earlier {
     /// Takes in what a compaction of this conversation leaves out.
@@ -58,16 +63,35 @@ impl Earlier {
             0 => self.keeps_request.then_some(0),
             _ => conversation.turn_begins.filter(|request| *request < from),
         };
-        let mut next = self.extended(&bare[..from], request, &full);
+        let newest = steps(&full).pop().map_or(0, |step| step.start);
+        let read = newest.max(from).max(self.read_messages).min(full.len());
+        let mut next = self.extended(&bare[..from], request, &full[..read]);
         match compaction.strategy {
             CompactionStrategy::Summary => {}
             CompactionStrategy::Requests => next.said.retain(|words| words.role == Role::User),
             CompactionStrategy::Window => (next.said, next.work) = Default::default(),
         }
         next.keeps_request = request.is_some();
-        next.read_messages = usize::from(next.keeps_request && from > 0) + full.len() - from;
+        next.read_messages = usize::from(next.keeps_request && from > 0) + read - from;
         next.summary_tokens_max = Some(compaction.summary_tokens_max);
+        if let Some(prepared) = self.prepared.get()
+            && (&prepared.said, &prepared.work) == (&next.said, &next.work)
+        {
+            next.written = prepared.written.clone();
+        }
         next
+    }
+
+    pub(crate) fn keep_prepared(&self, next: Self) {
+        self.prepared.set(Arc::new(next));
+    }
+
+    /// True when a summary of this limit need not be written any more.
+    #[must_use]
+    pub fn has_summary(&self, tokens_max: u32) -> bool {
+        self.written
+            .get()
+            .is_some_and(|(limit, _)| limit == tokens_max)
     }
 
     /// Adds what `before` says, and what was done in all the `known` messages, which begin like `before`.
@@ -109,11 +133,7 @@ impl Earlier {
         let said = self.said.iter().filter(|words| !words.is_kept);
         let said = said.map(|words| (words.role, words.text.as_str()));
         let text = summary(tokenizer, said, &self.work, tokens_max);
-        *self
-            .written
-            .0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Some((tokens_max, text.clone()));
+        self.written.set((tokens_max, text.clone()));
         text
     }
 }
@@ -159,25 +179,35 @@ impl Measure for Bytes {
     }
 }
 
-impl WrittenSummary {
-    fn get(&self) -> Option<(u32, Option<String>)> {
+impl<T: Clone> Memo<T> {
+    fn get(&self) -> Option<T> {
         self.0
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone()
     }
+
+    fn set(&self, value: T) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(value);
+    }
 }
 
-impl Clone for WrittenSummary {
+impl<T> Default for Memo<T> {
+    fn default() -> Self {
+        Self(Mutex::new(None))
+    }
+}
+
+impl<T: Clone> Clone for Memo<T> {
     fn clone(&self) -> Self {
         Self(Mutex::new(self.get()))
     }
 }
 
-impl PartialEq for WrittenSummary {
+impl<T> PartialEq for Memo<T> {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for WrittenSummary {}
+impl<T> Eq for Memo<T> {}
