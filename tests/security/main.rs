@@ -9,4 +9,5 @@ mod key_rotation;
 mod policy;
 mod redaction;
 mod shard_split;
+mod shared_forks;
 mod sign_on;
