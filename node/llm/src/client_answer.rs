@@ -75,11 +75,13 @@ pub(crate) async fn answer(
 
 /// The same steps, until `ended` resolves: its error is then the last one.
 pub(crate) fn broken_off(steps: ClientSteps, ended: BoxFuture<'static, Error>) -> ClientSteps {
+    // polled only when it was woken itself, not with every piece
+    let ended = stream::FuturesUnordered::from_iter([ended]);
     let going = stream::unfold(Some((steps, ended)), |going| async move {
-        let (mut steps, ended) = going?;
-        match future::select(ended, steps.next()).await {
+        let (mut steps, mut ended) = going?;
+        match future::select(ended.select_next_some(), steps.next()).await {
             Either::Left((error, _)) => Some((Err(error.billed()), None)),
-            Either::Right((step, ended)) => Some((step?, Some((steps, ended)))),
+            Either::Right((step, _)) => Some((step?, Some((steps, ended)))),
         }
     });
     going.boxed()

@@ -3,21 +3,33 @@
 use std::collections::HashSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Digests of one generation: what a hash table of 2 MiB holds.
+/// Digests of one generation: what a hash table of 1 MiB holds.
 const GENERATION_MAX: usize = 57_344;
 
-/// Shared by all requests of a process; takes about 4 MiB at most.
-#[derive(Default)]
-pub struct CleanTexts(Mutex<Generations>);
+/// Shared by all requests of a process; takes about 2 MiB at most.
+pub struct CleanTexts {
+    /// A part of every digest's key, which stays secret also where the scanner has no key.
+    pub(crate) secret: [u8; 32],
+    known: Mutex<Generations>,
+}
+
+impl Default for CleanTexts {
+    fn default() -> Self {
+        Self {
+            secret: rand::random(),
+            known: Mutex::default(),
+        }
+    }
+}
 
 #[derive(Default)]
 struct Generations {
-    young: HashSet<blake3::Hash>,
-    old: HashSet<blake3::Hash>,
+    young: HashSet<u128>,
+    old: HashSet<u128>,
 }
 
 impl CleanTexts {
-    pub(crate) fn contains(&self, digest: blake3::Hash) -> bool {
+    pub(crate) fn contains(&self, digest: u128) -> bool {
         let mut known = self.lock();
         if known.old.remove(&digest) {
             known.insert(digest);
@@ -25,17 +37,17 @@ impl CleanTexts {
         known.young.contains(&digest)
     }
 
-    pub(crate) fn insert(&self, digest: blake3::Hash) {
+    pub(crate) fn insert(&self, digest: u128) {
         self.lock().insert(digest);
     }
 
     fn lock(&self) -> MutexGuard<'_, Generations> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Generations {
-    fn insert(&mut self, digest: blake3::Hash) {
+    fn insert(&mut self, digest: u128) {
         if self.young.len() >= GENERATION_MAX {
             self.old = std::mem::take(&mut self.young);
         }
@@ -49,7 +61,7 @@ mod tests {
 
     #[test]
     fn it_is_bounded_and_keeps_what_is_in_use() {
-        let digest = |number: usize| blake3::hash(&number.to_le_bytes());
+        let digest = |number: usize| number as u128;
         let clean = CleanTexts::default();
         for number in 0..=2 * GENERATION_MAX {
             clean.insert(digest(number));

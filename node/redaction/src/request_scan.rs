@@ -5,6 +5,8 @@
 //! what others have sent.
 
 use crate::{CleanTexts, Error, Placeholders, SecretScanner, SeenSecrets};
+use polyval::Polyval;
+use polyval::universal_hash::UniversalHash;
 use std::collections::BTreeMap;
 
 /// A shorter text is searched as quickly as it is hashed.
@@ -15,7 +17,7 @@ pub struct RequestScan<'a> {
     scanner: &'a SecretScanner,
     seen: &'a SeenSecrets,
     clean: &'a CleanTexts,
-    digest_key: [u8; 32],
+    keyed: Polyval,
     found: Result<BTreeMap<String, String>, Error>,
     has_secret: Vec<bool>,
     searched_bytes: u64,
@@ -45,12 +47,13 @@ impl<'a> RequestScan<'a> {
         let parts = secrets
             .into_iter()
             .map(String::as_bytes)
-            .chain([person.as_bytes()]);
+            .chain([person.as_bytes(), &clean.secret]);
+        let key = digest(&scanner.rules_digest(), parts);
         Self {
             scanner,
             seen,
             clean,
-            digest_key: digest(&scanner.rules_digest(), parts).into(),
+            keyed: Polyval::new(&polyval::Key::from_fn(|at| key.as_bytes()[at])),
             found: Ok(BTreeMap::new()),
             has_secret: Vec::new(),
             searched_bytes: 0,
@@ -61,7 +64,7 @@ impl<'a> RequestScan<'a> {
     /// on nothing but `text` and `place`.
     pub fn add(&mut self, text: &[u8], place: [&str; 2], forms: impl FnOnce(&mut dyn FnMut(&str))) {
         let parts = [text, place[0].as_bytes(), place[1].as_bytes()];
-        let digest = (text.len() >= REMEMBERED_BYTES_MIN).then(|| digest(&self.digest_key, parts));
+        let digest = (text.len() >= REMEMBERED_BYTES_MIN).then(|| self.text_digest(parts));
         let mut has_secret = false;
         if !digest.is_some_and(|digest| self.clean.contains(digest)) {
             forms(&mut |form| has_secret |= !self.is_clean(form));
@@ -88,6 +91,17 @@ impl<'a> RequestScan<'a> {
             may_change: self.has_secret,
             searched_bytes: self.searched_bytes,
         })
+    }
+
+    /// POLYVAL is several times as fast as BLAKE3 on texts of some kB. It is a universal hash: nobody can make two texts
+    /// collide as long as neither its key nor a digest leaves the process.
+    fn text_digest(&self, parts: [&[u8]; 3]) -> u128 {
+        let mut hasher = self.keyed.clone();
+        for part in parts {
+            hasher.update_padded(part);
+            hasher.update_padded(&part.len().to_le_bytes());
+        }
+        u128::from_le_bytes(hasher.finalize().into())
     }
 
     /// False also when the search has failed.

@@ -13,16 +13,21 @@ use crate::text_deltas::{DeltaKind, Speech};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
+use std::borrow::Cow;
 
 /// Most tool calls of one answer.
 const TOOL_CALLS_MAX: usize = 128;
 
+/// Borrowed from the frame unless it has escapes; serde would copy a `Cow` inside an `Option`.
+#[derive(Default, Deserialize)]
+struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+
 #[derive(Deserialize)]
 struct CompletionChunk<'a> {
-    #[serde(default)]
-    id: Option<String>,
-    #[serde(default)]
-    model: Option<String>,
+    #[serde(default, borrow)]
+    id: Option<Text<'a>>,
+    #[serde(default, borrow)]
+    model: Option<Text<'a>>,
     #[serde(default)]
     created: Option<u64>,
     #[serde(default, borrow)]
@@ -45,10 +50,14 @@ struct Choice<'a> {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Delta<'a> {
-    content: Option<String>,
-    refusal: Option<String>,
-    reasoning_content: Option<String>,
-    reasoning: Option<String>,
+    #[serde(borrow)]
+    content: Option<Text<'a>>,
+    #[serde(borrow)]
+    refusal: Option<Text<'a>>,
+    #[serde(borrow)]
+    reasoning_content: Option<Text<'a>>,
+    #[serde(borrow)]
+    reasoning: Option<Text<'a>>,
     #[serde(borrow)]
     tool_calls: Option<Vec<&'a RawValue>>,
 }
@@ -157,8 +166,8 @@ impl ReadReply for Reader {
         let chunk: CompletionChunk<'_> = parse(&frame.data)?;
         if !std::mem::replace(&mut self.started, true) {
             blocks.push(Event::Started {
-                id: chunk.id.unwrap_or_default(),
-                model: chunk.model.unwrap_or_default(),
+                id: chunk.id.unwrap_or_default().0.into_owned(),
+                model: chunk.model.unwrap_or_default().0.into_owned(),
                 created_s: chunk.created.unwrap_or_default(),
                 usage: Usage::default(),
             });
@@ -210,7 +219,7 @@ impl Reader {
             (DeltaKind::Refusal, delta.refusal),
         ];
         for (kind, text) in parts {
-            let text = text.unwrap_or_default();
+            let Text(text) = text.unwrap_or_default();
             if !text.is_empty() {
                 self.refused |= kind == DeltaKind::Refusal;
                 self.end_call(blocks);
