@@ -13,15 +13,6 @@ pub struct CleanTexts {
     known: Mutex<Generations>,
 }
 
-impl Default for CleanTexts {
-    fn default() -> Self {
-        Self {
-            secret: rand::random(),
-            known: Mutex::default(),
-        }
-    }
-}
-
 #[derive(Default)]
 struct Generations {
     young: HashSet<u128>,
@@ -29,6 +20,14 @@ struct Generations {
 }
 
 impl CleanTexts {
+    /// `secret` must be random and stay in the process.
+    pub fn new(secret: [u8; 32]) -> Self {
+        Self {
+            secret,
+            known: Mutex::default(),
+        }
+    }
+
     pub(crate) fn contains(&self, digest: u128) -> bool {
         let mut known = self.lock();
         if known.old.remove(&digest) {
@@ -62,7 +61,7 @@ mod tests {
     #[test]
     fn it_is_bounded_and_keeps_what_is_in_use() {
         let digest = |number: usize| number as u128;
-        let clean = CleanTexts::default();
+        let clean = CleanTexts::new([1; 32]);
         for number in 0..=2 * GENERATION_MAX {
             clean.insert(digest(number));
             assert!(number % 1_000 > 0 || clean.contains(digest(0)), "{number}");

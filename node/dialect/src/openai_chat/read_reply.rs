@@ -20,14 +20,14 @@ const TOOL_CALLS_MAX: usize = 128;
 
 /// Borrowed from the frame unless it has escapes; serde would copy a `Cow` inside an `Option`.
 #[derive(Default, Deserialize)]
-struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+struct FrameText<'a>(#[serde(borrow)] Cow<'a, str>);
 
 #[derive(Deserialize)]
 struct CompletionChunk<'a> {
     #[serde(default, borrow)]
-    id: Option<Text<'a>>,
+    id: Option<FrameText<'a>>,
     #[serde(default, borrow)]
-    model: Option<Text<'a>>,
+    model: Option<FrameText<'a>>,
     #[serde(default)]
     created: Option<u64>,
     #[serde(default, borrow)]
@@ -51,13 +51,13 @@ struct Choice<'a> {
 #[serde(default)]
 struct Delta<'a> {
     #[serde(borrow)]
-    content: Option<Text<'a>>,
+    content: Option<FrameText<'a>>,
     #[serde(borrow)]
-    refusal: Option<Text<'a>>,
+    refusal: Option<FrameText<'a>>,
     #[serde(borrow)]
-    reasoning_content: Option<Text<'a>>,
+    reasoning_content: Option<FrameText<'a>>,
     #[serde(borrow)]
-    reasoning: Option<Text<'a>>,
+    reasoning: Option<FrameText<'a>>,
     #[serde(borrow)]
     tool_calls: Option<Vec<&'a RawValue>>,
 }
@@ -219,7 +219,7 @@ impl Reader {
             (DeltaKind::Refusal, delta.refusal),
         ];
         for (kind, text) in parts {
-            let Text(text) = text.unwrap_or_default();
+            let FrameText(text) = text.unwrap_or_default();
             if !text.is_empty() {
                 self.refused |= kind == DeltaKind::Refusal;
                 self.end_call(blocks);

@@ -77,7 +77,7 @@ impl Redactor {
         Self {
             scanner: Mutex::new(Arc::new(scanner)),
             seen_secrets: Mutex::default(),
-            clean_texts: CleanTexts::default(),
+            clean_texts: CleanTexts::new(rand::random()),
         }
     }
 
