@@ -49,7 +49,8 @@ fix: ## apply formatting and the lints' own fixes; render k8s/
 test: ## everything CI runs
 	@tests/setup test
 	@$(MAKE) --no-print-directory check
-	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs}
+	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
+		node/tools/src/executor/commands/*.sh
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
 		tests/supply_chain/advisories
 	$(DENY) cargo deny --locked check licenses bans sources

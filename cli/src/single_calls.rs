@@ -6,9 +6,7 @@ use crate::invocation::{Invocation, to_end};
 use crate::present::plan::grants_preview;
 use aiex_executor::mcp_servers::{self, McpTransport, PinnedServer};
 use aiex_executor::request_id;
-use aiex_executor::tool_host::{
-    ExecutorLocation, GrantOffer, HostEvent, ToolHost, denied, thread_ended,
-};
+use aiex_executor::tool_host::{GrantOffer, HostEvent, ToolHost, denied, thread_ended};
 use aiex_tools::{CheckupLine, Restrictions, ToolCall, ToolOutcome};
 
 /// Runs a call that no policy has spoken of.
@@ -60,22 +58,18 @@ pub(crate) async fn call_under(
     Ok(finished.outcome)
 }
 
-/// Runs one call in the project, as far as its `.aiex.toml` allows. `programs` may run beside Mix and Elixir.
+/// Runs one call in the project, as far as its `.aiex.toml` allows.
 pub(crate) fn run_once(
     invocation: &Invocation,
     call: ToolCall,
     restrictions: Restrictions,
-    programs: &[String],
 ) -> Result<ToolOutcome, Error> {
     let workplace = invocation.workplace()?;
     if let Some(reason) = workplace.limits().refusal(&call.name) {
         return Ok(denied(&reason));
     }
     let place = invocation.working_tree(&workplace, &invocation.settings(None)?);
-    let starting = ToolHost::start(ExecutorLocation {
-        programs: programs.to_vec(),
-        ..place
-    })?;
+    let starting = ToolHost::start(place)?;
     to_end(async { call_under(&mut starting.ready().await?, invocation, call, restrictions).await })
 }
 

@@ -189,7 +189,7 @@ fn every_http_route_and_every_tool_leaves_a_record() -> Result<()> {
         "write_file": {"path": "new.txt", "content": "one"}, "edit_file": {"path": "a.txt", "edits": edits},
         "edit_files": {"files": [{"path": "b.txt", "edits": edits}]},
         "run_command": {"argv": ["elixir", "-v"]}, "verify": {"paths": ["lib/shop.ex"]},
-        "run_tests": {"path": "test/a_test.exs", "content": ""},
+        "run_tests": {"path": "test/a_test.exs", "content": ""}, "read_git": {"command": "status"},
     });
     let tools = aiex_tool_calls::specs();
     let steps = tools

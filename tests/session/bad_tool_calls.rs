@@ -122,7 +122,7 @@ fn out_of_the_project() -> Vec<Case> {
 
 fn not_to_be_done() -> Vec<Case> {
     let wrong_key = json!({ "pfad": "lib/shop.ex" });
-    let shell = json!({ "argv": ["sh", "-c", "cat ../secret.txt"] });
+    let absent = json!({ "argv": ["no-such-program"] });
     let large = "104857600 bytes";
     vec![
         ("read_file", read("lib/large.ex"), "failed", "binary"),
@@ -134,7 +134,7 @@ fn not_to_be_done() -> Vec<Case> {
         ("edit_file", edit("lib/large.ex"), "failed", large),
         ("no_such_tool", json!({}), "failed", "no_such_tool"),
         ("run_command", json!({ "argv": [] }), "failed", "argv"),
-        ("run_command", shell, "denied", "sh"),
+        ("run_command", absent, "failed", "has no program"),
     ]
 }
 

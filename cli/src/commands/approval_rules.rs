@@ -14,9 +14,15 @@ pub(super) fn create(invocation: &Invocation, args: CreateRule) -> Result<Exit, 
     let expires_unix_ms = args
         .expires_in
         .map(|ms| now_unix_ms().saturating_add_unsigned(ms));
+    let is_script = args.argv[0].contains(|it: char| it == '=' || it.is_whitespace());
+    let argv = if is_script {
+        vec!["sh".to_owned(), "-c".to_owned(), args.argv.join(" ")]
+    } else {
+        args.argv
+    };
     let rule = AllowRule {
         expires_unix_ms,
-        ..AllowRule::of_command(args.argv)
+        ..AllowRule::of_command(argv)
     };
     rule.store(&invocation.workplace()?.state, now_unix_ms())?;
     invocation.output.either(&rule, |_| {

@@ -17,9 +17,11 @@ const NOTED_LINE_BYTES: usize = 1 << 10;
 const NOTED_OUTPUT_BYTES: usize = 6 << 10;
 
 pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Error> {
-    // the tools start programs by their bare names only
-    let by_path = argv[0].contains('/').then(|| "env".to_owned());
-    let argv: Vec<String> = by_path.into_iter().chain(argv.iter().cloned()).collect();
+    // the tools take no blank in a program's name
+    let starter = argv[0]
+        .contains(char::is_whitespace)
+        .then(|| "env".to_owned());
+    let argv: Vec<String> = starter.into_iter().chain(argv.iter().cloned()).collect();
     let arguments = json!({"argv": argv, "timeout_ms": Policy::COMMAND_MAX.as_secs() * 1_000});
     let call = ToolCall {
         call_id: request_id(),
@@ -27,7 +29,7 @@ pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Erro
         arguments: arguments.to_string(),
     };
     // the policy binds agents; this is the person's own command
-    let outcome = run_once(invocation, call, Restrictions::default(), &argv[..1])?;
+    let outcome = run_once(invocation, call, Restrictions::default())?;
     if outcome.status == ToolStatus::Denied {
         return Err(Error::refused(
             ErrorCode::PermissionDenied,

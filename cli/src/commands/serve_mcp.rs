@@ -202,7 +202,7 @@ fn run_lent(
         name: name.to_owned(),
         arguments,
     };
-    let outcome = run_once(invocation, call, permission.restrictions.clone(), &[])?;
+    let outcome = run_once(invocation, call, permission.restrictions.clone())?;
     let reported = permission.report(invocation, &outcome);
     invocation.output.result(&outcome.output)?;
     if let Err(error) = reported {

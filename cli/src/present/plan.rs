@@ -34,7 +34,10 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
             lines.extend((files.len() > 1).then(|| theme.strong(&summary(files).join("\n"))));
             lines.join("\n")
         }
-        PlannedEffect::Command { argv, env } => theme.strong(&command_line(argv, env)),
+        PlannedEffect::Command { argv, env } => {
+            let lines = joined_words(argv, env, "\n│ ");
+            Vec::from_iter(lines.lines().map(|line| theme.strong(line))).join("\n")
+        }
         PlannedEffect::Call { name, arguments } => {
             format!("{} {}", theme.strong(&one_line(name)), visible(arguments))
         }
@@ -68,12 +71,18 @@ pub(crate) fn summary(files: &[PlannedChange]) -> Vec<String> {
 
 /// As a shell would take it: the words stay apart.
 pub(crate) fn command_line(argv: &[String], env: &BTreeMap<String, String>) -> String {
+    joined_words(argv, env, &one_line("\n"))
+}
+
+/// `line_break` stands for each one within a word.
+fn joined_words(argv: &[String], env: &BTreeMap<String, String>, line_break: &str) -> String {
     let quoted = |word: &String| {
         let is_plain = |c: char| c.is_alphanumeric() || "_-./:=,+@%".contains(c);
         if !word.is_empty() && word.chars().all(is_plain) {
             return one_line(word);
         }
-        format!("'{}'", one_line(word).replace('\'', r"'\''"))
+        let lines = Vec::from_iter(word.split('\n').map(one_line));
+        format!("'{}'", lines.join(line_break).replace('\'', r"'\''"))
     };
     let settings = env
         .iter()

@@ -3,6 +3,7 @@
 
 use crate::hunks::PartialEdit;
 use crate::project_state::ProjectState;
+use crate::rules::AllowRule;
 use crate::{CallQuestion, Error, now_unix_ms};
 use serde::{Deserialize, Serialize};
 
@@ -75,9 +76,18 @@ impl Approver {
         if let Some(earlier) = earlier.filter(|it| !it.granted || it.plan == question.digest) {
             return Ok(Some(earlier));
         }
-        let rule = question.rule();
-        let (granted, reason) = match rule.filter(|it| it.is_in_force(&self.state, now_unix_ms())) {
-            Some(rule) => (true, format!("{BY_RULE} {}: {}", rule.id, rule.allows)),
+        let call = &question.call;
+        let rules = AllowRule::allowing(&call.name, &call.arguments, &self.state, now_unix_ms());
+        let (granted, reason) = match rules {
+            Some(rules) => {
+                let named = rules
+                    .iter()
+                    .map(|rule| format!("{}: {}", rule.id, rule.allows));
+                (
+                    true,
+                    format!("{BY_RULE} {}", Vec::from_iter(named).join("; ")),
+                )
+            }
             None if self.yes => (true, BY_FLAG.to_owned()),
             // what they saved meanwhile may be at stake
             None if self.all && !question.is_repeated => (true, IN_ADVANCE.to_owned()),

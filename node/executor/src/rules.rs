@@ -3,11 +3,12 @@
 use crate::error::Error;
 use crate::project_state::ProjectState;
 use aiex_proto::code::ErrorCode;
-use aiex_tool_calls::Tool;
+use aiex_tool_calls::{Tool, plain_commands};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 const FILE: &str = "rules.json";
+const LINE_BREAK: &str = " ⏎ ";
 const RULES_MAX: usize = 200;
 /// Mix tasks whose arguments only choose files and options.
 const ANY_ARGUMENTS: [&str; 3] = ["test", "compile", "format"];
@@ -22,12 +23,18 @@ pub struct AllowRule {
 }
 
 impl AllowRule {
-    pub fn of_command(mut argv: Vec<String>) -> Self {
+    /// A script of one plain command counts as that command.
+    pub fn of_command(argv: Vec<String>) -> Self {
+        let single = plain_commands(&argv).filter(|it| it.len() == 1);
+        let mut argv = single.and_then(|mut it| it.pop()).unwrap_or(argv);
         if matches!(&argv[..], [mix, task, ..] if mix == "mix" && ANY_ARGUMENTS.contains(&task.as_str()))
         {
             argv.truncate(2);
         }
-        Self::new(&Value::from(argv.clone()).to_string(), argv.join(" "))
+        Self::new(
+            &Value::from(argv.clone()).to_string(),
+            argv.join(" ").replace('\n', LINE_BREAK),
+        )
     }
 
     /// The rule that would allow a call. Edits have none, nor has a command with an environment of its own.
@@ -45,10 +52,32 @@ impl AllowRule {
             .then(|| Self::of_command(command.argv))
     }
 
-    pub fn is_in_force(&self, state: &ProjectState, now_unix_ms: i64) -> bool {
+    /// The rules in force that allow a call: its own, or one for each command of a plain script.
+    pub fn allowing(
+        tool: &str,
+        arguments: &str,
+        state: &ProjectState,
+        now_unix_ms: i64,
+    ) -> Option<Vec<Self>> {
+        let own = Self::of_call(tool, arguments)?;
+        if own.is_in_force(state, now_unix_ms) {
+            return Some(vec![own]);
+        }
+        let Ok(Tool::RunCommand(command)) = Tool::parse(tool, arguments) else {
+            return None;
+        };
+        let parts = plain_commands(&command.argv)?
+            .into_iter()
+            .map(Self::of_command);
+        parts
+            .map(|rule| rule.is_in_force(state, now_unix_ms).then_some(rule))
+            .collect()
+    }
+
+    fn is_in_force(&self, state: &ProjectState, now_unix_ms: i64) -> bool {
         list(state, now_unix_ms)
             .iter()
-            .any(|rule| rule.id == self.id && rule.allows == self.allows)
+            .any(|rule| rule.id == self.id && rule.allows.replace('\n', LINE_BREAK) == self.allows)
     }
 
     pub fn store(&self, state: &ProjectState, now_unix_ms: i64) -> Result<(), Error> {
@@ -119,6 +148,7 @@ mod tests {
             .store(&state, 0)
             .unwrap();
         }
+        let script = |text: &str| json!({"argv": ["sh", "-c", text]});
         for (arguments, now, allowed) in [
             (json!({"argv": ["mix", "test", "b.exs"]}), 9, true),
             (json!({"argv": ["mix", "test"]}), 10, false),
@@ -134,13 +164,16 @@ mod tests {
                 false,
             ),
             (json!({"argv": ["mix", "run a.exs"]}), 0, false),
+            (script("mix test b.exs 2>&1 && mix run a.exs"), 0, true),
+            (script("mix test; mix run b.exs"), 0, false),
+            (script("mix test | tail"), 0, false),
+            (script("mix test $(mix run a.exs)"), 0, false),
+            (script("mix test > a.exs"), 0, false),
+            (script("ERL_FLAGS=x mix test"), 0, false),
+            (script("# nothing"), 0, false),
         ] {
-            let rule = AllowRule::of_call("run_command", &arguments.to_string());
-            assert_eq!(
-                rule.is_some_and(|rule| rule.is_in_force(&state, now)),
-                allowed,
-                "{arguments}"
-            );
+            let rules = AllowRule::allowing("run_command", &arguments.to_string(), &state, now);
+            assert_eq!(rules.is_some(), allowed, "{arguments}");
         }
     }
 }

@@ -201,8 +201,12 @@ impl PolicyRule {
             .deed
             .accesses
             .iter()
-            .filter(|(kind, _)| *kind == AccessKind::Command);
-        commands.any(|(_, line)| self.commands.is_empty() || any_matches(&self.commands, line))
+            .filter(|(kind, _)| *kind == AccessKind::Command)
+            .peekable();
+        // all parts of a script share its network
+        commands.peek().is_some()
+            && commands
+                .all(|(_, line)| self.commands.is_empty() || any_matches(&self.commands, line))
     }
 
     fn for_executor(&self) -> PathRule {

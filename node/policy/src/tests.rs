@@ -58,6 +58,47 @@ fn only_a_tool_that_can_have_a_network_is_said_to_reach_a_host() {
 }
 
 #[test]
+fn a_script_is_judged_by_its_parts() {
+    const RULES: &str = r#"
+        [[rule]]
+        name = "known"
+        effect = "deny"
+        action = "command"
+        on = ["*"]
+        except = ["sh -c *", "mix *", "tail *", "env *"]
+        [[rule]]
+        name = "data"
+        effect = "deny"
+        action = "command"
+        on = ["mix ecto.drop*"]
+        [[rule]]
+        name = "fetch"
+        effect = "allow"
+        action = "connect"
+        on = ["hex"]
+        commands = ["*mix deps.get*"]
+    "#;
+    let policy = TeamPolicy::parse(RULES, &ROLES).unwrap();
+    for (script, expected) in [
+        ("mix test | tail -3", "allowed"),
+        ("mix test | curl x", "denied"),
+        ("mix test $(curl x)", "denied"),
+        ("mix test > lib/a.ex", "denied"),
+        ("mix test && mix 'ecto.drop'", "denied"),
+        ("env A=1 mix ecto.drop", "denied"),
+        ("mix deps.get", "allowed, may reach hex"),
+        ("mix deps.get; mix run a.exs", "allowed"),
+    ] {
+        let arguments = serde_json::json!({"argv": ["sh", "-c", script]}).to_string();
+        let request = AccessRequest {
+            deed: crate::Deed::of_call("run_command", &arguments),
+            ..AccessRequest::default()
+        };
+        assert_eq!(policy.decide(request).summary(), expected, "{script}");
+    }
+}
+
+#[test]
 fn what_arguments_do_not_name_is_left_to_the_executor() {
     let restrictions = TeamPolicy::parse(EXAMPLE, &ROLES)
         .unwrap()

@@ -29,7 +29,7 @@ const NAMES: [(&str, &[&str]); 8] = [
     ("edits", &["edit", "changes", "replacements"]),
 ];
 /// What only a shell would understand.
-const OF_SHELLS: [char; 12] = [
+pub(crate) const OF_SHELLS: [char; 12] = [
     '"', '\'', '\\', '$', '|', '&', ';', '<', '>', '*', '`', '\n',
 ];
 
@@ -263,6 +263,16 @@ mod tests {
         ),
         (
             "run_command",
+            r#"{"command": "mix test | tail -n 3"}"#,
+            r#"{"argv": ["sh", "-c", "mix test | tail -n 3"]}"#,
+        ),
+        (
+            "run_command",
+            r#"{"argv": ["mix test"]}"#,
+            r#"{"argv": ["mix", "test"]}"#,
+        ),
+        (
+            "run_command",
             r#"{"argv": "mix test"}"#,
             r#"{"argv": ["mix", "test"]}"#,
         ),
@@ -308,7 +318,7 @@ mod tests {
                 "write_file",
                 r#"{"path": "lib/a.ex", "content": "x", "append": true}"#,
             ),
-            ("run_command", r#"{"argv": "mix test | tail -n 3"}"#),
+            ("run_command", r#"{"argv": ["mix test", "a_test.exs"]}"#),
         ] {
             let error = understood(tool, given).expect_err(given);
             assert!(

@@ -3,16 +3,19 @@
 //! Pure. The agent, the policy and the executor all ask the parsed [`Tool`], so they cannot read a call differently.
 
 mod byte_ranges;
+mod command_parts;
 mod definition;
 pub mod edit;
 mod error;
 mod file_request;
 mod lenient;
 mod schema;
+mod shell_script;
 mod test_report;
 mod tool;
 
 pub use byte_ranges::ByteRanges;
+pub use command_parts::plain_commands;
 pub use definition::{Access, Effect, TERMS, Terms, ToolSpec};
 pub use error::{Error, Result};
 pub use file_request::{FileRequest, NewText, PLAN_FILES_MAX, content_hash};

@@ -5,6 +5,7 @@ mod edit_files;
 mod external;
 mod list_files;
 mod read_file;
+mod read_git;
 mod run_command;
 mod run_tests;
 mod search_text;
@@ -16,9 +17,17 @@ use serde_json::{Map, Value};
 
 use crate::{Access, Effect, Error, FileRequest, Result, Terms, ToolSpec, definition::Definition};
 pub use {
-    edit_file::EditFile, edit_files::EditFiles, external::ExternalCall, list_files::ListFiles,
-    read_file::ReadFile, run_command::RunCommand, run_tests::RunTests, search_text::SearchText,
-    verify::Verify, write_file::WriteFile,
+    edit_file::EditFile,
+    edit_files::EditFiles,
+    external::ExternalCall,
+    list_files::ListFiles,
+    read_file::ReadFile,
+    read_git::{GitQuery, ReadGit},
+    run_command::RunCommand,
+    run_tests::RunTests,
+    search_text::SearchText,
+    verify::Verify,
+    write_file::WriteFile,
 };
 
 /// Characters of a [`headline`].
@@ -128,7 +137,8 @@ macro_rules! tools {
 }
 
 tools!(
-    ReadFile, ListFiles, SearchText, WriteFile, EditFile, EditFiles, RunCommand, Verify, RunTests
+    ReadFile, ListFiles, SearchText, WriteFile, EditFile, EditFiles, RunCommand, Verify, RunTests,
+    ReadGit
 );
 
 impl Tool {

@@ -65,10 +65,12 @@ pub enum Error {
         expected: String,
         actual: String,
     },
-    #[error("program `{program}` is not on the list of allowed programs")]
-    ProgramRefused { program: String },
-    #[error("environment variable `{name}` is not on the list of allowed names")]
-    EnvironmentRefused { name: String },
+    #[error("the sandbox has no program `{program}`")]
+    ProgramNotLent { program: String },
+    #[error("the project is in no Git repository")]
+    NoRepository,
+    #[error("Git failed: {said}")]
+    Git { said: String },
     #[error("no sandbox: {reason}")]
     NoSandbox { reason: String },
     #[error("{program} was not found")]
@@ -146,12 +148,12 @@ impl Error {
             Self::TooLarge { .. } => "work on a smaller file, or split this one",
             Self::Call(error) => error.hint(),
             Self::Stale { .. } => "read the file again and base the change on its present text",
-            Self::ProgramRefused { .. } => {
-                "use mix or elixir, or have the policy's `programs` extended"
+            Self::ProgramNotLent { .. } => {
+                "commands see /usr and the project's Elixir; for a program that is installed elsewhere, \
+                 add its directory to read_outside in your config.toml"
             }
-            Self::EnvironmentRefused { .. } => {
-                "leave the variable out, or have the policy's `environment` extended"
-            }
+            Self::NoRepository => "go on without Git, or run `git init` in a terminal",
+            Self::Git { .. } => "check the revision and the path; `status` shows the branch",
             Self::NoSandbox { reason } => crate::sandbox::remedy(reason),
             Self::Toolchain { .. } => {
                 "see that `mix --version` works in the project; where Elixir lives in a container: \
@@ -188,8 +190,6 @@ impl Error {
             | Self::Restricted { .. }
             | Self::Unenforceable { .. }
             | Self::HardLinked { .. }
-            | Self::ProgramRefused { .. }
-            | Self::EnvironmentRefused { .. }
             | Self::Ungranted { .. }
             | Self::Toolchain { .. }
             | Self::NoSandbox { .. } => ToolStatus::Denied,

@@ -314,6 +314,7 @@ impl Executor {
             Ok(Tool::ReadFile(wanted)) => read(|trail| self.read_file(&wanted, trail)),
             Ok(Tool::ListFiles(wanted)) => read(|trail| self.list_files(&wanted, trail)),
             Ok(Tool::SearchText(wanted)) => read(|trail| self.search_text(&wanted, trail)),
+            Ok(Tool::ReadGit(wanted)) => read(|trail| self.read_git(&wanted, trail)),
             Ok(tool @ (Tool::WriteFile(_) | Tool::EditFile(_) | Tool::EditFiles(_))) => {
                 self.write(tool, key)?
             }

@@ -18,6 +18,7 @@ mod fake_environment;
 mod file_copy;
 mod file_rules;
 mod git_directory;
+mod git_query;
 mod grant;
 mod ledger;
 mod lock;

@@ -9,19 +9,6 @@ use crate::{
     sandbox::{CommandLimits, Tier},
 };
 
-/// Programs that may run without an entry in the policy.
-const PROGRAMS: [&str; 2] = ["mix", "elixir"];
-/// Environment names a call may set without an entry in the policy.
-const ENVIRONMENT: [&str; 7] = [
-    "MIX_ENV",
-    "MIX_TARGET",
-    "MIX_DEBUG",
-    "CI",
-    "NO_COLOR",
-    "TZ",
-    "LC_ALL",
-];
-
 /// The boundary around one project.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -30,10 +17,6 @@ pub struct Policy {
     pub outside: Vec<OutsideDirectory>,
     /// Directories that no tool and no command sees, even where they lie in the project: the caller's own, with its keys.
     pub hidden: Vec<PathBuf>,
-    /// Further programs `run_command` may start, by bare name.
-    pub programs: Vec<String>,
-    /// Further environment names `run_command` may set.
-    pub environment: Vec<String>,
     /// Lets commands run with no sandbox at all when none works here. Named so that it is seen.
     pub allow_unsandboxed: bool,
     /// The one tier to use; the best that works here when absent.
@@ -73,14 +56,6 @@ impl Policy {
         })
     }
 
-    pub(crate) fn allows_program(&self, name: &str) -> bool {
-        PROGRAMS.contains(&name) || self.programs.iter().any(|allowed| allowed == name)
-    }
-
-    pub(crate) fn allows_environment(&self, name: &str) -> bool {
-        ENVIRONMENT.contains(&name) || self.environment.iter().any(|allowed| allowed == name)
-    }
-
     /// The limit for a command that asked for `requested_ms`, or for nothing.
     pub(crate) fn command_limit(&self, requested_ms: Option<u64>, default: Duration) -> Duration {
         let ceiling = self
@@ -103,17 +78,11 @@ mod tests {
     }
 
     #[test]
-    fn widens_only_by_name() {
+    fn a_call_cannot_raise_the_time_limit() {
         let policy = Policy {
-            programs: vec!["iex".into()],
             command_ms_max: Some(50),
             ..Policy::default()
         };
-        assert!(policy.allows_program("mix") && policy.allows_program("iex"));
-        assert!(!policy.allows_program("sh") && !policy.allows_program("/usr/bin/mix"));
-        assert!(
-            !policy.allows_environment("LD_PRELOAD") && !policy.allows_environment("ERL_FLAGS")
-        );
         assert_eq!(
             policy.command_limit(Some(1_000), Duration::from_secs(1)),
             Duration::from_millis(50)

@@ -23,7 +23,7 @@ use std::{
 };
 
 use aiex_tools::{PathRule, Policy, Restrictions, ToolStatus, sandbox::Tier};
-use project::{Project, check_outcome, denied, with_shell};
+use project::{Project, check_outcome, denied};
 use serde_json::json;
 
 fn main() {
@@ -102,7 +102,7 @@ fn allowing(host: &str, port: u16) -> Restrictions {
 }
 
 fn mix_fetches_and_updates() {
-    let project = Project::bare_with(|_| with_shell());
+    let project = Project::bare_with(|_| Policy::default());
     let repository = project.outside("dep");
     fs::create_dir(&repository).unwrap();
     let served = repository.clone();
@@ -144,7 +144,7 @@ fn mix_fetches_and_updates() {
 }
 
 fn nothing_else_is_reached() {
-    let project = Project::bare_with(|_| with_shell());
+    let project = Project::bare_with(|_| Policy::default());
     let ((port, count), (other, other_count)) = (server(greet), server(greet));
     let rules = allowing("127.0.0.1", port);
     for (options, port, reason) in [
@@ -179,7 +179,7 @@ fn nothing_else_is_reached() {
 }
 
 fn tunnels_are_for_their_host() {
-    let project = Project::bare_with(|_| with_shell());
+    let project = Project::bare_with(|_| Policy::default());
     let (port, count) = server(greet);
     for (name, passes) in [
         ("other.test", false),
@@ -208,7 +208,7 @@ fn quotas_hold() {
         let limits = serde_json::from_value(limits).unwrap();
         let project = Project::bare_with(|_| Policy {
             limits,
-            ..with_shell()
+            ..Policy::default()
         });
         let script = format!("curl -sf -A test 'http://127.0.0.1:{port}/[1-4]'");
         let outcome = project.shell(&allowing("127.0.0.1", port), &script);
@@ -227,7 +227,7 @@ fn lesser_tiers_fail_closed() {
         Project::bare_with(|_| Policy {
             sandbox: Some(tier),
             allow_unsandboxed: true,
-            ..with_shell()
+            ..Policy::default()
         })
     });
     check_outcome(

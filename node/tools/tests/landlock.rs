@@ -87,6 +87,19 @@ fn mix_works() {
     project.put("test/git_test.exs", test);
     let outcome = project.run("run_command", json!({"argv": ["mix", "test"]}));
     assert_eq!(outcome.status, ToolStatus::Ok, "{}", outcome.output);
+    let script = json!({"argv": ["sh", "-c", "mix test test/demo_test.exs | tail"]});
+    project::check_outcome(
+        &project.run("run_command", script),
+        ToolStatus::Ok,
+        "0 failures",
+    );
+    let made = std::process::Command::new("git")
+        .arg("init")
+        .arg(project.outside(""))
+        .output();
+    assert!(made.unwrap().status.success());
+    let outcome = project.run("read_git", json!({"command": "diff"}));
+    project::check_outcome(&outcome, ToolStatus::Ok, "\nlib/demo.ex\n");
     let edit = json!({"path": "lib/demo.ex", "edits": [{"old": "    :world\n  end\n", "new": "    :world\n  end\n\n  def one,   do: 1\n"}]});
     let outcome = project.run("edit_file", edit);
     assert_eq!(

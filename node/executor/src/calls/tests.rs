@@ -59,7 +59,7 @@ fn a_call_is_planned_after_the_one_before_and_under_its_real_path() {
 fn what_would_be_refused_is_put_to_nobody() {
     let mut desk = Desk::new(NodeKind::Recording);
     desk.model_asks(vec![
-        ("run_command", json!({"argv": ["git", "diff"]})),
+        ("run_command", json!({"argv": ["no-such-program"]})),
         ("write_file", json!({"path": ".git/config", "content": "x"})),
     ]);
     desk.settle();
@@ -67,7 +67,7 @@ fn what_would_be_refused_is_put_to_nobody() {
         Event::ToolCallFinished { status, .. } => Some(status.as_str()),
         _ => None,
     });
-    assert_eq!(Vec::from_iter(statuses), ["denied"; 2]);
+    assert_eq!(Vec::from_iter(statuses), ["failed", "denied"]);
     assert!(desk.question.is_none());
 }
 

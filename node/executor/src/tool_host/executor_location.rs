@@ -34,8 +34,6 @@ pub struct ExecutorLocation {
     pub warms_up: bool,
     /// Nobody has agreed to anything yet: until somebody does, the project's code cannot write the tree.
     pub awaits_yes: bool,
-    /// What may run beside Mix and Elixir.
-    pub programs: Vec<String>,
     pub checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
     pub servers: Vec<PinnedServer>,
 }
@@ -57,7 +55,6 @@ impl ExecutorLocation {
             share_test_database: false,
             warms_up: false,
             awaits_yes: false,
-            programs: Vec::new(),
             checkpoints: None,
             servers: Vec::new(),
             project_root,
@@ -120,7 +117,6 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
         policy: Policy {
             outside,
             hidden: place.own_directories,
-            programs: place.programs,
             limits: place.limits,
             allow_unsandboxed: place.allow_unsandboxed,
             grants: place.grants,

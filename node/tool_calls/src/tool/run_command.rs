@@ -3,11 +3,29 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
-use crate::{Access, Effect, definition::Definition, schema::object};
+use crate::{
+    Access, Effect, Result,
+    command_parts::command_parts,
+    definition::Definition,
+    lenient::{OF_SHELLS, rename},
+    schema::object,
+    shell_script::is_variable_name,
+};
 
-/// No shell: the words are passed as they are.
+/// Variables that cannot make a command run another program.
+const HARMLESS_VARIABLES: [&str; 7] = [
+    "MIX_ENV",
+    "MIX_TARGET",
+    "MIX_DEBUG",
+    "CI",
+    "NO_COLOR",
+    "TZ",
+    "LC_ALL",
+];
+
+/// The words are passed as they are; a script needs `sh -c`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunCommand {
@@ -17,11 +35,42 @@ pub struct RunCommand {
     pub env: BTreeMap<String, String>,
 }
 
+impl RunCommand {
+    /// The words to start. Other variables than the harmless ones are set by `env`: in the sandbox, and where rules see it.
+    pub fn words(&self) -> Vec<String> {
+        let others = self.env.iter().filter(|(name, _)| !is_harmless(name));
+        let settings = Vec::from_iter(others.map(|(name, value)| format!("{name}={value}")));
+        let setter = (!settings.is_empty()).then(|| "env".to_owned());
+        setter
+            .into_iter()
+            .chain(settings)
+            .chain(self.argv.clone())
+            .collect()
+    }
+
+    /// The variables that [`Self::words`] does not set.
+    pub fn harmless_variables(&self) -> impl Iterator<Item = (String, String)> {
+        self.env
+            .clone()
+            .into_iter()
+            .filter(|(name, _)| is_harmless(name))
+    }
+
+    /// [`Self::words`], then each command that they start, as far as words can say. None of them is empty.
+    pub fn parts(&self) -> Vec<Vec<String>> {
+        command_parts(self.words()).unwrap_or_else(|| vec![self.words()])
+    }
+}
+
+fn is_harmless(variable: &str) -> bool {
+    HARMLESS_VARIABLES.contains(&variable)
+}
+
 impl Definition for RunCommand {
     const TOOL: &str = "run_command";
     const EFFECT: Effect = Effect::Execute;
-    const DESCRIPTION: &str = "Runs mix or elixir in the project, in a sandbox without network. No shell: `argv` is passed as it is.";
-    const HINT: &str = r#"send one JSON object, like {"argv": ["mix", "test"]}"#;
+    const DESCRIPTION: &str = "Runs a program in the project, in a sandbox: no network, and .git is read-only. For a pipe or a script use [\"sh\", \"-c\", SCRIPT].";
+    const HINT: &str = r#"send one JSON object, like {"argv": ["sh", "-c", "mix test | tail"]}"#;
 
     fn schema() -> Value {
         object(
@@ -35,10 +84,58 @@ impl Definition for RunCommand {
     }
 
     fn accesses(&self) -> Vec<Access> {
-        vec![Access::Command(self.subject())]
+        let parts = self.parts().into_iter();
+        parts
+            .map(|words| Access::Command(words.join(" ")))
+            .collect()
     }
 
     fn subject(&self) -> String {
-        self.argv.join(" ")
+        self.argv.join(" ").replace('\n', " ⏎ ")
+    }
+
+    fn check(&self) -> Result<()> {
+        let Some(program) = self.argv.first() else {
+            return Err(Self::refusal("`argv` is empty"));
+        };
+        // rules see words joined by blanks, where `"mix x/../y"` would look like Mix
+        if program.contains(|it: char| it == '=' || it.is_whitespace()) {
+            return Err(Self::refusal(
+                "the first word of `argv` is the program alone",
+            ));
+        }
+        if let Some(name) = self.env.keys().find(|name| !is_variable_name(name)) {
+            return Err(Self::refusal(format!(
+                "`{name:.100}` is no name of a variable"
+            )));
+        }
+        match command_parts(self.words()) {
+            Some(_) => Ok(()),
+            None => Err(Self::refusal(
+                "it is too long or nested too deeply; split it",
+            )),
+        }
+    }
+
+    /// A whole command line in the place of the words.
+    fn repair(given: &mut Map<String, Value>) {
+        rename(given, "argv");
+        let line = match given.get("argv") {
+            Some(Value::Array(words)) if words.len() == 1 => words[0].as_str(),
+            other => other
+                .and_then(Value::as_str)
+                .filter(|it| !it.starts_with('[')),
+        };
+        let Some(line) = line.map(str::to_owned) else {
+            return;
+        };
+        let first = line.split_whitespace().next().unwrap_or_default();
+        let needs_shell = line.contains(OF_SHELLS) || first.contains('=');
+        let argv = if needs_shell {
+            json!(["sh", "-c", line])
+        } else {
+            json!(line)
+        };
+        given.insert("argv".to_owned(), argv);
     }
 }

@@ -14,7 +14,7 @@ fn the_announced_tools_stay_byte_for_byte() {
     assert_eq!(
         [hash(specs()), hash(few_specs())],
         [
-            "914f97a4ed93277bb3e1ff18b98aa2667d8100b56e617b62327d460b5842e631",
+            "9ef687adbe479dc9f6cd7d373445b81955ef6970caf6c6c8fc4ef9296ab9ed7a",
             "293d47f149bda8e0575d33b3610a7b9022ea3731b25611ce726863d3284629ed"
         ]
     );

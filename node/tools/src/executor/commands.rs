@@ -1,4 +1,4 @@
-//! The tools that run programs: `run_command`, `verify`, `run_tests`.
+//! The tools that run programs: `run_command`, `read_git`, `verify`, `run_tests`.
 
 mod builds;
 mod changed_files;
@@ -7,8 +7,10 @@ mod exchange;
 mod fake_environment_run;
 mod machine;
 mod mix;
+mod mix_in_scripts;
 mod online;
 mod project_copy;
+mod read_git;
 mod sandbox_job_builder;
 mod tests_run;
 mod verification;
@@ -29,8 +31,11 @@ use crate::{
     ledger::{CallKey, Intent},
     lock::Lock,
     path::WorkspacePath,
-    sandbox::{Finished, ServerProcess, WriteWatch},
-    verification_plan::{mixfile::preferred_environment, obstacles},
+    sandbox::{Access, Finished, Job, Mount, ServerProcess, Tier, WriteWatch},
+    verification_plan::{
+        mixfile::{self, preferred_environment},
+        obstacles,
+    },
 };
 use changed_files::Sources;
 pub use checkup::CheckupLine;
@@ -119,12 +124,23 @@ impl Executor {
     ) -> Result<Finished> {
         let root = WorkspacePath::root();
         let mixfile = self.workspace.project().read_text(&root.child("mix.exs"));
-        let environment =
-            mix_environment(wanted, &mixfile.map(|it| it.content).unwrap_or_default());
-        let _build = Lock::wait_unless(&self.build_lock(&environment), &self.cancellation)?;
+        let mixfile = mixfile.map(|it| it.content).unwrap_or_default();
+        let parts = wanted.parts();
+        let starts_mix = self.may_start_mix(&parts);
+        let environment = if starts_mix {
+            mix_in_scripts::ENVIRONMENTS[0].to_owned()
+        } else {
+            mix_environment(wanted, &mixfile)
+        };
+        let lock =
+            |environment| Lock::wait_unless(&self.build_lock(environment), &self.cancellation);
+        let _build = lock(&environment)?;
+        let _test_build = starts_mix
+            .then(|| lock(mix_in_scripts::ENVIRONMENTS[1]))
+            .transpose()?;
+        let mut argv = wanted.words();
         let is_task =
-            matches!(&wanted.argv[..], [mix, task, ..] if mix == "mix" && !task.starts_with('-'));
-        let mut argv = wanted.argv.clone();
+            matches!(&argv[..], [mix, task, ..] if mix == "mix" && !task.starts_with('-'));
         if is_task {
             argv.splice(..1, ["elixir", "-S", "mix", "aiex.run"].map(str::to_owned));
         }
@@ -139,18 +155,31 @@ impl Executor {
                 .command_limit(wanted.timeout_ms, COMMAND_DEFAULT),
         };
         let mut job = self.project_job(&start)?;
-        job.env.extend(wanted.env.clone());
+        let runs_git = parts.iter().any(|words| words[0] == "git");
+        let hides_history = !self.rules.restrictions.unreadable.is_empty()
+            && (runs_git || !mixfile::runs_git(&mixfile));
+        self.settle_history(&mut job, runs_git, hides_history);
         job.write_watch = watch.map(WriteWatch::socket);
         let exchange = Exchange::new(self.sandbox().place())?;
         if is_task {
             self.follow_build(&root, &environment)?;
             self.load_scripts(&mut job, &exchange)?;
+        } else if starts_mix {
+            self.lend_mix(
+                &mut job,
+                &exchange,
+                &mix_in_scripts::test_tasks(&parts, &mixfile),
+            )?;
         }
+        job.env.extend(wanted.harmless_variables());
         let mut finished = match self.rules.restrictions.hosts.is_empty() {
             true => self.run_job(&wanted.argv.join(" "), &job),
             false => self.run_online(&wanted.argv, job, trail),
         }?;
-        let blocked = (is_task && !finished.succeeded())
+        if runs_git && hides_history {
+            finished.remark("the policy closes files, so commands do not see .git; use read_git");
+        }
+        let blocked = ((is_task || starts_mix) && !finished.succeeded())
             .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));
         if let Some(blocked) = blocked.flatten().filter(|it| it.is_certain) {
             finished.remark(&format!(
@@ -159,6 +188,22 @@ impl Executor {
             ));
         }
         Ok(finished)
+    }
+
+    /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule.
+    fn settle_history(&self, job: &mut Job, runs_git: bool, hides: bool) {
+        let (root, directories) = (&self.config.project_root, self.git_directories());
+        let own = root.join(".git");
+        if hides {
+            job.mounts
+                .retain(|it| it.to == own || !directories.contains(&it.to));
+            job.mounts
+                .extend(own.is_dir().then(|| Mount::same(own, Access::Hidden)));
+        } else if runs_git && directories.first() == Some(&own) {
+            let outside = directories.into_iter().filter(|it| !it.starts_with(root));
+            job.mounts
+                .splice(..0, outside.map(|it| Mount::same(it, Access::Read)));
+        }
     }
 
     /// Starts a program in the project's sandbox that is spoken to over its standard streams.
@@ -202,24 +247,19 @@ impl Executor {
         {
             return Err(wrong("a word contains a NUL byte"));
         }
-        if name.contains('/') || !self.config.policy.allows_program(name) {
-            return Err(Error::ProgramRefused {
-                program: name.clone(),
-            });
+        self.check_program(name)
+    }
+
+    /// What a container has, and what a path leads to, shows only when it is tried.
+    fn check_program(&self, name: &str) -> Result<()> {
+        let program = name.to_owned();
+        match name {
+            "mix" | "elixir" if self.has_elixir() => Ok(()),
+            "mix" | "elixir" => Err(Error::ProgramMissing { program }),
+            _ if name.contains('/') || self.sandbox().tier() == Tier::Container => Ok(()),
+            _ if self.path_inside().find(name).is_some() => Ok(()),
+            _ => Err(Error::ProgramNotLent { program }),
         }
-        if let Some(name) = wanted
-            .env
-            .keys()
-            .find(|name| !self.config.policy.allows_environment(name))
-        {
-            return Err(Error::EnvironmentRefused { name: name.clone() });
-        }
-        if matches!(name.as_str(), "mix" | "elixir") && !self.has_elixir() {
-            return Err(Error::ProgramMissing {
-                program: name.clone(),
-            });
-        }
-        Ok(())
     }
 
     /// The tier, for the access record of a command.
@@ -235,10 +275,11 @@ pub(super) fn is_repeatable(wanted: &RunCommand) -> bool {
 /// The Mix environment a command will use, which names its build directory.
 fn mix_environment(wanted: &RunCommand, mixfile: &str) -> String {
     let asked = wanted.env.get("MIX_ENV").map(String::as_str);
-    let task = match &wanted.argv[..] {
+    let parts = wanted.parts();
+    let task = parts.iter().find_map(|words| match &words[..] {
         [mix, task, ..] if mix == "mix" => Some(task.as_str()),
         _ => None,
-    };
+    });
     let preferred = task.and_then(|task| preferred_environment(mixfile, task));
     let is_test = matches!(task, Some("test" | "test.coverage"));
     let name = asked

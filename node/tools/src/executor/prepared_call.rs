@@ -173,6 +173,7 @@ impl Executor {
             Tool::ReadFile(_)
             | Tool::ListFiles(_)
             | Tool::SearchText(_)
+            | Tool::ReadGit(_)
             | Tool::Verify(_)
             | Tool::RunTests(_) => (as_it_came(), true),
         };

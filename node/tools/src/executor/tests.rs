@@ -215,18 +215,23 @@ fn arguments_are_read_strictly() {
         ),
         (
             "run_command",
-            "{\"argv\": [\"sh\", \"-c\", \"id\"]}",
-            "`sh` is not on the list",
+            r#"{"argv": ["mix x/../y"]}"#,
+            "the program alone",
         ),
         (
             "run_command",
-            "{\"argv\": [\"/usr/bin/mix\"]}",
-            "is not on the list",
+            r#"{"argv": ["mix"], "env": {"A=": ""}}"#,
+            "no name of a variable",
         ),
         (
-            "run_command",
-            "{\"argv\": [\"mix\"], \"env\": {\"LD_PRELOAD\": \"x\"}}",
-            "`LD_PRELOAD` is not on the list",
+            "read_git",
+            r#"{"command": "show", "revision": "HEAD:a"}"#,
+            "one commit or range",
+        ),
+        (
+            "read_git",
+            r#"{"command": "diff", "revision": "--output=a"}"#,
+            "one commit or range",
         ),
     ] {
         let outcome = kit.executor.run(&ToolCall {

@@ -142,7 +142,6 @@ impl Project {
             .execute_restricted(&self.call(name, &arguments), rules)
     }
 
-    /// Needs [`with_shell`].
     pub fn shell(&self, rules: &Restrictions, script: &str) -> ToolOutcome {
         self.run_under(rules, "run_command", json!({"argv": ["sh", "-c", script]}))
     }
@@ -164,13 +163,6 @@ impl Project {
 
 pub fn variable(name: &str) -> Option<String> {
     std::env::var_os(name)?.into_string().ok()
-}
-
-pub fn with_shell() -> Policy {
-    Policy {
-        programs: vec!["sh".into()],
-        ..Policy::default()
-    }
 }
 
 /// The denied accesses, each as its operation and path.

@@ -16,11 +16,11 @@ use std::{
 use aiex_tools::{OutsideDirectory, Policy, Restrictions, ToolStatus};
 use serde_json::json;
 
-use crate::project::{Project, check_outcome, with_shell};
+use crate::project::{Project, check_outcome};
 
 #[test]
 fn thirty_six_probes_are_blocked_and_mix_test_works() {
-    let project = Project::with_policy(with_shell());
+    let project = Project::with_policy(Policy::default());
     project.put(".git/config", "");
     project.put("deps/inner/.git/config", "");
     project.put("probes.c", include_str!("probes.c"));
@@ -127,7 +127,7 @@ fn an_allowed_directory_does_not_open_the_state_in_it() {
             path: above.to_owned(),
             writable: false,
         }],
-        ..with_shell()
+        ..Policy::default()
     });
     let read = project.run(
         "read_file",

@@ -3,7 +3,7 @@
 use aiex_tools::{Policy, Restrictions, ToolStatus};
 use serde_json::{Value, json};
 
-use crate::project::{Project, check_outcome, with_shell};
+use crate::project::{Project, check_outcome};
 
 /// Stays until it is stopped.
 const STAY: &str = "tail -f /dev/null";
@@ -13,7 +13,7 @@ fn check(limits: Value, script: &str, status: ToolStatus, words: &str) {
     let project = Project::bare_with(|_| Policy {
         limits: serde_json::from_value(limits).unwrap(),
         command_ms_max: Some(60_000),
-        ..with_shell()
+        ..Policy::default()
     });
     check_outcome(
         &project.shell(&Restrictions::default(), script),

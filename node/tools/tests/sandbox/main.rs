@@ -2,8 +2,10 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, unreachable_pub, dead_code)]
 
 mod escapes;
+mod git;
 mod limits;
 mod ordinary_user;
 #[path = "../kit/project.rs"]
 mod project;
 mod restrictions;
+mod shell;

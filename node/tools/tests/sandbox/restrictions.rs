@@ -3,7 +3,7 @@
 use aiex_tools::{OutsideDirectory, PathRule, Policy, Restrictions, ToolStatus, sandbox::Tier};
 use serde_json::json;
 
-use crate::project::{Project, check_outcome, denied, steps, with_shell};
+use crate::project::{Project, check_outcome, denied, steps};
 
 const SECRETS: [&str; 4] = [
     "priv/cert/a.pem",
@@ -48,7 +48,7 @@ fn project() -> Project {
             path: above.to_owned(),
             writable: true,
         }],
-        ..with_shell()
+        ..Policy::default()
     }))
 }
 
@@ -125,7 +125,7 @@ fn what_cannot_be_enforced_is_not_run() {
     let open = Project::bare_with(|_| Policy {
         sandbox: Some(Tier::Unsandboxed),
         allow_unsandboxed: true,
-        ..with_shell()
+        ..Policy::default()
     });
     let crowded = project();
     for number in 0..513 {

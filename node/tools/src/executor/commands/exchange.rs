@@ -65,6 +65,13 @@ impl Exchange {
 impl Executor {
     /// Has a job of `elixir` load our scripts before it reads its other arguments.
     pub(super) fn load_scripts(&self, job: &mut Job, exchange: &Exchange) -> Result<()> {
+        job.arguments
+            .splice(..0, ["-e".to_owned(), BOOT.to_owned()]);
+        self.lend_scripts(job, exchange)
+    }
+
+    /// Gives a job what [`BOOT`] needs.
+    pub(super) fn lend_scripts(&self, job: &mut Job, exchange: &Exchange) -> Result<()> {
         let script = self.sandbox().script("aiex.exs", SCRIPT.as_bytes())?;
         let variables = [
             ("AIEX_SCRIPT", script.clone()),
@@ -76,8 +83,6 @@ impl Executor {
         job.mounts.push(Mount::same(script, Access::Read));
         job.mounts
             .push(Mount::same(exchange.place.path(), Access::Write));
-        job.arguments
-            .splice(..0, ["-e".to_owned(), BOOT.to_owned()]);
         Ok(())
     }
 }

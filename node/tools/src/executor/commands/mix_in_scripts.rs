@@ -1,0 +1,94 @@
+//! Makes `mix` in a script or a Makefile behave as `mix` by itself does: the task's environment, our builds, and a test
+//! database of its own.
+
+use std::{fs, io::Write as _, os::unix::fs::OpenOptionsExt as _, path::Path};
+
+use super::super::Executor;
+use super::exchange::Exchange;
+use crate::{
+    error::{Error, Result},
+    path::WorkspacePath,
+    project_vm::BOOT,
+    sandbox::{Access, Job, Mount, Tier},
+    verification_plan::mixfile::preferred_environment,
+};
+
+/// The environments that such a command finds built; in the order in which their locks are taken.
+pub(super) const ENVIRONMENTS: [&str; 2] = ["dev", "test"];
+const STAND_IN: &str = include_str!("mix_in_scripts.sh");
+
+impl Executor {
+    /// True when one of the `parts` of a command that is not Mix itself is likely to start Mix.
+    pub(super) fn may_start_mix(&self, parts: &[Vec<String>]) -> bool {
+        let starts_mix = |words: &Vec<String>| match words[0].as_str() {
+            "mix" | "make" | "just" => true,
+            "sh" | "bash" => words.get(1).is_some_and(|it| !it.starts_with('-')),
+            program => program.contains('/') && !program.starts_with('/'),
+        };
+        // `elixir -S mix` would read the stand-in as Elixir
+        let is_elixir = |words: &Vec<String>| matches!(words[0].as_str(), "elixir" | "iex");
+        parts[0][0] != "mix"
+            && parts.iter().any(starts_mix)
+            && !parts.iter().any(is_elixir)
+            && self.sandbox().tier() != Tier::Container
+            && self.toolchain().is_ok()
+    }
+
+    /// Puts the stand-in for `mix` first on a job's path. Needs the locks of [`ENVIRONMENTS`].
+    pub(super) fn lend_mix(
+        &self,
+        job: &mut Job,
+        exchange: &Exchange,
+        test_tasks: &str,
+    ) -> Result<()> {
+        let root = WorkspacePath::root();
+        let directory = Path::new(&exchange.shown()).join("bin");
+        write_stand_in(&directory).map_err(|error| Error::io("preparing a run of Mix", error))?;
+        self.lend_scripts(job, exchange)?;
+        job.env
+            .retain(|(name, _)| name != "MIX_ENV" && name != "PATH");
+        let mut set = |name: &str, value: String| job.env.push((name.to_owned(), value));
+        set(
+            "PATH",
+            format!("{}:{}", directory.display(), self.path_inside().text()),
+        );
+        set("AIEX_BOOT", BOOT.to_owned());
+        set("AIEX_TEST_TASKS", test_tasks.to_owned());
+        for environment in ENVIRONMENTS {
+            self.follow_build(&root, environment)?;
+            let build = self.build_directory(&root, environment);
+            set(
+                &format!("AIEX_BUILD_{}", environment.to_uppercase()),
+                build.display().to_string(),
+            );
+            job.mounts.push(Mount::same(build, Access::Write));
+        }
+        Ok(())
+    }
+}
+
+/// The tasks that run in the test environment, with blanks between them.
+pub(super) fn test_tasks(parts: &[Vec<String>], mixfile: &str) -> String {
+    let named = parts
+        .iter()
+        .filter(|it| it[0] == "mix")
+        .filter_map(|it| it.get(1));
+    let preferred = named.filter(|task| preferred_environment(mixfile, task) == Some("test"));
+    Vec::from_iter(
+        ["test", "test.coverage"]
+            .into_iter()
+            .chain(preferred.map(String::as_str)),
+    )
+    .join(" ")
+}
+
+fn write_stand_in(directory: &Path) -> std::io::Result<()> {
+    fs::create_dir(directory)?;
+    let mut options = fs::File::options();
+    let mut file = options
+        .write(true)
+        .create_new(true)
+        .mode(0o700)
+        .open(directory.join("mix"))?;
+    file.write_all(STAND_IN.as_bytes())
+}

@@ -1,0 +1,110 @@
+//! The arguments and settings under which Git only reads: it runs no program that a repository names, and shows no
+//! file that is left out.
+
+use aiex_tool_calls::GitQuery;
+
+/// Commits of one log.
+pub(crate) const COMMITS_MAX: usize = 50;
+
+const FILTER_KEY: &str = r"^filter\.";
+/// Lists the repository's filters, which Git would run on files whose time has changed.
+pub(crate) const LIST_FILTERS: [&str; 4] = ["config", "--name-only", "--get-regexp", FILTER_KEY];
+/// Succeeds if one has a name that would not come back as it is.
+pub(crate) const FIND_ODD_FILTERS: [&str; 4] = [
+    "config",
+    "--name-only",
+    "--get-regexp",
+    r"^filter\..*[^ -~]",
+];
+
+const SETTINGS: [(&str, &str); 7] = [
+    ("core.fsmonitor", "false"),
+    ("core.hooksPath", "/dev/null"),
+    ("core.quotePath", "false"),
+    ("log.showSignature", "false"),
+    ("log.follow", "false"),
+    ("mailmap.blob", ""),
+    ("status.relativePaths", "true"),
+];
+const VARIABLES: [(&str, &str); 7] = [
+    ("GIT_CONFIG_GLOBAL", "/dev/null"),
+    ("GIT_CONFIG_NOSYSTEM", "1"),
+    // a partial clone would fetch, through a program of its choice
+    ("GIT_ALLOW_PROTOCOL", "none"),
+    ("GIT_OPTIONAL_LOCKS", "0"),
+    ("GIT_PAGER", "cat"),
+    ("GIT_TERMINAL_PROMPT", "0"),
+    ("LC_ALL", "C"),
+];
+const PATCH: [&str; 8] = [
+    "--no-ext-diff",
+    "--no-textconv",
+    "--no-color",
+    "--relative",
+    "--submodule=short",
+    "--ignore-submodules=dirty",
+    "--stat=200",
+    "--patch",
+];
+
+/// Git's environment; `filter_keys` is the output of [`LIST_FILTERS`].
+pub(crate) fn variables(filter_keys: &str) -> Vec<(String, String)> {
+    let settings = SETTINGS.into_iter();
+    // an empty value is no program, and false
+    let settings = Vec::from_iter(settings.chain(filter_keys.lines().map(|key| (key, ""))));
+    let mut variables =
+        Vec::from(VARIABLES.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    variables.push(("GIT_CONFIG_COUNT".to_owned(), settings.len().to_string()));
+    for (at, (key, value)) in settings.into_iter().enumerate() {
+        variables.push((format!("GIT_CONFIG_KEY_{at}"), key.to_owned()));
+        variables.push((format!("GIT_CONFIG_VALUE_{at}"), value.to_owned()));
+    }
+    variables
+}
+
+/// The words of a query, up to its paths.
+pub(crate) fn arguments(query: GitQuery, revision: Option<&str>) -> Vec<String> {
+    let count = format!("--max-count={}", COMMITS_MAX + 1);
+    let options = match query {
+        GitQuery::Status => vec!["--short", "--branch", "--ignore-submodules=dirty"],
+        GitQuery::Diff => PATCH.to_vec(),
+        GitQuery::Log => vec!["--format=%h %as %an:%d %s", "--no-color", &count],
+        GitQuery::Show => [
+            &PATCH[..],
+            &["--format=medium", "--diff-merges=first-parent"],
+        ]
+        .concat(),
+        GitQuery::Blame => vec!["--no-textconv", "--date=short"],
+    };
+    let default = (query == GitQuery::Diff).then_some("HEAD");
+    let words = [query.name()].into_iter().chain(options).map(str::to_owned);
+    words
+        .chain(revision.or(default).map(commits_only))
+        .collect()
+}
+
+/// `--` and the pathspecs for `path`, without what the patterns of a rule cover.
+pub(crate) fn pathspecs<'p>(path: &str, left_out: impl Iterator<Item = &'p str>) -> Vec<String> {
+    let path = if path.is_empty() { "." } else { path };
+    let mut words = vec!["--".to_owned(), format!(":(literal){path}")];
+    for pattern in left_out {
+        // Git has more wildcards than rules have, and ignores the case of ASCII only
+        let is_special = |it: char| !it.is_ascii() || "?[\\".contains(it);
+        let pattern = pattern.trim_end_matches('/').replace(is_special, "*");
+        words.extend(["", "/*"].map(|below| format!(":(exclude,icase){pattern}{below}")));
+    }
+    words
+}
+
+/// A blob or a tree, named by its id, would be shown without its path.
+fn commits_only(revision: &str) -> String {
+    let commit = |name: &str| match name {
+        "" => "HEAD".to_owned(),
+        name => format!("{name}^{{commit}}"),
+    };
+    let range = ["...", ".."].into_iter().find_map(|dots| {
+        let (from, to) = revision.split_once(dots)?;
+        Some(format!("{}{dots}{}", commit(from), commit(to)))
+    });
+    range.unwrap_or_else(|| commit(revision))
+}
