@@ -13,6 +13,7 @@ use crate::project::Project;
 use crate::stored_login::LoginFile;
 use crate::turn::Where;
 use aiex_client::{Backoff, Client, Config, Endpoints, Token};
+use aiex_executor::PersonalPlaces;
 use aiex_executor::grants::ProjectGrants;
 use aiex_executor::mcp_servers;
 use aiex_executor::project_state::ProjectState;
@@ -52,6 +53,7 @@ pub(crate) struct Workplace {
     pub(crate) project: Project,
     pub(crate) settings: ProjectSettings,
     pub(crate) state: ProjectState,
+    pub(crate) person: PersonalPlaces,
 }
 
 /// How to reach the cluster; decided before any connection is made.
@@ -148,6 +150,10 @@ impl Invocation {
             project,
             settings,
             state,
+            person: PersonalPlaces {
+                home: self.environment.home.clone(),
+                rules: Some(self.environment.config_dir.join("AGENTS.md")),
+            },
         })
     }
 

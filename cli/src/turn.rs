@@ -239,6 +239,7 @@ pub(crate) async fn send_sources(
         root: &workplace.project.root,
         exclude: &workplace.settings.exclude,
         state: &workplace.state,
+        person: &workplace.person,
     };
     let tell = |notice: Notice<'_>| match notice {
         Notice::Progress(line) => output.progress(line),

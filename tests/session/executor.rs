@@ -64,6 +64,7 @@ async fn turn(world: &World) -> Result<(String, Driver<Agreeing>)> {
         root: &world.project,
         exclude: &[],
         state: &state,
+        person: &aiex_executor::PersonalPlaces::default(),
     };
     let (workspace_id, _) = send_sources(&client, tree, &|_| {}).await?;
     let request = CreateSessionRequest {

@@ -21,6 +21,7 @@ mod operating_a_node;
 mod recorded_tests;
 mod serve_stdio;
 mod sessions;
+mod team_rules;
 mod ten_steps;
 mod time_travel;
 mod tmux;

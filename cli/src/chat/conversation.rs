@@ -154,7 +154,14 @@ impl Conversation {
                     });
                 }
             }
-            Event::ModelCallIntended { prompt_tokens, .. } => self.prompt_tokens = prompt_tokens,
+            Event::ModelCallIntended {
+                prompt_tokens,
+                shown,
+                ..
+            } => {
+                self.prompt_tokens = prompt_tokens;
+                self.told(&transcript::rules_line(&shown, THEME).unwrap_or_default());
+            }
             Event::ConversationCompacted(compaction) => self.compacted(actor, &compaction),
             Event::ModelReplied { content, .. } => {
                 self.restart_answer();

@@ -6,7 +6,7 @@ use super::verification_line::ladder;
 use crate::output::printable;
 use crate::theme::Theme;
 use aiex_client::event_of;
-use aiex_contract::{Event, TurnEnd, text_of};
+use aiex_contract::{Event, RULES_KIND, RULES_SHORTENED, Shown, TurnEnd, text_of};
 use aiex_proto::v1::SessionEvent;
 use jiff::tz::TimeZone;
 use std::collections::HashMap;
@@ -136,6 +136,19 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
         Event::ConversationCompacted(compaction) => Some(theme.faint(&compaction_line(compaction))),
         other => super::team_events::line(other, theme),
     }
+}
+
+/// `rules: AGENTS.md`, if a call is the first to show them to the model.
+pub(crate) fn rules_line(shown: &[Shown], theme: Theme) -> Option<String> {
+    let rules = shown.iter().find(|it| it.kind == RULES_KIND)?;
+    let line = format!("rules: {}", printable(&rules.source));
+    Some(if rules.reason.ends_with(RULES_SHORTENED) {
+        theme.warning(&format!(
+            "{line}; too long, so the model gets only their beginning and end"
+        ))
+    } else {
+        theme.faint(&line)
+    })
 }
 
 /// `compacted the conversation (summary): 48210 to 9120 tokens`.

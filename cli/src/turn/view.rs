@@ -94,6 +94,9 @@ impl<'a> View<'a> {
                         !self.previewed.contains(call_id),
                         theme,
                     ),
+                    Event::ModelCallIntended { shown, .. } => {
+                        crate::present::transcript::rules_line(shown, theme)
+                    }
                     Event::ApprovalDecided { call_id, .. } if !progress.is_guarded(call_id) => None,
                     _ => team_events::line(other, theme),
                 };

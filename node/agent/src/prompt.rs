@@ -187,6 +187,7 @@ pub(crate) fn assembled(
             call,
             tokenizer: frame.tokenizer,
             prompt_tokens: frame.counted_max,
+            route_tokens_max: frame.tokens_max,
             seen: Seen::since(begins, &call.messages, &call.shown),
             tools: dependencies.limits_of(&call.model).tools,
         };

@@ -11,9 +11,9 @@ use crate::prompt::{PromptInput, refused, template_failure};
 use crate::prompt_facts::{self, Facts};
 use crate::request_intent::asks_for_change;
 use crate::session_actor::ModelFailure;
-use aiex_context::{FileView, Hit, ProjectIndex, Tokenizer};
+use aiex_context::{FileView, Hit, ProjectIndex, ProjectRules, Tokenizer, fitted_rules};
 use aiex_llm::{PromptContext, Templates};
-use aiex_session::{Content, Shown, Task};
+use aiex_session::{Content, RULES_SHORTENED, Shown, Task};
 pub(crate) use seen_files::Seen;
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ const HITS_MAX: usize = 24;
 const FILES_MAX: usize = 10;
 /// Paths that are listed; what lists more is `list_files`.
 const PATHS_MAX: usize = 60;
-/// The list of files and the rules take at most this share of the prompt.
+/// The list of files takes at most this share of the prompt.
 const SHARE: u32 = 20;
 /// Below this much room no further file is worth its frame.
 const FILE_TOKENS_MIN: u32 = 40;
@@ -72,6 +72,8 @@ pub(crate) struct LookUp<'a> {
     pub(crate) tokenizer: Tokenizer,
     /// Tokens of the whole prompt.
     pub(crate) prompt_tokens: u32,
+    /// The same in the model's own tokens.
+    pub(crate) route_tokens_max: u32,
     pub(crate) seen: Seen,
     pub(crate) tools: Tools,
 }
@@ -185,26 +187,32 @@ impl LookUp<'_> {
     }
 
     fn rules(&self, index: &ProjectIndex) -> Option<Shown> {
-        let (source, text) = index.rules()?;
-        let version = index.version(source)?;
         let known = self.newest(RULES);
+        let removed = known.map(|_| ProjectRules {
+            source: "none".to_owned(),
+            text: "The project has no rules any more.".to_owned(),
+        });
+        let ProjectRules { source, text } = index.rules(self.tools != Tools::None).or(removed)?;
+        let version = blake3::hash(text.as_bytes()).to_hex().to_string();
         if known.is_some_and(|known| known.version == version) {
             return None;
         }
-        let room = self.prompt_tokens / SHARE;
+        let fitted = fitted_rules(self.tokenizer, text.trim(), self.route_tokens_max);
+        let cut = if fitted == text.trim() {
+            ""
+        } else {
+            RULES_SHORTENED
+        };
         let (reason, text) = match known {
             None => ("always", text.trim().to_owned()),
-            Some(_) => {
-                let text = self.tokenizer.prefix(text.trim(), room);
-                (
-                    "changed since the session began",
-                    format!("The project's rules changed. These count now ({source}):\n\n{text}"),
-                )
-            }
+            Some(_) => (
+                "changed since the session began",
+                format!("The project's rules changed. These count now ({source}):\n\n{fitted}"),
+            ),
         };
         Some(Shown {
             version,
-            ..item(RULES, source, reason, text)
+            ..item(RULES, &source, &format!("{reason}{cut}"), text)
         })
     }
 

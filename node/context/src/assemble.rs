@@ -251,9 +251,8 @@ fn prefix(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> (String, Vec<Item>
         });
     }
     if let Some(rules) = input.rules.filter(|rules| !rules.text.trim().is_empty()) {
-        let limit = rules.prompt_tokens_max / RULES_SHARE;
-        let text = shorten(tokenizer, rules.text.trim(), limit);
-        let shortened = text.len() < rules.text.trim().len();
+        let text = fitted_rules(tokenizer, rules.text.trim(), rules.prompt_tokens_max);
+        let shortened = text != rules.text.trim();
         let text = format!("\n\n# Rules of the project ({})\n\n{text}\n", rules.source);
         system.push_str(&text);
         items.push(Item {
@@ -270,6 +269,11 @@ fn prefix(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> (String, Vec<Item>
         });
     }
     (system, items)
+}
+
+/// Shortens rules to their share of a prompt.
+pub fn fitted_rules(tokenizer: Tokenizer, rules: &str, prompt_tokens_max: u32) -> String {
+    shorten(tokenizer, rules, prompt_tokens_max / RULES_SHARE)
 }
 
 /// Writes the messages and lists them.

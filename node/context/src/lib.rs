@@ -17,6 +17,7 @@ mod manifest_store;
 mod metrics;
 mod postings;
 mod project_index;
+mod project_rules;
 mod query_symbols;
 mod ranking;
 mod search_terms;
@@ -28,7 +29,7 @@ mod workspace_store;
 pub use aiex_graph::TRACED_CALLS_PATH;
 pub use assemble::{
     AssembleInput, Assembled, Budget, Item, ItemKind, Rules, asked_compaction, assemble, begins,
-    due_compaction, prepare_compaction, whole_tokens,
+    due_compaction, fitted_rules, prepare_compaction, whole_tokens,
 };
 pub use compaction_summary::Earlier;
 pub use content_store::{ContentHash, FILE_BYTES_MAX, FileSealer};
@@ -36,6 +37,7 @@ pub use error::Error;
 pub use file_excerpt::FileView;
 pub use manifest::{FILES_MAX, ManifestEntry};
 pub use project_index::{Hit, IndexSize, ProjectIndex};
+pub use project_rules::ProjectRules;
 pub use ranking::{FEATURES, Features, HITS_MAX, LEVELS, Question, Tree, VALUE_ONE};
 pub use tokens::Tokenizer;
 pub use workspace_store::{

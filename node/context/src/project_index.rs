@@ -7,16 +7,13 @@ use crate::ranking::{Chunks, Features, Question, RankedFile, measured, rank};
 use crate::text_cache::{TextRead, Texts};
 use aiex_graph::{CodeGraph, TRACED_CALLS_PATH, TracedCalls};
 use aiex_reading::module_facts::FileAnalysis;
-use aiex_session::{CLOSED_FILES_PATH, ClosedFiles};
+use aiex_session::{CLOSED_FILES_PATH, ClosedFiles, RULE_FILES_PATH, RuleFiles};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Span};
 use metrics::histogram;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 use std::time::Instant;
-
-/// Files that hold a project's own rules for agents, the first that is there counts.
-const RULE_FILES: [&str; 2] = ["AGENTS.md", "CLAUDE.md"];
 
 /// One result of a search.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -54,6 +51,7 @@ pub struct ProjectIndex {
     files: Vec<ProjectFile>,
     graph: CodeGraph,
     closed: ClosedFiles,
+    rule_files: RuleFiles,
     texts: Arc<Texts>,
 }
 
@@ -68,6 +66,7 @@ impl ProjectIndex {
     ) -> Self {
         let traced: TracedCalls = take_json(TRACED_CALLS_PATH, &mut files, &texts);
         let closed = take_json(CLOSED_FILES_PATH, &mut files, &texts);
+        let rule_files = take_json(RULE_FILES_PATH, &mut files, &texts);
         let analyses: Vec<Arc<FileAnalysis>> = files
             .iter()
             .filter_map(|file| Some(Arc::clone(&file.indexed.as_ref()?.analysis)))
@@ -88,6 +87,7 @@ impl ProjectIndex {
             files,
             graph,
             closed,
+            rule_files,
             texts,
         }
     }
@@ -131,11 +131,8 @@ impl ProjectIndex {
         files.get(at.ok()?)
     }
 
-    /// Gives the project's rules for agents: path and text.
-    pub fn rules(&self) -> Option<(&'static str, Arc<str>)> {
-        RULE_FILES
-            .into_iter()
-            .find_map(|path| Some((path, self.source(path)?)))
+    pub(crate) const fn rule_files(&self) -> &RuleFiles {
+        &self.rule_files
     }
 
     /// Ranks chunks for a question, best first, at most [`crate::HITS_MAX`]. The same index and

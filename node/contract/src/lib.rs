@@ -14,6 +14,7 @@ mod ids;
 mod message;
 mod refactoring;
 mod restrictions;
+mod rule_files;
 mod session_access;
 mod session_change;
 mod task;
@@ -38,6 +39,9 @@ pub use refactoring::{Operands, Refactoring, RefactoringDescription};
 pub use restrictions::{
     GRANTS_TERM, GrantRule, PathRule, RESTRICTIONS_TERM, Restrictions, path_matches,
     wildcard_matches,
+};
+pub use rule_files::{
+    RULE_FILE_NAMES, RULE_FILES_PATH, RULES_KIND, RULES_SHORTENED, RuleFile, RuleFiles,
 };
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};

@@ -15,6 +15,7 @@ mod interrupted_calls;
 mod left_turns;
 pub mod mcp_servers;
 pub mod project_state;
+mod rule_files;
 pub mod rules;
 pub mod source_hashes;
 pub mod tool_host;
@@ -28,6 +29,7 @@ pub use error::Error;
 pub use frontend::{Asking, CallQuestion, Frontend, Notice, PersonInput};
 pub use interrupted_calls::EarlierCalls;
 pub use left_turns::{forget_left_turn, left_turns};
+pub use rule_files::PersonalPlaces;
 pub use turn_state::{Ending, Progress, ToolUse, TurnReport};
 
 /// A project's own settings, at its top.

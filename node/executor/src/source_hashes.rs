@@ -5,6 +5,7 @@
 
 use crate::PROJECT_FILE;
 use crate::error::Error;
+use aiex_contract::RULE_FILE_NAMES;
 use aiex_project_files::walker;
 use aiex_proto::code::ErrorCode;
 use ignore::overrides::{Override, OverrideBuilder};
@@ -32,6 +33,16 @@ pub struct SourceFile {
     pub path: String,
     pub hash: [u8; 32],
     pub size_bytes: u64,
+}
+
+impl SourceFile {
+    pub(crate) fn of(path: &str, content: &[u8]) -> Self {
+        Self {
+            path: path.to_owned(),
+            hash: *blake3::hash(content).as_bytes(),
+            size_bytes: content.len() as u64,
+        }
+    }
 }
 
 /// The outcome of a walk.
@@ -209,7 +220,7 @@ fn hash_of(
     Ok((entry, fresh))
 }
 
-/// Elixir sources and templates anywhere, and the documents a person would read first.
+/// Elixir sources and templates anywhere, rules for agents, and the documents a person would read first.
 fn is_source(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
@@ -219,6 +230,8 @@ fn is_source(path: &str) -> bool {
             .iter()
             .any(|dir| path.starts_with(dir) || path.contains(&format!("/{dir}")));
     matches!(extension, "ex" | "exs" | "heex" | "eex" | "leex")
+        || RULE_FILE_NAMES.contains(&name)
+        || name == "SKILL.md"
         || document && (documented_place || name.starts_with("README"))
 }
 
@@ -232,7 +245,7 @@ fn relative(root: &Path, path: &Path) -> Option<String> {
     (!path.is_empty()).then(|| path.to_owned())
 }
 
-fn overrides(root: &Path, exclude: &[String]) -> Result<Override, Error> {
+pub(crate) fn overrides(root: &Path, exclude: &[String]) -> Result<Override, Error> {
     let mut builder = OverrideBuilder::new(root);
     for glob in exclude {
         // In an override a leading `!` excludes, and the rest stays.

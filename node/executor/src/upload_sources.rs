@@ -5,10 +5,11 @@ use crate::declare_files::declare;
 use crate::error::Error;
 use crate::now_unix_ms;
 use crate::project_state::ProjectState;
+use crate::rule_files::{FoundRules, PersonalPlaces};
 use crate::source_hashes::{self, SourceFile, Tree};
 use aiex_analysis::TRACED_CALLS_PATH;
 use aiex_client::Client;
-use aiex_contract::ClosedFiles;
+use aiex_contract::{ClosedFiles, RULE_FILES_PATH};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{FileContent, FileEntry, SyncRequest};
 use std::collections::HashSet;
@@ -32,6 +33,7 @@ pub struct WorkingTree<'t> {
     /// Globs of what is left out.
     pub exclude: &'t [String],
     pub state: &'t ProjectState,
+    pub person: &'t PersonalPlaces,
 }
 
 /// Declares the files, sends what is missing, and returns the name of the snapshot and the files that the policy kept
@@ -46,7 +48,7 @@ pub async fn send_sources(
 ) -> Result<(String, ClosedFiles), Error> {
     for walk in 0..WALKS_MAX {
         tell(Notice::Progress("reading the project"));
-        let tree = walk_tree(place).await?;
+        let (tree, rule_list) = walk_tree(place).await?;
         if walk == 0 {
             tell_skipped(&tree, tell);
         }
@@ -63,7 +65,7 @@ pub async fn send_sources(
             .collect();
         if upload(
             client,
-            SourceLocations::new(place),
+            SourceLocations::new(place, rule_list),
             &tree.files,
             missing,
             tell,
@@ -81,10 +83,12 @@ pub async fn send_sources(
     ))
 }
 
-async fn walk_tree(place: WorkingTree<'_>) -> Result<Tree, Error> {
+/// Also gives the content of [`RULE_FILES_PATH`].
+async fn walk_tree(place: WorkingTree<'_>) -> Result<(Tree, Vec<u8>), Error> {
     let root = place.root.to_owned();
     let exclude = place.exclude.to_vec();
     let state = place.state.clone();
+    let person = place.person.clone();
     blocking(move || {
         let known = state.hashes();
         let now_ns = now_unix_ms().saturating_mul(1_000_000);
@@ -93,19 +97,32 @@ async fn walk_tree(place: WorkingTree<'_>) -> Result<Tree, Error> {
         if tree.hashes != known {
             state.remember_hashes(&tree.hashes)?;
         }
-        Ok(tree)
+        let rules = FoundRules::find(&root, &source_hashes::overrides(&root, &exclude)?, &person);
+        let rule_list = add_rules(&mut tree, rules);
+        Ok((tree, rule_list))
     })
     .await
+}
+
+/// The walk follows no link, and takes few Markdown files.
+fn add_rules(tree: &mut Tree, rules: FoundRules) -> Vec<u8> {
+    let list = rules.list_json();
+    tree.files
+        .retain(|file| !rules.sources.iter().any(|it| it.path == file.path));
+    tree.files.extend(rules.sources);
+    tree.files
+        .extend(list.as_ref().map(|it| SourceFile::of(RULE_FILES_PATH, it)));
+    tree.files.sort_by(|a, b| a.path.cmp(&b.path));
+    tree.skipped
+        .retain(|file| !rules.skipped.iter().any(|it| it.path == file.path));
+    tree.skipped.splice(..0, rules.skipped);
+    list.unwrap_or_default()
 }
 
 /// What the compiler saw goes with the sources, as one more file.
 fn traced_calls(state: &ProjectState) -> Option<SourceFile> {
     let content = source_hashes::read(&state.traced_calls_file()).ok()?;
-    Some(SourceFile {
-        path: TRACED_CALLS_PATH.to_owned(),
-        hash: *blake3::hash(&content).as_bytes(),
-        size_bytes: content.len() as u64,
-    })
+    Some(SourceFile::of(TRACED_CALLS_PATH, &content))
 }
 
 /// Where the contents of files are read.
@@ -113,21 +130,23 @@ fn traced_calls(state: &ProjectState) -> Option<SourceFile> {
 struct SourceLocations {
     root: PathBuf,
     traced_calls: PathBuf,
+    rule_list: Vec<u8>,
 }
 
 impl SourceLocations {
-    fn new(place: WorkingTree<'_>) -> Self {
+    fn new(place: WorkingTree<'_>, rule_list: Vec<u8>) -> Self {
         Self {
             root: place.root.to_owned(),
             traced_calls: place.state.traced_calls_file(),
+            rule_list,
         }
     }
 
-    fn of(&self, path: &str) -> PathBuf {
-        if path == TRACED_CALLS_PATH {
-            self.traced_calls.clone()
-        } else {
-            self.root.join(path)
+    fn read(&self, path: &str) -> Option<Vec<u8>> {
+        match path {
+            RULE_FILES_PATH => Some(self.rule_list.clone()),
+            TRACED_CALLS_PATH => source_hashes::read(&self.traced_calls).ok(),
+            _ => source_hashes::read(&self.root.join(path)).ok(),
         }
     }
 }
@@ -165,7 +184,7 @@ async fn upload(
 fn read_batch(places: &SourceLocations, batch: &[SourceFile]) -> Option<Vec<FileContent>> {
     let mut contents = Vec::with_capacity(batch.len());
     for file in batch {
-        let content = source_hashes::read(&places.of(&file.path)).ok()?;
+        let content = places.read(&file.path)?;
         if blake3::hash(&content).as_bytes() != &file.hash {
             return None;
         }
@@ -264,6 +283,7 @@ mod tests {
         let places = SourceLocations {
             root: dir.path().to_owned(),
             traced_calls: PathBuf::new(),
+            rule_list: Vec::new(),
         };
         assert_eq!(
             read_batch(&places, std::slice::from_ref(&known))

@@ -124,7 +124,7 @@ fn a_synced_project_is_searched_by_words_names_and_calls() {
     let parts = view.unwrap().parts;
     assert!(parts.contains("Enum.sum()"), "{parts}");
     assert!(parts.ends_with("end\n"), "{parts}");
-    assert_eq!(index.rules().unwrap().1.as_ref(), "Use pipes.\n");
+    assert_eq!(index.rules(true).unwrap().text, "Use pipes.\n");
     assert_eq!(index.source("README.md").unwrap().as_ref(), "# Shop\n");
     assert!(index.source("lib/nothing.ex").is_none());
     assert_eq!((index.size().files, index.size().analysed_files), (5, 3));

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Kinds of [`Shown`] that hold for the whole conversation, also after their request was compacted.
-pub const STANDING_KINDS: [&str; 2] = ["system", "rules"];
+pub const STANDING_KINDS: [&str; 2] = ["system", aiex_contract::RULES_KIND];
 
 /// Which of a state's messages the last compaction left.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

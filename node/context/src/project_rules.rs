@@ -1,0 +1,160 @@
+//! The text of a project's rules for agents: what always holds, then where to look up the rest.
+
+use crate::ProjectIndex;
+use aiex_session::{RULE_FILE_NAMES, RuleFile};
+
+/// Lines of one list of places.
+const LISTED_MAX: usize = 100;
+/// Characters of a skill's description.
+const DESCRIPTION_CHARS_MAX: usize = 500;
+const SKILL_FOLDERS: [&str; 3] = [".agents/skills/", ".claude/skills/", ".opencode/skills/"];
+
+/// All rules as one text.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ProjectRules {
+    /// What it is made of, for a person.
+    pub source: String,
+    pub text: String,
+}
+
+impl ProjectIndex {
+    /// Gives the project's rules for agents. Only a model that `can_read` files is told where more of them are.
+    pub fn rules(&self, can_read: bool) -> Option<ProjectRules> {
+        let files = self.standing_rules();
+        let mut sources = Vec::from_iter(files.iter().map(|(name, _)| name.clone()));
+        let mut parts = match &files[..] {
+            [(_, only)] => vec![only.clone()],
+            several => Vec::from_iter(
+                several
+                    .iter()
+                    .map(|(name, text)| format!("## {name}\n\n{}", text.trim())),
+            ),
+        };
+        let is_open = |path: &&String| self.closed().explanation(path).is_none();
+        let lists = [
+            (
+                "rules of directories",
+                "Before you change a file, read the rules of its directory",
+                self.rules_below(),
+            ),
+            (
+                "rules of dependencies",
+                "Before you use one of these dependencies, read its rules",
+                self.rule_files()
+                    .of_dependencies
+                    .iter()
+                    .filter(is_open)
+                    .cloned()
+                    .collect(),
+            ),
+            (
+                "skills",
+                "Skills. When one fits the request, read its file first",
+                self.skills(),
+            ),
+        ];
+        for (kind, heading, mut lines) in
+            lists.into_iter().filter(|it| can_read && !it.2.is_empty())
+        {
+            sources.push(format!("{kind} ({})", lines.len()));
+            if lines.len() > LISTED_MAX {
+                let more = lines.split_off(LISTED_MAX).len();
+                lines.push(format!("and {more} more"));
+            }
+            parts.push(format!("{heading}:\n- {}", lines.join("\n- ")));
+        }
+        (!parts.is_empty()).then(|| ProjectRules {
+            source: sources.join(", "),
+            text: parts.join("\n\n"),
+        })
+    }
+
+    /// Names and texts.
+    fn standing_rules(&self) -> Vec<(String, String)> {
+        let inside = |path: &str| match self.closed().explanation(path) {
+            Some(_) => Some((
+                format!("{path} (closed by the policy)"),
+                "You may not read it.".to_owned(),
+            )),
+            None => Some((path.to_owned(), plain(&self.source(path)?))),
+        };
+        let listed = &self.rule_files().files;
+        if listed.is_empty() {
+            return Vec::from_iter(RULE_FILE_NAMES.into_iter().find_map(inside));
+        }
+        let read = listed.iter().filter_map(|file| match file {
+            RuleFile::Inside(path) => inside(path),
+            RuleFile::Outside { name, text } => Some((name.clone(), plain(text))),
+        });
+        read.collect()
+    }
+
+    fn rules_below(&self) -> Vec<String> {
+        let [first, second] = RULE_FILE_NAMES;
+        let counts = |path: &&str| {
+            path.rsplit_once('/').is_some_and(|(directory, name)| {
+                name == first
+                    || name == second && self.file(&format!("{directory}/{first}")).is_none()
+            })
+        };
+        self.paths().filter(counts).map(str::to_owned).collect()
+    }
+
+    fn skills(&self) -> Vec<String> {
+        let is_skill = |path: &&str| {
+            path.ends_with("/SKILL.md") && SKILL_FOLDERS.iter().any(|it| path.starts_with(it))
+        };
+        let line = |path: &str| {
+            let about = description(&plain(&self.source(path)?));
+            Some(format!("{path}: {about:.DESCRIPTION_CHARS_MAX$}"))
+        };
+        self.paths().filter(is_skill).filter_map(line).collect()
+    }
+}
+
+/// Without a byte-order mark and carriage returns.
+fn plain(text: &str) -> String {
+    text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
+}
+
+/// The `description` of the front matter, in one line; without one, the first line of the text.
+fn description(skill: &str) -> String {
+    let parts = skill
+        .strip_prefix("---\n")
+        .and_then(|it| it.split_once("\n---"));
+    let (front, body) = parts.unwrap_or(("", skill));
+    let mut lines = front
+        .lines()
+        .skip_while(|it| !it.starts_with("description:"));
+    let Some((_, first)) = lines.next().and_then(|it| it.split_once(':')) else {
+        let line = body.lines().find(|it| !it.trim().is_empty());
+        return line.unwrap_or_default().trim_matches(['#', ' ']).to_owned();
+    };
+    let first = Some(first).filter(|it| !it.trim_start().starts_with(['>', '|']));
+    let rest = lines.take_while(|it| it.is_empty() || it.starts_with(' '));
+    let words = Vec::from_iter(
+        first
+            .into_iter()
+            .chain(rest)
+            .flat_map(str::split_whitespace),
+    );
+    words.join(" ").trim_matches(['"', '\'']).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_description_is_read_in_each_way_that_it_is_written() {
+        for skill in [
+            "---\nname: a\ndescription: Use it: now\n---\nText",
+            "\u{feff}---\r\ndescription: \"Use it: now\"\r\nname: a\r\n---\r\n",
+            "---\ndescription: >-\n  Use it:\n\n  now\nname: a\n---\n",
+            "---\nname: a\n---\n\n# Use it: now\nText",
+            "Use it: now",
+        ] {
+            assert_eq!(description(&plain(skill)), "Use it: now", "{skill}");
+        }
+    }
+}
