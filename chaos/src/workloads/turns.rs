@@ -24,10 +24,12 @@ const EVENTS: usize = 4 * EDITS;
 /// Longest that one turn may take.
 const TURN_LIMIT: Duration = Duration::from_secs(60);
 
-/// Configuration that leads a node to the provider.
+/// Configuration that leads a node to the provider. The window is so large that nothing is compacted: the script finds
+/// its step by counting answers, and would ask for an edit again.
 pub(crate) fn node_config() -> String {
     format!(
-        "[llm]\ndefault_model = \"offline\"\n\n[[llm.provider]]\nname = \"scripted\"\ndialect = \"openai\"\n\
+        "[agent]\nprompt_tokens_max = 400000\n\n\
+         [llm]\ndefault_model = \"offline\"\n\n[[llm.provider]]\nname = \"scripted\"\ndialect = \"openai\"\n\
          base_url = \"http://{}:{PROVIDER_PORT}/v1\"\n\n[[llm.route]]\nmodel = \"scripted\"\n\
          targets = [\"scripted/demo-model\"]\n",
         virtual_network::CLIENT
@@ -85,11 +87,15 @@ impl Person<'_> {
             session, silent, ..
         } = seen.with_context(|| errors.clone())?;
         let silent_us = silent.and_then(|silent| Micros::try_from(silent.as_micros()).ok());
+        let file = self.project.join(edits::file(number));
+        let effects = effects(&file);
+        // later turns would be shown it, and their prompts would grow
+        std::fs::remove_file(file).ok();
         Ok(Turn {
             session,
             silent_us,
             exit_code: status.code(),
-            effects: effects(&self.project.join(edits::file(number))),
+            effects,
         })
     }
 
