@@ -144,7 +144,7 @@ pub(crate) fn rules_line(shown: &[Shown], theme: Theme) -> Option<String> {
     let line = format!("rules: {}", printable(&rules.source));
     Some(if rules.reason.ends_with(RULES_SHORTENED) {
         theme.warning(&format!(
-            "{line}; too long, so the model gets only their beginning and end"
+            "{line}; too long, so the model gets only their beginning and end. Shorten them, or move parts into skills"
         ))
     } else {
         theme.faint(&line)

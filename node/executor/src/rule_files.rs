@@ -12,7 +12,8 @@ use std::path::{Path, PathBuf};
 const FILES_MAX: usize = 50;
 /// Of a file outside of the project; these travel together as one.
 const OUTSIDE_BYTES_MAX: usize = 64 << 10;
-const DEPENDENCIES_MAX: usize = 100;
+/// Far above what a node lists, so that it can say how many it leaves out.
+const DEPENDENCIES_MAX: usize = 5_000;
 const OF_DEPENDENCY: &str = "usage-rules.md";
 
 /// The person's places that matter for rules.

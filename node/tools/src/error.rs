@@ -69,6 +69,8 @@ pub enum Error {
     ProgramNotLent { program: String },
     #[error("the project is in no Git repository")]
     NoRepository,
+    #[error("Git is older than 2.31")]
+    GitTooOld,
     #[error("Git failed: {said}")]
     Git { said: String },
     #[error("no sandbox: {reason}")]
@@ -153,6 +155,7 @@ impl Error {
                  add its directory to read_outside in your config.toml"
             }
             Self::NoRepository => "go on without Git, or run `git init` in a terminal",
+            Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
             Self::Git { .. } => "check the revision and the path; `status` shows the branch",
             Self::NoSandbox { reason } => crate::sandbox::remedy(reason),
             Self::Toolchain { .. } => {

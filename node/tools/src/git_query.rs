@@ -7,8 +7,15 @@ use aiex_tool_calls::GitQuery;
 pub(crate) const COMMITS_MAX: usize = 50;
 
 const FILTER_KEY: &str = r"^filter\.";
-/// Lists the repository's filters, which Git would run on files whose time has changed.
-pub(crate) const LIST_FILTERS: [&str; 4] = ["config", "--name-only", "--get-regexp", FILTER_KEY];
+/// Lists the repository's filters, which Git would run on files whose time has changed. A Git before 2.31, which would
+/// ignore [`variables`], refuses the first word.
+pub(crate) const LIST_FILTERS: [&str; 5] = [
+    "--config-env=core.hooksPath=GIT_CONFIG_GLOBAL",
+    "config",
+    "--name-only",
+    "--get-regexp",
+    FILTER_KEY,
+];
 /// Succeeds if one has a name that would not come back as it is.
 pub(crate) const FIND_ODD_FILTERS: [&str; 4] = [
     "config",

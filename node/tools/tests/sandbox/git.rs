@@ -1,8 +1,10 @@
 //! `read_git`, with the real Git.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Command};
 
-use aiex_tools::{PathRule, Restrictions, ToolStatus};
+use aiex_tools::{
+    Config, Executor, OutsideDirectory, PathRule, Policy, Restrictions, ToolCall, ToolStatus,
+};
 use serde_json::json;
 
 use crate::project::{Project, check_outcome};
@@ -73,6 +75,38 @@ fn changes_and_history_are_read_also_below_the_top_of_a_repository() {
         let outcome = project.run("read_git", json!({"command": "log", "revision": "nope"}));
         check_outcome(&outcome, ToolStatus::Failed, "'nope'");
     }
+}
+
+#[test]
+fn a_git_that_would_ignore_our_settings_is_not_asked() {
+    let project = Project::bare();
+    project.put(".git/HEAD", "");
+    project.put(
+        "../bin/git",
+        "#!/bin/sh\ncase $1 in --config-env*) exit 129;; esac\n",
+    );
+    let path = project.outside("bin");
+    fs::set_permissions(path.join("git"), PermissionsExt::from_mode(0o755)).unwrap();
+    let executor = Executor::new(Config {
+        project_root: project.path(""),
+        state_dir: project.outside("other-state"),
+        search_path: path.display().to_string(),
+        policy: Policy {
+            outside: vec![OutsideDirectory {
+                path,
+                writable: false,
+            }],
+            ..Policy::default()
+        },
+        syntax: None,
+        variables: Default::default(),
+    });
+    let outcome = executor.unwrap().run(&ToolCall {
+        call_id: "1".into(),
+        name: "read_git".into(),
+        arguments: json!({"command": "status"}).to_string(),
+    });
+    check_outcome(&outcome, ToolStatus::Failed, "older than 2.31");
 }
 
 #[test]

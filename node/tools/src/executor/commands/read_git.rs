@@ -16,6 +16,8 @@ use crate::{
 };
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
+const EXIT_NO_KEY: i32 = 1;
+const EXIT_USAGE: i32 = 129;
 /// Above the project, Git needs these to know what is ignored and what is text.
 const SETTINGS_FILES: [&str; 2] = [".gitignore", ".gitattributes"];
 
@@ -149,8 +151,13 @@ impl Executor {
 
     fn git_filters(&self, mut job: Job) -> Result<String> {
         job.env.extend(git_query::variables(""));
-        let keys = self.run_git(&job, LIST_FILTERS)?.stdout;
-        if !keys.is_empty() && self.run_git(&job, FIND_ODD_FILTERS)?.succeeded() {
+        let listed = self.run_git(&job, LIST_FILTERS)?;
+        let keys = match listed.exit {
+            Some(EXIT_NO_KEY) => return Ok(String::new()),
+            Some(EXIT_USAGE) => return Err(Error::GitTooOld),
+            _ => output_of(listed)?,
+        };
+        if self.run_git(&job, FIND_ODD_FILTERS)?.succeeded() {
             let said = "its configuration has a filter whose name is not plain ASCII".to_owned();
             return Err(Error::Git { said });
         }
@@ -180,7 +187,7 @@ fn output_of(finished: Finished) -> Result<String> {
 fn newest_commits(log: &str) -> String {
     let mut text = String::from_iter(log.split_inclusive('\n').take(COMMITS_MAX));
     if text.len() < log.len() {
-        text.push_str("[there are older commits; give the last one as `revision`]\n");
+        text.push_str("[there are older commits; to go on, end `revision` at the last one]\n");
     }
     text
 }
