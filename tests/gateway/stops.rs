@@ -3,11 +3,14 @@
 use crate::client::Client;
 use crate::harness::World;
 use aiex_scripted_provider::{Fault, Script, Step};
+use aiex_tests::wait_until;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
+use std::time::Duration;
 
 /// Short, so that the test is.
 const GRACE: &str = "\n[node]\nshutdown_grace_ms = 4000\n";
+const ARRIVAL_MAX: Duration = Duration::from_secs(30);
 const SAYS: &str = "this node is stopping";
 const HINT: &str = "ask again";
 
@@ -61,8 +64,8 @@ fn asked(way: &Way, model: &str, words: &str, stream: bool) -> Vec<u8> {
     body.to_string().into_bytes()
 }
 
-#[test]
-fn answers_that_a_stop_cuts_end_with_an_error_that_says_so() -> Result<()> {
+/// `talk` stalls in mid-answer, anything else before it.
+fn stalling() -> Script {
     let stalled = |fault| Step {
         always: Some(fault),
         ..Step::text("The beginning of a long answer. ".repeat(20))
@@ -72,10 +75,14 @@ fn answers_that_a_stop_cuts_end_with_an_error_that_says_so() -> Result<()> {
         ms: 60_000,
     });
     let hangs = stalled(Fault::DelayFirstByte { ms: 60_000 });
-    let script = Script::default()
+    Script::default()
         .with_conversation("talk", [breaks])
-        .with_conversation("", [hangs]);
-    let mut world = World::start(script, GRACE)?;
+        .with_conversation("", [hangs])
+}
+
+#[test]
+fn answers_that_a_stop_cuts_end_with_an_error_that_says_so() -> Result<()> {
+    let mut world = World::start(stalling(), GRACE)?;
     let identity = format!("authorization: Bearer {}\r\n", world.node.token()?);
     let mut streams = Vec::new();
     let mut wholes = Vec::new();
@@ -103,6 +110,11 @@ fn answers_that_a_stop_cuts_end_with_an_error_that_says_so() -> Result<()> {
         )?;
         wholes.push((way, client));
     }
+    // A request that the node has not read yet is turned away by the stop, not cut.
+    let sent = streams.len() + wholes.len();
+    wait_until("the provider has every request", ARRIVAL_MAX, || {
+        Ok(world.provider.requests().len() == sent)
+    })?;
     let code = world.node.stop()?;
     for (way, provider, mut client) in streams {
         let rest = String::from_utf8(client.rest()?)?;
