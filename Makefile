@@ -148,4 +148,4 @@ screens: ## draw docs/screens anew, from a real chat in tmux
 	@tests/setup test
 	cargo build --workspace --bins --examples --locked
 	export AIEX_SCREENS=$$(mktemp -d); trap 'rm -r "$$AIEX_SCREENS"' EXIT; \
-		cargo test --workspace --locked --test session ten_steps; tests/screens "$$AIEX_SCREENS" docs/screens
+		cargo test --workspace --locked --test session -- ten_steps working_day; tests/screens "$$AIEX_SCREENS" docs/screens

@@ -7,7 +7,7 @@ use crate::output::Output;
 use crate::output::printable;
 use crate::present::plan::{grants_preview, one_line, plan_or_preview};
 use aiex_executor::{Asking, CallQuestion, PersonChoice};
-use aiex_tool_calls::{Effect, effect_of};
+use aiex_tool_calls::{Commit, Effect, FetchPage, effect_of};
 use rustix::termios::{QueueSelector, tcflush};
 use serde_json::{Value, json};
 use std::sync::mpsc::Receiver;
@@ -51,6 +51,8 @@ pub(crate) async fn confirmed(
 /// What a person is asked, without the question mark.
 pub(crate) fn wording(tool: &str) -> String {
     match tool {
+        Commit::NAME => "Do this in Git".to_owned(),
+        FetchPage::NAME => "Fetch this page".to_owned(),
         _ if effect_of(tool) == Some(Effect::Execute) => "Run this command".to_owned(),
         _ if effect_of(tool) == Some(Effect::Write) => "Make this change".to_owned(),
         GRANT_QUESTION => "Allow this".to_owned(),

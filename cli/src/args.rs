@@ -135,7 +135,7 @@ pub(crate) enum Command {
     Create(Create),
     /// Update recorded tests after a change of the code
     Update(Update),
-    /// Review the tests of a file
+    /// Review changes, or the tests of a file
     Review(Review),
     #[command(subcommand)]
     Run(RunWhat),
@@ -245,7 +245,7 @@ pub(crate) enum Command {
 ///
 /// Sends the sources of the project that the cluster does not have yet, then runs one turn. The answer goes to
 /// stdout, everything else to stderr. Tools run on this machine, inside the project.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex ask \"why does Shop.Cart block?\"
@@ -263,20 +263,48 @@ pub(crate) struct Ask {
     #[command(flatten)]
     pub(crate) turn: TurnOptions,
     #[command(flatten)]
+    pub(crate) way: WayOfWork,
+    /// Show the model an image: PNG, JPEG, GIF or WebP
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) image: Vec<std::path::PathBuf>,
+    /// Images that came as bytes.
+    #[arg(skip)]
+    pub(crate) attached: Vec<aiex_contract::AttachedImage>,
+    #[command(flatten)]
     pub(crate) change: ChangeOptions,
+}
+
+/// The mode and the effort of a free request.
+#[derive(Debug, Clone, Default, Args)]
+pub(crate) struct WayOfWork {
+    /// Answer with a plan, and change nothing
+    #[arg(long, conflicts_with = "accept_edits")]
+    pub(crate) plan: bool,
+    /// Change files without asking; deletions and commands still ask
+    #[arg(long)]
+    pub(crate) accept_edits: bool,
+    /// How hard the model is to reason
+    #[arg(long, value_name = "LEVEL", value_parser = aiex_contract::EFFORTS)]
+    pub(crate) effort: Option<String>,
 }
 
 /// Talk in a conversation that fills the terminal
 ///
 /// What 'aiex' alone does on a terminal. Answers and changes appear as they come, changes are asked for, and every verb
 /// works with a '/' before it. Leaving ends nothing: the session stays in the cluster.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex chat
+  aiex \"fix the cart\"                       begin with this request
   aiex chat --continue                      go on in the last session of this project
   aiex chat --session 0199c1d2-…")]
 pub(crate) struct Chat {
+    /// The first request
+    #[arg(value_name = "TEXT")]
+    pub(crate) text: Vec<String>,
+    #[command(flatten)]
+    pub(crate) way: WayOfWork,
     /// Print line by line, for screen readers and simple terminals
     #[arg(long)]
     pub(crate) plain: bool,
@@ -332,6 +360,9 @@ pub(crate) struct ChangeOptions {
     /// Keep a change that cannot be compiled or tested on this machine, and end with 0
     #[arg(long)]
     pub(crate) allow_unchecked: bool,
+    /// See [`WayOfWork::accept_edits`].
+    #[arg(skip)]
+    pub(crate) accepts_edits: bool,
 }
 
 #[cfg(test)]

@@ -10,24 +10,28 @@ mod dialogs;
 mod diff_view;
 mod draw;
 mod event_loop;
+mod file_browser;
 mod highlighting;
 mod input_box;
 mod keys;
 mod markdown;
 mod mentions;
+mod modes;
 mod plain_mode;
 mod raw_terminal;
 mod replies;
 mod runner;
+mod session_picker;
 pub(crate) mod settings;
 pub(crate) mod slash_commands;
 mod status_line;
 mod styled;
+mod submit;
 #[cfg(test)]
 mod tests;
 
 use crate::approval::ApprovalChoice;
-use crate::args::{self, Cli, Command};
+use crate::args::{self, Cli};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -36,13 +40,10 @@ use dialogs::{ApprovalDialog, RewindDialog};
 use input_box::Prompt;
 use runner::Runner;
 use settings::ChatSettings;
-use slash_commands::SlashCommand;
 use status_line::StatusFacts;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-/// Questions that may wait for the running one.
-const QUEUE_MAX: usize = 20;
 /// Events that are shown of a session at first.
 const TAIL_EVENTS: u64 = 500;
 
@@ -56,7 +57,7 @@ pub(crate) fn run(invocation: &Invocation, args: &args::Chat) -> Result<Exit, Er
     }
     let goes_on = args.r#continue || invocation.global.session.is_some();
     let session = goes_on.then(|| invocation.session_id(None)).transpose()?;
-    open(invocation, session, args.turn.model.as_deref(), args.plain)
+    open_with(invocation, session, args)
 }
 
 pub(crate) fn has_terminal(invocation: &Invocation) -> bool {
@@ -72,16 +73,40 @@ pub(crate) fn open(
     model: Option<&str>,
     plain: bool,
 ) -> Result<Exit, Error> {
-    let mut settings = invocation.settings(model)?;
+    let turn = args::TurnOptions {
+        model: model.map(str::to_owned),
+    };
+    open_with(
+        invocation,
+        session,
+        &args::Chat {
+            plain,
+            turn,
+            ..Default::default()
+        },
+    )
+}
+
+fn open_with(
+    invocation: &Invocation,
+    session: Option<String>,
+    args: &args::Chat,
+) -> Result<Exit, Error> {
+    let mut settings = invocation.settings(args.turn.model.as_deref())?;
     if invocation.environment.no_color || invocation.global.no_color {
         settings.chat.theme = settings::ColorTheme::Mono;
     }
-    let plain = plain || settings.chat.plain || invocation.environment.is_dumb_terminal;
+    settings.chat.plain |= args.plain || invocation.environment.is_dumb_terminal;
     let mut chat = Chat::new(settings.chat, settings.model);
+    (chat.mode, chat.effort) = (modes::ChatMode::of(&args.way), args.way.effort.clone());
     let mut runner = Runner::new(invocation, &mut chat)?;
     chat.switch_to(session, TAIL_EVENTS);
+    for line in runner.find_commands(&mut chat) {
+        chat.conversation.told(&crate::output::printable(&line));
+    }
     chat.refresh_status();
-    let ended = match plain {
+    chat.submit(args.text.join(" ").trim().to_owned(), false);
+    let ended = match chat.settings.plain {
         true => plain_mode::run(&mut chat, &mut runner),
         false => event_loop::run(&mut chat, &mut runner)
             .map_err(|error| Error::internal(format!("the terminal fails: {error}"))),
@@ -109,6 +134,15 @@ enum ChatAction {
     /// Work in this machine's checkout of a project.
     FindProject(String),
     ListMentions,
+    ListFiles,
+    /// Put the clipboard's image into the prompt.
+    PasteImage,
+    /// Show the background commands, or stop them.
+    Background {
+        stop: bool,
+    },
+    /// Their session is left.
+    EndBackground,
     /// Let the person write the prompt in their editor.
     Edit,
     Suspend,
@@ -127,6 +161,10 @@ enum Purpose {
     /// Changes files outside of turns, and prints a text.
     Command,
     Rewind,
+    /// Prints a text that is never folded.
+    Review,
+    /// For the list to pick from.
+    Sessions,
     /// Its event says all.
     Quiet,
     Steer(String),
@@ -147,6 +185,19 @@ struct Chat {
     /// The first one that is ours to answer is shown.
     approvals: Vec<ApprovalDialog>,
     rewind: Option<RewindDialog>,
+    picker: Option<session_picker::SessionPicker>,
+    browser: Option<file_browser::FileBrowser>,
+    /// Its root; images are named from there.
+    project: std::path::PathBuf,
+    mode: modes::ChatMode,
+    effort: Option<String>,
+    /// The running request asks for a plan.
+    is_planning: bool,
+    last_plan: String,
+    /// The line about a turn's cost, until that turn's end is on the screen.
+    untold_cost: String,
+    /// A long turn has ended; the rim rings once.
+    wants_attention: bool,
     requests: BTreeMap<u64, Purpose>,
     last_id: u64,
     actions: Vec<ChatAction>,
@@ -246,84 +297,6 @@ impl Chat {
         }
     }
 
-    /// Takes what was typed. While a turn runs, a question steers it or waits for its end.
-    fn submit(&mut self, text: String, steers: bool) {
-        self.conversation.scroll_to_end();
-        let read = match text.split_at_checked(1) {
-            _ if text.is_empty() => return,
-            Some(("/", line)) => slash_commands::read(line),
-            Some(("!", line)) => {
-                slash_commands::verb(&["run", "command", "--", "sh", "-c", line.trim()])
-            }
-            _ if steers && self.conversation.is_running() => {
-                return self.run_words(
-                    &["steer", "turn", "--", &text],
-                    Purpose::Steer(text.clone()),
-                );
-            }
-            _ => Ok(slash_commands::ask(text.clone(), self.model())),
-        };
-        match read {
-            Ok(SlashCommand::Verb(cli)) => self.verb(cli, text),
-            Ok(SlashCommand::Help) => self.conversation.explained(&slash_commands::help()),
-            Ok(SlashCommand::Model(name)) => {
-                self.remark = format!("asks {name} from now on");
-                self.model = Some(name);
-            }
-            Ok(SlashCommand::Quit) => self.actions.push(ChatAction::Leave),
-            Ok(SlashCommand::History) => self.switch_to(self.session.clone(), u64::MAX),
-            // what is queued was meant for this session
-            Ok(SlashCommand::Open(_))
-                if self.request(Purpose::is_exclusive).is_some()
-                    || (self.is_busy() && !self.queue.is_empty()) =>
-            {
-                self.enqueue(text);
-            }
-            Ok(SlashCommand::Open(session)) => self.switch_to(session, TAIL_EVENTS),
-            Err(error) => self
-                .conversation
-                .failed(error.code(), &error.to_string(), error.hint()),
-        }
-    }
-
-    fn verb(&mut self, cli: Box<Cli>, typed: String) {
-        let purpose = match &cli.command {
-            command if slash_commands::runs_a_turn(command) => Purpose::Turn,
-            Command::Rewind(_) => Purpose::Rewind,
-            Command::Run(_) | Command::Restore(_) => Purpose::Command,
-            Command::Share(_) | Command::Steer(_) | Command::Request(_) => Purpose::Quiet,
-            _ => Purpose::Verb,
-        };
-        let waits = match cli.command {
-            Command::Resume(_) => self.request(Purpose::is_exclusive).is_some(),
-            _ => purpose.is_exclusive() && self.is_busy(),
-        };
-        if waits {
-            return self.enqueue(typed);
-        }
-        // a shell would take the project's last session, which is not on this screen
-        if self.session.is_none()
-            && cli.global.session.is_none()
-            && cli.command.changes_default_session()
-        {
-            return self.conversation.failed(
-                "usage",
-                "this chat has no session yet",
-                "ask something, or open one: /list sessions, /attach session ID",
-            );
-        }
-        self.conversation.typed(&typed, purpose == Purpose::Turn);
-        self.run(cli, purpose);
-    }
-
-    fn enqueue(&mut self, text: String) {
-        if self.queue.len() < QUEUE_MAX {
-            return self.queue.push_back(text);
-        }
-        self.prompt.set(&text);
-        self.remark = format!("{QUEUE_MAX} questions wait already");
-    }
-
     fn run_words(&mut self, words: &[&str], purpose: Purpose) {
         match slash_commands::parse(words) {
             Ok(cli) => self.run(cli, purpose),
@@ -336,7 +309,10 @@ impl Chat {
     fn run(&mut self, mut cli: Box<Cli>, purpose: Purpose) {
         self.last_id += 1;
         cli.global.session = cli.global.session.or_else(|| self.session.clone());
-        let text = matches!(purpose, Purpose::Verb | Purpose::Command | Purpose::Rewind);
+        let text = matches!(
+            purpose,
+            Purpose::Verb | Purpose::Command | Purpose::Rewind | Purpose::Review
+        );
         self.requests.insert(self.last_id, purpose);
         self.actions.push(ChatAction::Run {
             id: self.last_id,

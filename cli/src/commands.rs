@@ -15,6 +15,7 @@ mod create_backup;
 mod create_budget;
 mod create_index;
 mod create_key;
+pub(crate) mod create_memory;
 mod create_module;
 mod create_note;
 mod create_price;
@@ -59,6 +60,7 @@ mod report_compliance;
 mod report_diagnostics;
 mod restore_checkpoint;
 mod resume_session;
+pub(crate) mod review_changes;
 mod review_tests;
 mod revoke_key;
 mod revoke_token;
@@ -75,6 +77,7 @@ mod show_audit;
 mod show_budget;
 mod show_cluster;
 mod show_context;
+mod show_cost;
 mod show_keys;
 mod show_local;
 mod show_node;
@@ -163,6 +166,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             UpdateWhat::Tests(args) => update_tests::run(invocation, args),
         },
         Command::Review(args) => match args.what {
+            ReviewWhat::Changes(args) => review_changes::run(invocation, &args),
             ReviewWhat::Tests(args) => review_tests::run(invocation, &args),
         },
         Command::Undo(args) => undo::run(invocation, &args),
@@ -249,6 +253,7 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
         CreateWhat::Tests(args) => create_tests::run(invocation, args),
         CreateWhat::Index(args) => create_index::run(invocation, &args),
         CreateWhat::Note(args) => create_note::run(invocation, args),
+        CreateWhat::Memory(args) => create_memory::run(invocation, &args),
         CreateWhat::Checkpoint(args) => checkpoints::create(invocation, &args),
         CreateWhat::Grant(args) => grants::create(invocation, &args),
         CreateWhat::Rule(args) => approval_rules::create(invocation, args),
@@ -300,6 +305,7 @@ fn show(invocation: &Invocation, what: ShowWhat) -> Result<Exit, Error> {
         ShowWhat::Node(args) => show_node::run(invocation, args.id),
         ShowWhat::Checkpoint { checkpoint } => checkpoints::show(invocation, &checkpoint),
         ShowWhat::Status(turn) => show_status::run(invocation, turn.model.as_deref()),
+        ShowWhat::Cost => show_cost::run(invocation),
         ShowWhat::Cluster => show_cluster::run(invocation),
         ShowWhat::Local => show_local::run(invocation),
         ShowWhat::Budget { name } => show_budget::run(invocation, &name),

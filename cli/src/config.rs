@@ -80,6 +80,8 @@ pub(crate) struct ProjectSettings {
     pub(crate) read_only: bool,
     /// Tools that are refused by name.
     pub(crate) deny_tools: Vec<String>,
+    /// Scripts to run after a change. Each only becomes a question to the person.
+    pub(crate) checks: Vec<String>,
 }
 
 /// What the command line says about the connection.

@@ -45,6 +45,8 @@ pub(crate) struct Invocation {
     pub(crate) person: Person,
     /// The first session that the command line named.
     pub(crate) named: OnceLock<String>,
+    /// What its turns leave running.
+    pub(crate) background: aiex_tools::BackgroundCommands,
 }
 
 /// A project with its settings and its memory.
@@ -100,21 +102,27 @@ impl Invocation {
             declined: own.declined.into_iter().collect(),
             allow_unchecked: settings.allow_unchecked,
             share_test_database: settings.share_test_database,
+            proposed_checks: workplace.settings.checks.clone(),
+            background: self.background.clone(),
             ..ExecutorLocation::new(workplace.project.root.clone(), workplace.state.clone())
         }
     }
 
-    /// The same for tools that change the person's own tree: with checkpoints and MCP servers.
+    /// The same for tools that change the person's own tree: with checkpoints, MCP servers and skills.
     pub(crate) fn working_tree(
         &self,
         workplace: &Workplace,
         settings: &Settings,
     ) -> ExecutorLocation {
         let is_project = !workplace.project.is_home(&self.environment);
+        let mut place = self.tools_place(workplace, settings);
+        let skills =
+            aiex_executor::skill_folders(&workplace.project.root, self.environment.home.as_deref());
+        place.read_outside.extend(skills);
         ExecutorLocation {
             checkpoints: is_project.then(|| (self.checkpoints(workplace), settings.checkpoints)),
             servers: mcp_servers::list(&workplace.state),
-            ..self.tools_place(workplace, settings)
+            ..place
         }
     }
 

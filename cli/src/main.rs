@@ -8,10 +8,13 @@ mod chat;
 mod code_target;
 mod commands;
 mod config;
+mod cost;
+mod custom_commands;
 mod default_session;
 mod environment;
 mod error;
 mod exit_code;
+mod images;
 mod interrupt;
 mod invocation;
 mod local_node;
@@ -45,8 +48,16 @@ fn main() -> ExitCode {
 
 fn run() -> Exit {
     let mut arguments: Vec<_> = std::env::args_os().collect();
-    if arguments.len() == 1 && environment::is_at_terminal() {
-        arguments.push("chat".into());
+    // no verb has a blank, so a mistyped one stays an error
+    let is_sentence = |it: &std::ffi::OsString| {
+        it.to_str()
+            .is_some_and(|it| !it.starts_with('-') && it.contains(char::is_whitespace))
+    };
+    if arguments
+        .get(1)
+        .map_or_else(environment::is_at_terminal, is_sentence)
+    {
+        arguments.insert(arguments.len().min(1), "chat".into());
     }
     let wants_json = arguments.iter().any(|argument| argument == "--json");
     let cli = match args::parse(arguments) {
@@ -72,6 +83,7 @@ fn run() -> Exit {
     }
     let invocation = Invocation {
         named: std::sync::OnceLock::new(),
+        background: aiex_tools::BackgroundCommands::default(),
         person: Person::at_terminal(&environment, &output),
         environment,
         global: cli.global,
@@ -80,6 +92,9 @@ fn run() -> Exit {
     };
     let ended = commands::run(&invocation, cli.command);
     invocation.output.rest();
+    for line in invocation.background.stop_all() {
+        invocation.output.note(&printable(&line));
+    }
     match ended {
         Ok(exit) => exit,
         Err(error) => {

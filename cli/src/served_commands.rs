@@ -13,6 +13,7 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::Output;
 use crate::output::served_reply::{Responder, WriteLine};
+use aiex_tools::BackgroundCommands;
 pub(crate) use in_flight::{InFlight, REQUESTS_MAX};
 use serde_json::Value;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -35,6 +36,7 @@ pub(crate) struct Requests {
     environment: Environment,
     global: Global,
     pub(crate) in_flight: InFlight,
+    pub(crate) background: BackgroundCommands,
 }
 
 impl Requests {
@@ -43,6 +45,7 @@ impl Requests {
             environment,
             global,
             in_flight: InFlight::default(),
+            background: BackgroundCommands::default(),
         }
     }
 
@@ -85,11 +88,12 @@ impl Requests {
             session: global.session.or_else(|| self.global.session.clone()),
             ..global
         };
-        let environment = self.environment.clone();
+        let (environment, background) = (self.environment.clone(), self.background.clone());
         let work = move || {
             let reply = Responder::new(id, write);
             let invocation = Invocation {
                 named: std::sync::OnceLock::new(),
+                background,
                 environment,
                 global,
                 output: Output::served(reply, manner.text, manner.color),

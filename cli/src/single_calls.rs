@@ -78,10 +78,19 @@ pub(crate) async fn checkup(
     host: &mut ToolHost,
     invocation: &Invocation,
 ) -> Result<Vec<CheckupLine>, Error> {
-    let mut answered = host.checkup()?;
+    let answered = host.checkup()?;
+    with_offers(host, invocation, answered).await
+}
+
+/// Waits for an answer of the host, and puts its questions about grants to the person.
+pub(crate) async fn with_offers<T>(
+    host: &mut ToolHost,
+    invocation: &Invocation,
+    mut answered: tokio::sync::oneshot::Receiver<T>,
+) -> Result<T, Error> {
     loop {
         tokio::select! {
-            lines = &mut answered => return Ok(lines.map_err(|_| thread_ended())?),
+            answer = &mut answered => return Ok(answer.map_err(|_| thread_ended())?),
             Some(HostEvent::Offer(offer)) = host.next() => ask(offer, invocation).await?,
         }
     }

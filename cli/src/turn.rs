@@ -5,6 +5,7 @@
 
 mod closed_sources;
 mod follower;
+mod step_lines;
 mod terminal;
 #[cfg(test)]
 mod tests;
@@ -19,7 +20,7 @@ use crate::output::{Output, printable};
 use crate::session_calls;
 use crate::session_history;
 use aiex_client::Client;
-use aiex_contract::{ClosedFiles, SessionChange, Task};
+use aiex_contract::{AskOptions, ClosedFiles, SessionChange, Task};
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::{ExecutorLocation, Limits, Starting, ToolHost};
 use aiex_executor::upload_sources::{self, WorkingTree};
@@ -30,9 +31,9 @@ use aiex_proto::v1::{
 };
 use aiex_tool_calls::EditFile;
 pub(crate) use follower::follow;
+pub(crate) use step_lines::{activity, step};
 use terminal::TerminalFrontend;
 use uuid::Uuid;
-pub(crate) use view::{activity, step};
 
 /// What a turn is asked that goes on where a limit ended the one before.
 pub(crate) const GO_ON: &str = "Go on where you stopped.";
@@ -63,6 +64,7 @@ struct PreparedTurn<'a, Tools> {
     model: String,
     reconnect_deadline_ms: Option<u64>,
     yes: bool,
+    accepts_edits: bool,
     allow_unchecked: bool,
     approve_here: bool,
 }
@@ -73,6 +75,7 @@ struct TurnResult {
     session_id: String,
     /// What the person said in place of a yes.
     instead: Option<String>,
+    options: AskOptions,
     /// It reached a limit, and the person can be asked whether to go on.
     may_go_on: bool,
 }
@@ -119,13 +122,26 @@ fn go_on(
             None => return Ok(ended.exit),
         };
         let order = Order {
-            task: Task::Ask { text },
+            task: Task::Ask {
+                text,
+                options: ended.options,
+            },
             place: Where::Session(ended.session_id),
             model: model.clone(),
             change,
         };
         ended = run_one(invocation, &order, None)?;
     }
+}
+
+fn prompt_of(task: &Task, model: &str, workspace_id: &str) -> Result<Prompt, Error> {
+    Ok(Prompt {
+        request_id: Uuid::now_v7().hyphenated().to_string(),
+        task_json: serde_json::to_string(task)
+            .map_err(|error| Error::internal(error.to_string()))?,
+        model: model.to_owned(),
+        workspace_id: workspace_id.to_owned(),
+    })
 }
 
 fn run_one(
@@ -164,14 +180,8 @@ fn run_one(
                 return Err(error);
             }
         };
-        let request_id = Uuid::now_v7().hyphenated().to_string();
-        let prompt = Prompt {
-            request_id: request_id.clone(),
-            task_json: serde_json::to_string(&order.task)
-                .map_err(|error| Error::internal(error.to_string()))?,
-            model: prepared.model.clone(),
-            workspace_id: workspace_id.clone(),
-        };
+        let prompt = prompt_of(&order.task, &prepared.model, &workspace_id)?;
+        let request_id = prompt.request_id.clone();
         let last_seq = if order.place == Where::New {
             0
         } else {
@@ -193,6 +203,10 @@ fn run_one(
             }
         }
         driver.undo_arguments = undo_arguments;
+        driver.frontend.view.has_options = order
+            .task
+            .ask_options()
+            .is_some_and(|it| *it != AskOptions::default());
         driver.prompt(prompt);
         let ended = finish(invocation, &mut driver, &session_id).await;
         if !driver.progress().has_begun() && is_refusal(&ended) {
@@ -216,7 +230,8 @@ async fn finish(
     let progress = driver.progress().clone();
     let instead = driver.instead().map(str::to_owned);
     if instead.is_none() {
-        driver.frontend.view.ended(&progress)?;
+        let cost = driver.frontend.view.cost(driver.client(), &progress).await;
+        driver.frontend.view.ended(&progress, cost)?;
     }
     let can_ask =
         matches!(invocation.person, Person::Terminal) && !driver.frontend.questioner.is_reading();
@@ -224,6 +239,7 @@ async fn finish(
         exit: Exit::from(&progress.ending()),
         session_id: session_id.to_owned(),
         may_go_on: can_ask && progress.ending() == Ending::LimitReached,
+        options: progress.options().clone(),
         instead,
     })
 }
@@ -307,7 +323,7 @@ fn prepare<'a>(
     if change.dry_run && change.yes {
         invocation
             .output
-            .note("--yes has no effect: a dry run changes nothing");
+            .note("--yes has no effect: a plan or a dry run changes nothing");
     }
     let settings = invocation.settings(model)?;
     let limits = Limits {
@@ -327,6 +343,7 @@ fn prepare<'a>(
         model: settings.model.clone().unwrap_or_default(),
         reconnect_deadline_ms: settings.reconnect_deadline_ms,
         yes: change.yes,
+        accepts_edits: change.accepts_edits,
         allow_unchecked,
         approve_here: settings.approve_here,
         invocation,
@@ -349,6 +366,7 @@ impl<'a> PreparedTurn<'a, Starting> {
             model: self.model,
             reconnect_deadline_ms: self.reconnect_deadline_ms,
             yes: self.yes,
+            accepts_edits: self.accepts_edits,
             allow_unchecked: self.allow_unchecked,
             approve_here: self.approve_here,
         })
@@ -428,7 +446,14 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             session_id: summary.session_id.clone(),
             executor_id: self.workplace.project.executor_id,
             reconnect_deadline_ms: self.reconnect_deadline_ms,
-            approver: Approver::new(state.clone(), self.yes, !matches!(person, Person::Nobody)),
+            approver: Approver::new(state.clone(), self.yes, !matches!(person, Person::Nobody))
+                .accepting_edits(self.accepts_edits),
+            tree: Some(aiex_executor::SubtaskTree {
+                project: self.workplace.project.name,
+                root: self.workplace.project.root,
+                exclude: self.workplace.settings.exclude,
+                person: self.workplace.person,
+            }),
             approve_here: self.approve_here,
             asks_for_grants: match person {
                 Person::Nobody => false,

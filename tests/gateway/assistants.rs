@@ -5,7 +5,7 @@
 use crate::egress_guard::Outside;
 use crate::harness::{PROVIDER_KEY, World};
 use aiex_scripted_provider::{Attempt, Outcome, Script, Step, When};
-use aiex_tests::{binary, copy_tree, installed, mix_project, run_to_end};
+use aiex_tests::{CommandLine, binary, copy_tree, installed, mix_project, run_to_end};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::path::PathBuf;
@@ -169,6 +169,37 @@ fn opencode_edits_a_file() -> Result<()> {
         Step::text("There is double/1 now."),
     ]);
     check(script.with_rule(title, Step::text("Doubling")), opencode)
+}
+
+#[test]
+fn our_system_prompt_with_all_tools_is_smaller_than_opencodes() -> Result<()> {
+    let world = World::start(Script::of_steps([Step::text("Hello.")]), "")?;
+    let home = world.home.path();
+    let place = Place {
+        home: home.join("their-home"),
+        project: mix_project(home, "shop")?,
+        base_url: format!("http://{}/v1", world.node.address),
+        token: world.node.token()?,
+        model: "over-openai".to_owned(),
+    };
+    std::fs::create_dir(&place.home)?;
+    let outside = Outside::open()?;
+    run_to_end(outside.lead(&mut opencode(&place)?))?.expect(0)?;
+    outside.close()?;
+    let user = CommandLine::new(home, &place.project, Some(&world.node))?;
+    user.run(["ask", "--model", &place.model, "hello"])?
+        .expect(0)?;
+    let requests = world.provider.requests();
+    let with_tools = requests.iter().filter(|it| it["tools"].is_array());
+    let bytes = Vec::from_iter(
+        with_tools.map(|it| it["messages"][0].to_string().len() + it["tools"].to_string().len()),
+    );
+    let [theirs, .., ours] = bytes[..] else {
+        anyhow::bail!("both were to ask: {requests:#?}");
+    };
+    println!("{ours} bytes, and opencode {theirs}");
+    ensure!(ours < theirs, "{ours} bytes, and opencode {theirs}");
+    Ok(())
 }
 
 fn opencode(place: &Place) -> Result<Command> {

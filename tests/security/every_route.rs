@@ -181,8 +181,7 @@ fn every_role_rpc_and_ownership_is_decided_as_the_table_says_and_recorded() -> R
     Ok(())
 }
 
-#[test]
-fn every_http_route_and_every_tool_leaves_a_record() -> Result<()> {
+fn calling_every_tool() -> Script {
     let edits = json!([{"search": "one", "replace": "one two"}]);
     let arguments = json!({
         "list_files": {}, "read_file": {"path": "mix.exs"}, "search_text": {"pattern": "Shop"},
@@ -190,12 +189,24 @@ fn every_http_route_and_every_tool_leaves_a_record() -> Result<()> {
         "edit_files": {"files": [{"path": "b.txt", "edits": edits}]},
         "run_command": {"argv": ["elixir", "-v"]}, "verify": {"paths": ["lib/shop.ex"]},
         "run_tests": {"path": "test/a_test.exs", "content": ""}, "read_git": {"command": "status"},
+        "query_code": {"query": "outline", "target": "Shop"}, "read_docs": {"target": "Enum.map/2"},
+        "refactor": {"operation": "rename_module", "target": "Absent", "name": "Present"},
+        "fetch_page": {"url": "http://localhost:1/"}, "commit": {"message": "All"}, "read_output": {},
+        "update_steps": {"steps": []}, "run_subtask": {"prompt": "only answer"},
     });
     let tools = aiex_tool_calls::specs();
     let steps = tools
         .iter()
         .map(|tool| Step::tool(tool.name, arguments[tool.name].clone()));
-    let model = ScriptedModel::start(Script::of_steps(steps.chain([Step::text("Done.")])))?;
+    Script::default()
+        .with_conversation("only answer", [Step::text("Here.")])
+        .with_conversation("", steps.chain([Step::text("Done.")]))
+}
+
+#[test]
+fn every_http_route_and_every_tool_leaves_a_record() -> Result<()> {
+    let tools = aiex_tool_calls::specs();
+    let model = ScriptedModel::start(calling_every_tool())?;
     let company = Company::start(1, &model.node_config())?;
     company
         .write("a.txt", "one\n")

@@ -37,6 +37,10 @@ fn an_editor_works_by_both_versions_of_acp() -> Result<()> {
     for version in ["1", "2"] {
         let edit = json!({"path": "lib/shop/price.ex", "edits": [{"old": "amount == 0", "new": "amount <= 0"}]});
         let steps = [
+            Step::tool(
+                "update_steps",
+                json!({"steps": [{"text": "Edit", "status": "in_progress"}]}),
+            ),
             Step::tool("edit_file", edit),
             Step::text("Free means at most nothing."),
             Step::tool("run_command", json!({"argv": ["mix", "test"]})),

@@ -74,6 +74,7 @@ async fn turn(world: &World) -> Result<(String, Driver<Agreeing>)> {
     };
     let (session_id, request_id) = (client.create(request).await?.session_id, request_id());
     let config = Config {
+        tree: None,
         session_id: session_id.clone(),
         beginning: Beginning::Request {
             request_id: request_id.clone(),

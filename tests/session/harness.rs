@@ -142,6 +142,46 @@ impl World {
         ran.expect(0).map(str::to_owned)
     }
 
+    /// Runs Git as the user.
+    pub(crate) fn git(&self, args: &[&str]) -> Result<String> {
+        let ran = aiex_tests::run_to_end(&mut self.cli()?.program("git", args)?)?;
+        ran.expect(0).map(str::to_owned)
+    }
+
+    /// Gives the user a name, and commits everything on `main`.
+    pub(crate) fn with_git(self) -> Result<Self> {
+        self.git(&["config", "--global", "user.name", "Ana"])?;
+        self.git(&["config", "--global", "user.email", "ana@example.com"])?;
+        self.git(&["init", "--quiet", "--initial-branch", "main"])?;
+        self.git(&["add", "--all"])?;
+        self.git(&["commit", "--quiet", "--message", "First"])?;
+        Ok(self)
+    }
+
+    pub(crate) fn set_policy(&self, rules: &str) -> Result<()> {
+        self.write("../policy.toml", rules)?;
+        let ran = self.run(&["set", "policy", "../policy.toml"])?;
+        ran.expect(0).map(drop)
+    }
+
+    /// Asks the scripted model; the words are options and the request.
+    pub(crate) fn ask(&self, words: &[&str]) -> Result<Ran> {
+        self.run(&[&["ask", "--model", "scripted"], words].concat())
+    }
+
+    /// What the scripted model was asked.
+    pub(crate) fn requests(&self) -> Vec<Value> {
+        self.model
+            .iter()
+            .flat_map(ScriptedModel::requests)
+            .collect()
+    }
+
+    /// Status and output of each call of the last session.
+    pub(crate) fn last_results(&self) -> Result<Vec<(String, String)>> {
+        Ok(tool_results(&self.events(&self.last_session()?)?))
+    }
+
     /// The session that the last command of this project used.
     pub(crate) fn last_session(&self) -> Result<String> {
         let document = self.document(&["show", "session"])?;
@@ -200,6 +240,26 @@ pub(crate) fn tool_results(events: &[Value]) -> Vec<(String, String)> {
         .filter(|event| event["type"] == "tool_call_finished")
         .map(|event| (text(&event["status"]), text(&event["output"]["inline"])))
         .collect()
+}
+
+/// Compares results of calls with a status and a part of the output for each.
+pub(crate) fn check_results(results: &[(String, String)], expected: &[(&str, &str)]) -> Result<()> {
+    ensure!(results.len() == expected.len(), "{results:#?}");
+    for ((status, output), (wanted, part)) in results.iter().zip(expected) {
+        ensure!(
+            status == wanted && output.contains(part),
+            "{wanted} with {part:?} was expected, not {status}: {output}"
+        );
+    }
+    Ok(())
+}
+
+/// Fails unless the text has every part.
+pub(crate) fn check_has(text: &str, parts: &[&str]) -> Result<()> {
+    for part in parts {
+        ensure!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+    Ok(())
 }
 
 fn collect(directory: &Path, below: &str, files: &mut Files) -> Result<()> {

@@ -1,17 +1,21 @@
 //! The main job through real binaries: every verb on a real project, and every bad input.
 
 mod ask;
+mod background_commands;
 mod bad_input;
 mod bad_node;
 mod bad_tool_calls;
 mod changing_files;
 mod chat;
+mod code_tools;
+mod commit;
 mod database;
 mod editors;
 mod elixir_package;
 mod executor;
 mod first_start;
 mod harness;
+mod hostile_repository;
 mod local;
 mod long_sessions;
 mod main_job;
@@ -19,11 +23,15 @@ mod model_answer_checks;
 mod new_project;
 mod operating_a_node;
 mod recorded_tests;
+mod review_changes;
 mod serve_stdio;
 mod sessions;
+mod subtasks;
 mod team_rules;
 mod ten_steps;
 mod time_travel;
 mod tmux;
 mod two_people;
+mod ways_to_work;
+mod working_day;
 mod working_directories;

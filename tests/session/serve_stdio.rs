@@ -54,11 +54,29 @@ impl Served {
 
     /// Answers the next question of a request; gives its preview.
     pub(crate) fn answer(&mut self, id: u64, answer: &str) -> Result<String> {
-        let asked = self.until(|line| line["event"]["type"] == "question")?;
-        let question = &asked["event"];
-        let params = json!({"request": id, "call_id": question["call_id"], "answer": answer});
-        self.say(10 + id, "answer", &params)?;
+        let question = self.question()?;
+        self.reply(id, &question, answer)?;
         Ok(question["preview"].as_str().unwrap_or_default().to_owned())
+    }
+
+    /// Asks the scripted model as request 1, and reads on to the first question.
+    pub(crate) fn ask(&mut self, text: &str) -> Result<Value> {
+        self.say(0, "hello", &json!({"questions": true}))?;
+        self.say(1, "ask", &json!({"text": text, "model": "scripted"}))?;
+        self.question()
+    }
+
+    pub(crate) fn question(&mut self) -> Result<Value> {
+        let has_ended = |line: &Value| line["id"] == 1 && line.get("event").is_none();
+        let mut asked =
+            self.until(|line| line["event"]["type"] == "question" || has_ended(line))?;
+        ensure!(!has_ended(&asked), "it ended without a question: {asked}");
+        Ok(asked["event"].take())
+    }
+
+    pub(crate) fn reply(&mut self, id: u64, question: &Value, answer: &str) -> Result<()> {
+        let params = json!({"request": id, "call_id": question["call_id"], "answer": answer});
+        self.say(10 + id, "answer", &params)
     }
 
     pub(crate) fn last(&mut self, id: u64) -> Result<Value> {

@@ -157,6 +157,8 @@ pub(crate) struct Show {
 pub(crate) enum ShowWhat {
     Session(ShowSession),
     Context(ShowContext),
+    /// Show the tokens and the cost of a session, turn by turn
+    Cost,
     /// Show what the step of a checkpoint changed
     Checkpoint {
         /// Number or tag
@@ -211,6 +213,9 @@ pub(crate) struct ShowContext {
     pub(crate) text: Option<String>,
     #[command(flatten)]
     pub(crate) turn: TurnOptions,
+    /// The project's last session is not meant.
+    #[arg(skip)]
+    pub(crate) is_of_new_chat: bool,
 }
 
 #[derive(Debug, Args)]

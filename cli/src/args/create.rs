@@ -22,6 +22,7 @@ pub(crate) enum CreateWhat {
     Tests(CreateTests),
     Index(CreateIndex),
     Note(CreateNote),
+    Memory(crate::commands::create_memory::CreateMemory),
     Checkpoint(CreateCheckpoint),
     Rule(CreateRule),
     Grant(crate::commands::grants::CreateGrant),

@@ -37,7 +37,9 @@ impl Command {
             | Self::Stop(_)
             | Self::Complete(_)
             | Self::Version { check: false }
-            | Self::Review(_)
+            | Self::Review(super::Review {
+                what: super::ReviewWhat::Tests(_),
+            })
             | Self::Restore(_)
             | Self::Tag(_)
             | Self::Replay(_)
@@ -47,6 +49,7 @@ impl Command {
                 args.what,
                 CreateWhat::Project(_)
                     | CreateWhat::Checkpoint(_)
+                    | CreateWhat::Memory(_)
                     | CreateWhat::Rule(_)
                     | CreateWhat::Grant(_)
                     | CreateWhat::Server(_)
@@ -60,7 +63,7 @@ impl Command {
         }
     }
 
-    /// True when it would change the project's last session, for want of a named one.
+    /// True when it would change or report on the project's last session, for want of a named one.
     pub(crate) fn changes_default_session(&self) -> bool {
         let changes = matches!(
             self,
@@ -74,7 +77,12 @@ impl Command {
                 | Self::Unarchive(_)
                 | Self::Compact(_)
         );
-        changes && self.session_argument().is_none()
+        let reads = match self {
+            Self::Show(args) => matches!(args.what, ShowWhat::Cost),
+            Self::Review(_) => self.has_session(),
+            _ => false,
+        };
+        (changes || reads) && self.session_argument().is_none()
     }
 
     fn has_session(&self) -> bool {
@@ -111,7 +119,13 @@ impl Command {
             ),
             Self::Export(args) => !matches!(args.what, ExportWhat::Audit { .. }),
             Self::List(args) => matches!(args.what, super::ListWhat::Audit(_)),
-            Self::Show(args) => matches!(args.what, ShowWhat::Session(_) | ShowWhat::Context(_)),
+            Self::Show(args) => matches!(
+                args.what,
+                ShowWhat::Session(_) | ShowWhat::Context(_) | ShowWhat::Cost
+            ),
+            Self::Review(args) => {
+                matches!(&args.what, super::ReviewWhat::Changes(it) if it.is_of_session())
+            }
             _ => false,
         }
     }

@@ -17,6 +17,12 @@ fn the_definition_is_consistent() {
 const LINES: &[&str] = &[
     "aiex ask why is it slow",
     "aiex ask --continue --yes and now",
+    "aiex ask --plan --effort high --image shot.png why is it red",
+    "aiex chat --accept-edits fix the cart",
+    "aiex review changes --since main --no-model --json",
+    "aiex review changes --turn 2 --no-tests",
+    "aiex show cost",
+    "aiex create memory --personal answer in German",
     "aiex explain code Shop.Cart.total/1",
     "aiex analyze code lib --findings --stats --json",
     "aiex refactor code rename-function Shop.Cart.sum/1 total --dry-run",

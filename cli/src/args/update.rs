@@ -45,6 +45,7 @@ pub(crate) struct Review {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReviewWhat {
+    Changes(crate::commands::review_changes::ReviewChanges),
     Tests(ReviewTests),
 }
 

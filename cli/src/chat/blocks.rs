@@ -23,6 +23,8 @@ pub(super) enum ChatBlock {
     Asked { text: String, by: String },
     /// Markdown; a long answer is several blocks.
     Answer(String),
+    /// What a model thought; one line until it is unfolded.
+    Reasoning(String),
     /// Text for people with the colours of a theme.
     Told(String),
     /// The same, never folded.
@@ -51,6 +53,21 @@ impl ChatBlock {
         let mut lines = match self {
             Self::Asked { text, by } => folded(asked(text, if by == you { "" } else { by }, width)),
             Self::Answer(text) => markdown::lines(text, width),
+            Self::Reasoning(text) if options.details => {
+                let lines = text
+                    .lines()
+                    .map(|line| Line::styled(format!("  {}", styled::plain(line)), faint()));
+                lines
+                    .flat_map(|line| styled::wrapped(&line, width, 2))
+                    .collect()
+            }
+            Self::Reasoning(text) => {
+                let words = text.split_whitespace().count();
+                vec![Line::styled(
+                    format!("  reasoned in {words} words (Ctrl-O)"),
+                    faint(),
+                )]
+            }
             Self::Told(text) => folded(styled::themed(text, width)),
             Self::Help(text) => styled::themed(text, width),
             Self::Call {

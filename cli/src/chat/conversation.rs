@@ -6,9 +6,10 @@ use crate::output::printable;
 use crate::present::{team_events, transcript};
 use crate::theme::Theme;
 use crate::turn::{activity, step};
-use aiex_contract::{ErrorCode, Event, FileChange, Obstacle, TurnEnd, text_of};
+use aiex_contract::{ContentBlock, ErrorCode, Event, FileChange, Obstacle, TurnEnd, text_of};
 use aiex_executor::ToolUse;
 use aiex_executor::hunks::hunks;
+use aiex_tool_calls::{ListedStep, StepStatus, UpdateSteps};
 use ratatui::text::Line;
 use std::collections::HashMap;
 
@@ -31,6 +32,7 @@ pub(super) struct Conversation {
     /// Blocks that the plain mode has printed.
     printed: usize,
     calls: HashMap<String, ToolUse>,
+    steps: Vec<ListedStep>,
     /// Why the turn's last verdict could not be given.
     obstacle: Option<Obstacle>,
     last_seq: u64,
@@ -152,6 +154,7 @@ impl Conversation {
                         text: task.asked(),
                         by: team_events::name(actor),
                     });
+                    self.attached(task.images().len());
                 }
             }
             Event::ModelCallIntended {
@@ -164,20 +167,19 @@ impl Conversation {
             }
             Event::ConversationCompacted(compaction) => self.compacted(actor, &compaction),
             Event::ModelReplied { content, .. } => {
-                self.restart_answer();
-                let pieces = markdown::pieces(text_of(&content), true).into_iter();
-                self.blocks.extend(
-                    pieces
-                        .filter(|piece| !piece.trim().is_empty())
-                        .map(ChatBlock::Answer),
-                );
+                self.replied(&content);
             }
             Event::ToolCallIntended {
                 call_id,
                 name,
                 arguments,
                 ..
-            } => drop(self.calls.insert(call_id, ToolUse { name, arguments })),
+            } => {
+                if let Some(steps) = UpdateSteps::of_call(&name, &arguments) {
+                    self.steps = steps;
+                }
+                self.calls.insert(call_id, ToolUse { name, arguments });
+            }
             Event::ToolCallFinished { .. } => self.call_finished(&event),
             // the output of a command stands above it already
             Event::NoteAdded { text, .. }
@@ -186,6 +188,41 @@ impl Conversation {
             Event::TurnFinished { turn, end } => self.turn_finished(turn, &end),
             other => self.told(&team_events::line(&other, THEME).unwrap_or_default()),
         }
+    }
+
+    fn replied(&mut self, content: &[ContentBlock]) {
+        self.restart_answer();
+        self.blocks
+            .extend(content.iter().filter_map(|block| match block {
+                ContentBlock::Thinking { text, .. } if !text.trim().is_empty() => {
+                    Some(ChatBlock::Reasoning(text.clone()))
+                }
+                _ => None,
+            }));
+        let pieces = markdown::pieces(text_of(content), true).into_iter();
+        let pieces = pieces.filter(|piece| !piece.trim().is_empty());
+        self.blocks.extend(pieces.map(ChatBlock::Answer));
+    }
+
+    pub(super) fn attached(&mut self, images: usize) {
+        if images > 0 {
+            let noun = if images == 1 { "image" } else { "images" };
+            self.told(&THEME.faint(&format!("with {images} {noun}")));
+        }
+    }
+
+    /// `step 2 of 5: …`, while a turn runs and the model's list is not done.
+    pub(super) fn present_step(&self) -> Option<String> {
+        let first = |status| self.steps.iter().position(|it| it.status == status);
+        let at = first(StepStatus::InProgress).or_else(|| first(StepStatus::Pending))?;
+        self.is_running().then(|| {
+            format!(
+                "step {} of {}: {}",
+                at + 1,
+                self.steps.len(),
+                self.steps[at].text.replace('\n', " ")
+            )
+        })
     }
 
     /// Who asked for it gets the line from their command.

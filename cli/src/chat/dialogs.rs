@@ -2,6 +2,7 @@
 
 use super::blocks::LayoutOptions;
 use super::diff_view;
+use super::modes::PLAN_QUESTION;
 use super::styled::{self, cut, faint, plain, strong};
 use crate::approval::{LIMIT_QUESTION, wording};
 use crate::present::plan;
@@ -65,6 +66,7 @@ impl ApprovalDialog {
             {
                 plan::summary(&files)
             }
+            Ok(PlannedEffect::Commit(commit)) => plan::commit_summary(&commit),
             _ => Vec::new(),
         };
         if line["repeated"] == true {
@@ -87,7 +89,13 @@ impl ApprovalDialog {
             shown_since: None,
             is_armed: false,
             name: text("name")?,
-            preview: text("preview").unwrap_or_default(),
+            // the summary of a commit has the rest
+            preview: match line["effect"]["diff"].as_str() {
+                Some(diff) => {
+                    crate::present::diff::painted(diff, crate::theme::Theme { enabled: true })
+                }
+                None => text("preview").unwrap_or_default(),
+            },
             is_divisible: line["by_hunk"] == true,
             rule: text("rule"),
             choices: None,
@@ -102,7 +110,9 @@ impl ApprovalDialog {
 
     pub(super) fn is_settled_by(&self, event: &Event) -> bool {
         match event {
-            _ if self.name == LIMIT_QUESTION => matches!(event, Event::TurnStarted { .. }),
+            _ if [LIMIT_QUESTION, PLAN_QUESTION].contains(&&*self.name) => {
+                matches!(event, Event::TurnStarted { .. })
+            }
             Event::ApprovalDecided { call_id, .. }
             | Event::ToolCallFinished { call_id, .. }
             | Event::CallPlanned { call_id, .. } => *call_id == self.call_id,
@@ -146,6 +156,8 @@ impl ApprovalDialog {
             ("y" | "yes", None) => return answer("yes"),
             ("n" | "no", None) => return answer("no"),
             ("a" | "all", None) if offers_all => return answer("all"),
+            ("a", None) if self.name == PLAN_QUESTION => return answer("all"),
+            ("e" | "edit", None) if self.name == PLAN_QUESTION => return answer("edit"),
             ("r" | "rule", None) if self.rule.is_some() => return answer("rule"),
             ("h" | "hunk", None) if self.is_divisible => {
                 (self.choices, self.scrolled) = (Some(Vec::new()), 0);
@@ -207,6 +219,10 @@ impl ApprovalDialog {
     }
 
     fn question(&self) -> String {
+        if self.name == PLAN_QUESTION {
+            return "Carry out this plan?  [y]es  [a]ccept edits too  [e]dit it  [n]o, then Enter"
+                .to_owned();
+        }
         if let Some(choices) = &self.choices {
             return format!(
                 "Take hunk {} of {}?  [y]es  [n]o, then Enter",

@@ -2,6 +2,7 @@
 
 use super::Chat;
 use super::blocks::LayoutOptions;
+use super::modes::ChatMode;
 use super::styled::{cut, faint, plain};
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
@@ -21,6 +22,16 @@ impl Chat {
             let text = format!("too small: {COLUMNS_MIN}×{ROWS_MIN} is needed");
             return frame.render_widget(Paragraph::new(text).wrap(Wrap::default()), area);
         }
+        match &self.browser {
+            Some(browser) => browser.draw(frame, area),
+            None => self.draw_conversation(frame, area),
+        }
+        for cell in &mut frame.buffer_mut().content {
+            self.settings.theme.apply(cell);
+        }
+    }
+
+    fn draw_conversation(&mut self, frame: &mut Frame<'_>, area: Rect) {
         let width = usize::from(area.width);
         let options = LayoutOptions {
             width,
@@ -46,20 +57,31 @@ impl Chat {
             },
         );
         frame.render_widget(Text::from(dialog), extra);
-        frame.render_widget(Line::styled("─".repeat(width), faint()), rule);
+        frame.render_widget(self.rule(width), rule);
         let [mark, text] =
             Layout::horizontal([Constraint::Length(2), Constraint::Min(1)]).areas(prompt);
         frame.render_widget(Span::styled("› ", Color::Cyan), mark);
         self.prompt.draw(frame, text, self.invitation());
         frame.render_widget(self.status_line(width), status);
-        for cell in &mut frame.buffer_mut().content {
-            self.settings.theme.apply(cell);
-        }
+    }
+
+    /// The line above the prompt names what is not the usual way.
+    fn rule(&self, width: usize) -> Line<'static> {
+        let mode =
+            (self.mode != ChatMode::Ask).then(|| format!(" {} (Shift-Tab) ", self.mode.name()));
+        let effort = self.effort.as_ref().map(|it| format!(" effort {it} "));
+        let labels = mode.into_iter().chain(effort);
+        let labels =
+            labels.flat_map(|it| [Span::styled("──", faint()), Span::styled(it, Color::Yellow)]);
+        Line::from_iter(labels.chain([Span::styled("─".repeat(width), faint())]))
     }
 
     fn dialog(&mut self, options: LayoutOptions, height: usize) -> Vec<Line<'static>> {
         if let Some(rewind) = &self.rewind {
             return rewind.lines(options.width, height);
+        }
+        if let Some(picker) = &self.picker {
+            return picker.lines(options.width, height);
         }
         let candidates = self.prompt.candidates();
         if candidates.is_empty()
@@ -75,7 +97,15 @@ impl Chat {
                     text.lines().next().unwrap_or_default()
                 ))
             });
-            return queued.take(height.min(3)).collect();
+            let step = self
+                .conversation
+                .present_step()
+                .map(|it| line(format!("  {it}")));
+            return step
+                .into_iter()
+                .chain(queued.take(3))
+                .take(height)
+                .collect();
         }
         let (chosen, room) = (self.prompt.chosen, height.min(CANDIDATES_SHOWN));
         let shown = candidates

@@ -40,7 +40,12 @@ pub(super) fn run(chat: &mut Chat, runner: &mut Runner<'_>) -> io::Result<()> {
             is_stale = true;
         }
         let heard = runner.listen(chat);
-        is_stale |= chat.arm_approval(ARM_AFTER) || heard;
+        let is_asked =
+            chat.browser.is_none() && chat.picker.is_none() && chat.arm_approval(ARM_AFTER);
+        if (std::mem::take(&mut chat.wants_attention) || is_asked) && chat.settings.notify {
+            terminal.notify()?;
+        }
+        is_stale |= is_asked || heard;
         let wait = if is_stale || chat.is_busy() {
             BUSY
         } else {
@@ -53,6 +58,7 @@ pub(super) fn run(chat: &mut Chat, runner: &mut Runner<'_>) -> io::Result<()> {
         while event::poll(Duration::ZERO)? {
             is_typed |= take(chat, event::read()?);
         }
+        runner.preview(chat);
         if is_typed
             || (is_stale && drawn.elapsed() >= FRAME)
             || (chat.is_busy() && drawn.elapsed() >= TICK)

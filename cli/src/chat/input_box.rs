@@ -1,8 +1,9 @@
 //! Where a person types: several lines, earlier prompts, names of files and commands.
 
 use super::mentions::Mentions;
-use super::slash_commands::COMMANDS;
+use super::slash_commands;
 use super::styled::faint;
+use crate::custom_commands::CustomCommands;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::Frame;
 use ratatui::layout::{Position, Rect};
@@ -25,6 +26,7 @@ pub(super) struct Prompt {
     /// Long texts, each with the label that stands for it in the box.
     pasted: Vec<(String, String)>,
     pub(super) mentions: Mentions,
+    pub(super) commands: CustomCommands,
     /// The place of the candidate that Tab takes.
     pub(super) chosen: usize,
 }
@@ -37,6 +39,7 @@ impl Default for Prompt {
             recalled: None,
             pasted: Vec::new(),
             mentions: Mentions::default(),
+            commands: CustomCommands::default(),
             chosen: 0,
         }
     }
@@ -150,22 +153,21 @@ impl Prompt {
     }
 
     /// What the word under the cursor may become, best first, each with a few words of help.
-    pub(super) fn candidates(&mut self) -> Vec<(String, &'static str)> {
+    pub(super) fn candidates(&mut self) -> Vec<(String, String)> {
         let word = self.word();
         match word.split_at_checked(1) {
             Some(("/", start)) if self.area.lines() == [word.as_str()] => {
-                let fitting = COMMANDS
-                    .iter()
-                    .filter(|command| command.name.starts_with(start));
+                let fitting = slash_commands::listed(&self.commands)
+                    .filter(|(name, _)| name.starts_with(start));
                 fitting
-                    .map(|command| (format!("/{}", command.name), command.does))
+                    .map(|(name, does)| (format!("/{name}"), does.to_owned()))
                     .collect()
             }
             Some(("@", typed)) => self
                 .mentions
                 .closest(typed)
                 .iter()
-                .map(|name| (format!("@{name}"), ""))
+                .map(|name| (format!("@{name}"), String::new()))
                 .collect(),
             _ => Vec::new(),
         }

@@ -1,6 +1,7 @@
 //! What each key does.
 
 use super::dialogs::{DialogKey, RewindDialog};
+use super::modes::PLAN_QUESTION;
 use super::{Chat, ChatAction, Purpose};
 use crate::approval::{ApprovalChoice, LIMIT_QUESTION};
 use crate::turn::GO_ON;
@@ -25,6 +26,12 @@ impl Chat {
             KeyCode::Char('t') if control => {
                 self.settings.side_by_side = !self.settings.side_by_side;
             }
+            KeyCode::Char('f') if control && self.browser.is_none() => self.browse_files(),
+            KeyCode::Char('v') if control => self.actions.push(ChatAction::PasteImage),
+            KeyCode::BackTab => self.set_mode(self.mode.next()),
+            _ if control && (self.browser.is_some() || self.picker.is_some()) => {}
+            code if self.browser.is_some() => self.browse(code),
+            code if self.picker.is_some() => self.pick_session(code),
             KeyCode::PageUp => self.conversation.scroll(PAGE_LINES),
             KeyCode::PageDown => self.conversation.scroll(-PAGE_LINES),
             code if self.rewind.is_some() => self.choose_turn(code),
@@ -86,6 +93,10 @@ impl Chat {
         let mut dialog = self.approvals.remove(place);
         self.approvals
             .retain(|other| other.call_id != dialog.call_id);
+        if dialog.call_id == PLAN_QUESTION {
+            self.plan_answered(&words, instead);
+            return true;
+        }
         if dialog.call_id == LIMIT_QUESTION {
             let next = instead.or((words == "yes").then_some(GO_ON));
             self.submit(next.unwrap_or_default().to_owned(), false);
@@ -145,7 +156,8 @@ impl Chat {
 
     /// Ends what runs, and gives back what waited for it; false when there is nothing of ours to end.
     fn stop(&mut self) -> bool {
-        match self.request(|it| it.is_exclusive() || *it == Purpose::Verb) {
+        match self.request(|it| it.is_exclusive() || matches!(it, Purpose::Verb | Purpose::Review))
+        {
             Some(id) => self.actions.push(ChatAction::Cancel { id }),
             None if self.conversation.is_running()
                 && self.facts.presence.is_some()
@@ -165,7 +177,12 @@ impl Chat {
 
     /// Ctrl-C: closes a dialog, else empties the prompt, else ends what runs, else leaves.
     fn interrupt(&mut self) {
-        if self.rewind.take().is_none() && self.prompt.take().is_empty() && !self.stop() {
+        let had_list = self.browser.take().is_some() | self.picker.take().is_some();
+        if !had_list
+            && self.rewind.take().is_none()
+            && self.prompt.take().is_empty()
+            && !self.stop()
+        {
             self.actions.push(ChatAction::Leave);
         }
     }
@@ -179,6 +196,28 @@ impl Chat {
         } else {
             self.escaped = true;
             "Esc again goes back in time".clone_into(&mut self.remark);
+        }
+    }
+
+    fn browse(&mut self, key: KeyCode) {
+        match self.browser.as_mut().map(|browser| browser.key(key)) {
+            Some(DialogKey::Answer(path)) => {
+                self.browser = None;
+                self.paste(&format!("@{} ", path.replace(' ', "\\ ")));
+            }
+            _ if key == KeyCode::Esc => self.browser = None,
+            _ => {}
+        }
+    }
+
+    fn pick_session(&mut self, key: KeyCode) {
+        match self.picker.as_mut().map(|picker| picker.key(key)) {
+            Some(DialogKey::Answer(command)) => {
+                self.picker = None;
+                self.submit(command, false);
+            }
+            _ if key == KeyCode::Esc => self.picker = None,
+            _ => {}
         }
     }
 

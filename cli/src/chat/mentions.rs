@@ -6,6 +6,8 @@ use crate::invocation::Workplace;
 use std::collections::BTreeMap;
 
 const FOUND_MAX: usize = 20;
+/// Directory entries that are looked at.
+const ENTRIES_MAX: usize = 100_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Mentions {
@@ -16,9 +18,22 @@ pub(super) struct Mentions {
     found: Option<(String, Vec<String>)>,
 }
 
+/// All files that belong to the project. Blocks.
+pub(super) fn files(workplace: &Workplace) -> Vec<String> {
+    let root = &workplace.project.root;
+    let entries = aiex_project_files::walker(root)
+        .build()
+        .flatten()
+        .take(ENTRIES_MAX);
+    let files = entries.filter(|it| it.file_type().is_some_and(|kind| kind.is_file()));
+    files
+        .filter_map(|it| Some(it.path().strip_prefix(root).ok()?.to_str()?.to_owned()))
+        .collect()
+}
+
 /// Reads and analyses the project. Blocks.
 pub(super) fn list(workplace: &Workplace) -> Result<Vec<String>, Error> {
-    let mut names = workplace.source_paths()?;
+    let mut names = files(workplace);
     // file by file: a graph of all would stay in the memory
     for file in workplace.elixir_sources()? {
         let graph = graph_of(&BTreeMap::from([file]));
@@ -82,7 +97,7 @@ impl Mentions {
 }
 
 /// 0 for a part of the name, 1 with one slip in each of its words, 2 for its letters in their order.
-fn distance(name: &str, wanted: &str) -> Option<u8> {
+pub(super) fn distance(name: &str, wanted: &str) -> Option<u8> {
     let is_slip = |typed: &str, word: &str| {
         typed.len() > 3
             && word.len().abs_diff(typed.len()) <= 1

@@ -47,6 +47,14 @@ impl RawTerminal {
         self.enter().map(|()| done)
     }
 
+    /// Rings the bell, and has terminals that know OSC 9 show a notification.
+    pub(super) fn notify(&mut self) -> io::Result<()> {
+        execute!(
+            self.screen.backend_mut(),
+            crossterm::style::Print("\x1b]9;Aiex waits for you\x1b\\\x07")
+        )
+    }
+
     fn enter(&mut self) -> io::Result<()> {
         enable_raw_mode()?;
         execute!(

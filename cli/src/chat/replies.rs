@@ -1,10 +1,14 @@
 //! What the lines of the chat's requests mean.
 
 use super::dialogs::ApprovalDialog;
+use super::modes::PLAN_QUESTION;
+use super::session_picker::SessionPicker;
 use super::status_line::{ClusterFacts, SessionPresence};
 use super::{Chat, ChatAction, Purpose, TAIL_EVENTS};
 use crate::approval::LIMIT_QUESTION;
-use aiex_contract::{Event, Task};
+use crate::cost;
+use crate::theme::Theme;
+use aiex_contract::{Event, Task, Usage};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -25,6 +29,10 @@ impl Chat {
                 }
                 self.ended(purpose, line);
             }
+        }
+        if !self.conversation.is_running() {
+            self.conversation
+                .told(&std::mem::take(&mut self.untold_cost));
         }
         while !self.is_busy()
             && let Some(next) = self.queue.pop_front()
@@ -135,6 +143,16 @@ impl Chat {
             }
             Purpose::Status => is_told |= self.learn(result),
             Purpose::Turn => self.turn_ended(result),
+            Purpose::Review if line["text"].is_string() => {
+                self.conversation.activity.clear();
+                return self.conversation.explained(text(&line["text"]).trim_end());
+            }
+            Purpose::Sessions if !result.is_null() => {
+                self.picker = SessionPicker::read(result);
+                if self.picker.is_none() {
+                    self.conversation.told("this project has no sessions");
+                }
+            }
             Purpose::Rewind if !result.is_null() => {
                 self.go_on_in(text(&result["session_id"]));
                 if self.prompt.is_empty() {
@@ -170,6 +188,21 @@ impl Chat {
         if result["end"]["end"] == "limit_reached" {
             self.asked(
                 &json!({"call_id": LIMIT_QUESTION, "name": LIMIT_QUESTION}),
+                None,
+            );
+        }
+        let usage = Usage::deserialize(&result["usage_with_subtasks"]).ok();
+        if let Some(usage) = usage.filter(|it| *it != Usage::default()) {
+            let line = cost::line(&usage, result["micro_dollars"].as_u64());
+            self.untold_cost = Theme { enabled: true }.faint(&line);
+        }
+        if std::mem::take(&mut self.is_planning)
+            && result["end"]["end"] == "completed"
+            && self.queue.is_empty()
+        {
+            text(&result["text"]).clone_into(&mut self.last_plan);
+            self.asked(
+                &json!({"call_id": PLAN_QUESTION, "name": PLAN_QUESTION}),
                 None,
             );
         }

@@ -2,8 +2,10 @@
 
 use super::{Chat, ChatAction, mentions, raw_terminal};
 use crate::args::Global;
+use crate::custom_commands::CustomCommands;
 use crate::error::Error;
 use crate::exit_code::Exit;
+use crate::images;
 use crate::interrupt::Interrupt;
 use crate::invocation::{Invocation, Workplace, to_end};
 use crate::local_node::LocalNode;
@@ -30,6 +32,8 @@ const HISTORY_BYTES_EACH_MAX: usize = 8 << 10;
 enum Heard {
     Line(Value),
     Mentions(Vec<String>),
+    Files(Vec<String>),
+    Clipboard(Option<Vec<u8>>),
 }
 
 pub(super) struct Runner<'a> {
@@ -40,6 +44,8 @@ pub(super) struct Runner<'a> {
     hears: Receiver<Heard>,
     stop: Arc<AtomicBool>,
     status_asked: Instant,
+    /// Removed when the chat ends.
+    pasted_images: Vec<tempfile::NamedTempFile>,
 }
 
 impl<'a> Runner<'a> {
@@ -51,15 +57,27 @@ impl<'a> Runner<'a> {
             ..invocation.global.clone()
         };
         let (says, hears) = sync_channel(LINES_WAITING_MAX);
+        let mut requests = Requests::new(invocation.environment.clone(), global);
+        requests.background = invocation.background.clone();
         Ok(Self {
             invocation,
+            pasted_images: Vec::new(),
             workplace: Arc::new(workplace),
-            requests: Requests::new(invocation.environment.clone(), global),
+            requests,
             says,
             hears,
             stop: stop_signal(invocation.interrupt.clone()),
             status_asked: Instant::now(),
         })
+    }
+
+    /// Gives the chat the project and its custom commands; gives what is to be told of those.
+    pub(super) fn find_commands(&self, chat: &mut Chat) -> Vec<String> {
+        let root = &self.workplace.project.root;
+        chat.project = root.canonicalize().unwrap_or_else(|_| root.clone());
+        let skipped;
+        (chat.prompt.commands, skipped) = CustomCommands::find(root, &self.invocation.environment);
+        skipped
     }
 
     pub(super) fn is_stopped(&self) -> bool {
@@ -76,6 +94,13 @@ impl<'a> Runner<'a> {
             match heard {
                 Heard::Line(line) => chat.hear(&line),
                 Heard::Mentions(names) => chat.prompt.mentions.set(names),
+                Heard::Files(paths) => {
+                    if let Some(browser) = &mut chat.browser {
+                        browser.set_paths(paths);
+                    }
+                    self.preview(chat);
+                }
+                Heard::Clipboard(image) => self.paste_image(chat, image),
             }
         }
         if begun - self.status_asked >= STATUS_EVERY {
@@ -116,14 +141,24 @@ impl<'a> Runner<'a> {
                 ChatAction::Answer { id, choice } => {
                     self.requests.in_flight.answer(&json!(id), choice);
                 }
-                ChatAction::FindProject(name) => chat.conversation.told(&self.find_project(&name)),
+                ChatAction::FindProject(name) => {
+                    let told = self.find_project(&name);
+                    if !told.is_empty() {
+                        self.find_commands(chat);
+                    }
+                    chat.conversation.told(&told);
+                }
+                ChatAction::ListFiles => self.in_thread(|it| Heard::Files(mentions::files(it))),
+                ChatAction::PasteImage => {
+                    self.in_thread(|_| Heard::Clipboard(images::of_clipboard()));
+                }
+                ChatAction::Background { stop } => {
+                    chat.conversation.explained(&self.background(stop));
+                }
+                ChatAction::EndBackground if self.requests.background.running().is_empty() => {}
+                ChatAction::EndBackground => chat.conversation.told(&self.background(true)),
                 ChatAction::ListMentions => {
-                    let (says, workplace) = (self.says.clone(), Arc::clone(&self.workplace));
-                    std::thread::spawn(move || {
-                        says.send(Heard::Mentions(
-                            mentions::list(&workplace).unwrap_or_default(),
-                        ))
-                    });
+                    self.in_thread(|it| Heard::Mentions(mentions::list(it).unwrap_or_default()));
                 }
                 other => others.push(other),
             }
@@ -169,6 +204,58 @@ impl<'a> Runner<'a> {
             output.note(&format!(
                 "{runs}come back with: aiex attach session {session}"
             ));
+        }
+    }
+
+    /// Reads the file that the browser shows, if that is another one now.
+    pub(super) fn preview(&self, chat: &mut Chat) {
+        if let Some(browser) = &mut chat.browser
+            && let Some(path) = browser.wants_preview()
+        {
+            let bytes = aiex_executor::source_hashes::read(&self.workplace.project.root.join(path));
+            let is_text = |it: &Vec<u8>| !it.contains(&0);
+            let text = bytes.and_then(|it| {
+                is_text(&it)
+                    .then_some(it)
+                    .ok_or_else(|| "it is not text".to_owned())
+            });
+            browser.set_preview(text.map(|it| String::from_utf8_lossy(&it).into_owned()));
+        }
+    }
+
+    fn in_thread(&self, work: impl FnOnce(&Workplace) -> Heard + Send + 'static) {
+        let (says, workplace) = (self.says.clone(), Arc::clone(&self.workplace));
+        std::thread::spawn(move || says.send(work(&workplace)).is_ok());
+    }
+
+    fn background(&self, stop: bool) -> String {
+        let background = &self.requests.background;
+        let lines = if stop {
+            background.stop_all()
+        } else {
+            background.peek()
+        };
+        if lines.is_empty() {
+            return "no command runs in the background".to_owned();
+        }
+        crate::output::printable(lines.join("\n").trim_end()).into_owned()
+    }
+
+    fn paste_image(&mut self, chat: &mut Chat, image: Option<Vec<u8>>) {
+        let Some(image) = image else {
+            return "no image in the clipboard, or none of wl-paste, xclip and pngpaste to read it"
+                .clone_into(&mut chat.remark);
+        };
+        let file = tempfile::Builder::new()
+            .prefix("pasted-")
+            .suffix(".png")
+            .tempfile();
+        match file.and_then(|file| std::fs::write(&file, image).map(|()| file)) {
+            Ok(file) => {
+                chat.paste(&format!("'{}' ", file.path().display()));
+                self.pasted_images.push(file);
+            }
+            Err(error) => chat.remark = format!("the image cannot be kept: {error}"),
         }
     }
 

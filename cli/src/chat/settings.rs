@@ -12,6 +12,8 @@ pub(crate) struct ChatSettings {
     pub(super) mouse: bool,
     pub(super) side_by_side: bool,
     pub(super) plain: bool,
+    /// The bell rings when a question waits, and when a long turn ends.
+    pub(super) notify: bool,
     /// The last ones give way on a narrow screen.
     pub(super) status: Vec<StatusItem>,
 }
@@ -48,6 +50,7 @@ impl Default for ChatSettings {
             mouse: false,
             side_by_side: false,
             plain: false,
+            notify: true,
             status: vec![People, Model, Budget, Context, Node, Lag],
         }
     }

@@ -1,25 +1,40 @@
 //! What begins with `/`: the few commands of the chat itself, and every verb of the command line.
 
-use crate::args::{self, ChangeOptions, Cli, Command, CreateWhat, ExportWhat, Global, ImportWhat};
+use super::modes::ChatMode;
+use crate::args::{self, Cli, Command, CreateWhat, ExportWhat, ImportWhat};
+use crate::custom_commands::CustomCommands;
 use crate::error::Error;
+use aiex_contract::EFFORTS;
 use clap::error::ErrorKind;
 use std::ffi::OsString;
 
 /// A name that is shown as a help and completed.
-pub(super) struct CommandHelp {
-    pub(super) name: &'static str,
-    pub(super) does: &'static str,
+struct CommandHelp {
+    name: &'static str,
+    does: &'static str,
 }
 
 const fn named(name: &'static str, does: &'static str) -> CommandHelp {
     CommandHelp { name, does }
 }
 
-pub(super) const COMMANDS: &[CommandHelp] = &[
+const COMMANDS: &[CommandHelp] = &[
     named("help", "this list"),
     named("undo", "puts the files of the last change back"),
     named("new", "begins a new session"),
+    named("resume", "picks a session from a list"),
+    named("diff", "[turn|session|BRANCH]: what changed, with callers"),
+    named(
+        "review",
+        "[turn|session|BRANCH]: the same, with tests and a model",
+    ),
+    named("mode", "ask|edits|plan: as Shift-Tab"),
     named("model", "NAME: asks another model from now on"),
+    named("effort", "LEVEL|default: how hard it reasons"),
+    named("files", "browses the project, as Ctrl-F"),
+    named("background", "[stop]: the commands that keep running"),
+    named("remember", "TEXT: keeps a fact in AGENTS.md"),
+    named("cost", "tokens and cost of this session"),
     named(
         "explain code",
         "TARGET: what it is for and what looks risky",
@@ -29,7 +44,7 @@ pub(super) const COMMANDS: &[CommandHelp] = &[
         "MODULE: tests that were run before you see them",
     ),
     named("refactor code", "HOW TARGET …: renames, extracts, moves"),
-    named("show context", "what the next question would carry"),
+    named("context", "what the next question would carry"),
     named("compact", "[summary|requests|window]: shortens the prompt"),
     named("show usage", "what was used and what it cost"),
     named("list sessions", "the sessions of this project"),
@@ -48,6 +63,7 @@ Every verb of `aiex --help` works with a / before it.
 @ names a file, module or function; ! runs a command in the sandbox.
 Enter sends or steers, Tab completes or queues, Ctrl-J begins a line.
 Esc ends what runs, Esc Esc goes back in time, Page Up and Down scroll.
+Shift-Tab changes the mode, Ctrl-F browses files, Ctrl-V pastes an image.
 Ctrl-O unfolds, Ctrl-T turns diffs, Ctrl-G opens your editor, Ctrl-D leaves.";
 
 /// What a line with `/` asks for.
@@ -58,6 +74,14 @@ pub(crate) enum SlashCommand {
     Open(Option<String>),
     History,
     Model(String),
+    Mode(ChatMode),
+    /// `None`: as the provider is configured.
+    Effort(Option<String>),
+    Files,
+    Sessions,
+    Background {
+        stop: bool,
+    },
     Quit,
     /// A verb of the command line.
     Verb(Box<Cli>),
@@ -84,9 +108,73 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
             return verb(&["compact", "session", "--strategy", strategy]);
         }
         ["model"] => return read("list models"),
+        ["resume" | "sessions"] => return Ok(SlashCommand::Sessions),
+        ["files"] => return Ok(SlashCommand::Files),
+        ["plan"] => return Ok(SlashCommand::Mode(ChatMode::Plan)),
+        ["mode", ..] => return mode(&texts[1..].join(" ")),
+        ["effort", "default"] => return Ok(SlashCommand::Effort(None)),
+        ["effort", level] if EFFORTS.contains(&level) => {
+            return Ok(SlashCommand::Effort(Some(level.to_owned())));
+        }
+        ["effort", ..] => {
+            return Err(Error::usage(
+                "/effort takes a level",
+                format!("one of: {}, default", EFFORTS.join(", ")),
+            ));
+        }
+        ["background"] | ["background", "stop"] => {
+            return Ok(SlashCommand::Background {
+                stop: texts.len() > 1,
+            });
+        }
+        ["background", ..] => {
+            return Err(Error::usage(
+                "/background takes nothing, or stop",
+                "to stop a single command, ask the model",
+            ));
+        }
+        ["cost" | "context"] => return verb(&["show", texts[0]]),
+        ["remember", ..] => {
+            return verb(&[
+                "create",
+                "memory",
+                "--",
+                line.trim_start().trim_start_matches("remember"),
+            ]);
+        }
+        ["diff", ..] => return review(&texts[1..], &["--no-tests", "--no-model"]),
+        ["review"] => return review(&[], &[]),
+        ["review", scope] if !["changes", "tests"].contains(&scope) && !scope.starts_with('-') => {
+            return review(&[scope], &[]);
+        }
         _ => {}
     }
     verb(&texts)
+}
+
+fn mode(name: &str) -> Result<SlashCommand, Error> {
+    let is_meant =
+        |it: &ChatMode| it.name() == name || it.name().split(' ').any(|word| word == name);
+    let mode = ChatMode::ALL
+        .into_iter()
+        .find(is_meant)
+        .map(SlashCommand::Mode);
+    mode.ok_or_else(|| {
+        Error::usage(
+            "/mode takes ask, edits or plan",
+            "Shift-Tab goes to the next one",
+        )
+    })
+}
+
+fn review(scope: &[&str], options: &[&str]) -> Result<SlashCommand, Error> {
+    let scope = match scope {
+        ["turn", number @ ..] => [&["--turn"], number].concat(),
+        ["session"] => vec!["--whole-session"],
+        [revision] if !revision.starts_with('-') => vec!["--since", revision],
+        other => other.to_vec(),
+    };
+    verb(&[&["review", "changes"], options, &scope].concat())
 }
 
 /// A verb that can run inside of a conversation.
@@ -121,11 +209,19 @@ pub(super) fn parse(words: &[&str]) -> Result<Box<Cli>, Error> {
         })
 }
 
-pub(super) fn help() -> String {
-    let commands = COMMANDS
-        .iter()
-        .map(|command| format!("/{:17} {}\n", command.name, command.does));
-    commands.collect::<String>() + KEYS
+/// Names and descriptions: ours, then the custom ones.
+pub(super) fn listed(custom: &CustomCommands) -> impl Iterator<Item = (&str, &str)> {
+    let own = COMMANDS.iter().map(|it| (it.name, it.does));
+    own.chain(
+        custom
+            .listed()
+            .filter(|(name, _)| COMMANDS.iter().all(|it| it.name != *name)),
+    )
+}
+
+pub(super) fn help(custom: &CustomCommands) -> String {
+    let commands = listed(custom).map(|(name, does)| format!("/{name:17} {does}\n"));
+    crate::output::printable(&commands.collect::<String>()).into_owned() + KEYS
 }
 
 /// Why a verb cannot run inside of a conversation.
@@ -166,22 +262,8 @@ pub(crate) fn runs_a_turn(command: &Command) -> bool {
     }
 }
 
-/// A question as the verb `ask` takes it.
-pub(super) fn ask(text: String, model: Option<String>) -> SlashCommand {
-    let command = Command::Ask(args::Ask {
-        text: vec![text],
-        r#continue: false,
-        turn: args::TurnOptions { model },
-        change: ChangeOptions::default(),
-    });
-    SlashCommand::Verb(Box::new(Cli {
-        global: Global::default(),
-        command,
-    }))
-}
-
 /// Words between blanks; quotes hold blanks together.
-fn words(line: &str) -> Vec<String> {
+pub(crate) fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
     let mut quote = None;

@@ -10,6 +10,9 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 use unicode_width::UnicodeWidthStr as _;
 
+/// After this the person may be in another window.
+const LONG_TURN: std::time::Duration = std::time::Duration::from_secs(30);
+
 #[derive(Debug, Default)]
 pub(super) struct StatusFacts {
     pub(super) node: String,
@@ -41,12 +44,21 @@ struct AttachedUser {
 pub(super) struct ClusterFacts {
     pub(super) user: String,
     model: String,
+    /// By model; 0 from a node before 0.3.0.
+    #[serde(default)]
+    prompt_tokens_max: std::collections::BTreeMap<String, u64>,
     lag_ms: Option<u64>,
     budget_left: Option<String>,
     pub(super) awaited_calls: Vec<String>,
 }
 
 impl StatusFacts {
+    /// False also while the models are not known.
+    pub(super) fn lacks_model(&self, name: &str) -> bool {
+        let models = self.cluster.as_ref().map(|it| &it.prompt_tokens_max);
+        models.is_some_and(|it| !it.is_empty() && !it.contains_key(name))
+    }
+
     pub(super) fn drives(&self) -> bool {
         self.presence.as_ref().is_none_or(|it| it.driver == it.you)
     }
@@ -78,9 +90,10 @@ impl SessionPresence {
 
 impl Chat {
     pub(super) fn status_line(&mut self, width: usize) -> Line<'static> {
-        self.busy_since = self
-            .is_busy()
-            .then(|| self.busy_since.unwrap_or_else(Instant::now));
+        let works = self.is_busy() || self.request(|it| *it == Purpose::Review).is_some();
+        self.wants_attention |=
+            !works && self.busy_since.is_some_and(|it| it.elapsed() > LONG_TURN);
+        self.busy_since = works.then(|| self.busy_since.unwrap_or_else(Instant::now));
         let left = cut(&plain(&self.going_on().replace('\n', " ")), width);
         let room = width - left.width().min(width);
         let items = self
@@ -152,7 +165,19 @@ impl Chat {
             StatusItem::Model => self.model().or(cluster.map(|it| it.model.clone()))?,
             StatusItem::Budget => format!("{} left", cluster?.budget_left.as_ref()?),
             StatusItem::Context if self.conversation.prompt_tokens == 0 => return None,
-            StatusItem::Context => format!("context {}", short(self.conversation.prompt_tokens)),
+            StatusItem::Context => {
+                let (used, model) = (
+                    self.conversation.prompt_tokens,
+                    self.fact(StatusItem::Model),
+                );
+                let window = cluster
+                    .zip(model)
+                    .and_then(|(it, model)| it.prompt_tokens_max.get(&model));
+                let share = window
+                    .and_then(|it| (used * 100).checked_div(*it))
+                    .map(|it| format!(" ({it}%)"));
+                format!("context {}{}", short(used), share.unwrap_or_default())
+            }
             StatusItem::Node => self.facts.node.clone(),
             StatusItem::Lag => format!("{} ms", cluster?.lag_ms?),
         })

@@ -1,5 +1,6 @@
 //! `aiex compare session A B`
 
+use crate::cost::PriceList;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -9,7 +10,7 @@ use crate::present::table::table;
 use crate::session_history::{known, whole};
 use crate::theme::Theme;
 use aiex_contract::{Content, Event, FileChange, TurnEnd, Usage};
-use aiex_proto::v1::{ListModelsRequest, ListPricesRequest, ModelInfo, Price};
+use aiex_executor::Replies;
 use aiex_tool_calls::edit::unified_diff;
 use serde::Serialize;
 use serde_json::json;
@@ -41,20 +42,12 @@ pub(super) fn run(
         invocation.session_id(Some(first))?,
         invocation.session_id(second)?,
     ];
-    let (mut logs, routes, prices) = invocation.call(async |client| {
+    let (mut logs, prices) = invocation.call(async |client| {
         let logs = [
             known(&whole(&client, &ids[0], 0).await?.1),
             known(&whole(&client, &ids[1], 0).await?.1),
         ];
-        let routes = client.list_models(ListModelsRequest {}).await?.models;
-        Ok((
-            logs,
-            routes,
-            client
-                .list_prices(ListPricesRequest::default())
-                .await?
-                .prices,
-        ))
+        Ok((logs, PriceList::fetch(&client).await?))
     })?;
     for log in &mut logs {
         // a fork copies none of these
@@ -65,8 +58,7 @@ pub(super) fn run(
         .zip(&logs[1])
         .take_while(|(one, other)| one.1 == other.1)
         .count();
-    let both =
-        [0, 1].map(|side| ForkOutcome::of(&ids[side], &logs[side][common..], &routes, &prices));
+    let both = [0, 1].map(|side| ForkOutcome::of(&ids[side], &logs[side][common..], &prices));
     let diff = code_diff(&both);
     let document = json!({"common_events": common, "sessions": both, "diff": diff});
     invocation.output.either(&document, |theme| {
@@ -81,41 +73,19 @@ pub(super) fn run(
 }
 
 impl ForkOutcome {
-    fn of(
-        session_id: &str,
-        events: &[(u64, Event)],
-        routes: &[ModelInfo],
-        prices: &[Price],
-    ) -> Self {
+    fn of(session_id: &str, events: &[(u64, Event)], prices: &PriceList) -> Self {
         let mut fork = Self {
             session_id: session_id.to_owned(),
-            micro_dollars: Some(0),
             ..Self::default()
         };
-        let mut route = None;
+        let mut replies = Replies::default();
         for (_, event) in events {
+            replies.apply(event);
             match event {
                 Event::TurnStarted { .. } => (fork.turns, fork.end) = (fork.turns + 1, None),
                 Event::TurnFinished { end, .. } => fork.end = Some(end.clone()),
                 Event::ModelCallIntended { model, .. } => {
                     fork.models.insert(model.clone());
-                    route = routes.iter().find(|route| route.name == *model);
-                }
-                Event::ModelReplied {
-                    usage, provider, ..
-                } if provider != "offline" => {
-                    fork.usage = fork.usage.plus(*usage);
-                    let target = route.and_then(|route| {
-                        route
-                            .targets
-                            .iter()
-                            .find(|it| it.split('/').next() == Some(provider))
-                    });
-                    let price = prices.iter().find(|price| Some(&price.model) == target);
-                    fork.micro_dollars = fork
-                        .micro_dollars
-                        .zip(price)
-                        .map(|(sum, price)| sum.saturating_add(cost(usage, price)));
                 }
                 Event::ToolCallFinished {
                     changes, verdict, ..
@@ -135,27 +105,9 @@ impl ForkOutcome {
                 _ => {}
             }
         }
+        (fork.usage, fork.micro_dollars) = (replies.total(), prices.of(&replies));
         fork
     }
-}
-
-fn cost(usage: &Usage, price: &Price) -> u64 {
-    let uncached = usage
-        .input_tokens
-        .saturating_sub(usage.cache_read_tokens)
-        .saturating_sub(usage.cache_write_tokens);
-    let parts = [
-        (uncached, price.input),
-        (usage.cache_read_tokens, price.cache_read),
-        (usage.cache_write_tokens, price.cache_write),
-        (usage.output_tokens, price.output),
-    ];
-    parts
-        .iter()
-        .fold(0_u64, |sum, (tokens, each)| {
-            sum.saturating_add(tokens.saturating_mul(*each))
-        })
-        .div_ceil(1_000_000)
 }
 
 /// A file that only one of them changed is, for the other, what it was before that.

@@ -20,7 +20,8 @@ use serde_json::json;
 Examples:
   aiex create grant service localhost:5432              PostgreSQL
   aiex create grant variable DATABASE_URL
-  aiex create grant prefix docker compose exec -T web   Elixir lives in a container")]
+  aiex create grant prefix docker compose exec -T web   Elixir lives in a container
+  aiex create grant check mix credo --strict            joins the verdict of a change")]
 pub(crate) struct CreateGrant {
     #[command(flatten)]
     grant: GrantWords,
@@ -29,7 +30,7 @@ pub(crate) struct CreateGrant {
 #[derive(Debug, Args)]
 pub(crate) struct GrantWords {
     kind: GrantKind,
-    /// localhost:PORT, the variable's name, or the words of the prefix
+    /// localhost:PORT, the variable's name, or the words of the prefix or the check
     #[arg(value_name = "WHAT", trailing_var_arg = true)]
     words: Vec<String>,
 }
@@ -42,6 +43,8 @@ enum GrantKind {
     Variable,
     /// A command that starts programs where Elixir is; it replaces the sandbox
     Prefix,
+    /// A command that runs after a change and joins its verdict
+    Check,
 }
 
 impl GrantWords {
@@ -49,7 +52,7 @@ impl GrantWords {
         let wrong = |message: String| Error::usage(message, "see: aiex create grant --help");
         if self.words.is_empty() {
             return Err(wrong(
-                "the service, variable or prefix is missing".to_owned(),
+                "the service, variable, prefix or check is missing".to_owned(),
             ));
         }
         let each = |read: fn(&str) -> Result<Grant, String>| {
@@ -62,6 +65,7 @@ impl GrantWords {
             GrantKind::Service => each(Grant::service),
             GrantKind::Variable => each(Grant::variable),
             GrantKind::Prefix => Ok(vec![Grant::Prefix(self.words.clone())]),
+            GrantKind::Check => Ok(vec![Grant::Check(self.words.join(" "))]),
         }
     }
 }

@@ -15,6 +15,7 @@ use aiex_policy::Deed;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::EditFiles;
 use aiex_tool_calls::headline;
+use aiex_tool_calls::{Commit, FetchPage, RunSubtask};
 use aiex_tool_calls::{Effect, effect_of};
 use aiex_tools::ToolOutcome;
 use serde_json::{Value, json};
@@ -229,7 +230,9 @@ fn recorded_calls(events: Vec<Event>) -> Vec<RecordedCall> {
                 ..
             } if status != "denied" && !accesses.is_empty() => {
                 let (mut name, mut arguments) = intended.remove(&call_id)?;
-                if output.shown().contains(DECLINED) {
+                if output.shown().contains(DECLINED)
+                    || (name == RunSubtask::NAME && !changes.is_empty())
+                {
                     let files: Value = changes
                         .iter()
                         .map(|it| as_edit(&it.path, it.after.as_ref()))
@@ -239,7 +242,8 @@ fn recorded_calls(events: Vec<Event>) -> Vec<RecordedCall> {
                         json!({"files": files}).to_string(),
                     );
                 }
-                (effect_of(&name)? != Effect::Read).then_some(RecordedCall {
+                let is_outside = [Commit::NAME, FetchPage::NAME].contains(&&*name);
+                (effect_of(&name)? != Effect::Read && !is_outside).then_some(RecordedCall {
                     ruling: Ok(Restrictions::default()),
                     name,
                     arguments,

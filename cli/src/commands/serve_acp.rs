@@ -194,12 +194,11 @@ impl EditorAgent {
         let info = json!({"name": "aiex", "title": "Aiex", "version": env!("CARGO_PKG_VERSION")});
         if params["protocolVersion"].as_u64() >= Some(2) {
             self.version = AcpVersion::V2;
-            let session =
-                json!({"prompt": {"embeddedContext": {}}, "mcp": {"stdio": {}}, "delete": {}});
+            let session = json!({"prompt": {"embeddedContext": {}, "image": {}}, "mcp": {"stdio": {}}, "delete": {}});
             return json!({"protocolVersion": 2, "info": info, "capabilities": {"session": session}});
         }
         let capabilities = json!({
-            "loadSession": true, "promptCapabilities": {"embeddedContext": true},
+            "loadSession": true, "promptCapabilities": {"embeddedContext": true, "image": true},
             "sessionCapabilities": {"list": {}, "resume": {}, "close": {}, "delete": {}},
         });
         json!({"protocolVersion": 1, "agentInfo": info, "agentCapabilities": capabilities, "authMethods": []})
@@ -238,7 +237,9 @@ impl EditorAgent {
                 .line(&accepted)
                 .and_then(|()| super::run(invocation, command))
         };
-        self.requests.at(session.root).start_with(
+        let mut requests = self.requests.at(session.root);
+        requests.background = session.background;
+        requests.start_with(
             prompt_key(&params["sessionId"]),
             global,
             manner,

@@ -4,6 +4,8 @@ use crate::args::ShowContext;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, is_session_id};
+use crate::output::printable;
+use crate::present::amounts::bar;
 use crate::present::table::table;
 use crate::standard_input;
 use crate::turn::send_sources;
@@ -21,7 +23,11 @@ pub(super) fn run(invocation: &Invocation, args: ShowContext) -> Result<Exit, Er
     let workplace = invocation.workplace()?;
     let settings = invocation.settings(args.turn.model.as_deref())?;
     // Without any session the cluster itemises what a first turn would contain.
-    let session_id = match (&invocation.global.session, workplace.state.last_session()) {
+    let last = workplace
+        .state
+        .last_session()
+        .filter(|_| !args.is_of_new_chat);
+    let session_id = match (&invocation.global.session, last) {
         (None, None) if named.is_none() => String::new(),
         _ => invocation.session_id(named.as_deref())?,
     };
@@ -52,7 +58,8 @@ pub(super) fn run(invocation: &Invocation, args: ShowContext) -> Result<Exit, Er
             })
             .collect();
         format!(
-            "{}\n\n{} of {} tokens, counted with {}",
+            "{}\n\n{}\n\n{} of {} tokens, counted with {}",
+            by_kind(&reply),
             table(["TOKENS", "KIND", "SOURCE", "WHY"], &rows, "nothing", theme),
             reply.total_tokens,
             reply.budget_tokens,
@@ -60,6 +67,32 @@ pub(super) fn run(invocation: &Invocation, args: ShowContext) -> Result<Exit, Er
         )
     })?;
     Ok(Exit::Done)
+}
+
+/// A bar for each kind, and one for the room that is left.
+fn by_kind(reply: &ShowContextReply) -> String {
+    let mut kinds: Vec<(&str, u64)> = Vec::new();
+    for item in &reply.items {
+        match kinds.iter_mut().find(|(kind, _)| *kind == item.kind) {
+            Some((_, tokens)) => *tokens += u64::from(item.tokens),
+            None => kinds.push((&item.kind, item.tokens.into())),
+        }
+    }
+    let (used, all) = (
+        u64::from(reply.total_tokens),
+        u64::from(reply.budget_tokens).max(1),
+    );
+    kinds.push(("free", all.saturating_sub(used)));
+    let line = |(kind, tokens): (&str, u64)| {
+        let line = format!(
+            "{:10} {tokens:>7} {:>3}% {}",
+            printable(kind),
+            tokens * 100 / all,
+            bar(tokens, all)
+        );
+        line.trim_end().to_owned()
+    };
+    Vec::from_iter(kinds.into_iter().map(line)).join("\n")
 }
 
 fn document(reply: &ShowContextReply) -> serde_json::Value {

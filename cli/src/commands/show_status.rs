@@ -24,9 +24,10 @@ pub(super) fn run(invocation: &Invocation, model: Option<&str>) -> Result<Exit, 
         let models = client.list_models(ListModelsRequest {}).await.unwrap_or_default();
         let lag_ms = asked.elapsed().as_millis();
         let model = settings.model.unwrap_or(models.default_model);
+        let windows = serde_json::Map::from_iter(models.models.into_iter().map(|it| (it.name, it.prompt_tokens_max.into())));
         let left = budget_left(&client, &caller, &model).await;
         let (waiting, doubt) = awaited_calls(&client).await;
-        let document = json!({"user": caller.user, "model": model, "lag_ms": lag_ms, "budget_left": left, "awaited_calls": waiting, "awaited_calls_complete": doubt.is_none()});
+        let document = json!({"user": caller.user, "model": model, "prompt_tokens_max": windows, "lag_ms": lag_ms, "budget_left": left, "awaited_calls": waiting, "awaited_calls_complete": doubt.is_none()});
         let requested = doubt.map_or_else(|| waiting.len().to_string(), |why| format!("{} found; {why}", waiting.len()));
         let rows = [
             ("user", caller.user), ("model", model), ("lag", format!("{lag_ms} ms")),

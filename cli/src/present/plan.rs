@@ -4,7 +4,7 @@ use super::diff::painted;
 use super::preview::preview;
 use crate::output::printable;
 use crate::theme::Theme;
-use aiex_contract::{PLAN_DIGITS, PlannedChange, PlannedEffect};
+use aiex_contract::{PLAN_DIGITS, PlannedChange, PlannedCommit, PlannedEffect};
 use aiex_tools::{Grant, ToolCall};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -34,9 +34,23 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
             lines.extend((files.len() > 1).then(|| theme.strong(&summary(files).join("\n"))));
             lines.join("\n")
         }
-        PlannedEffect::Command { argv, env } => {
+        PlannedEffect::Command {
+            argv,
+            env,
+            background,
+            port,
+        } => {
             let lines = joined_words(argv, env, "\n│ ");
-            Vec::from_iter(lines.lines().map(|line| theme.strong(line))).join("\n")
+            let lines = lines.lines().map(|line| theme.strong(line));
+            let remark = background.then(|| theme.warning(&in_background(*port)));
+            Vec::from_iter(lines.chain(remark)).join("\n")
+        }
+        PlannedEffect::Commit(commit) => {
+            let diff = (!commit.diff.is_empty()).then(|| painted(&commit.diff, theme));
+            let summary = commit_summary(commit)
+                .into_iter()
+                .map(|line| theme.strong(&line));
+            Vec::from_iter(diff.into_iter().chain(summary)).join("\n")
         }
         PlannedEffect::Call { name, arguments } => {
             format!("{} {}", theme.strong(&one_line(name)), visible(arguments))
@@ -49,9 +63,45 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
 pub(crate) fn title(plan: &PlannedEffect) -> String {
     match plan {
         PlannedEffect::Change { files } => summary(files).join("; "),
-        PlannedEffect::Command { argv, env } => format!("Run {}", command_line(argv, env)),
+        PlannedEffect::Command {
+            argv,
+            env,
+            background: false,
+            ..
+        } => format!("Run {}", command_line(argv, env)),
+        PlannedEffect::Command {
+            argv, env, port, ..
+        } => format!("Run {}; {}", command_line(argv, env), in_background(*port)),
+        PlannedEffect::Commit(commit) => commit_summary(commit).join("; "),
         PlannedEffect::Call { name, arguments } => one_line(&format!("Call {name} {arguments}")),
     }
+}
+
+/// Files, message and branch.
+pub(crate) fn commit_summary(commit: &PlannedCommit) -> Vec<String> {
+    let branch = match (commit.is_new_branch, one_line(&commit.branch)) {
+        (true, name) => format!("the new branch {name}"),
+        (false, name) if name.is_empty() => "a detached HEAD".to_owned(),
+        (false, name) => format!("the branch {name}"),
+    };
+    let Some(message) = &commit.message else {
+        return vec![format!("Switch to {branch}")];
+    };
+    let mut lines = vec![one_line(&commit.files.join(", "))];
+    lines.extend(message.lines().map(|line| format!("│ {}", one_line(line))));
+    lines.push(format!(
+        "Commit to {branch} as {}, without Git's hooks",
+        one_line(&commit.author)
+    ));
+    lines
+}
+
+fn in_background(port: Option<u16>) -> String {
+    let reached = port.map(|port| format!(", with its port {port} open on localhost"));
+    format!(
+        "it keeps running in the background{}",
+        reached.unwrap_or_default()
+    )
 }
 
 /// A line for each thing that happens to files; deletions come last, next to the question.
@@ -105,8 +155,13 @@ pub(crate) fn grants_preview(grants: &[Grant]) -> String {
     let lines = grants
         .iter()
         .map(|it| format!("\n    - {}", printable(&it.consequence())));
+    let why = if grants.iter().all(|it| matches!(it, Grant::Check(_))) {
+        "The project's .aiex.toml proposes checks of its own"
+    } else {
+        "The project cannot be checked in the sandbox as it is"
+    };
     format!(
-        "  The project cannot be checked in the sandbox as it is. Its code would be allowed to:{}\n  \
+        "  {why}. Its code would be allowed to:{}\n  \
          The answer is kept for this project; see: aiex list grants",
         lines.collect::<String>()
     )

@@ -38,6 +38,7 @@ impl Frontend for TerminalFrontend<'_> {
             Notice::Waiting => view.waiting(),
             Notice::Recorded(recorded, payload) => view.recorded(recorded, payload)?,
             Notice::Event(event, progress) => view.event(event, progress)?,
+            Notice::OfSubtask(event, progress) => view.of_subtask(event, progress),
             Notice::Delta(delta) => view.delta(delta)?,
             Notice::AnswerRestarted { turn } => view.answer_restarted(turn)?,
             Notice::Attached { node_id, again } => view.attached(node_id, again)?,

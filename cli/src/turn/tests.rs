@@ -52,6 +52,7 @@ fn scene(tool: &'static str, arguments: serde_json::Value) -> Scene {
         node,
         invocation: Invocation {
             named: std::sync::OnceLock::new(),
+            background: aiex_tools::BackgroundCommands::default(),
             environment,
             global: Global::default(),
             output,
@@ -90,9 +91,7 @@ fn listen(node: Node) -> String {
 
 fn order(yes: bool, dry_run: bool) -> Order {
     Order {
-        task: Task::Ask {
-            text: "change it".into(),
-        },
+        task: Task::ask("change it"),
         place: Where::New,
         model: None,
         change: ChangeOptions {
@@ -219,6 +218,7 @@ fn a_turn_left_by_another_terminal_is_finished_here() {
             allow_unchecked: false,
             dry_run: false,
             yes: true,
+            accepts_edits: false,
         },
     )
     .expect("a turn");

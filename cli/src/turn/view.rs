@@ -3,26 +3,23 @@
 //! For a person the answer goes to stdout and the way to it to stderr. On a terminal the answer appears while it is
 //! written; otherwise only the committed text is printed.
 
+use super::{activity, step};
+use crate::cost::{self, PriceList};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::output::{Output, printable};
-use crate::present::diff::{file_diff, summary};
-use crate::present::failed_call::explained;
-use crate::present::plan::{drawn, one_line};
+use crate::present::plan::drawn;
 use crate::present::team_events;
-use crate::present::verification_line::ladder;
-use crate::theme::Theme;
-use aiex_contract::{Event, FileChange, PlannedEffect, StopReason, TurnEnd, text_of};
-use aiex_executor::{Decision, Ending, Progress, ToolUse, TurnReport};
+use aiex_contract::{AskOptions, Event, PlannedEffect, StopReason, TurnEnd, text_of};
+use aiex_executor::{Decision, Ending, Progress, TurnReport};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::delta::Kind;
 use aiex_proto::v1::{Delta, SessionEvent, SessionSummary};
-use aiex_tool_calls::headline;
 use serde_json::{Value, json};
 use std::collections::HashSet;
 
-/// Lines of one tool's output that are shown when it failed.
-const FAILURE_LINES_SHOWN: usize = 12;
+/// How long the end of a turn waits for the prices.
+const PRICES_WAIT: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// Where a turn is shown, and what of the present answer is on the screen.
 pub(crate) struct View<'a> {
@@ -35,6 +32,8 @@ pub(crate) struct View<'a> {
     previewed: HashSet<String>,
     /// True when the person was told that the session is out of reach.
     break_told: bool,
+    /// The request had options, which a node before 0.3.0 drops.
+    pub(super) has_options: bool,
 }
 
 /// A session that moves to another node is back sooner than this; such a pause is nobody's business.
@@ -48,6 +47,7 @@ impl<'a> View<'a> {
             answer_printed: false,
             previewed: HashSet::new(),
             break_told: false,
+            has_options: false,
         }
     }
 
@@ -77,6 +77,12 @@ impl<'a> View<'a> {
 
     /// Shows a person a committed event of the followed turn.
     pub(crate) fn event(&mut self, event: &Event, progress: &Progress) -> Result<(), Error> {
+        if let Event::TurnStarted { task, .. } = event
+            && self.has_options
+            && task.ask_options() == Some(&AskOptions::default())
+        {
+            self.output.warn("this node is older than 0.3.0: the model is not told of plan mode, effort or images");
+        }
         if !self.output.text {
             return Ok(());
         }
@@ -106,6 +112,38 @@ impl<'a> View<'a> {
                 Ok(())
             }
         }
+    }
+
+    /// A subtask's events are in its own session; here they are notes.
+    pub(crate) fn of_subtask(&mut self, event: &Event, progress: &Progress) {
+        if let Some(now) = activity(event) {
+            self.output.progress(&format!("subtask: {now}"));
+        }
+        let theme = self.output.side_theme;
+        let text = match event {
+            Event::ToolCallFinished { call_id, .. } => {
+                step(event, progress.call(call_id), false, theme)
+            }
+            Event::ApprovalRequested { .. } => team_events::line(event, theme),
+            _ => None,
+        };
+        if let Some(text) = text {
+            self.output
+                .note(&format!("{} {text}", theme.faint("subtask")));
+        }
+    }
+
+    /// What the turn has cost, where that is shown and known.
+    pub(crate) async fn cost(
+        &self,
+        client: &aiex_client::Client,
+        progress: &Progress,
+    ) -> Option<u64> {
+        if progress.replies.usage.is_empty() || !(self.output.json || self.output.live) {
+            return PriceList::default().of(&progress.replies);
+        }
+        let prices = tokio::time::timeout(PRICES_WAIT, PriceList::fetch(client)).await;
+        prices.ok()?.ok()?.of(&progress.replies)
     }
 
     /// Shows uncommitted text.
@@ -232,11 +270,16 @@ impl<'a> View<'a> {
     }
 
     /// Shows how the turn ended, and the answer if it is not on the screen yet.
-    pub(crate) fn ended(&mut self, progress: &Progress) -> Result<(), Error> {
+    pub(crate) fn ended(
+        &mut self,
+        progress: &Progress,
+        micro_dollars: Option<u64>,
+    ) -> Result<(), Error> {
         self.output.rest();
         let report = progress.report();
         if self.output.json {
-            let mut line = json!({"type": "result", "exit_code": Exit::from(&progress.ending()).code(), "end": progress.end()});
+            let mut line = json!({"type": "result", "exit_code": Exit::from(&progress.ending()).code(), "end": progress.end(),
+                "micro_dollars": micro_dollars, "usage_with_subtasks": progress.replies.total()});
             if let (Value::Object(line), Ok(Value::Object(report))) =
                 (&mut line, serde_json::to_value(report))
             {
@@ -246,6 +289,14 @@ impl<'a> View<'a> {
         }
         if self.output.text {
             self.answer(report)?;
+        }
+        if self.output.live && !progress.replies.usage.is_empty() {
+            self.remark(
+                &self
+                    .output
+                    .side_theme
+                    .faint(&cost::line(&progress.replies.total(), micro_dollars)),
+            );
         }
         if let Ending::NotChecked(obstacle) = progress.ending() {
             let error = Error::NotChecked(obstacle);
@@ -331,89 +382,4 @@ impl<'a> View<'a> {
             Ok(())
         }
     }
-}
-
-/// What goes on after an event, for the spinner.
-pub(crate) fn activity(event: &Event) -> Option<String> {
-    match event {
-        Event::TurnStarted { .. } => Some("preparing".to_owned()),
-        Event::ModelCallIntended { model, .. } => Some(format!("{} is working", printable(model))),
-        Event::ToolCallIntended {
-            name, arguments, ..
-        } => Some(one_line(&headline(name, arguments))),
-        Event::ToolCallFinished { .. } => Some("going on".to_owned()),
-        _ => None,
-    }
-}
-
-/// The lines an event leaves behind on stderr.
-pub(crate) fn step(
-    event: &Event,
-    used: Option<&ToolUse>,
-    with_diffs: bool,
-    theme: Theme,
-) -> Option<String> {
-    match event {
-        // A call that failed ends its turn in the same append; the end says why, once.
-        Event::ModelCallFailed { .. } => None,
-        Event::ToolCallFinished {
-            call_id,
-            status,
-            output,
-            changes,
-            verdict,
-            ..
-        } => {
-            let line = used.map_or_else(
-                || call_id.clone(),
-                |used| headline(&used.name, &used.arguments),
-            );
-            let line = one_line(&line);
-            let tool = used.map_or("", |used| &used.name);
-            let text = output.text().unwrap_or_default();
-            let (ended, text) = match status.as_str() {
-                "ok" => (String::new(), String::new()),
-                "denied" => ("denied".to_owned(), text.to_owned()),
-                _ => explained(tool, text, verdict.as_ref()),
-            };
-            let mut lines = vec![match status.as_str() {
-                "ok" => format!("{} {line}{}", theme.good("✓"), changed(changes, theme)),
-                "denied" => format!("{} {line}: {ended}", theme.warning("−")),
-                _ => format!("{} {line}: {ended}", theme.bad("✗")),
-            }];
-            lines.extend(indented(&text, theme));
-            if with_diffs {
-                lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
-            }
-            lines.extend(verdict.as_ref().map(|verdict| ladder(verdict, theme)));
-            Some(lines.join("\n"))
-        }
-        _ => None,
-    }
-}
-
-fn indented(text: &str, theme: Theme) -> Vec<String> {
-    let text = printable(text);
-    let all = text.lines().count();
-    let mut lines: Vec<String> = text
-        .lines()
-        .take(FAILURE_LINES_SHOWN)
-        .map(|line| format!("  {}", theme.faint(line)))
-        .collect();
-    if all > FAILURE_LINES_SHOWN {
-        lines.push(theme.faint(&format!("  … {} more lines", all - FAILURE_LINES_SHOWN)));
-    }
-    lines
-}
-
-fn changed(changes: &[FileChange], theme: Theme) -> String {
-    let counts = summary(changes);
-    if counts == (0, 0) {
-        return String::new();
-    }
-    format!(
-        "  {} {}",
-        theme.good(&format!("+{}", counts.0)),
-        theme.bad(&format!("−{}", counts.1))
-    )
 }

@@ -185,6 +185,11 @@ impl Agent {
         &self.inner.dependencies.config
     }
 
+    /// Most tokens of a prompt for the route, as far as this node knows.
+    pub fn prompt_tokens_max(&self, model: &str) -> u32 {
+        self.inner.dependencies.limits_of(model).prompt_tokens_max
+    }
+
     /// Leaves a note in a session, exactly once for its request id.
     ///
     /// # Errors

@@ -17,6 +17,7 @@ use aiex_session::{
     Command, ContentBlock, ErrorCode, Message, SessionId, StopReason, Task, ToolCallIntent, Turn,
     TurnEnd,
 };
+use aiex_tool_calls::{Effect, effect_of};
 use serde_json::json;
 
 /// Times that the model of one turn is asked again for its answer.
@@ -199,11 +200,12 @@ fn objections(answer: &Answer<'_>, tools: Tools) -> Vec<Objection> {
 
 /// True for an answer with functions in it, to a request for a change that no call tried to make.
 fn only_shows_code(answer: &Answer<'_>) -> bool {
-    let Task::Ask { text } = &answer.turn.task else {
+    let Some(text) = answer.turn.task.to_carry_out() else {
         return false;
     };
     let mut calls = answer.turn.finished_tool_calls.iter();
-    let tried = calls.any(|call| call.name.starts_with("write") || call.name.starts_with("edit"));
+    let tried = calls
+        .any(|call| effect_of(&call.name) == Some(Effect::Write) || !call.changed_paths.is_empty());
     let is_code = |line: &str| {
         ["def ", "defp ", "defmodule "]
             .iter()
@@ -214,7 +216,9 @@ fn only_shows_code(answer: &Answer<'_>) -> bool {
 }
 
 fn wants_change(turn: &Turn) -> bool {
-    matches!(&turn.task, Task::Ask { text } if request_intent::asks_for_change(text))
+    turn.task
+        .to_carry_out()
+        .is_some_and(request_intent::asks_for_change)
 }
 
 /// True when the verdict of the last change ends the turn of a model without tools. Such a model has nothing to look up, so

@@ -5,7 +5,7 @@
 
 use crate::prompt::may_use;
 use aiex_session::{
-    ContentBlock, ErrorCode, ExternalTool, FinishedToolCall, Message, Role, StopReason, Task,
+    ContentBlock, ErrorCode, ExternalTool, FinishedToolCall, Message, Role, StopReason,
     ToolCallIntent, Turn, TurnEnd,
 };
 use aiex_tool_calls::{Effect, effect_of};
@@ -44,7 +44,7 @@ pub(crate) fn sorted(
             arguments,
         };
         // their arguments are their servers' to judge
-        if matches!(turn.task, Task::Ask { .. }) && external.iter().any(|tool| tool.name == *name) {
+        if turn.task.to_carry_out().is_some() && external.iter().any(|tool| tool.name == *name) {
             sorted.to_run.push(intent((*arguments).to_owned()));
             continue;
         }
@@ -81,6 +81,14 @@ pub(crate) fn given_up(turn: &Turn, messages: &[Message], sorted: &Sorted) -> Op
 
 /// The arguments as they are meant, or why the call is not carried out.
 fn judged(turn: &Turn, name: &str, arguments: &str) -> Result<String, String> {
+    if turn.task.ask_options().is_some_and(|it| it.plan)
+        && aiex_tool_calls::is_tool(name)
+        && aiex_tool_calls::needs_approval(name)
+    {
+        return Err(format!(
+            "`{name}` is not available while you plan.\nhint: put this step into the plan"
+        ));
+    }
     if !may_use(&turn.task, name) {
         let tools = aiex_tool_calls::specs().into_iter().map(|spec| spec.name);
         let names: Vec<&str> = tools.filter(|tool| may_use(&turn.task, tool)).collect();

@@ -15,6 +15,7 @@ mod confirmation;
 mod error;
 mod frame_queue;
 mod invalid_or_repeated_calls;
+mod leading_rename;
 mod learned_context_windows;
 mod learned_token_ratios;
 mod metrics;

@@ -113,7 +113,7 @@ impl OfflineEngine for AnalysisEngine {
 /// Runs a task to its answer.
 fn run(task: &Task, index: &ProjectIndex, replay: &mut Replay) -> Result<String, Halt> {
     match task {
-        Task::Ask { text } => Ok(answer::run(index, text)),
+        Task::Ask { text, .. } => Ok(answer::run(index, text)),
         Task::Explain { target } => Ok(explain::run(index, target)?),
         Task::CreateTests {
             target,

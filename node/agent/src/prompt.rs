@@ -344,7 +344,11 @@ pub(crate) fn may_use(task: &Task, tool: &str) -> bool {
     let Some(effect) = aiex_tool_calls::effect_of(tool) else {
         return false;
     };
+    if tool == aiex_tool_calls::RunSubtask::NAME {
+        return task.ask_options().is_some_and(|it| it.subtask_of.is_none());
+    }
     match task {
+        Task::Ask { options, .. } if options.plan => !effect.needs_approval(),
         Task::Explain { .. } => effect == aiex_tool_calls::Effect::Read,
         Task::CreateTests { .. } => proposed_tests::may_use(tool),
         _ => true,

@@ -118,7 +118,7 @@ impl LookUp<'_> {
     /// Small models forget what the system prompt says of changes; they do what stands beside the request.
     fn how_to_change(&self) -> Option<Shown> {
         let wanted = match &self.call.task {
-            Task::Ask { text } => asks_for_change(text),
+            Task::Ask { text, options } => !options.plan && asks_for_change(text),
             Task::CreateModule { dry_run, .. } => !dry_run,
             _ => false,
         };

@@ -1,6 +1,6 @@
 //! What a person's words ask for, as far as it can be held against what was done: a change, and files by name.
 
-use aiex_session::{Task, Turn};
+use aiex_session::Turn;
 
 /// Verbs that ask for a change where they stand at the beginning of a sentence, or after `please` or `and`.
 const CHANGING: [&str; 31] = [
@@ -115,7 +115,7 @@ pub(crate) fn functions_to_add(text: &str) -> Vec<&str> {
 
 /// The files that the request of a turn wants changed and that no call of it touched. Empty for all but free requests.
 pub(crate) fn untouched_files(turn: &Turn) -> Vec<String> {
-    let Task::Ask { text } = &turn.task else {
+    let Some(text) = turn.task.to_carry_out() else {
         return Vec::new();
     };
     if !asks_for_change(text) {

@@ -118,14 +118,12 @@ fn context_call(
                 .iter()
                 .any(|block| matches!(block, ContentBlock::Text { .. }))
     };
-    let mut task = Task::Ask {
-        text: wanted.prompt.clone(),
-    };
+    let mut task = Task::ask(wanted.prompt.clone());
     let last_prompt = messages.iter().rposition(is_prompt);
     let turn_begins = match last_prompt {
         Some(index) if wanted.prompt.is_empty() => {
             if let Some(ContentBlock::Text { text }) = messages[index].content.first() {
-                task = Task::Ask { text: text.clone() };
+                task = Task::ask(text.clone());
             }
             messages.truncate(index + 1);
             index

@@ -7,15 +7,16 @@ use crate::answer_checks::ends_with_verdict;
 use crate::config::Config;
 use crate::confirmation;
 use crate::invalid_or_repeated_calls::{self, RequestedCall};
+use crate::leading_rename;
 use crate::offline_fallback::speaker;
 use crate::proposed_tests;
 use crate::undo::UndoPlan;
 use aiex_llm::OFFLINE;
 use aiex_session::{
-    ContentBlock, ErrorCode, OpenToolCall, Role, SessionId, State, Task, ToolCallIntent, Turn,
-    TurnEnd, TurnNumber,
+    ContentBlock, ErrorCode, FinishedToolCall, OpenToolCall, Role, SessionId, State, Task,
+    ToolCallIntent, Turn, TurnEnd, TurnNumber,
 };
-use aiex_tool_calls::needs_approval;
+use aiex_tool_calls::{RunSubtask, needs_approval};
 
 /// What to do next.
 #[derive(Debug, Clone, PartialEq)]
@@ -62,7 +63,12 @@ pub(crate) fn next_step(
         .filter(|call| call.approval.as_ref().is_some_and(|answer| !answer.granted))
         .map(|call| call.call_id.clone())
         .collect();
-    if !denied.is_empty() {
+    if !denied.is_empty()
+        || turn
+            .finished_tool_calls
+            .last()
+            .is_some_and(is_denied_subtask)
+    {
         return Some(Step::EndDenied { denied });
     }
     if let Some(limit) = limit_reached(turn, limits, worked_ms) {
@@ -80,6 +86,14 @@ pub(crate) fn next_step(
         return Some(Step::RepeatModelCall { call_id });
     }
     Some(step_of_conversation(state, turn, session, limits))
+}
+
+/// One that had started, so a person said no in it; the policy denies before that.
+fn is_denied_subtask(call: &FinishedToolCall) -> bool {
+    let has_started = |output: &str| output.starts_with(RunSubtask::SESSION_LINE);
+    call.name == RunSubtask::NAME
+        && call.status == "denied"
+        && call.output.text().is_some_and(has_started)
 }
 
 fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: &Config) -> Step {
@@ -103,7 +117,13 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
         .is_some_and(|message| message.role == Role::Assistant);
     // calls that may not run are answered so by the next call of the model
     let is_answered = answered && asked.is_empty() && !awaits_judgement(state, turn);
-    if is_answered || ends_with_verdict(turn, limits) || confirmation::is_given(turn) {
+    let is_renamed = match leading_rename::step(state, turn, session, limits) {
+        Some(Step::Finish(TurnEnd::Completed)) => true,
+        Some(step) => return step,
+        None => false,
+    };
+    if is_answered || is_renamed || ends_with_verdict(turn, limits) || confirmation::is_given(turn)
+    {
         return match confirmation::wanted(turn, session) {
             Some(call) => Step::IntendTools(vec![call]),
             None => Step::Finish(TurnEnd::Completed),

@@ -362,6 +362,7 @@ fn message_item(kept: &Kept, turn_begins: usize, of_shown: u32) -> Item {
 fn block_text(block: &ContentBlock) -> String {
     match block {
         ContentBlock::Text { text } | ContentBlock::Thinking { text, .. } => text.clone(),
+        ContentBlock::Image { media_type, .. } => format!("[{media_type}]"),
         ContentBlock::RedactedThinking { .. } => "[encrypted reasoning]".to_owned(),
         ContentBlock::ToolUse {
             name, arguments, ..

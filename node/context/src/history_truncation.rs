@@ -494,6 +494,7 @@ pub(crate) fn block_tokens(tokenizer: Tokenizer, block: &ContentBlock) -> u32 {
             .count_once(name)
             .saturating_add(tokenizer.count_once(arguments)),
         ContentBlock::ToolResult { output, .. } => tokenizer.count_once(output),
+        ContentBlock::Image { .. } => crate::tokens::IMAGE_TOKENS,
         ContentBlock::Other { value } => tokenizer.count_once(&value.to_string()),
     };
     text.saturating_add(BLOCK_TOKENS)

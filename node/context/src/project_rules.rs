@@ -1,13 +1,12 @@
 //! The text of a project's rules for agents: what always holds, then where to look up the rest.
 
 use crate::ProjectIndex;
-use aiex_session::{RULE_FILE_NAMES, RuleFile};
+use aiex_session::{RULE_FILE_NAMES, RuleFile, SKILL_FOLDERS};
 
 /// Lines of one list of places.
 const LISTED_MAX: usize = 100;
 /// Characters of a skill's description.
 const DESCRIPTION_CHARS_MAX: usize = 500;
-const SKILL_FOLDERS: [&str; 3] = [".agents/skills/", ".claude/skills/", ".opencode/skills/"];
 
 /// All rules as one text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -104,11 +103,16 @@ impl ProjectIndex {
         let is_skill = |path: &&str| {
             path.ends_with("/SKILL.md") && SKILL_FOLDERS.iter().any(|it| path.starts_with(it))
         };
-        let line = |path: &str| {
-            let about = description(&plain(&self.source(path)?));
-            Some(format!("{path}: {about:.DESCRIPTION_CHARS_MAX$}"))
+        let line = |path: &str, text: &str| {
+            let about = description(&plain(text));
+            format!("{path}: {about:.DESCRIPTION_CHARS_MAX$}")
         };
-        self.paths().filter(is_skill).filter_map(line).collect()
+        let inside = self.paths().filter(is_skill);
+        let inside = inside.filter_map(|path| Some(line(path, &self.source(path)?)));
+        let outside = self.rule_files().skills.iter();
+        inside
+            .chain(outside.map(|skill| line(&skill.path, &skill.head)))
+            .collect()
     }
 }
 

@@ -31,6 +31,9 @@ struct Counts {
     old: HashMap<[u8; 16], u32>,
 }
 
+/// About what providers count for an image of full size.
+pub(crate) const IMAGE_TOKENS: u32 = 1_600;
+
 impl Counts {
     fn get(&mut self, key: [u8; 16]) -> Option<u32> {
         if let Some(tokens) = self.young.get(&key) {

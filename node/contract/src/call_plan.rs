@@ -29,12 +29,37 @@ pub enum PlannedEffect {
     Command {
         argv: Vec<String>,
         env: BTreeMap<String, String>,
+        /// It goes on running after the call.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        background: bool,
+        /// A port of its sandbox that appears on this machine's loopback.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        port: Option<u16>,
     },
+    Commit(PlannedCommit),
     /// Its arguments say all that is known.
     Call {
         name: String,
         arguments: String,
     },
+}
+
+/// A commit, a new branch, or both.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedCommit {
+    /// Empty when `HEAD` is detached.
+    pub branch: String,
+    pub is_new_branch: bool,
+    /// `None`: only the branch is made.
+    pub message: Option<String>,
+    /// `NAME <EMAIL>`.
+    pub author: String,
+    /// Git's ids of the parent, empty before the first commit, and of the tree.
+    pub parent: String,
+    pub tree: String,
+    /// A line for each file, as `git diff --name-status` writes it.
+    pub files: Vec<String>,
+    pub diff: String,
 }
 
 /// One file, under its real path.

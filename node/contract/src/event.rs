@@ -95,7 +95,7 @@ impl FileChange {
 /// How far an edit was verified, rung by rung.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// In order: "parse", "format", "compile", "tests".
+    /// In order: "parse", "format", "compile", "tests", then the project's own checks, each named by its command.
     pub steps: Vec<VerdictStep>,
     /// Given by a VM that had run the project before. A turn that ends with such a verdict has it confirmed by a new one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -350,6 +350,7 @@ impl Event {
                 shown.iter().any(|shown| shown.text.is_large())
             }
             Event::CallPlanned { plan, .. } => plan.is_large(),
+            Event::TurnStarted { task, .. } => task.images().iter().any(|it| it.data.is_large()),
             _ => false,
         }
     }
@@ -370,6 +371,10 @@ impl Event {
                 shown.iter_mut().map(|shown| &mut shown.text).collect()
             }
             Event::CallPlanned { plan, .. } => vec![plan],
+            Event::TurnStarted {
+                task: Task::Ask { options, .. },
+                ..
+            } => options.images.iter_mut().map(|it| &mut it.data).collect(),
             _ => Vec::new(),
         }
     }

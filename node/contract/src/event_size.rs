@@ -27,7 +27,10 @@ impl Event {
             Self::NoteAdded { text, .. } | Self::TurnSteered { text, .. } => text.len(),
             Self::ModelCallIntended { shown, .. } => shown.iter().map(|it| size(&it.text)).sum(),
             Self::ModelReplied { content, .. } => content.iter().map(block_bytes).sum(),
-            Self::TurnStarted { task, .. } => task.instruction().len(),
+            Self::TurnStarted { task, .. } => {
+                let images = task.images().iter().map(|image| size(&image.data));
+                task.instruction().len() + images.sum::<usize>()
+            }
             _ => 0,
         }
     }
@@ -45,6 +48,7 @@ fn block_bytes(block: &ContentBlock) -> usize {
         ContentBlock::Text { text } | ContentBlock::Thinking { text, .. } => text.len(),
         ContentBlock::ToolUse { arguments, .. } => arguments.len(),
         ContentBlock::ToolResult { output, .. } => output.len(),
+        ContentBlock::Image { data, .. } => data.len(),
         ContentBlock::RedactedThinking { .. } | ContentBlock::Other { .. } => SMALL_BYTES,
     }
 }

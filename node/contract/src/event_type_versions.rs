@@ -54,7 +54,7 @@ impl Event {
     }
 
     /// The feature level from which every node of a cluster can read it.
-    pub const fn feature_level(&self) -> u32 {
+    pub fn feature_level(&self) -> u32 {
         match self {
             Event::SessionShared { .. }
             | Event::ToolsOffered { .. }
@@ -62,6 +62,14 @@ impl Event {
             | Event::ApprovalRequested { .. }
             | Event::ApprovalGiven { .. } => 3,
             Event::CallPlanned { .. } => crate::PLANS_LEVEL,
+            // an earlier node would go on with the turn without them
+            Event::TurnStarted { task, .. }
+                if task
+                    .ask_options()
+                    .is_some_and(|it| it.plan || !it.images.is_empty()) =>
+            {
+                crate::PLANS_LEVEL
+            }
             Event::ConversationCompacted(_) | Event::SessionUnarchived => crate::COMPACTION_LEVEL,
             _ => 0,
         }

@@ -3,6 +3,7 @@
 //! All of it travels as JSON inside the protobuf messages of `aiex-proto`, and events are stored in the same form: a name or
 //! a field that changes here breaks programs and data of earlier versions.
 
+mod ask_options;
 mod call_plan;
 mod closed_files;
 mod compaction;
@@ -22,8 +23,12 @@ mod tool_outcome;
 mod unknown_events;
 mod writers;
 
+pub use ask_options::{
+    AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX,
+};
 pub use call_plan::{
-    CallPlan, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedEffect, names_plan,
+    CallPlan, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedCommit, PlannedEffect,
+    names_plan,
 };
 pub use closed_files::{CLOSED_FILES_PATH, ClosedFiles};
 pub use compaction::{COMPACTION_LEVEL, Compaction, CompactionStrategy};
@@ -41,7 +46,8 @@ pub use restrictions::{
     wildcard_matches,
 };
 pub use rule_files::{
-    RULE_FILE_NAMES, RULE_FILES_PATH, RULES_KIND, RULES_SHORTENED, RuleFile, RuleFiles,
+    OutsideSkill, RULE_FILE_NAMES, RULE_FILES_PATH, RULES_KIND, RULES_SHORTENED, RuleFile,
+    RuleFiles, SKILL_FOLDERS,
 };
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};

@@ -28,6 +28,11 @@ pub enum ContentBlock {
     Text {
         text: String,
     },
+    /// An image of a request, in base64.
+    Image {
+        media_type: String,
+        data: String,
+    },
     /// Reasoning a provider wants back unchanged; `signature` is opaque.
     Thinking {
         text: String,

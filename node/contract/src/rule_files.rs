@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 pub const RULE_FILES_PATH: &str = ".aiex/rule-files.json";
 /// In each directory the first that is there counts.
 pub const RULE_FILE_NAMES: [&str; 2] = ["AGENTS.md", "CLAUDE.md"];
+/// Where skills are, below a project, the directories above it in its repository, and the home directory.
+pub const SKILL_FOLDERS: [&str; 3] = [".agents/skills/", ".claude/skills/", ".opencode/skills/"];
 /// The kind under which rules are shown to a model.
 pub const RULES_KIND: &str = "rules";
 /// Ends the reason with which rules are shown when the model gets only a part of them.
@@ -19,6 +21,17 @@ pub struct RuleFiles {
     pub files: Vec<RuleFile>,
     /// Paths of the `usage-rules.md` of dependencies.
     pub of_dependencies: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub skills: Vec<OutsideSkill>,
+}
+
+/// A skill of the person, or of the repository above the project.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutsideSkill {
+    /// Absolute; tools may read its directory.
+    pub path: String,
+    /// Its front matter, or else its first line.
+    pub head: String,
 }
 
 /// One file of rules.

@@ -1,14 +1,24 @@
 //! What a person asks of a turn. Travels as JSON in `Prompt.task_json`.
 
+use crate::ask_options::{AskOptions, AttachedImage};
 use crate::refactoring::Refactoring;
 use serde::{Deserialize, Serialize};
+
+const PLAN_ONLY: &str = "Plan only. Read what you need, change nothing, and answer with numbered steps that name files \
+    and tests. The person approves the plan first.";
+const AS_SUBTASK: &str =
+    "This is a subtask. Only your last answer goes back, so it must hold all results.";
 
 /// The kinds of work a turn can be.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "task", rename_all = "snake_case")]
 pub enum Task {
     /// A free question or instruction; the model decides what to do.
-    Ask { text: String },
+    Ask {
+        text: String,
+        #[serde(flatten)]
+        options: AskOptions,
+    },
     /// Explain a file (`lib/a.ex`), a module (`Shop.Cart`) or a function (`Shop.Cart.total/1`).
     Explain { target: String },
     /// Write ExUnit tests for a module or file, keep those that pass.
@@ -85,10 +95,39 @@ impl Operation {
 }
 
 impl Task {
+    /// A free request without options.
+    pub fn ask(text: impl Into<String>) -> Self {
+        Self::Ask {
+            text: text.into(),
+            options: AskOptions::default(),
+        }
+    }
+
+    /// Those of a free request.
+    pub const fn ask_options(&self) -> Option<&AskOptions> {
+        match self {
+            Self::Ask { options, .. } => Some(options),
+            _ => None,
+        }
+    }
+
+    /// The text of a free request, unless it asks only for a plan.
+    pub fn to_carry_out(&self) -> Option<&str> {
+        match self {
+            Self::Ask { text, options } if !options.plan => Some(text),
+            _ => None,
+        }
+    }
+
+    /// The images that were attached.
+    pub fn images(&self) -> &[AttachedImage] {
+        self.ask_options().map_or(&[], |options| &options.images)
+    }
+
     /// What was asked, as a conversation shows it.
     pub fn asked(&self) -> String {
         match self {
-            Task::Ask { text } => text.clone(),
+            Task::Ask { text, .. } => text.clone(),
             other => other.headline(),
         }
     }
@@ -96,7 +135,7 @@ impl Task {
     /// One line for lists and titles.
     pub fn headline(&self) -> String {
         match self {
-            Task::Ask { text } => first_line(text, 72),
+            Task::Ask { text, .. } => first_line(text, 72),
             Task::Explain { target } => format!("explain {target}"),
             Task::CreateTests { target, .. } => format!("create tests for {target}"),
             Task::CreateModule { name, kind, .. } => format!("create {kind} module {name}"),
@@ -117,7 +156,16 @@ impl Task {
     /// What a model reads as the person's message when no template says it better.
     pub fn instruction(&self) -> String {
         let (text, dry_run) = match self {
-            Task::Ask { text } => (text.clone(), false),
+            Task::Ask { text, options } => {
+                let notes = [
+                    options.plan.then_some(PLAN_ONLY),
+                    options.subtask_of.as_ref().map(|_| AS_SUBTASK),
+                ];
+                let parts = [text.as_str()]
+                    .into_iter()
+                    .chain(notes.into_iter().flatten());
+                (Vec::from_iter(parts).join("\n\n"), false)
+            }
             Task::Explain { target } => (format!("Explain {target}."), false),
             Task::CreateTests {
                 target, dry_run, ..

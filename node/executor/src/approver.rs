@@ -5,13 +5,17 @@ use crate::hunks::PartialEdit;
 use crate::project_state::ProjectState;
 use crate::rules::AllowRule;
 use crate::{CallQuestion, Error, now_unix_ms};
+use aiex_contract::PlannedEffect;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// How the reasons of grants begin that are no person's yes to the whole call. Other terminals read them.
 const BY_FLAG: &str = "approved with --yes";
 const BY_RULE: &str = "approved by the rule";
 const IN_PART: &str = "approved by the person, without";
 const IN_ADVANCE: &str = "approved in advance, with all of this turn";
+const BY_MODE: &str = "approved in advance, as edits are accepted";
 /// Given by 0.2.0.
 const DRY_RUN: &str = "a dry run";
 /// Characters of an instruction that a reason quotes.
@@ -46,25 +50,34 @@ pub struct Decision {
     pub partial: Option<PartialEdit>,
 }
 
-/// The answers of one run.
-#[derive(Debug)]
+/// The answers of one run; its subtasks have clones.
+#[derive(Debug, Clone)]
 pub struct Approver {
     state: ProjectState,
     yes: bool,
     has_person: bool,
     /// The person said yes to the rest of the turn.
-    all: bool,
+    all: Arc<AtomicBool>,
+    accepts_edits: bool,
 }
 
 impl Approver {
     /// `yes` answers every question about a call. Without it and without a person the answer is no.
-    pub const fn new(state: ProjectState, yes: bool, has_person: bool) -> Self {
+    pub fn new(state: ProjectState, yes: bool, has_person: bool) -> Self {
         Self {
             state,
             yes,
             has_person,
-            all: false,
+            all: Arc::default(),
+            accepts_edits: false,
         }
+    }
+
+    /// Has changes of files made without a question, unless they delete one.
+    #[must_use]
+    pub const fn accepting_edits(mut self, accepts_edits: bool) -> Self {
+        self.accepts_edits = accepts_edits;
+        self
     }
 
     /// The decision, unless a person has to make it.
@@ -89,8 +102,10 @@ impl Approver {
                 )
             }
             None if self.yes => (true, BY_FLAG.to_owned()),
-            // what they saved meanwhile may be at stake
-            None if self.all && !question.is_repeated => (true, IN_ADVANCE.to_owned()),
+            None if self.all.load(Ordering::Relaxed) && may_be_agreed_in_advance(question) => {
+                (true, IN_ADVANCE.to_owned())
+            }
+            None if self.accepts_edits && is_plain_edit(question) => (true, BY_MODE.to_owned()),
             None if self.has_person => return Ok(None),
             None => (
                 false,
@@ -115,7 +130,7 @@ impl Approver {
         let granted = match choice {
             PersonChoice::Yes => Ok(YES.to_owned()),
             PersonChoice::All => {
-                self.all = true;
+                self.all.store(true, Ordering::Relaxed);
                 Ok(format!("{YES}, with the rest of this command"))
             }
             PersonChoice::Rule => match question.rule() {
@@ -155,7 +170,7 @@ impl Approver {
 
     /// Makes an answer from another terminal this machine's own, unless it means something only where it was given.
     pub(crate) fn adopt(&self, decision: &Decision, given_reason: &str) -> Result<(), Error> {
-        let local = [BY_FLAG, BY_RULE, IN_PART, IN_ADVANCE, DRY_RUN];
+        let local = [BY_FLAG, BY_RULE, IN_PART, IN_ADVANCE, BY_MODE, DRY_RUN];
         if local.iter().any(|start| given_reason.starts_with(start)) {
             return Ok(());
         }
@@ -179,6 +194,28 @@ impl Approver {
         self.state.remember_decision(&decision)?;
         Ok(decision)
     }
+}
+
+/// Not what outlasts the turn without an undo, nor where what the person saved meanwhile may be at stake.
+fn may_be_agreed_in_advance(question: &CallQuestion) -> bool {
+    let outlasts = matches!(
+        question.plan,
+        Some(
+            PlannedEffect::Commit(_)
+                | PlannedEffect::Command {
+                    background: true,
+                    ..
+                }
+        )
+    );
+    !question.is_repeated && !outlasts
+}
+
+fn is_plain_edit(question: &CallQuestion) -> bool {
+    let Some(PlannedEffect::Change { files }) = &question.plan else {
+        return false;
+    };
+    !question.is_repeated && files.iter().all(|file| file.after.is_some())
 }
 
 #[cfg(test)]

@@ -124,6 +124,11 @@ impl Calls {
         Ok(std::mem::take(&mut self.actions))
     }
 
+    /// True when no call is in hand.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
     /// Takes in an event from before this run attached.
     pub(crate) fn earlier(&mut self, event: &Event) {
         self.history.apply(event, false);

@@ -3,6 +3,7 @@
 //! It does not leave a call half done: before it ends, calls that run are brought to an outcome, and the session has it.
 
 mod actions;
+mod subtasks;
 
 use crate::calls::Calls;
 use crate::left_turns::TurnMark;
@@ -17,13 +18,14 @@ use aiex_proto::v1::{Executor, Prompt, SessionEvent};
 use aiex_tools::ToolCall;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
+pub use subtasks::{SUBTASK_TITLE, SubtaskTree, subtask_session};
 use tokio::time::Instant;
 
 /// How long a cancelled turn may take to end before this program leaves it to the cluster.
 const CANCEL_WAIT: Duration = Duration::from_secs(10);
 
 /// What a run needs to know.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Config {
     pub session_id: String,
     pub beginning: Beginning,
@@ -39,10 +41,12 @@ pub struct Config {
     /// Somebody would answer a question about grants.
     pub asks_for_grants: bool,
     pub allow_unchecked: bool,
+    /// Without it there are no subtasks.
+    pub tree: Option<SubtaskTree>,
 }
 
 /// Which turn a run follows.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Beginning {
     /// The one that a prompt with this id will start, after the event `last_seq`.
     Request { request_id: String, last_seq: u64 },
@@ -74,8 +78,12 @@ pub struct Driver<F> {
     questions: VecDeque<Asking>,
     /// The check that waits for grants, by the id of its question.
     offer: Option<(String, GrantOffer)>,
-    asks_for_grants: bool,
-    is_dry_run: bool,
+    /// Without its beginning.
+    config: Config,
+    /// Calls of `run_subtask` that wait until nothing else is in hand.
+    subtasks: VecDeque<ToolCall>,
+    /// What happened while a subtask ran.
+    postponed: VecDeque<DriverEvent>,
     /// Answers that may still be refused because somebody else's came first.
     answers_in_doubt: usize,
     /// True from a detach on: nothing new is begun.
@@ -103,29 +111,29 @@ impl<F: Frontend> Driver<F> {
         client: Client,
         host: ToolHost,
         frontend: F,
-        config: Config,
+        mut config: Config,
     ) -> Result<Self, Error> {
-        let is_dry_run = config.limits.dry_run;
         let mut calls = Calls::new(
-            config.approver,
-            config.limits,
+            config.approver.clone(),
+            config.limits.clone(),
             config.approve_here,
             config.state.name()?,
         );
-        let (progress, last_seq) = match config.beginning {
-            Beginning::Request {
-                request_id,
-                last_seq,
-            } => (Progress::new(Follow::Request(request_id)), last_seq),
-            Beginning::Resume(events) => {
-                let mut progress = Progress::new(Follow::Latest);
-                for event in events.iter().filter_map(event_of) {
-                    progress.apply(&event);
-                    calls.earlier(&event);
+        let (progress, last_seq) =
+            match std::mem::replace(&mut config.beginning, Beginning::Resume(Vec::new())) {
+                Beginning::Request {
+                    request_id,
+                    last_seq,
+                } => (Progress::new(Follow::Request(request_id)), last_seq),
+                Beginning::Resume(events) => {
+                    let mut progress = Progress::new(Follow::Latest);
+                    for event in events.iter().filter_map(event_of) {
+                        progress.apply(&event);
+                        calls.earlier(&event);
+                    }
+                    (progress, events.last().map_or(0, |last| last.seq))
                 }
-                (progress, events.last().map_or(0, |last| last.seq))
-            }
-        };
+            };
         let mut open = OpenSession::new(config.session_id.clone(), last_seq);
         open.reconnect_deadline_ms = config
             .reconnect_deadline_ms
@@ -135,9 +143,9 @@ impl<F: Frontend> Driver<F> {
                 .into_iter()
                 .chain([RESTRICTIONS_TERM, GRANTS_TERM, PLANS_TERM]);
         open.executor = Some(Executor {
-            executor_id: config.executor_id,
+            executor_id: config.executor_id.clone(),
             tools: host.capabilities.tools.clone(),
-            workspace_id: config.workspace_id,
+            workspace_id: config.workspace_id.clone(),
             elixir_available: host.capabilities.elixir_available,
             sandbox_tier: host.capabilities.sandbox_tier.clone(),
             terms: terms.map(str::to_owned).collect(),
@@ -146,7 +154,8 @@ impl<F: Frontend> Driver<F> {
             stream: SessionStream::open(&client, open).await?,
             mark: TurnMark::hold(&config.state, &config.session_id)?,
             progress: progress.allowing_unchecked(config.allow_unchecked),
-            asks_for_grants: config.asks_for_grants,
+            subtasks: VecDeque::new(),
+            postponed: VecDeque::new(),
             questions: VecDeque::new(),
             offer: None,
             undo_arguments: None,
@@ -158,7 +167,7 @@ impl<F: Frontend> Driver<F> {
             client,
             host,
             calls,
-            is_dry_run,
+            config,
         })
     }
 
@@ -173,6 +182,11 @@ impl<F: Frontend> Driver<F> {
     /// When the thread for tools is gone.
     pub async fn left_unverified(&self) -> Result<Vec<String>, Error> {
         self.host.left_unverified().await
+    }
+
+    /// The connection that it uses.
+    pub const fn client(&self) -> &Client {
+        &self.client
     }
 
     /// The turn so far.
@@ -190,7 +204,17 @@ impl<F: Frontend> Driver<F> {
     /// # Errors
     /// A refusal of the cluster, the loss of the session beyond the deadline, a failure of the frontend.
     pub async fn run(&mut self) -> Result<Stop, F::Error> {
-        let ended = self.drive().await;
+        let mut ended = self.drive().await;
+        while matches!(ended, Ok(Stop::InGoodOrder)) && !self.is_over() {
+            ended = match self.run_subtask().await {
+                Ok(Stop::InGoodOrder) => self.drive().await,
+                other => other,
+            };
+        }
+        self.close(ended).await
+    }
+
+    async fn close(&mut self, ended: Result<Stop, F::Error>) -> Result<Stop, F::Error> {
         match ended {
             Ok(Stop::InGoodOrder) => self.mark.remove(),
             Ok(Stop::Abandoned) => {}
@@ -203,25 +227,29 @@ impl<F: Frontend> Driver<F> {
         ended
     }
 
+    /// Also returns, in good order, when a subtask is due.
     async fn drive(&mut self) -> Result<Stop, F::Error> {
         let mut cancelled: Option<Instant> = None;
         if self.progress.end().is_none() {
             self.frontend.show(Notice::Waiting)?;
         }
         let mut progress = self.host.progress.clone();
-        while !self.is_over() {
+        while !self.is_over() && (cancelled.is_some() || !self.is_subtask_due()) {
             if self.progress.end().is_some() && cancelled.is_none() {
                 // a limit, a denial or another client ended it while a call runs here
                 cancelled = Some(Instant::now());
                 self.host.cancel();
             }
             let cancel_deadline = cancelled.map(|since| since + CANCEL_WAIT);
-            let next = tokio::select! {
-                item = self.stream.next() => DriverEvent::Item(item),
-                event = self.host.next() => DriverEvent::Tool(event),
-                input = self.frontend.next() => DriverEvent::Input(input),
-                Ok(()) = progress.changed() => DriverEvent::Progress,
-                () = until(cancel_deadline) => DriverEvent::CancelTimeout,
+            let next = match self.postponed.pop_front() {
+                Some(event) => event,
+                None => tokio::select! {
+                    item = self.stream.next() => DriverEvent::Item(item),
+                    event = self.host.next() => DriverEvent::Tool(event),
+                    input = self.frontend.next() => DriverEvent::Input(input),
+                    Ok(()) = progress.changed() => DriverEvent::Progress,
+                    () = until(cancel_deadline) => DriverEvent::CancelTimeout,
+                },
             };
             match next {
                 DriverEvent::Item(Err(refusal))
@@ -266,6 +294,7 @@ impl<F: Frontend> Driver<F> {
     fn is_over(&self) -> bool {
         (self.is_leaving || self.progress.end().is_some())
             && !self.host.is_running()
+            && self.postponed.is_empty()
             && self.is_recorded()
     }
 
@@ -283,6 +312,7 @@ impl<F: Frontend> Driver<F> {
                 let Some(event) = event else { return Ok(()) };
                 if let Event::ToolCallFinished { call_id, .. } = &event {
                     self.recorded.insert(call_id.clone());
+                    self.subtasks.retain(|call| call.call_id != *call_id);
                 }
                 if self.progress.apply(&event) {
                     self.frontend.show(Notice::Event(&event, &self.progress))?;
@@ -299,7 +329,9 @@ impl<F: Frontend> Driver<F> {
                     name: handed.name,
                     arguments: self.arguments(handed.arguments_json),
                 };
-                self.calls.called(call, &handed.restrictions_json)?;
+                if let Some(call) = self.unless_subtask(call) {
+                    self.calls.called(call, &handed.restrictions_json)?;
+                }
             }
             StreamItem::ApprovalRequest(mut request) => {
                 request.arguments_json = self.arguments(request.arguments_json);

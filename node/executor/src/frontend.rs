@@ -57,6 +57,8 @@ pub enum Notice<'n> {
     Recorded(&'n SessionEvent, Value),
     /// A committed event of the followed turn.
     Event(&'n Event, &'n Progress),
+    /// The same of a subtask of that turn.
+    OfSubtask(&'n Event, &'n Progress),
     Delta(&'n Delta),
     AnswerRestarted {
         turn: u32,

@@ -5,6 +5,7 @@
 mod approver;
 mod calls;
 mod clock;
+mod code_analysis;
 mod declare_files;
 mod driver;
 mod error;
@@ -17,6 +18,7 @@ pub mod mcp_servers;
 pub mod project_state;
 mod rule_files;
 pub mod rules;
+mod skills;
 pub mod source_hashes;
 pub mod tool_host;
 mod turn_state;
@@ -24,13 +26,14 @@ pub mod upload_sources;
 
 pub use approver::{Approver, Decision, PersonChoice};
 pub use clock::{now_unix_ms, request_id};
-pub use driver::{Beginning, Config, Driver, Stop};
+pub use driver::{Beginning, Config, Driver, SUBTASK_TITLE, Stop, SubtaskTree, subtask_session};
 pub use error::Error;
 pub use frontend::{Asking, CallQuestion, Frontend, Notice, PersonInput};
 pub use interrupted_calls::EarlierCalls;
 pub use left_turns::{forget_left_turn, left_turns};
-pub use rule_files::PersonalPlaces;
-pub use turn_state::{Ending, Progress, ToolUse, TurnReport};
+pub use rule_files::{PersonalPlaces, repository_top};
+pub use skills::skill_folders;
+pub use turn_state::{Ending, Progress, Replies, ToolUse, TurnReport};
 
 /// A project's own settings, at its top.
 pub const PROJECT_FILE: &str = ".aiex.toml";

@@ -58,6 +58,7 @@ impl FoundRules {
             }
         }
         search.found.list.of_dependencies = of_dependencies(&root);
+        search.found.list.skills = crate::skills::listed(&root, person.home.as_deref());
         search.found
     }
 
@@ -68,7 +69,8 @@ impl FoundRules {
             [RuleFile::Inside(path)] => RULE_FILE_NAMES.contains(&path.as_str()),
             _ => false,
         };
-        let is_needed = !is_usual || !self.list.of_dependencies.is_empty();
+        let is_needed =
+            !is_usual || !self.list.of_dependencies.is_empty() || !self.list.skills.is_empty();
         serde_json::to_vec(&self.list).ok().filter(|_| is_needed)
     }
 }
@@ -168,7 +170,8 @@ impl RuleSearch<'_> {
     }
 }
 
-fn repository_top<'r>(root: &'r Path, home: Option<&Path>) -> &'r Path {
+/// The project itself where it is in no repository.
+pub fn repository_top<'r>(root: &'r Path, home: Option<&Path>) -> &'r Path {
     let home = home.and_then(|it| it.canonicalize().ok());
     let is_below_home = |place: &&Path| !home.as_ref().is_some_and(|it| it.starts_with(place));
     let mut places = root.ancestors().take_while(is_below_home);

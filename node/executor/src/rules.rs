@@ -13,7 +13,7 @@ const RULES_MAX: usize = 200;
 /// Mix tasks whose arguments only choose files and options.
 const ANY_ARGUMENTS: [&str; 3] = ["test", "compile", "format"];
 
-/// A command, or a tool of an MCP server.
+/// A command, the pages of a host, or a tool of an MCP server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AllowRule {
     /// Made of what it allows.
@@ -37,19 +37,21 @@ impl AllowRule {
         )
     }
 
-    /// The rule that would allow a call. Edits have none, nor has a command with an environment of its own.
+    /// The rule that would allow a call. Edits and commits have none, nor has a command in the background or with an
+    /// environment of its own.
     pub fn of_call(tool: &str, arguments: &str) -> Option<Self> {
         let tool = Tool::parse(tool, arguments).ok()?;
         if let Tool::External(call) = &tool {
             return Some(Self::new(&call.name, call.name.clone()));
         }
+        if let Tool::FetchPage(page) = &tool {
+            let allows = format!("fetch pages of {}", page.authority()?);
+            return Some(Self::new(&allows, allows.clone()));
+        }
         let Tool::RunCommand(command) = tool else {
             return None;
         };
-        command
-            .env
-            .is_empty()
-            .then(|| Self::of_command(command.argv))
+        (command.env.is_empty() && !command.background).then(|| Self::of_command(command.argv))
     }
 
     /// The rules in force that allow a call: its own, or one for each command of a plain script.

@@ -1,4 +1,4 @@
-//! The hands: one thread that owns the executor of this project and runs one call at a time.
+//! The hands: one thread that owns the executor of this project. Calls that only read run side by side, others alone.
 //!
 //! The thread ends when the host is dropped and its call is done. Whoever leaves earlier says so with
 //! [`ToolHost::cancel`] and waits for the calls that run: their files are then put back, or their outcome is known.
@@ -6,10 +6,11 @@
 mod checkpointing;
 mod executor_location;
 mod grant_offer;
+mod parallel_reads;
 mod workbench;
 
 use crate::error::Error;
-use aiex_tool_calls::{Effect, effect_of, needs_approval};
+use aiex_tool_calls::{EditFiles, Effect, Refactor, effect_of, needs_approval};
 use aiex_tools::{
     CheckupLine, Executor, PreparedCall, Restrictions, ToolCall, ToolOutcome, ToolStatus,
 };
@@ -35,7 +36,10 @@ pub struct Limits {
 impl Limits {
     /// Why a tool may not run at all; `None` when it may.
     pub fn refusal(&self, tool: &str) -> Option<String> {
-        if self.denied_tools.iter().any(|denied| denied == tool) {
+        let covers = |denied: &String| {
+            denied == tool || (denied == EditFiles::NAME && tool == Refactor::NAME)
+        };
+        if self.denied_tools.iter().any(covers) {
             return Some(format!("{tool} is denied by deny_tools in .aiex.toml"));
         }
         if self.read_only && effect_of(tool) != Some(Effect::Read) {
@@ -93,10 +97,12 @@ pub struct ToolHost {
     /// What the running program said last.
     pub progress: watch::Receiver<String>,
     pub capabilities: Capabilities,
+    pub(crate) location: ExecutorLocation,
 }
 
 /// A host whose executor is still probing the machine.
 pub struct Starting {
+    location: ExecutorLocation,
     progress: watch::Receiver<String>,
     calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<HostEvent>,
@@ -113,6 +119,7 @@ impl ToolHost {
         let (answers, finished) = mpsc::channel(CALLS_MAX);
         let (tell_ready, ready) = oneshot::channel();
         let (tell_progress, progress) = watch::channel(String::new());
+        let location = place.clone();
         let work = move || {
             let servers = place.servers.clone();
             let checkpoints = place.checkpoints.clone().map(|(config, retention)| {
@@ -137,12 +144,7 @@ impl ToolHost {
                 return;
             }
             let mut workbench = Workbench::new(Arc::clone(&executor), servers, checkpoints);
-            for wanted in queue {
-                let event = workbench.serve(wanted);
-                if event.is_some_and(|event| answers.blocking_send(event).is_err()) {
-                    break;
-                }
-            }
+            serve(&queue, &mut workbench, &executor, &answers);
             // a VM may still be starting
             executor.cancellation().cancel();
         };
@@ -153,6 +155,7 @@ impl ToolHost {
                 Error::internal(format!("the thread for tools does not start: {error}"))
             })?;
         Ok(Starting {
+            location,
             progress,
             calls,
             finished,
@@ -213,6 +216,16 @@ impl ToolHost {
         self.ask(HostRequest::Checkup(answer)).map(|()| answered)
     }
 
+    /// Verifies changes that are in the tree already; offers come as for [`ToolHost::checkup`].
+    pub fn verify(
+        &self,
+        changes: Vec<aiex_tools::FileChange>,
+    ) -> Result<oneshot::Receiver<aiex_tools::Result<aiex_tools::Verdict>>, Error> {
+        let (answer, answered) = oneshot::channel();
+        self.ask(HostRequest::Verify(changes, answer))
+            .map(|()| answered)
+    }
+
     /// True while a call has no outcome.
     pub const fn is_running(&self) -> bool {
         self.running > 0
@@ -270,7 +283,33 @@ impl Starting {
             executor,
             progress: self.progress,
             capabilities,
+            location: self.location,
         })
+    }
+}
+
+fn serve(
+    queue: &blocking::Receiver<HostRequest>,
+    workbench: &mut Workbench,
+    executor: &Arc<Executor>,
+    answers: &mpsc::Sender<HostEvent>,
+) {
+    let mut reads = parallel_reads::ParallelReads::default();
+    for wanted in queue {
+        match wanted {
+            HostRequest::Run(call, restrictions, None)
+                if effect_of(&call.name) == Some(Effect::Read) =>
+            {
+                reads.start(executor, call, restrictions, answers);
+            }
+            wanted => {
+                reads.finish();
+                let event = workbench.serve(wanted);
+                if event.is_some_and(|event| answers.blocking_send(event).is_err()) {
+                    break;
+                }
+            }
+        }
     }
 }
 

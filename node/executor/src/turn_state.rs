@@ -1,10 +1,50 @@
 //! What a turn has come to, computed from its events alone.
 
-use aiex_contract::{Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
+use aiex_contract::{AskOptions, Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunTests;
 use serde::Serialize;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+/// The tokens of model replies, by route and provider.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Replies {
+    /// The route of the last call.
+    route: String,
+    pub usage: BTreeMap<(String, String), Usage>,
+}
+
+impl Replies {
+    pub fn apply(&mut self, event: &Event) {
+        match event {
+            Event::ModelCallIntended { model, .. } => self.route.clone_from(model),
+            Event::ModelReplied {
+                provider, usage, ..
+            } if provider != "offline" => {
+                self.count((self.route.clone(), provider.clone()), *usage);
+            }
+            _ => {}
+        }
+    }
+
+    pub fn add(&mut self, other: &Self) {
+        for (key, usage) in &other.usage {
+            self.count(key.clone(), *usage);
+        }
+    }
+
+    pub fn total(&self) -> Usage {
+        self.usage
+            .values()
+            .copied()
+            .fold(Usage::default(), Usage::plus)
+    }
+
+    fn count(&mut self, key: (String, String), usage: Usage) {
+        let sum = self.usage.entry(key).or_default();
+        *sum = sum.plus(usage);
+    }
+}
 
 /// Which turn is followed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +74,10 @@ pub struct Progress {
     own_verdicts: HashMap<String, Verdict>,
     /// Why `run_tests` could not run the last time.
     unrun_tests: Option<Obstacle>,
+    /// Those of subtasks too.
+    pub replies: Replies,
+    /// What a subtask inherits: the route, and the options without images.
+    pub(crate) asked: (String, AskOptions),
 }
 
 /// What a turn has come to.
@@ -86,6 +130,8 @@ impl Progress {
             allows_unchecked: false,
             own_verdicts: HashMap::new(),
             unrun_tests: None,
+            replies: Replies::default(),
+            asked: Default::default(),
         }
     }
 
@@ -104,7 +150,11 @@ impl Progress {
     /// Takes an event in; true when it belongs to the followed turn.
     pub fn apply(&mut self, event: &Event) -> bool {
         if let Event::TurnStarted {
-            turn, request_id, ..
+            turn,
+            request_id,
+            task,
+            model,
+            ..
         } = event
         {
             let ours = match &self.follow {
@@ -118,12 +168,19 @@ impl Progress {
                     ..Self::new(self.follow.clone())
                 };
                 self.report.turn = *turn;
+                self.asked = (
+                    model.clone(),
+                    task.ask_options()
+                        .map(AskOptions::lasting)
+                        .unwrap_or_default(),
+                );
             }
             return ours;
         }
         if turn_of(event).is_none() || turn_of(event) != self.turn {
             return false;
         }
+        self.replies.apply(event);
         self.advance(event);
         true
     }
@@ -222,6 +279,11 @@ impl Progress {
     /// How the turn ended, once it did.
     pub fn end(&self) -> Option<&TurnEnd> {
         self.end.as_ref()
+    }
+
+    /// See [`AskOptions::lasting`].
+    pub const fn options(&self) -> &AskOptions {
+        &self.asked.1
     }
 
     pub fn report(&self) -> &TurnReport {

@@ -82,6 +82,7 @@ pub(crate) fn events_of(reply: Reply) -> Vec<StreamEvent> {
             }
             ContentBlock::RedactedThinking { .. }
             | ContentBlock::ToolResult { .. }
+            | ContentBlock::Image { .. }
             | ContentBlock::Other { .. } => {}
         }
     }

@@ -68,7 +68,9 @@ pub(crate) fn request(
         .map(|tokens| tokens.min(asked.output_tokens_max / 2))
         .filter(|tokens| *tokens >= THINKING_TOKENS_MIN);
     let thinking = thinking.map(|tokens| Thinking::Tokens(tokens.into()));
-    let effort = options.reasoning_effort.as_deref();
+    let of_turn = asked.task.ask_options().and_then(|it| it.effort.as_deref());
+    let thinking = thinking.filter(|_| of_turn.is_none());
+    let effort = of_turn.or(options.reasoning_effort.as_deref());
     let effort = effort.and_then(Effort::from_name);
     let as_hard = effort.map(|effort| match effort {
         Effort::None => Thinking::Off,
@@ -110,6 +112,13 @@ fn message(message: &aiex_session::Message) -> Result<Message, Error> {
 fn block(block: &ContentBlock) -> Result<Block, Error> {
     Ok(match block {
         ContentBlock::Text { text } => Block::text(text),
+        ContentBlock::Image { media_type, data } => Block::Image {
+            source: aiex_dialect::Source::Base64 {
+                media_type: media_type.clone(),
+                data: data.clone(),
+            },
+            detail: None,
+        },
         ContentBlock::Thinking { text, signature } => Block::Thinking {
             text: text.clone(),
             signature: signature

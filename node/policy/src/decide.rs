@@ -5,7 +5,7 @@ use crate::deed::{Deed, Risk};
 use crate::rules::{AccessKind, PolicyRule, RuleEffect, TeamPolicy};
 use crate::schedule::is_within;
 use aiex_contract::{GrantRule, PathRule, Restrictions, path_matches, wildcard_matches};
-use aiex_tool_calls::RunCommand;
+use aiex_tool_calls::{FetchPage, RunCommand};
 use serde::{Deserialize, Serialize};
 
 /// Characters of a path or command that a denial repeats.
@@ -192,7 +192,7 @@ impl PolicyRule {
     fn opens_for(&self, request: &AccessRequest) -> bool {
         // tests and verification count as `mix test` too, and never get a network
         let is_other_tool = |(kind, name): &(AccessKind, String)| {
-            *kind == AccessKind::Tool && name != RunCommand::NAME
+            *kind == AccessKind::Tool && name != RunCommand::NAME && name != FetchPage::NAME
         };
         if request.deed.accesses.iter().any(is_other_tool) {
             return false;

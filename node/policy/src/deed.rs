@@ -1,7 +1,7 @@
 //! What the policy is asked about a tool call, at whichever door it comes in.
 
 use crate::rules::AccessKind;
-use aiex_tool_calls::{Access, Effect, Tool};
+use aiex_tool_calls::{Access, EditFiles, Effect, Tool};
 use serde::{Deserialize, Serialize};
 
 /// Mix tasks that change a database, or that are commonly aliases for such.
@@ -33,7 +33,7 @@ pub enum Risk {
     /// Writes a migration or runs one.
     Migration,
     Deletion,
-    /// Calls an MCP server: the only tools that may reach beyond the sandbox.
+    /// Calls an MCP server or fetches a web page.
     Network,
     /// Runs any command.
     Command,
@@ -48,11 +48,21 @@ impl Deed {
         let Ok(tool) = Tool::parse(name, arguments) else {
             return deed;
         };
+        // rules that were written before this tool existed still hold
+        if let Tool::Refactor(_) = tool {
+            let edits = (AccessKind::Tool, EditFiles::NAME.to_owned());
+            deed.accesses.push(edits);
+        }
         deed.risks.extend(match tool.effect() {
             _ if matches!(tool, Tool::External(_)) => Some(Risk::Network),
             Effect::Execute => Some(Risk::Command),
             Effect::Write => Some(Risk::Edit),
             Effect::Read | Effect::Check => None,
+        });
+        deed.risks.extend(match &tool {
+            Tool::FetchPage(_) => Some(Risk::Network),
+            Tool::Refactor(call) if call.may_move_files() => Some(Risk::Deletion),
+            _ => None,
         });
         for access in tool.accesses() {
             let migrates = match &access {

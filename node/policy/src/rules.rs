@@ -229,7 +229,7 @@ impl PolicyRule {
             ),
             (
                 self.action == AccessKind::Grant && !all(is_grant),
-                "a grant is `service localhost:PORT`, `variable NAME` or `prefix WORDS`, with `*` for any text",
+                "a grant is `service localhost:PORT`, `variable NAME`, `prefix WORDS` or `check COMMAND`, with `*` for any text",
             ),
             (
                 self.action == AccessKind::Model && !all(|it| it.contains(['/', '*'])),
@@ -257,7 +257,13 @@ fn is_risk(pattern: &str) -> bool {
 }
 
 fn is_grant(pattern: &str) -> bool {
-    let begins = ["service localhost:", "service *", "variable ", "prefix "];
+    let begins = [
+        "service localhost:",
+        "service *",
+        "variable ",
+        "prefix ",
+        "check ",
+    ];
     pattern == "*" || begins.iter().any(|begin| pattern.starts_with(begin))
 }
 

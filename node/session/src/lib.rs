@@ -30,8 +30,8 @@ pub use aiex_contract::{
     ExternalTool, FileAccess, FileChange, ForkPoint, GRANTS_TERM, INLINE_BYTES_MAX, Message,
     Obstacle, Operation, Participant, PathRule, RESTRICTIONS_TERM, RULE_FILE_NAMES,
     RULE_FILES_PATH, RULES_SHORTENED, Recorded, Refactoring, Restrictions, Role, RuleFile,
-    RuleFiles, Seq, SessionAccess, SessionChange, SessionId, SessionRole, Shown, StopReason, Task,
-    TurnEnd, TurnNumber, Usage, Verdict, VerdictStep, schema_version,
+    RuleFiles, SKILL_FOLDERS, Seq, SessionAccess, SessionChange, SessionId, SessionRole, Shown,
+    StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict, VerdictStep, schema_version,
 };
 pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};

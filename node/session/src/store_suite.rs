@@ -336,9 +336,7 @@ async fn lists(store: &dyn EventStore, one: SessionId, two: SessionId) -> CaseRe
     let start = Event::TurnStarted {
         turn: 1,
         request_id: "p1".to_owned(),
-        task: aiex_contract::Task::Ask {
-            text: "why?".to_owned(),
-        },
+        task: aiex_contract::Task::ask("why?".to_owned()),
         model: String::new(),
         workspace_id: String::new(),
     };

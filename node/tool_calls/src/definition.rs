@@ -53,6 +53,8 @@ pub struct Terms {
     pub put_back: bool,
     /// The last verdict of a turn: from a new VM, for all that the turn changed.
     pub confirm: bool,
+    /// The answer sums the change up; the model did not write it and need not read it.
+    pub without_diffs: bool,
 }
 
 /// One tool as it is announced.

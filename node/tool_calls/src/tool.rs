@@ -1,14 +1,22 @@
 //! The tools as one closed set. A new one is a file beside the others and a name in the list below.
 
+mod commit;
 mod edit_file;
 mod edit_files;
 mod external;
+mod fetch_page;
 mod list_files;
+mod query_code;
+mod read_docs;
 mod read_file;
 mod read_git;
+mod read_output;
+mod refactor;
 mod run_command;
+mod run_subtask;
 mod run_tests;
 mod search_text;
+mod update_steps;
 mod verify;
 mod write_file;
 
@@ -17,15 +25,23 @@ use serde_json::{Map, Value};
 
 use crate::{Access, Effect, Error, FileRequest, Result, Terms, ToolSpec, definition::Definition};
 pub use {
+    commit::Commit,
     edit_file::EditFile,
     edit_files::EditFiles,
     external::ExternalCall,
+    fetch_page::FetchPage,
     list_files::ListFiles,
+    query_code::{CodeQuery, QueryCode},
+    read_docs::{DocsTarget, ReadDocs},
     read_file::ReadFile,
     read_git::{GitQuery, ReadGit},
+    read_output::ReadOutput,
+    refactor::Refactor,
     run_command::RunCommand,
+    run_subtask::RunSubtask,
     run_tests::RunTests,
     search_text::SearchText,
+    update_steps::{ListedStep, StepStatus, UpdateSteps},
     verify::Verify,
     write_file::WriteFile,
 };
@@ -137,8 +153,24 @@ macro_rules! tools {
 }
 
 tools!(
-    ReadFile, ListFiles, SearchText, WriteFile, EditFile, EditFiles, RunCommand, Verify, RunTests,
-    ReadGit
+    ReadFile,
+    ListFiles,
+    SearchText,
+    WriteFile,
+    EditFile,
+    EditFiles,
+    RunCommand,
+    Verify,
+    RunTests,
+    ReadGit,
+    QueryCode,
+    Refactor,
+    ReadDocs,
+    FetchPage,
+    Commit,
+    ReadOutput,
+    UpdateSteps,
+    RunSubtask
 );
 
 impl Tool {

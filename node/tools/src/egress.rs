@@ -33,6 +33,11 @@ const CHUNK_BYTES: usize = 32 << 10;
 /// Stands in the record of an attempt that named no usable host.
 const NO_HOST: &str = "?:0";
 
+/// Says whether the list has `HOST:PORT`.
+pub(crate) fn is_listed(authority: &str, hosts: &[String]) -> bool {
+    Destination::parse(authority, destination::TLS_PORT).is_some_and(|it| it.is_listed(hosts))
+}
+
 /// Serves a command while `run` runs it, and gives the record of its attempts. `run` gets the forwarder's socket.
 pub(crate) fn brokered<T>(
     hosts: &[String],

@@ -73,6 +73,25 @@ pub enum Error {
     GitTooOld,
     #[error("Git failed: {said}")]
     Git { said: String },
+    /// The code graph cannot answer, or refuses a refactoring.
+    #[error("{said}")]
+    Analysis { said: String },
+    #[error("no dependency, nor Elixir or OTP, has the module {module}")]
+    NoSuchModule { module: String },
+    #[error("nothing was committed: {reason}")]
+    Uncommitted {
+        reason: String,
+        remedy: &'static str,
+    },
+    #[error("{host} is not on the policy's list of hosts")]
+    HostUnlisted { host: String },
+    #[error("the page was not fetched: {said}")]
+    Unfetched { said: String },
+    #[error("{reason}")]
+    Background {
+        reason: String,
+        remedy: &'static str,
+    },
     #[error("no sandbox: {reason}")]
     NoSandbox { reason: String },
     #[error("{program} was not found")]
@@ -124,6 +143,7 @@ impl Error {
     }
 
     /// Says what to do next, in one line.
+    #[allow(clippy::too_many_lines, reason = "a flat list, one arm for each error")]
     pub fn hint(&self) -> &'static str {
         match self {
             Self::PathRefused { .. } => "give a path relative to the project root, like lib/app.ex",
@@ -157,6 +177,17 @@ impl Error {
             Self::NoRepository => "go on without Git, or run `git init` in a terminal",
             Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
             Self::Git { .. } => "check the revision and the path; `status` shows the branch",
+            Self::Analysis { .. } => {
+                "check the arguments, find the target with search_text, or do it with the other tools"
+            }
+            Self::NoSuchModule { .. } => {
+                "the project's own modules are for query_code; search_text with the path `deps` finds generated ones"
+            }
+            Self::Uncommitted { remedy, .. } | Self::Background { remedy, .. } => remedy,
+            Self::HostUnlisted { .. } => {
+                "read_docs needs no network; an `allow` rule with `connect` in the policy lists a host"
+            }
+            Self::Unfetched { .. } => "check the address",
             Self::NoSandbox { reason } => crate::sandbox::remedy(reason),
             Self::Toolchain { .. } => {
                 "see that `mix --version` works in the project; where Elixir lives in a container: \
@@ -194,6 +225,7 @@ impl Error {
             | Self::Unenforceable { .. }
             | Self::HardLinked { .. }
             | Self::Ungranted { .. }
+            | Self::HostUnlisted { .. }
             | Self::Toolchain { .. }
             | Self::NoSandbox { .. } => ToolStatus::Denied,
             _ => ToolStatus::Failed,

@@ -4,6 +4,7 @@
 //! executors of one project, in one process or more, may share a state directory.
 
 mod apply;
+mod code_graph;
 mod commands;
 mod compact_edits;
 mod external_tools;
@@ -28,7 +29,7 @@ use std::{
 use aiex_tool_calls::{Tool, ToolSpec, specs};
 
 use crate::{
-    Cancellation, Grant, ToolCall, ToolOutcome,
+    BackgroundCommands, Cancellation, CodeAnalysis, Grant, ToolCall, ToolOutcome,
     access_log::AccessLog,
     allowed_roots::Workspace,
     content_store::Contents,
@@ -123,6 +124,8 @@ pub struct Executor {
     writers: Arc<Mutex<Option<aiex_contract::Writers>>>,
     grants: Arc<Mutex<GrantAnswers>>,
     offer: Arc<Offer>,
+    analysis: Option<Arc<dyn CodeAnalysis>>,
+    background: BackgroundCommands,
 }
 
 impl Executor {
@@ -155,6 +158,8 @@ impl Executor {
                 declined: config.policy.declined.iter().cloned().collect(),
             })),
             offer: Arc::new(|_| None),
+            analysis: None,
+            background: BackgroundCommands::default(),
             memory: Arc::default(),
             vms: Arc::default(),
             warms_up: false,
@@ -193,6 +198,20 @@ impl Executor {
         ask: impl Fn(&[Grant]) -> Option<bool> + Send + Sync + 'static,
     ) -> Self {
         self.offer = Arc::new(ask);
+        self
+    }
+
+    /// Lends the code graph, for `query_code`, `refactor` and `read_docs`.
+    #[must_use]
+    pub fn analysing_with(mut self, analysis: Arc<dyn CodeAnalysis>) -> Self {
+        self.analysis = Some(analysis);
+        self
+    }
+
+    /// Has background commands live as long as these do, not only as long as this executor.
+    #[must_use]
+    pub fn keeping_commands_in(mut self, background: BackgroundCommands) -> Self {
+        self.background = background;
         self
     }
 
@@ -315,9 +334,22 @@ impl Executor {
             Ok(Tool::ListFiles(wanted)) => read(|trail| self.list_files(&wanted, trail)),
             Ok(Tool::SearchText(wanted)) => read(|trail| self.search_text(&wanted, trail)),
             Ok(Tool::ReadGit(wanted)) => read(|trail| self.read_git(&wanted, trail)),
-            Ok(tool @ (Tool::WriteFile(_) | Tool::EditFile(_) | Tool::EditFiles(_))) => {
-                self.write(tool, key)?
-            }
+            Ok(Tool::QueryCode(wanted)) => read(|trail| self.query_code(&wanted, trail)),
+            Ok(Tool::ReadDocs(wanted)) => read(|trail| self.read_docs(&wanted, trail)),
+            Ok(Tool::ReadOutput(wanted)) => read(|_| self.background.read(&wanted)),
+            Ok(Tool::UpdateSteps(_)) => read(|_| Ok("the person sees the list".to_owned())),
+            Ok(Tool::FetchPage(wanted)) => read(|trail| self.fetch_page(&wanted, trail)),
+            Ok(Tool::Commit(wanted)) => self.commit(&wanted, key)?,
+            Ok(
+                tool @ (Tool::WriteFile(_)
+                | Tool::EditFile(_)
+                | Tool::EditFiles(_)
+                | Tool::Refactor(_)),
+            ) => self.write(tool, key)?,
+            // it needs a session, so whoever drives one carries it out
+            Ok(Tool::RunSubtask(_)) => unreadable(aiex_tool_calls::Error::UnknownTool {
+                name: call.name.clone(),
+            }),
             Ok(Tool::RunCommand(wanted)) => self.run_command(&wanted, key)?,
             Ok(Tool::Verify(wanted)) => check(|trail| self.verify_paths(&wanted, trail)),
             Ok(Tool::RunTests(wanted)) => check(|trail| self.run_tests(&wanted, trail)),

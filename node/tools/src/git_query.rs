@@ -69,6 +69,18 @@ pub(crate) fn variables(filter_keys: &str) -> Vec<(String, String)> {
     variables
 }
 
+/// Adds one more setting to what [`variables`] gave.
+pub(crate) fn add_setting(variables: &mut Vec<(String, String)>, key: &str, value: String) {
+    let is_key = |(name, _): &&(String, String)| name.starts_with("GIT_CONFIG_KEY_");
+    let at = variables.iter().filter(is_key).count();
+    variables.retain(|(name, _)| name != "GIT_CONFIG_COUNT");
+    variables.extend([
+        ("GIT_CONFIG_COUNT".to_owned(), (at + 1).to_string()),
+        (format!("GIT_CONFIG_KEY_{at}"), key.to_owned()),
+        (format!("GIT_CONFIG_VALUE_{at}"), value),
+    ]);
+}
+
 /// The words of a query, up to its paths.
 pub(crate) fn arguments(query: GitQuery, revision: Option<&str>) -> Vec<String> {
     let count = format!("--max-count={}", COMMITS_MAX + 1);

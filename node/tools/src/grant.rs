@@ -19,7 +19,7 @@ const SET_BY_SANDBOX: [&str; 7] = [
     "LD_PRELOAD",
 ];
 
-/// One permission, written as `service localhost:5432`, `variable NAME` or `prefix WORDS`.
+/// One permission, written as `service localhost:5432`, `variable NAME`, `prefix WORDS` or `check COMMAND`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Grant {
@@ -29,6 +29,8 @@ pub enum Grant {
     Variable(String),
     /// The words that start a program where Elixir is, such as `docker compose exec -T web`. They replace the sandbox.
     Prefix(Vec<String>),
+    /// A script, such as `mix credo --strict`, that joins the verdict of a change.
+    Check(String),
 }
 
 impl Grant {
@@ -84,6 +86,9 @@ impl Grant {
             Self::Prefix(words) => {
                 format!("run through `{}`, without the sandbox", words.join(" "))
             }
+            Self::Check(script) => {
+                format!("run {script:?} after a change, in a copy of the project in the sandbox")
+            }
         }
     }
 }
@@ -94,6 +99,7 @@ impl fmt::Display for Grant {
             Self::Service(port) => write!(formatter, "service localhost:{port}"),
             Self::Variable(name) => write!(formatter, "variable {name}"),
             Self::Prefix(words) => write!(formatter, "prefix {}", words.join(" ")),
+            Self::Check(script) => write!(formatter, "check {script}"),
         }
     }
 }

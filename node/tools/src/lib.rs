@@ -5,9 +5,11 @@
 
 mod access_log;
 mod allowed_roots;
+mod background_commands;
 mod build_seed;
 mod cancellation;
 mod clock;
+mod code_analysis_trait;
 mod confined_directory;
 mod content_store;
 mod digest;
@@ -39,7 +41,9 @@ pub use aiex_contract::{
     FileAccess, GrantRule, Obstacle, PathRule, PutBack, Restrictions, ToolCall, ToolOutcome,
     ToolStatus, UNCHANGED, Verdict, VerdictStep,
 };
+pub use background_commands::BackgroundCommands;
 pub use cancellation::Cancellation;
+pub use code_analysis_trait::{CodeAnalysis, PlannedRefactoring, SourceTexts};
 pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use error::{Error, Result};
 pub use executor::{Capabilities, CheckupLine, Config, Executor, PreparedCall, planned_changes};

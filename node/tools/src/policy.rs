@@ -29,6 +29,8 @@ pub struct Policy {
     pub grants: Vec<Grant>,
     /// What the person was offered and did not want; it is not offered again.
     pub declined: Vec<Grant>,
+    /// Scripts that the project wants run after a change; each is offered as a grant.
+    pub proposed_checks: Vec<String>,
     /// A change that was to prove itself stays when it could not be checked.
     pub allow_unchecked: bool,
     /// Tests use the person's own test database, not one beside it.
@@ -52,7 +54,7 @@ impl Policy {
     pub(crate) fn prefix(&self) -> Option<&[String]> {
         self.grants.iter().rev().find_map(|grant| match grant {
             Grant::Prefix(words) => Some(words.as_slice()),
-            Grant::Service(_) | Grant::Variable(_) => None,
+            Grant::Service(_) | Grant::Variable(_) | Grant::Check(_) => None,
         })
     }
 

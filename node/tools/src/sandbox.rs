@@ -5,6 +5,7 @@
 //! A command prefix that the person granted takes the place of all three.
 //! The tier is what probes found at first use, not what is installed.
 
+mod background;
 mod bubblewrap;
 mod container;
 mod forwarder;
@@ -15,6 +16,7 @@ mod masks;
 mod output_buffer;
 mod probe;
 mod process;
+mod published_port;
 mod remedy;
 mod resident;
 mod seccomp;
@@ -37,6 +39,7 @@ use crate::{
     error::{Error, Result},
     policy::Policy,
 };
+pub(crate) use background::BackgroundProcess;
 use container::Container;
 pub(crate) use container::FOLDER as CONTAINER_FOLDER;
 use forwarder::Openings;
@@ -328,13 +331,15 @@ impl Sandbox {
     fn prepare(&self, job: &Job) -> Result<(PreparedCommand, Option<Services>)> {
         let is_fenced = matches!(self.tier, Tier::Bubblewrap | Tier::Landlock);
         let forwards = is_fenced && !job.services.is_empty();
-        let services = forwards.then(|| Services::start(&job.services));
+        let ports = Vec::from_iter(std::collections::BTreeSet::from_iter(
+            job.services.iter().copied(),
+        ));
+        let services = forwards.then(|| Services::start(&ports));
         let (services, way_out) = services.transpose()?.unzip();
         let openings = Openings {
             proxy: job.broker.is_some(),
-            services: way_out
-                .as_ref()
-                .map(|it| (it.as_raw_fd(), job.services.clone())),
+            published: job.published,
+            services: way_out.as_ref().map(|it| (it.as_raw_fd(), ports)),
         };
         let mut command = self.command(job, openings)?;
         command.inherited.extend(way_out);
@@ -355,7 +360,8 @@ impl Sandbox {
         Ok(match (self.tier, &self.container) {
             (Tier::Bubblewrap, _) => {
                 let program = self.bubblewrap.as_deref().unwrap_or(Path::new("bwrap"));
-                let opens = openings.proxy || openings.services.is_some();
+                let opens =
+                    openings.proxy || openings.services.is_some() || openings.published.is_some();
                 let begun = opens
                     .then(|| forwarder::before(job, &openings))
                     .transpose()?;

@@ -22,7 +22,7 @@ fn the_best_tier_is_proved_here() {
         "bubblewrap is needed; run tests/setup: {}",
         found.sandbox_note
     );
-    assert_eq!(found.tools.len(), 10);
+    assert_eq!(found.tools.len(), aiex_tool_calls::specs().len());
 }
 
 #[test]

@@ -171,9 +171,7 @@ fn started(turn: TurnNumber) -> Event {
     Event::TurnStarted {
         turn,
         request_id: format!("request-{turn}"),
-        task: Task::Ask {
-            text: format!("Where is the total of cart {turn} computed?"),
-        },
+        task: Task::ask(format!("Where is the total of cart {turn} computed?")),
         model: "large".to_owned(),
         workspace_id: "0".repeat(64),
     }

@@ -69,8 +69,11 @@ const sessionId = await editor(async (agent) => {
   await choose(agent, sessionId, "model", "scripted");
   const asked = new Promise((resolve) => (decide = (request) => new Promise(() => resolve(request))));
   const link = { type: "resource_link", name: "price.ex", uri: `file://${place.cwd}/lib/shop/%70rice.ex` };
-  prompt(agent, sessionId, "be generous in", link).catch(() => {});
+  const image = { type: "image", mimeType: "image/png", data: "iVBORw0KGgo=" };
+  prompt(agent, sessionId, "be generous in", link, image).catch(() => {});
   assert.match(JSON.stringify(await asked), /amount <= 0/);
+  const steps = updates.find((it) => it.sessionUpdate === (v1 ? "plan" : "plan_update"));
+  assert.equal((steps.plan ?? steps).entries[0].status, "in_progress");
   return sessionId;
 });
 assert.match(price(), /amount == 0/);
@@ -80,7 +83,7 @@ await editor(async (agent) => {
   const listed = async () => (await agent.request("session/list", { cwd: place.cwd })).sessions.map((it) => it.sessionId);
   assert.deepEqual(await listed(), [sessionId]);
   await agent.request(v1 ? "session/load" : "session/resume", { ...place, sessionId, replayFrom: { type: "start" } });
-  assert.equal(said("user_message_chunk"), "be generous in @lib/shop/price.ex");
+  assert.equal(said("user_message_chunk"), "be generous in @lib/shop/price.ex [image]");
 
   updates = [];
   decide = ({ options }) => ({ outcome: "selected", optionId: options.find((it) => it.kind === "allow_once").optionId });

@@ -5,6 +5,7 @@ use super::json_rpc::text;
 use super::session_options::{EditorSession, EditorSessions};
 use crate::args::{Ask, Command, TurnOptions};
 use crate::chat::slash_commands::{self, SlashCommand};
+use crate::custom_commands::CustomCommands;
 use crate::default_session;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
@@ -12,6 +13,7 @@ use crate::session_calls::{is_running, request_id};
 use crate::session_history;
 use crate::turn::check_project;
 use aiex_client::Client;
+use aiex_contract::{AttachedImage, Content};
 use aiex_executor::mcp_servers::{self, McpTransport};
 use aiex_proto::v1::{ArchiveSessionRequest, CreateSessionRequest, ListModelsRequest};
 use serde::Deserialize as _;
@@ -20,7 +22,8 @@ use std::path::Path;
 
 const LISTED_MAX: u32 = 200;
 /// Verbs that an editor offers behind `/`: name, what it does, what follows it.
-pub(super) const COMMANDS: [(&str, &str, &str); 5] = [
+pub(super) const COMMANDS: [(&str, &str, &str); 6] = [
+    ("review", "Review changes or tests", "changes --since main"),
     ("explain", "Explain code", "code Shop.Cart"),
     (
         "create",
@@ -94,10 +97,12 @@ pub(super) fn answer(
             .settings(None)?
             .model
             .unwrap_or(known.default_model);
+        let commands = custom_commands(invocation, &workplace)?;
         let session = EditorSession::new(
             workplace.project.root.clone(),
             model,
             known.models.into_iter().map(|it| it.name).collect(),
+            commands,
         );
         result["configOptions"] = session.options(version);
         if version == AcpVersion::V1 {
@@ -106,6 +111,21 @@ pub(super) fn answer(
         sessions.insert(session_id, session);
         Ok(result)
     })
+}
+
+/// Also tells the editor of them.
+fn custom_commands(
+    invocation: &Invocation,
+    workplace: &Workplace,
+) -> Result<CustomCommands, Error> {
+    let (commands, skipped) =
+        CustomCommands::find(&workplace.project.root, &invocation.environment);
+    skipped.iter().for_each(|line| invocation.output.warn(line));
+    let listed = Vec::from_iter(commands.listed());
+    invocation
+        .output
+        .line(&json!({"type": "commands", "commands": listed}))?;
+    Ok(commands)
 }
 
 async fn reopen(
@@ -204,7 +224,11 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
                         text(resource, "text")?
                     ))
                 }
-                _ => Err(Error::usage("a prompt can have texts and files only", "")),
+                Some("image") => Ok("[image]".to_owned()),
+                _ => Err(Error::usage(
+                    "a prompt can have texts, files and images only",
+                    "",
+                )),
             });
     let asked = blocks.collect::<Result<Vec<_>, _>>()?.join(" ");
     let is_offered = |line: &&str| {
@@ -221,7 +245,9 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
                 "open that session",
             ));
         }
-        if session.change_options().dry_run && !matches!(cli.command, Command::Explain(_)) {
+        if session.change_options().dry_run
+            && !matches!(cli.command, Command::Explain(_) | Command::Review(_))
+        {
             return Err(Error::usage(
                 "this command changes something, and the mode says not to",
                 "choose another mode",
@@ -230,18 +256,36 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
         let has_text = !slash_commands::runs_a_turn(&cli.command);
         return Ok((cli.command, has_text));
     }
+    let custom = asked
+        .strip_prefix('/')
+        .and_then(|line| session.commands.expand(line));
     let turn = TurnOptions {
         model: Some(session.model.clone()),
     };
     Ok((
         Command::Ask(Ask {
-            text: vec![asked],
-            r#continue: false,
+            text: vec![custom.unwrap_or(asked)],
             turn,
+            way: session.way_of_work(),
+            attached: images(prompt)?,
             change: session.change_options(),
+            ..Ask::default()
         }),
         false,
     ))
+}
+
+fn images(prompt: &Value) -> Result<Vec<AttachedImage>, Error> {
+    let blocks = prompt.as_array().into_iter().flatten();
+    let images = blocks
+        .filter(|block| block["type"] == "image")
+        .map(|block| {
+            Ok(AttachedImage {
+                media_type: text(block, "mimeType")?.to_owned(),
+                data: Content::Inline(text(block, "data")?.to_owned()),
+            })
+        });
+    images.collect()
 }
 
 /// A file of the project as people name it; anything else by its address.

@@ -2,7 +2,8 @@
 
 use super::AcpVersion;
 use super::json_rpc::text;
-use crate::args::ChangeOptions;
+use crate::args::{ChangeOptions, WayOfWork};
+use crate::custom_commands::CustomCommands;
 use crate::error::Error;
 use aiex_proto::code::ErrorCode;
 use serde_json::{Value, json};
@@ -10,8 +11,10 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-const MODES: [(&str, &str); 3] = [
+const MODES: [(&str, &str); 5] = [
     ("ask", "Ask before changes"),
+    ("accept_edits", "Accept edits, ask before commands"),
+    ("plan", "Plan first"),
     ("yes", "Change without asking"),
     ("dry_run", "Change nothing"),
 ];
@@ -22,6 +25,9 @@ pub(super) struct EditorSession {
     pub(super) model: String,
     models: Vec<String>,
     mode: String,
+    /// They end when the session is closed.
+    pub(super) background: aiex_tools::BackgroundCommands,
+    pub(super) commands: CustomCommands,
     /// Its idempotency key and the id of its message.
     pub(super) last_prompt: Option<(String, String)>,
 }
@@ -61,21 +67,36 @@ impl EditorSessions {
 }
 
 impl EditorSession {
-    pub(super) fn new(root: PathBuf, model: String, models: Vec<String>) -> Self {
+    pub(super) fn new(
+        root: PathBuf,
+        model: String,
+        models: Vec<String>,
+        commands: CustomCommands,
+    ) -> Self {
         Self {
             root,
             model,
             models,
             mode: MODES[0].0.to_owned(),
+            background: aiex_tools::BackgroundCommands::default(),
+            commands,
             last_prompt: None,
         }
     }
 
     pub(super) fn change_options(&self) -> ChangeOptions {
         ChangeOptions {
-            dry_run: self.mode == "dry_run",
+            dry_run: self.mode == "dry_run" || self.mode == "plan",
             yes: self.mode == "yes",
             ..ChangeOptions::default()
+        }
+    }
+
+    pub(super) fn way_of_work(&self) -> WayOfWork {
+        WayOfWork {
+            plan: self.mode == "plan",
+            accept_edits: self.mode == "accept_edits",
+            effort: None,
         }
     }
 

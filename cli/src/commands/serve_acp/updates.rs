@@ -12,7 +12,7 @@ use crate::theme::Theme;
 use aiex_contract::{Event, PlannedEffect, text_of};
 use aiex_tool_calls::edit::unified_diff;
 use aiex_tool_calls::headline;
-use aiex_tool_calls::{Effect, effect_of};
+use aiex_tool_calls::{Effect, UpdateSteps, effect_of};
 use aiex_tools::FileChange;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -32,6 +32,8 @@ pub(super) struct UpdateWriter {
     answer: (String, String),
     /// Warnings from before the session was known.
     early: Vec<String>,
+    /// Names and descriptions of the custom commands.
+    commands: Vec<(String, String)>,
     out: Vec<Value>,
 }
 
@@ -50,6 +52,7 @@ impl UpdateWriter {
             prompt,
             answer: (request_id(), String::new()),
             early: Vec::new(),
+            commands: Vec::new(),
             out: Vec::new(),
         }
     }
@@ -79,6 +82,9 @@ impl UpdateWriter {
             ("question", _) => self.ask(line),
             ("approval", _) => self.state("running"),
             ("warning", _) => self.remark(text),
+            ("commands", _) => {
+                self.commands = Vec::deserialize(&line["commands"]).unwrap_or_default();
+            }
             ("project", _) => self.root = line["root"].as_str().unwrap_or_default().into(),
             ("accepted", V2) => {
                 self.out
@@ -164,6 +170,19 @@ impl UpdateWriter {
     }
 
     fn call_intended(&mut self, call_id: &str, name: &str, arguments: &str) {
+        if let Some(steps) = UpdateSteps::of_call(name, arguments) {
+            let entries = steps
+                .iter()
+                .map(|it| json!({"content": it.text, "priority": "medium", "status": it.status}));
+            let entries = Value::from_iter(entries);
+            match self.version {
+                V1 => self.update("plan", json!({"entries": entries})),
+                V2 => self.update(
+                    "plan_update",
+                    json!({"plan": {"type": "items", "planId": "steps", "entries": entries}}),
+                ),
+            }
+        }
         let kind = kind(name);
         let input: Value = serde_json::from_str(arguments).unwrap_or_default();
         let locations = Vec::from_iter(
@@ -319,10 +338,18 @@ impl UpdateWriter {
         if self.session.is_null() {
             self.session = last["result"]["sessionId"].clone();
         }
-        let commands = COMMANDS.map(|(name, does, hint)| match self.version {
+        let custom = self
+            .commands
+            .iter()
+            .filter(|(name, _)| COMMANDS.iter().all(|it| it.0 != name));
+        let commands = COMMANDS
+            .into_iter()
+            .chain(custom.map(|(name, does)| (&**name, &**does, "")));
+        let commands = commands.map(|(name, does, hint)| match self.version {
             V1 => json!({"name": name, "description": does, "input": {"hint": hint}}),
             V2 => json!({"type": "command", "name": name, "description": does, "input": {"type": "text", "hint": hint}}),
         });
+        let commands = Vec::from_iter(commands);
         self.update(
             "available_commands_update",
             json!({"availableCommands": commands}),

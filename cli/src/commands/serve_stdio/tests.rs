@@ -21,6 +21,7 @@ fn converse(input: &[u8]) -> Vec<Value> {
     };
     let invocation = Invocation {
         named: std::sync::OnceLock::new(),
+        background: aiex_tools::BackgroundCommands::default(),
         output: Output::new(&environment, false, true, true),
         environment,
         global: Global::default(),

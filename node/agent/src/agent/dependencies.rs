@@ -96,7 +96,7 @@ impl Dependencies {
             ..aiex_contract::COMPACTION_LEVEL => {
                 "sharing, steering, approvals by others and MCP tools"
             }
-            _ => "plans, compacting and unarchiving",
+            _ => "plans, images, compacting and unarchiving",
         };
         Err(Error::Rejected {
             code: ErrorCode::Conflict,
@@ -114,8 +114,15 @@ impl Dependencies {
     /// The route a task runs on: what was asked for, the default, or the offline engine for what only it does.
     ///
     /// # Errors
-    /// [`Error::Rejected`] for a model no route has.
+    /// [`Error::Rejected`] for a model no route has, and for options that no model takes.
     pub(crate) fn model_for(&self, task: &Task, wanted: &str) -> Result<String, Error> {
+        if let Some(message) = task.ask_options().and_then(aiex_contract::AskOptions::flaw) {
+            return Err(Error::Rejected {
+                code: ErrorCode::InvalidArgument,
+                message,
+                hint: "correct the request and send it again".to_owned(),
+            });
+        }
         match task {
             Task::RenameFunction { .. } | Task::Refactor { .. } | Task::Undo { .. } => {
                 return Ok(OFFLINE.to_owned());

@@ -4,12 +4,16 @@
 use super::fenced_files::{CLOSES, OPENS, WholeFile};
 use crate::answer_checks::CHECK;
 use aiex_session::{ContentBlock, Message, Role};
+use aiex_tool_calls::{Refactor, RunSubtask};
 
 /// The first line of a verdict. What stands above it repeats the file.
 const VERDICT: &str = "\nparse ";
 /// Without it a small model explains a failure, or repeats its answer.
 const MEND: &str =
     "\nSay in one sentence what is wrong. Then write the corrected file, and no other.";
+/// A small model makes functions up, and then writes the same call again.
+const WITHOUT_IT: &str =
+    "\nThat function does not exist. Write the file again without it, in the simplest way.";
 
 /// Gives the conversation with those calls as text, and their results, too.
 pub(crate) fn as_written(mut messages: Vec<Message>) -> Vec<Message> {
@@ -36,6 +40,11 @@ fn write_out(content: &mut Vec<ContentBlock>) -> Vec<(String, String)> {
             return true;
         };
         if name.starts_with(CHECK) {
+            begins.push((id.clone(), String::new()));
+            return false;
+        }
+        if [Refactor::NAME, RunSubtask::NAME].contains(&name.as_str()) {
+            texts.push("(Aiex tries this by itself.)".to_owned());
             begins.push((id.clone(), String::new()));
             return false;
         }
@@ -78,10 +87,10 @@ fn tell_results(content: &mut [ContentBlock], begins: &[(String, String)]) {
                 .find(VERDICT)
                 .map_or(&**output, |at| &output[at + 1..]);
             let failed = |line: &str| line.split([' ', ':']).nth(1) == Some("failed");
-            let mend = if verdict.lines().any(failed) {
-                MEND
-            } else {
-                ""
+            let mend = match verdict.lines().any(failed) {
+                true if verdict.contains("is undefined or private") => WITHOUT_IT,
+                true => MEND,
+                false => "",
             };
             let text = format!("{begin}{verdict}{mend}");
             *block = ContentBlock::Text { text };

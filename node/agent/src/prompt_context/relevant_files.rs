@@ -16,7 +16,7 @@ const WORDS_MIN: usize = 8;
 /// What the project is searched for.
 fn question(task: &Task) -> String {
     match task {
-        Task::Ask { text } => text.clone(),
+        Task::Ask { text, .. } => text.clone(),
         Task::Explain { target }
         | Task::CreateTests { target, .. }
         | Task::RenameFunction { target, .. }

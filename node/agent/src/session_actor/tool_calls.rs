@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::metrics;
 use crate::tool_outcome::{to_session_outcome, too_large_to_record};
 use aiex_session::{Actor, Command, GRANTS_TERM, OpenToolCall, Restrictions};
-use aiex_tool_calls::TERMS;
+use aiex_tool_calls::{RunSubtask, TERMS};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,6 +33,8 @@ fn without_unknown_terms(arguments: &str, known: &[String]) -> String {
 pub(super) struct Dispatched {
     pub(super) holder: AttachmentId,
     at: Moment,
+    /// A subtask has the limits of its own turn instead.
+    has_deadline: bool,
 }
 
 impl SessionActor {
@@ -48,7 +50,11 @@ impl SessionActor {
                 if self.cannot_enforce(&call) {
                     break;
                 }
-                let dispatched = Dispatched { holder, at: now() };
+                let dispatched = Dispatched {
+                    holder,
+                    at: now(),
+                    has_deadline: call.name != RunSubtask::NAME,
+                };
                 self.dispatched.insert(call.call_id.clone(), dispatched);
                 let frame = Outgoing::ToolCall {
                     call_id: call.call_id.clone(),
@@ -112,7 +118,7 @@ impl SessionActor {
         let limit = limit.saturating_add(OVERDUE_GRACE);
         let overdue = self.dispatched.values();
         overdue
-            .filter(|dispatched| dispatched.at.elapsed() > limit)
+            .filter(|dispatched| dispatched.has_deadline && dispatched.at.elapsed() > limit)
             .map(|dispatched| dispatched.holder)
             .collect()
     }

@@ -28,9 +28,7 @@ fn shop(cart: &str) -> [(&str, &str); 6] {
 async fn ask(client: &mut Client, request_id: &str, text: &str, workspace_id: String) {
     let prompt = Prompt {
         request_id: request_id.to_owned(),
-        task: Task::Ask {
-            text: text.to_owned(),
-        },
+        task: Task::ask(text.to_owned()),
         model: String::new(),
         workspace_id,
     };
@@ -179,9 +177,7 @@ async fn files_are_shown_whole_with_the_task_last_and_without_configuration() {
 #[tokio::test(start_paused = true)]
 async fn all_commands_share_one_beginning() {
     let tasks = [
-        Task::Ask {
-            text: "why?".to_owned(),
-        },
+        Task::ask("why?".to_owned()),
         Task::Explain {
             target: "Shop.Cart".to_owned(),
         },

@@ -75,7 +75,7 @@ async fn a_prompt_too_large_to_record_is_refused_to_its_sender_alone() {
     let mut client = world.watch(&agent, 0).await;
     let mut other = world.watch(&agent, 0).await;
     let text = "why? ".repeat(1 << 19);
-    client.prompt("r1", Task::Ask { text }).await;
+    client.prompt("r1", Task::ask(text)).await;
     assert_eq!(client.refusal().await, (ErrorCode::LimitReached, false));
     other.ask("r2").await;
     assert_eq!(other.turn_end().await, TurnEnd::Completed);

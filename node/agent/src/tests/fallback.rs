@@ -57,7 +57,7 @@ async fn a_task_that_needs_no_model_is_done_without_it() {
 #[tokio::test(start_paused = true)]
 async fn a_question_that_needs_one_fails() {
     let text = "why?".to_owned();
-    let (end, answer) = done(Task::Ask { text }).await;
+    let (end, answer) = done(Task::ask(text)).await;
     assert!(matches!(end, TurnEnd::Failed { .. }), "{end:?}");
     assert_eq!(answer, "");
 }

@@ -20,9 +20,7 @@ fn world() -> World {
 async fn turns(client: &mut Client, numbers: std::ops::Range<usize>) {
     for number in numbers {
         let text = format!("Never forget rule {number}.");
-        client
-            .prompt(&format!("r{number}"), Task::Ask { text })
-            .await;
+        client.prompt(&format!("r{number}"), Task::ask(text)).await;
         let (call_id, _) = client.tool_call().await;
         let text = format!("word {number} ").repeat(200);
         client.result(&call_id, outcome(&text)).await;

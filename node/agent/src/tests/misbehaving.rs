@@ -43,7 +43,7 @@ impl Story {
 
 async fn ask(text: &str, scripts: Vec<Vec<Line>>) -> Story {
     let text = text.to_owned();
-    turn(Task::Ask { text }, "", scripts).await
+    turn(Task::ask(text), "", scripts).await
 }
 
 /// Has a turn done with an executor that writes what it is told; code with `broken` in it does not compile.
@@ -61,7 +61,7 @@ async fn ask_without_tools(text: &str, answers: &[&str]) -> Story {
         tools: crate::Tools::None,
     }];
     let text = text.to_owned();
-    turn_in(world, Task::Ask { text }, "").await
+    turn_in(world, Task::ask(text), "").await
 }
 
 async fn turn_in(world: World, task: Task, model: &str) -> Story {

@@ -128,9 +128,7 @@ async fn an_unknown_model_is_refused_with_those_there_are() {
     client
         .send(Incoming::Prompt(crate::Prompt {
             request_id: "r1".to_owned(),
-            task: aiex_session::Task::Ask {
-                text: "why?".to_owned(),
-            },
+            task: aiex_session::Task::ask("why?".to_owned()),
             model: "huge".to_owned(),
             workspace_id: String::new(),
         }))

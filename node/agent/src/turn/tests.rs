@@ -47,9 +47,7 @@ fn start(task: Task) -> (Command, Actor) {
 }
 
 fn ask() -> (Command, Actor) {
-    start(Task::Ask {
-        text: "why?".to_owned(),
-    })
+    start(Task::ask("why?".to_owned()))
 }
 
 fn intend(call: u32) -> (Command, Actor) {

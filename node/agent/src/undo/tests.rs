@@ -20,9 +20,7 @@ fn session(turns: Vec<Vec<FileChange>>) -> Vec<Recorded> {
         events.push(Event::TurnStarted {
             turn,
             request_id: format!("r{turn}"),
-            task: Task::Ask {
-                text: "edit".to_owned(),
-            },
+            task: Task::ask("edit".to_owned()),
             model: "m".to_owned(),
             workspace_id: String::new(),
         });

@@ -167,6 +167,7 @@ impl Cluster for ClusterService {
         let models = gateway.models().iter().map(|route| v1::ModelInfo {
             name: route.model.clone(),
             targets: route.targets.clone(),
+            prompt_tokens_max: self.services.agent.prompt_tokens_max(&route.model),
         });
         Ok(Response::new(v1::ListModelsReply {
             models: models.collect(),

@@ -5,7 +5,7 @@ use super::function_heads::Heads;
 use crate::tokens::Tokenizer;
 use aiex_session::{ContentBlock, Message};
 use aiex_tool_calls::{Effect, effect_of};
-use aiex_tool_calls::{ReadFile, RunCommand, Verify};
+use aiex_tool_calls::{ReadFile, RunCommand, UpdateSteps, Verify};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::HashMap;
@@ -27,6 +27,9 @@ pub(super) struct Work {
     files: Vec<File>,
     /// How the last verification or run of tests ended.
     checked: String,
+    /// The model's last list of steps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    steps: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,6 +114,9 @@ impl Work {
         if is_error {
             return;
         }
+        if let Some(steps) = UpdateSteps::of_call(name, arguments) {
+            self.steps = steps.iter().map(ToString::to_string).collect();
+        }
         for path in paths(arguments) {
             self.touched(&path).is_changed |= writes;
         }
@@ -173,6 +179,8 @@ impl Work {
             "",
             &mut left,
         );
+        let steps = self.steps.iter().map(String::as_str);
+        state.push_str(&list(tokenizer, "\nSteps: ", steps, "; ", &mut left));
         for (label, is_changed) in [("\nChanged: ", true), ("\nLooked at: ", false)] {
             let files = self.files.iter().rev();
             let files = files.filter(|file| file.is_changed == is_changed);

@@ -31,7 +31,7 @@ impl<F: Frontend> Driver<F> {
                 }
                 CallAction::Answer(decision, plan) => self.answer(decision, plan),
                 CallAction::Refused { call, reason, plan } => {
-                    if self.is_dry_run {
+                    if self.config.limits.dry_run {
                         self.progress.note_only_shown();
                     }
                     self.frontend.show(Notice::Refused {
@@ -60,7 +60,7 @@ impl<F: Frontend> Driver<F> {
                 }
                 self.calls.reply(&finished.call_id, finished.outcome);
             }
-            HostEvent::Offer(offer) if self.asks_for_grants && !self.is_leaving => {
+            HostEvent::Offer(offer) if self.config.asks_for_grants && !self.is_leaving => {
                 let (id, grants) = (request_id(), offer.grants.clone());
                 self.offer = Some((id.clone(), offer));
                 self.ask(Asking::Grants { id, grants })?;

@@ -2,8 +2,8 @@
 
 use crate::now_unix_ms;
 use aiex_checkpoints::{Checkpoints, Config, Evidence, Retention};
-use aiex_tool_calls::RunTests;
 use aiex_tool_calls::headline;
+use aiex_tool_calls::{Commit, FetchPage, RunTests};
 use aiex_tool_calls::{Effect, effect_of};
 use aiex_tools::{Executor, PreparedCall, ToolCall, ToolOutcome};
 
@@ -20,7 +20,8 @@ pub(super) fn around(
     prepared: Option<&PreparedCall>,
     run: impl FnOnce() -> ToolOutcome,
 ) -> (ToolOutcome, Option<String>) {
-    let stays_outside = effect_of(&call.name) == Some(Effect::Read) || call.name == RunTests::NAME;
+    let stays_outside = effect_of(&call.name) == Some(Effect::Read)
+        || [RunTests::NAME, Commit::NAME, FetchPage::NAME].contains(&&*call.name);
     let Some(config) = config.filter(|_| !stays_outside) else {
         return (run(), None);
     };

@@ -36,6 +36,9 @@ pub struct ExecutorLocation {
     pub awaits_yes: bool,
     pub checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
     pub servers: Vec<PinnedServer>,
+    /// See [`Policy::proposed_checks`].
+    pub proposed_checks: Vec<String>,
+    pub background: aiex_tools::BackgroundCommands,
 }
 
 impl ExecutorLocation {
@@ -57,6 +60,8 @@ impl ExecutorLocation {
             awaits_yes: false,
             checkpoints: None,
             servers: Vec::new(),
+            proposed_checks: Vec::new(),
+            background: aiex_tools::BackgroundCommands::default(),
             project_root,
             state,
         }
@@ -123,6 +128,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             declined: place.declined,
             allow_unchecked: place.allow_unchecked,
             share_test_database: place.share_test_database,
+            proposed_checks: place.proposed_checks,
             ..Policy::default()
         },
         syntax: Some(Arc::new(ElixirSyntax)),
@@ -133,7 +139,11 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             .into_owned(),
         variables: place.variables.0,
     };
-    let opened = Executor::new(config).map(|it| if place.warms_up { it.warming_up() } else { it });
+    let opened = Executor::new(config).map(|it| {
+        it.analysing_with(Arc::new(crate::code_analysis::ElixirAnalysis::default()))
+            .keeping_commands_in(place.background)
+    });
+    let opened = opened.map(|it| if place.warms_up { it.warming_up() } else { it });
     let opened = opened.map(|it| {
         if place.awaits_yes {
             it.before_any_yes()

@@ -2,7 +2,9 @@
 
 use super::{Finished, HostEvent, checkpointing};
 use crate::mcp_servers::{Connections, PinnedServer};
-use aiex_tools::{CheckupLine, Executor, PreparedCall, Restrictions, ToolCall, ToolOutcome};
+use aiex_tools::{
+    CheckupLine, Executor, FileChange, PreparedCall, Restrictions, ToolCall, ToolOutcome, Verdict,
+};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -16,6 +18,11 @@ pub(crate) enum HostRequest {
     /// Files that an earlier run changed and did not come to verify.
     LeftUnverified(oneshot::Sender<Vec<String>>),
     Checkup(oneshot::Sender<Vec<CheckupLine>>),
+    /// The verdict on changes that are in the tree already.
+    Verify(
+        Vec<FileChange>,
+        oneshot::Sender<aiex_tools::Result<Verdict>>,
+    ),
 }
 
 /// What a call would come to.
@@ -56,6 +63,9 @@ impl Workbench {
             HostRequest::Recall(call, answer) => drop(answer.send(executor.recall(&call))),
             HostRequest::LeftUnverified(answer) => drop(answer.send(executor.left_unverified())),
             HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
+            HostRequest::Verify(changes, answer) => {
+                drop(answer.send(executor.verify_changes(&changes)));
+            }
             HostRequest::Prepare(call, _) if executor.has_started(&call) => {
                 return Some(HostEvent::Prepared(call.call_id, Preparation::Started));
             }

@@ -275,6 +275,7 @@ const fn text_of(block: &mut ContentBlock) -> Option<&mut String> {
         | ContentBlock::ToolResult { output: text, .. } => Some(text),
         ContentBlock::Thinking { .. }
         | ContentBlock::RedactedThinking { .. }
+        | ContentBlock::Image { .. }
         | ContentBlock::Other { .. } => None,
     }
 }

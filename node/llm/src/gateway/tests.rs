@@ -132,7 +132,7 @@ pub(super) fn request() -> ModelRequest {
         output_tokens_max: 100,
         temperature: None,
         call_id: "call-1".into(),
-        task: Task::Ask { text: "x".into() },
+        task: Task::ask("x"),
         workspace_id: String::new(),
         payer: crate::Payer::default(),
         prompt_tokens: 0,

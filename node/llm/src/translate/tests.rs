@@ -19,7 +19,7 @@ fn asked(messages: Vec<aiex_session::Message>) -> ModelRequest {
         output_tokens_max: 4_096,
         temperature: Some(0.7),
         call_id: "c".into(),
-        task: Task::Ask { text: "x".into() },
+        task: Task::ask("x"),
         workspace_id: String::new(),
         payer: crate::Payer::default(),
         prompt_tokens: 0,

@@ -94,9 +94,7 @@ mod tests {
             output_tokens_max: 9,
             temperature: None,
             call_id: "c".to_owned(),
-            task: Task::Ask {
-                text: "x".to_owned(),
-            },
+            task: Task::ask("x".to_owned()),
             workspace_id: String::new(),
             payer: Payer::default(),
             prompt_tokens: 0,

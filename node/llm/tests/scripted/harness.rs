@@ -247,9 +247,7 @@ pub(crate) fn request(text: &str) -> ModelRequest {
         output_tokens_max: 1_000,
         temperature: None,
         call_id: "call-x".into(),
-        task: Task::Ask {
-            text: text.to_owned(),
-        },
+        task: Task::ask(text.to_owned()),
         workspace_id: String::new(),
         payer: aiex_llm::Payer::default(),
         prompt_tokens: 0,

@@ -17,9 +17,7 @@ fn events() -> Vec<Recorded> {
     let started = Event::TurnStarted {
         turn: 1,
         request_id: "r".to_owned(),
-        task: Task::Ask {
-            text: "line\nbreak \u{2028} and \"check\":\"0123456789abcdef\"}".to_owned(),
-        },
+        task: Task::ask("line\nbreak \u{2028} and \"check\":\"0123456789abcdef\"}".to_owned()),
         model: "m".to_owned(),
         workspace_id: String::new(),
     };

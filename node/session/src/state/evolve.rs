@@ -172,9 +172,16 @@ impl State {
         });
         // The instruction stays the first block: that is what tells a prompt from results.
         let texts = std::iter::once(task.instruction()).chain(self.notes.read_out());
+        let images = task.images().iter().filter_map(|image| {
+            Some(ContentBlock::Image {
+                media_type: image.media_type.clone(),
+                data: image.data.text()?.to_owned(),
+            })
+        });
+        let texts = texts.map(|text| ContentBlock::Text { text });
         self.messages.push(Message {
             role: Role::User,
-            content: texts.map(|text| ContentBlock::Text { text }).collect(),
+            content: texts.chain(images).collect(),
         });
     }
 

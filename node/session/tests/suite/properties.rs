@@ -45,7 +45,7 @@ fn block() -> impl Strategy<Value = ContentBlock> {
 
 fn task() -> impl Strategy<Value = Task> {
     prop_oneof![
-        words().prop_map(|text| Task::Ask { text }),
+        words().prop_map(Task::ask),
         words().prop_map(|target| Task::Explain { target }),
         (0..4u32).prop_map(|turn| Task::Undo { turn }),
     ]

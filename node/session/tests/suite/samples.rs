@@ -43,7 +43,7 @@ pub(crate) fn noted(request_id: &str, words: &str) -> Event {
 }
 
 pub(crate) fn ask(words: &str) -> Task {
-    Task::Ask { text: text(words) }
+    Task::ask(text(words))
 }
 
 pub(crate) fn start(request_id: &str, task: Task) -> Command {

@@ -91,7 +91,7 @@ impl Definition for EditFiles {
             unverified: self.verify == Some(false),
             claim: self.claim.clone(),
             put_back: self.put_back,
-            confirm: false,
+            ..Terms::default()
         }
     }
 

@@ -25,6 +25,9 @@ const HARMLESS_VARIABLES: [&str; 7] = [
     "LC_ALL",
 ];
 
+/// Lower ports cannot be opened without privileges.
+const PORT_MIN: u16 = 1024;
+
 /// The words are passed as they are; a script needs `sh -c`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -33,9 +36,26 @@ pub struct RunCommand {
     pub timeout_ms: Option<u64>,
     #[serde(default)]
     pub env: BTreeMap<String, String>,
+    /// It goes on running after the call.
+    #[serde(default)]
+    pub background: bool,
+    /// Where a background command listens; it appears on this machine's loopback.
+    #[serde(default)]
+    pub port: Option<u16>,
 }
 
 impl RunCommand {
+    /// A command that is nothing but its words.
+    pub const fn of_words(argv: Vec<String>) -> Self {
+        Self {
+            argv,
+            timeout_ms: None,
+            env: BTreeMap::new(),
+            background: false,
+            port: None,
+        }
+    }
+
     /// The words to start. Other variables than the harmless ones are set by `env`: in the sandbox, and where rules see it.
     pub fn words(&self) -> Vec<String> {
         let others = self.env.iter().filter(|(name, _)| !is_harmless(name));
@@ -79,6 +99,8 @@ impl Definition for RunCommand {
                 "argv": {"type": "array", "items": {"type": "string"}, "minItems": 1},
                 "timeout_ms": {"type": "integer", "minimum": 1},
                 "env": {"type": "object", "additionalProperties": {"type": "string"}},
+                "background": {"type": "boolean", "description": "Keeps running, like `mix phx.server`"},
+                "port": {"type": "integer", "description": "Its port, for the person's browser and your commands"},
             }),
         )
     }
@@ -98,6 +120,14 @@ impl Definition for RunCommand {
         let Some(program) = self.argv.first() else {
             return Err(Self::refusal("`argv` is empty"));
         };
+        if self
+            .port
+            .is_some_and(|port| !self.background || port < PORT_MIN)
+        {
+            return Err(Self::refusal(format!(
+                "`port` goes with `background`, and is {PORT_MIN} or above"
+            )));
+        }
         // rules see words joined by blanks, where `"mix x/../y"` would look like Mix
         if program.contains(|it: char| it == '=' || it.is_whitespace()) {
             return Err(Self::refusal(

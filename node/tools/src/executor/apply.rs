@@ -26,7 +26,7 @@ impl Executor {
     /// Plans and carries out a write.
     pub(super) fn write(&self, tool: Tool, key: &CallKey) -> Result<ToolOutcome> {
         let mut trail = AccessLog::default();
-        let terms = tool.terms();
+        let mut terms = tool.terms();
         let intent = {
             let lock = Lock::wait_unless(&self.tree_lock(), &self.cancellation)?;
             self.recover(&lock)?;
@@ -37,6 +37,9 @@ impl Executor {
             };
             if let Err(cancelled) = self.cancellation.check() {
                 return Ok(OutcomeBuilder::error(&cancelled, trail));
+            }
+            if let Some(refactoring) = &plan.refactoring {
+                terms.claim.clone_from(&refactoring.claim);
             }
             let intent = self.keep_texts(&plan)?;
             self.ledger.intend(key, &intent)?;
@@ -105,7 +108,10 @@ impl Executor {
             .collect::<Result<_>>()?;
         Ok(Intent::Write {
             files,
-            summary: plan.files.iter().map(summarise).collect(),
+            summary: match &plan.refactoring {
+                Some(refactoring) => refactoring.summary.clone(),
+                None => plan.files.iter().map(summarise).collect(),
+            },
             put_back: None,
         })
     }

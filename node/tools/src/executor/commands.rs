@@ -1,10 +1,15 @@
-//! The tools that run programs: `run_command`, `read_git`, `verify`, `run_tests`.
+//! The tools that run programs: `run_command` here, the others in a file each.
 
+mod background;
 mod builds;
 mod changed_files;
 mod checkup;
+mod commit;
 mod exchange;
 mod fake_environment_run;
+mod fetch_page;
+mod git_changes;
+mod installed_docs;
 mod machine;
 mod mix;
 mod mix_in_scripts;
@@ -76,6 +81,18 @@ impl Executor {
         }
         let repeatable = is_repeatable(wanted);
         self.ledger.intend(key, &Intent::Command { repeatable })?;
+        if wanted.background {
+            let started = self.start_in_background(wanted, &mut trail);
+            return Ok(match started {
+                Ok((status, output)) => {
+                    OutcomeBuilder::with(status, output, trail, Vec::new(), None)
+                }
+                Err(error) => {
+                    trail.refused("execute", &line, &error);
+                    OutcomeBuilder::error(&error, trail)
+                }
+            });
+        }
         let watch = WriteWatch::start(&self.config.project_root).ok();
         let before = Sources::take(self.workspace.project());
         let finished = self.run_checked(wanted, watch.as_ref(), &mut trail);
@@ -123,9 +140,7 @@ impl Executor {
         trail: &mut AccessLog,
     ) -> Result<Finished> {
         let root = WorkspacePath::root();
-        let mixfile = self.workspace.project().read_text(&root.child("mix.exs"));
-        let mixfile = mixfile.map(|it| it.content).unwrap_or_default();
-        let parts = wanted.parts();
+        let (mixfile, parts) = (self.top_mixfile(), wanted.parts());
         let starts_mix = self.may_start_mix(&parts);
         let environment = if starts_mix {
             mix_in_scripts::ENVIRONMENTS[0].to_owned()
@@ -155,10 +170,8 @@ impl Executor {
                 .command_limit(wanted.timeout_ms, COMMAND_DEFAULT),
         };
         let mut job = self.project_job(&start)?;
-        let runs_git = parts.iter().any(|words| words[0] == "git");
-        let hides_history = !self.rules.restrictions.unreadable.is_empty()
-            && (runs_git || !mixfile::runs_git(&mixfile));
-        self.settle_history(&mut job, runs_git, hides_history);
+        let misses_history = self.settle_history(&mut job, &parts, &mixfile);
+        job.services.extend(self.background.ports());
         job.write_watch = watch.map(WriteWatch::socket);
         let exchange = Exchange::new(self.sandbox().place())?;
         if is_task {
@@ -176,7 +189,7 @@ impl Executor {
             true => self.run_job(&wanted.argv.join(" "), &job),
             false => self.run_online(&wanted.argv, job, trail),
         }?;
-        if runs_git && hides_history {
+        if misses_history {
             finished.remark("the policy closes files, so commands do not see .git; use read_git");
         }
         let blocked = ((is_task || starts_mix) && !finished.succeeded())
@@ -190,8 +203,12 @@ impl Executor {
         Ok(finished)
     }
 
-    /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule.
-    fn settle_history(&self, job: &mut Job, runs_git: bool, hides: bool) {
+    /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule. True when the
+    /// command runs Git and does not get them.
+    fn settle_history(&self, job: &mut Job, parts: &[Vec<String>], mixfile: &str) -> bool {
+        let runs_git = parts.iter().any(|words| words[0] == "git");
+        let hides = !self.rules.restrictions.unreadable.is_empty()
+            && (runs_git || !mixfile::runs_git(mixfile));
         let (root, directories) = (&self.config.project_root, self.git_directories());
         let own = root.join(".git");
         if hides {
@@ -204,6 +221,7 @@ impl Executor {
             job.mounts
                 .splice(..0, outside.map(|it| Mount::same(it, Access::Read)));
         }
+        runs_git && hides
     }
 
     /// Starts a program in the project's sandbox that is spoken to over its standard streams.
@@ -247,6 +265,9 @@ impl Executor {
         {
             return Err(wrong("a word contains a NUL byte"));
         }
+        if wanted.background {
+            self.check_background(wanted)?;
+        }
         self.check_program(name)
     }
 
@@ -262,6 +283,15 @@ impl Executor {
         }
     }
 
+    /// Empty without one.
+    fn top_mixfile(&self) -> String {
+        let file = self
+            .workspace
+            .project()
+            .read_text(&WorkspacePath::root().child("mix.exs"));
+        file.map(|it| it.content).unwrap_or_default()
+    }
+
     /// The tier, for the access record of a command.
     fn tier_note(&self) -> String {
         format!("sandbox: {}", self.sandbox().tier().name())
@@ -269,7 +299,8 @@ impl Executor {
 }
 
 pub(super) fn is_repeatable(wanted: &RunCommand) -> bool {
-    matches!(&wanted.argv[..], [mix, task, ..] if mix == "mix" && REPEATABLE_TASKS.contains(&task.as_str()))
+    !wanted.background
+        && matches!(&wanted.argv[..], [mix, task, ..] if mix == "mix" && REPEATABLE_TASKS.contains(&task.as_str()))
 }
 
 /// The Mix environment a command will use, which names its build directory.

@@ -23,7 +23,10 @@ impl Executor {
         intent: &Intent,
         mut trail: AccessLog,
     ) -> Result<ToolOutcome> {
-        let (output, changes) = self.written(intent, &mut trail);
+        let (mut output, changes) = self.written(intent, &mut trail);
+        if let (true, Intent::Write { summary, .. }) = (terms.without_diffs, intent) {
+            output.clone_from(summary);
+        }
         if let Some(reason) = put_back_for(intent) {
             return Ok(put_back(reason, None, trail));
         }

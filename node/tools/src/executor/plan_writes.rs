@@ -9,6 +9,7 @@ use aiex_tool_calls::{
 
 use super::Executor;
 use crate::{
+    PlannedRefactoring,
     access_log::AccessLog,
     allowed_roots::ResolvedPath,
     confined_directory::TEXT_BYTES_MAX,
@@ -31,12 +32,30 @@ pub(super) struct PlannedFile {
 pub(super) struct WritePlan {
     pub(super) files: Vec<PlannedFile>,
     pub(super) verify: bool,
+    pub(super) refactoring: Option<RefactoringNotes>,
+}
+
+/// What the plan of a refactoring knows beside its files.
+#[derive(Debug, Clone)]
+pub(super) struct RefactoringNotes {
+    pub(super) claim: Vec<String>,
+    pub(super) summary: String,
 }
 
 impl Executor {
     pub(super) fn plan(&self, tool: Tool, trail: &mut AccessLog) -> Result<WritePlan> {
         let verify = !tool.terms().unverified;
-        let wishes = tool.into_file_requests()?;
+        let (wishes, refactoring) = match tool {
+            Tool::Refactor(wanted) => {
+                let PlannedRefactoring {
+                    files,
+                    claim,
+                    summary,
+                } = self.plan_refactoring(&wanted, trail)?;
+                (files, Some(RefactoringNotes { claim, summary }))
+            }
+            tool => (tool.into_file_requests()?, None),
+        };
         let mut seen = BTreeSet::new();
         let mut files = Vec::new();
         for wish in wishes {
@@ -60,7 +79,11 @@ impl Executor {
             );
             files.push(planned);
         }
-        Ok(WritePlan { files, verify })
+        Ok(WritePlan {
+            files,
+            verify,
+            refactoring,
+        })
     }
 
     fn plan_file(&self, wish: &FileRequest) -> Result<PlannedFile> {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use aiex_contract::{PlannedChange, PlannedEffect, Restrictions};
-use aiex_tool_calls::{Tool, content_hash, edit::unified_diff};
+use aiex_tool_calls::{RunCommand, Tool, content_hash, edit::unified_diff};
 
 use super::{
     Executor,
     commands::is_repeatable,
     outcome_builder::OutcomeBuilder,
-    plan_writes::{PlannedFile, WritePlan},
+    plan_writes::{PlannedFile, RefactoringNotes, WritePlan},
 };
 use crate::{
     FileChange, ToolCall, ToolOutcome,
@@ -28,6 +28,7 @@ pub struct PreparedCall {
     /// Running it a second time does no harm.
     pub is_repeatable: bool,
     files: Vec<PlannedFile>,
+    refactoring: Option<RefactoringNotes>,
     trail: AccessLog,
 }
 
@@ -63,6 +64,7 @@ impl PreparedCall {
             // the files tell whether it was done
             is_repeatable: true,
             files,
+            refactoring: None,
             trail,
         }
     }
@@ -148,6 +150,7 @@ impl Executor {
         Ok(WritePlan {
             files: prepared.files.clone(),
             verify: !tool.terms().unverified,
+            refactoring: prepared.refactoring.clone(),
         })
     }
 
@@ -157,23 +160,54 @@ impl Executor {
             arguments: call.arguments.clone(),
         };
         let (effect, is_repeatable) = match Tool::of(call)? {
-            tool @ (Tool::WriteFile(_) | Tool::EditFile(_) | Tool::EditFiles(_)) => {
+            tool @ (Tool::WriteFile(_)
+            | Tool::EditFile(_)
+            | Tool::EditFiles(_)
+            | Tool::Refactor(_)) => {
                 let plan = self.write_plan(tool, trail)?;
-                return Ok(PreparedCall::of_files(plan.files, std::mem::take(trail)));
+                return Ok(PreparedCall {
+                    refactoring: plan.refactoring,
+                    ..PreparedCall::of_files(plan.files, std::mem::take(trail))
+                });
             }
             Tool::RunCommand(wanted) => {
                 self.check_command(&wanted)
                     .and_then(|()| self.check_sandbox())
                     .inspect_err(|error| trail.refused("execute", &wanted.argv.join(" "), error))?;
                 let is_repeatable = is_repeatable(&wanted);
-                let (argv, env) = (wanted.argv, wanted.env);
-                (PlannedEffect::Command { argv, env }, is_repeatable)
+                let RunCommand {
+                    argv,
+                    env,
+                    background,
+                    port,
+                    ..
+                } = wanted;
+                (
+                    PlannedEffect::Command {
+                        argv,
+                        env,
+                        background,
+                        port,
+                    },
+                    is_repeatable,
+                )
+            }
+            Tool::Commit(wanted) => (PlannedEffect::Commit(self.plan_commit(&wanted)?), false),
+            Tool::FetchPage(wanted) => {
+                self.check_page(&wanted)
+                    .inspect_err(|error| trail.refused("connect", &wanted.url, error))?;
+                (as_it_came(), true)
             }
             Tool::External(_) => (as_it_came(), false),
             Tool::ReadFile(_)
             | Tool::ListFiles(_)
             | Tool::SearchText(_)
             | Tool::ReadGit(_)
+            | Tool::QueryCode(_)
+            | Tool::ReadDocs(_)
+            | Tool::ReadOutput(_)
+            | Tool::UpdateSteps(_)
+            | Tool::RunSubtask(_)
             | Tool::Verify(_)
             | Tool::RunTests(_) => (as_it_came(), true),
         };
@@ -181,6 +215,7 @@ impl Executor {
             effect,
             is_repeatable,
             files: Vec::new(),
+            refactoring: None,
             trail: AccessLog::default(),
         })
     }

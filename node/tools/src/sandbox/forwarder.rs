@@ -1,7 +1,7 @@
 //! The inner end of the proxy and of services: our own program opens ports on the private loopback, sends the listening
 //! sockets out over a unix socket, and becomes the command.
 //!
-//! So nothing of ours stays inside, and there is no socket file that another program could find.
+//! So nothing of ours stays inside but the dialer of a published port, and there is no socket file that another program could find.
 
 use std::{
     convert::Infallible,
@@ -43,6 +43,8 @@ pub(super) struct Openings {
     pub(super) proxy: bool,
     /// The inherited unix socket for services, and their ports.
     pub(super) services: Option<(RawFd, Vec<u16>)>,
+    /// The inherited unix socket of a published port, and that port.
+    pub(super) published: Option<(RawFd, u16)>,
 }
 
 impl Openings {
@@ -99,6 +101,15 @@ pub(super) fn become_command(mut words: impl Iterator<Item = OsString>) -> io::R
         listeners.extend(TcpListener::bind((Ipv6Addr::LOCALHOST, port)).map(OwnedFd::from));
         Ok(listeners)
     })?;
+    if let Some((descriptor, port)) = openings.published {
+        // it ends with the sandbox
+        Command::new(PROGRAM)
+            .args([super::published_port::ARGUMENT, &port.to_string()])
+            .stdin(inherited(descriptor))
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()?;
+    }
     let mut command = Command::new(words.next().unwrap_or_default());
     if openings.proxy {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;

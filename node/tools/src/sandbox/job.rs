@@ -51,6 +51,8 @@ pub(crate) struct Job {
     pub(crate) write_watch: Option<Arc<OwnedFd>>,
     /// Ports of this machine's loopback that are forwarded.
     pub(crate) services: Vec<u16>,
+    /// The socket of a published port, and that port.
+    pub(crate) published: Option<(std::os::fd::RawFd, u16)>,
     /// Sees the whole machine read-only and can open no socket: for asking a version manager.
     pub(crate) sees_machine: bool,
     /// In order: a later mount covers an earlier one.

@@ -87,6 +87,11 @@ pub fn reexec_main_if_child() {
             let Err(error) = forwarder::become_command(arguments);
             error.to_string()
         }
+        Some(super::published_port::ARGUMENT) => {
+            let port = arguments.next().and_then(|it| it.to_str()?.parse().ok());
+            let served = port.map(super::published_port::serve_dials);
+            std::process::exit(i32::from(!matches!(served, Some(Ok(())))));
+        }
         _ => return READY.store(true, Ordering::Relaxed),
     };
     tracing::error!(problem, "sandbox child failed");

@@ -24,7 +24,7 @@ use super::forwarder::receive_socket;
 use crate::{Cancellation, Error, FileAccess, Result};
 
 /// Connections at one time; each has two threads. A test pool has two for each processor.
-const OPEN_MAX: usize = 512;
+pub(super) const OPEN_MAX: usize = 512;
 const DIAL_LIMIT: Duration = Duration::from_secs(2);
 
 /// The outer end of the forwarded services.
@@ -36,7 +36,7 @@ pub(super) struct Services {
 }
 
 /// One forwarded connection.
-struct ForwardedConnection {
+pub(super) struct ForwardedConnection {
     ends: Arc<[TcpStream; 2]>,
     thread: JoinHandle<()>,
 }
@@ -113,7 +113,7 @@ fn accept(
         let Ok(client) = accept_with(listener, SocketFlags::CLOEXEC) else {
             continue;
         };
-        relays.retain(|relay| !relay.thread.is_finished());
+        relays.retain(ForwardedConnection::is_open);
         if relays.len() < OPEN_MAX {
             // a unix socket is read and written in the same way
             relays
@@ -124,7 +124,7 @@ fn accept(
 }
 
 /// Waits for a readable socket; `None` when it is told to stop.
-fn ready(sockets: &[impl AsFd], stop: &Cancellation) -> io::Result<Option<usize>> {
+pub(super) fn ready(sockets: &[impl AsFd], stop: &Cancellation) -> io::Result<Option<usize>> {
     let mut watched = vec![PollFd::new(stop, PollFlags::IN)];
     watched.extend(sockets.iter().map(|it| PollFd::new(it, PollFlags::IN)));
     rustix::io::retry_on_intr(|| poll(&mut watched, None))?;
@@ -138,8 +138,19 @@ impl ForwardedConnection {
         port: u16,
         traffic: Arc<Mutex<BTreeMap<u16, u64>>>,
     ) -> io::Result<Self> {
-        let ends = Arc::new([client, dial(port)?]);
+        let ends = [client, dial(port)?];
         locked(&traffic).entry(port).or_default();
+        Self::between(ends, move |bytes| {
+            locked(&traffic).entry(port).and_modify(|sum| *sum += bytes);
+        })
+    }
+
+    /// `ended` gets the bytes of both directions.
+    pub(super) fn between(
+        ends: [TcpStream; 2],
+        ended: impl FnOnce(u64) + Send + 'static,
+    ) -> io::Result<Self> {
+        let ends = Arc::new(ends);
         let work = {
             let ends = Arc::clone(&ends);
             move || {
@@ -149,7 +160,7 @@ impl ForwardedConnection {
                     let sending = sending.spawn_scoped(scope, || copy(client, server));
                     sending.map_or(0, |it| copy(server, client) + it.join().unwrap_or(0))
                 });
-                locked(&traffic).entry(port).and_modify(|sum| *sum += bytes);
+                ended(bytes);
             }
         };
         let thread = thread::Builder::new().name("services-receive".into());
@@ -159,7 +170,11 @@ impl ForwardedConnection {
         })
     }
 
-    fn end(self) {
+    pub(super) fn is_open(&self) -> bool {
+        !self.thread.is_finished()
+    }
+
+    pub(super) fn end(self) {
         for end in self.ends.iter() {
             end.shutdown(Shutdown::Both).ok();
         }
@@ -176,7 +191,7 @@ fn copy(mut from: &TcpStream, mut to: &TcpStream) -> u64 {
     copied.unwrap_or(0)
 }
 
-fn dial(port: u16) -> io::Result<TcpStream> {
+pub(super) fn dial(port: u16) -> io::Result<TcpStream> {
     let to = |host: IpAddr| TcpStream::connect_timeout(&SocketAddr::new(host, port), DIAL_LIMIT);
     to(Ipv4Addr::LOCALHOST.into()).or_else(|_| to(Ipv6Addr::LOCALHOST.into()))
 }

@@ -52,11 +52,11 @@ impl Worker {
     }
 
     pub(super) fn begin(&mut self, model: &str, work: Work, output_bytes: usize) {
-        let ask = |order| Task::Ask {
-            text: format!(
+        let ask = |order| {
+            Task::ask(format!(
                 "What does the cart do with part {}? {ORDER}{order}",
                 self.head()
-            ),
+            ))
         };
         let (task, reads) = match work {
             Work::Reads(reads) => (ask("read"), reads),

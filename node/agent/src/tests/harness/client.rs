@@ -78,13 +78,7 @@ impl Client {
     }
 
     pub(in crate::tests) async fn ask(&self, request_id: &str) {
-        self.prompt(
-            request_id,
-            Task::Ask {
-                text: "why?".to_owned(),
-            },
-        )
-        .await;
+        self.prompt(request_id, Task::ask("why?".to_owned())).await;
     }
 
     pub(in crate::tests) async fn prompt(&self, request_id: &str, task: Task) {

@@ -128,7 +128,7 @@ impl Desk {
         if self.state.turn.is_none() {
             self.command(Command::StartTurn {
                 request_id: format!("r{head}"),
-                task: Task::Ask { text: "do".into() },
+                task: Task::ask("do"),
                 model: "m".into(),
                 workspace_id: String::new(),
             });

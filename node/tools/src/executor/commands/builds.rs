@@ -61,7 +61,11 @@ impl Executor {
     }
 
     /// Where the developer's own Mix builds; `None` where commands may not read that.
-    fn developers_build(&self, project: &WorkspacePath, environment: &str) -> Option<PathBuf> {
+    pub(super) fn developers_build(
+        &self,
+        project: &WorkspacePath,
+        environment: &str,
+    ) -> Option<PathBuf> {
         let (root, owner) = (self.workspace.project(), self.owner(project));
         let directory = root.location().join(owner.as_str());
         let variable = |name: &str| self.config.variables.get(name);

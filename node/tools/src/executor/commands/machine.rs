@@ -186,7 +186,7 @@ impl Executor {
         let granted = granted.filter(|it| self.standing(it) == GrantStanding::Granted);
         let ports = granted.filter_map(|grant| match grant {
             Grant::Service(port) => Some(port),
-            Grant::Variable(_) | Grant::Prefix(_) => None,
+            Grant::Variable(_) | Grant::Prefix(_) | Grant::Check(_) => None,
         });
         ports.collect()
     }
@@ -212,7 +212,7 @@ impl Executor {
         work()
     }
 
-    fn grants(&self) -> MutexGuard<'_, super::super::GrantAnswers> {
+    pub(super) fn grants(&self) -> MutexGuard<'_, super::super::GrantAnswers> {
         self.grants.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -42,6 +42,24 @@ impl Executor {
         test_tasks: &str,
     ) -> Result<()> {
         let root = WorkspacePath::root();
+        self.lend_stand_in(job, exchange, test_tasks)?;
+        for environment in ENVIRONMENTS {
+            self.follow_build(&root, environment)?;
+            let build = self.build_directory(&root, environment);
+            job.env
+                .push((build_variable(environment), build.display().to_string()));
+            job.mounts.push(Mount::same(build, Access::Write));
+        }
+        Ok(())
+    }
+
+    /// The same without builds; each is named by its [`build_variable`].
+    pub(super) fn lend_stand_in(
+        &self,
+        job: &mut Job,
+        exchange: &Exchange,
+        test_tasks: &str,
+    ) -> Result<()> {
         let directory = Path::new(&exchange.shown()).join("bin");
         write_stand_in(&directory).map_err(|error| Error::io("preparing a run of Mix", error))?;
         self.lend_scripts(job, exchange)?;
@@ -54,17 +72,12 @@ impl Executor {
         );
         set("AIEX_BOOT", BOOT.to_owned());
         set("AIEX_TEST_TASKS", test_tasks.to_owned());
-        for environment in ENVIRONMENTS {
-            self.follow_build(&root, environment)?;
-            let build = self.build_directory(&root, environment);
-            set(
-                &format!("AIEX_BUILD_{}", environment.to_uppercase()),
-                build.display().to_string(),
-            );
-            job.mounts.push(Mount::same(build, Access::Write));
-        }
         Ok(())
     }
+}
+
+pub(super) fn build_variable(environment: &str) -> String {
+    format!("AIEX_BUILD_{}", environment.to_uppercase())
 }
 
 /// The tasks that run in the test environment, with blanks between them.

@@ -224,7 +224,10 @@ impl Executor {
     }
 
     /// Where a project's fetched dependencies stand, if it has any.
-    pub(super) fn dependencies(&self, project: &WorkspacePath) -> Option<WorkspacePath> {
+    pub(in crate::executor) fn dependencies(
+        &self,
+        project: &WorkspacePath,
+    ) -> Option<WorkspacePath> {
         let root = self.workspace.project().location();
         [project, &self.owner(project)]
             .map(|place| place.child("deps"))

@@ -6,7 +6,7 @@ use std::time::Duration;
 use aiex_tool_calls::{GitQuery, ReadGit};
 
 use super::super::Executor;
-use super::sandbox_job_builder::Start;
+use super::{exchange::Exchange, sandbox_job_builder::Start};
 use crate::{
     access_log::AccessLog,
     error::{Error, Result},
@@ -37,8 +37,7 @@ impl Executor {
     fn ask_git(&self, wanted: &ReadGit) -> Result<String> {
         let path = self.readable_in_git(wanted.path.as_deref())?;
         let job = self.git_job()?;
-        let rules = &self.rules.restrictions.unreadable;
-        let closed = Vec::from_iter(rules.iter().flat_map(|rule| &rule.paths).cloned());
+        let closed = self.closed_patterns();
         let own = self.own_directories_in_project();
         let paths = match wanted.command {
             GitQuery::Blame => vec!["--".to_owned(), path.to_string()],
@@ -86,7 +85,7 @@ impl Executor {
         Ok(text)
     }
 
-    fn readable_in_git(&self, path: Option<&str>) -> Result<WorkspacePath> {
+    pub(super) fn readable_in_git(&self, path: Option<&str>) -> Result<WorkspacePath> {
         let root = self.workspace.project();
         self.rules.check_read(&root.location().join(".git/HEAD"))?;
         let Some(given) = path else {
@@ -103,14 +102,37 @@ impl Executor {
         self.rules.check_read(&place).map(|()| path)
     }
 
-    fn own_directories_in_project(&self) -> Vec<String> {
+    pub(super) fn closed_patterns(&self) -> Vec<String> {
+        let rules = &self.rules.restrictions.unreadable;
+        rules.iter().flat_map(|rule| &rule.paths).cloned().collect()
+    }
+
+    /// Runs one of our scripts around Git, with an empty directory as its first argument.
+    pub(super) fn run_git_script(
+        &self,
+        mut job: Job,
+        script: &str,
+        words: Vec<String>,
+    ) -> Result<(Finished, Exchange)> {
+        let exchange = Exchange::new(self.sandbox().place())?;
+        job.program = "sh".into();
+        job.mounts
+            .push(Mount::same(exchange.shown(), Access::Write));
+        let first = ["-c", script, "sh", &exchange.shown()].map(str::to_owned);
+        Ok((
+            self.run_git(&job, first.into_iter().chain(words))?,
+            exchange,
+        ))
+    }
+
+    pub(super) fn own_directories_in_project(&self) -> Vec<String> {
         let root = self.workspace.project();
         let relative =
             |it: &Path| Some(it.strip_prefix(root.location()).ok()?.to_str()?.to_owned());
         root.hidden().filter_map(|it| relative(&it)).collect()
     }
 
-    fn git_job(&self) -> Result<Job> {
+    pub(super) fn git_job(&self) -> Result<Job> {
         let root = self.workspace.project();
         let directories = self.git_directories();
         let top = directories.first().and_then(|it| it.parent());
@@ -137,9 +159,7 @@ impl Executor {
             environment: "dev",
             limit: TIME_LIMIT,
         };
-        let mut job = self.job(root.location().to_owned(), &start, mounts)?;
-        job.services.clear();
-        job.env.retain(|(name, _)| name == "PATH");
+        let mut job = self.plain_job(root.location().to_owned(), &start, mounts)?;
         // the repository's own settings could name another tree
         let places = [("GIT_WORK_TREE", top), ("GIT_DIR", &top.join(".git"))];
         job.env
@@ -164,7 +184,11 @@ impl Executor {
         Ok(keys)
     }
 
-    fn run_git(&self, job: &Job, words: impl IntoIterator<Item: Into<String>>) -> Result<Finished> {
+    pub(super) fn run_git(
+        &self,
+        job: &Job,
+        words: impl IntoIterator<Item: Into<String>>,
+    ) -> Result<Finished> {
         let job = Job {
             arguments: words.into_iter().map(Into::into).collect(),
             ..job.clone()
@@ -173,7 +197,7 @@ impl Executor {
     }
 }
 
-fn output_of(finished: Finished) -> Result<String> {
+pub(super) fn output_of(finished: Finished) -> Result<String> {
     if finished.succeeded() {
         return Ok(finished.combined());
     }

@@ -119,6 +119,19 @@ impl Executor {
         })
     }
 
+    /// The same without services, and with no variable but `PATH`: for programs that run no project code.
+    pub(super) fn plain_job(
+        &self,
+        directory: PathBuf,
+        start: &Start<'_>,
+        lent: Vec<Mount>,
+    ) -> Result<Job> {
+        let mut job = self.job(directory, start, lent)?;
+        job.services.clear();
+        job.env.retain(|(name, _)| name == "PATH");
+        Ok(job)
+    }
+
     fn check_prefix(&self) -> Result<()> {
         let prefix = self
             .config

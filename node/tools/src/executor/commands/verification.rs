@@ -9,6 +9,7 @@ mod closed_sources;
 mod compile;
 mod failed_tests;
 mod format;
+mod own_checks;
 mod turn_memory;
 
 use std::cell::LazyCell;
@@ -83,6 +84,16 @@ impl Executor {
         Ok((status, verification_plan::describe(&verdict), Some(verdict)))
     }
 
+    /// Gives the verdict on changes that are in the tree already. The project's code runs in a copy.
+    ///
+    /// # Errors
+    /// When the copy cannot be made.
+    pub fn verify_changes(&self, changes: &[FileChange]) -> Result<Verdict> {
+        self.in_copy(|executor| {
+            executor.climb(changes, &Terms::default(), &mut AccessLog::default())
+        })
+    }
+
     /// Takes the steps in order; after a failed parse or compile the later ones make no sense.
     pub(in crate::executor) fn climb(
         &self,
@@ -117,6 +128,10 @@ impl Executor {
             None => {}
         }
         self.with_closed_sources(&changes, &mut verdict);
+        // a warm verdict is confirmed when the turn ends, and a refactoring must not fail by what was wrong before it
+        if verdict.passed() && verdict.obstacle().is_none() && !verdict.warm && !terms.put_back {
+            verdict.steps.extend(self.own_checks(trail));
+        }
         verdict
     }
 

@@ -1,0 +1,164 @@
+//! The part of a review that runs the project's code: the verdict, and which changed lines the affected tests run.
+
+use super::report::ChangesReport;
+use crate::commands::graph_of;
+use crate::commands::test_measurement::measure;
+use crate::error::Error;
+use crate::invocation::{Invocation, Workplace, to_end};
+use crate::single_calls::with_offers;
+use aiex_analysis::CodeGraph;
+use aiex_analysis::measurement::{Coverage, MeasurementRequest, application, test_files};
+use aiex_contract::Verdict;
+use aiex_executor::tool_host::ToolHost;
+use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::Verify;
+use aiex_tools::FileChange;
+use similar::{ChangeTag, TextDiff};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) fn run(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    changes: &[FileChange],
+    present: &BTreeMap<String, String>,
+    report: &mut ChangesReport,
+) -> Result<(), Error> {
+    if let Some(reason) = workplace.limits().refusal(Verify::NAME) {
+        return Err(Error::refused(
+            ErrorCode::PermissionDenied,
+            reason,
+            "review without tests: --no-tests",
+        ));
+    }
+    let verdict = verdict(invocation, workplace, changes)?;
+    let can_measure = verdict.passed() && verdict.obstacle().is_none();
+    report.verdict = Some(verdict);
+    if !can_measure {
+        report
+            .not_done
+            .push("which lines the tests run was not measured".to_owned());
+        return Ok(());
+    }
+    let mut by_application: BTreeMap<&str, Vec<&FileChange>> = BTreeMap::new();
+    for change in changes
+        .iter()
+        .filter(|it| is_program(&it.path) && it.after.is_some())
+    {
+        if present.get(&change.path) == change.after.as_ref() {
+            by_application
+                .entry(application(&change.path))
+                .or_default()
+                .push(change);
+        } else {
+            report.not_done.push(format!(
+                "{} has changed since; the tests ran with it as it is now",
+                change.path
+            ));
+        }
+    }
+    let graph = graph_of(present);
+    let runs = Vec::from_iter(
+        by_application
+            .values()
+            .filter_map(|it| request(&graph, present, it, changes)),
+    );
+    if runs.is_empty() {
+        return Ok(());
+    }
+    let measured = match measure(invocation, workplace, runs, 0) {
+        Err(Error::Interrupted) => return Err(Error::Interrupted),
+        Err(error) => {
+            report.not_done.push(format!(
+                "which lines the tests run was not measured: {error}"
+            ));
+            return Ok(());
+        }
+        Ok(measured) => measured,
+    };
+    for (_, found) in measured {
+        let stopped = found.stopped.filter(|_| found.coverage.is_empty());
+        report.not_done.extend(
+            stopped.map(|why| format!("which lines the tests run was not measured: {why}")),
+        );
+        for coverage in found.coverage {
+            add_untested_lines(coverage, changes, report);
+        }
+    }
+    Ok(())
+}
+
+fn add_untested_lines(coverage: Coverage, changes: &[FileChange], report: &mut ChangesReport) {
+    let change = changes.iter().find(|it| it.path == coverage.path);
+    let added = change.map(added_lines).unwrap_or_default();
+    if coverage.reached + coverage.missed.len() < coverage.lines {
+        report.not_done.push(format!(
+            "{} has more untested lines than were listed",
+            coverage.path
+        ));
+    }
+    if let Some(file) = report.files.iter_mut().find(|it| it.path == coverage.path) {
+        let missed = BTreeSet::from_iter(coverage.missed);
+        file.untested_lines = Some(missed.intersection(&added).copied().collect());
+    }
+}
+
+fn verdict(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    changes: &[FileChange],
+) -> Result<Verdict, Error> {
+    invocation
+        .output
+        .progress("compiling, and running the affected tests");
+    let starting = ToolHost::start(invocation.tools_place(workplace, &invocation.settings(None)?))?;
+    to_end(async {
+        let mut host = starting.ready().await?;
+        let answered = host.verify(changes.to_vec())?;
+        let verdict = invocation
+            .interrupt
+            .or(with_offers(&mut host, invocation, answered))
+            .await;
+        host.cancel();
+        verdict?
+            .map_err(|error| Error::refused(ErrorCode::Internal, error.to_string(), error.hint()))
+    })
+}
+
+/// With the tests that reach the files, and those that were changed.
+fn request(
+    graph: &CodeGraph,
+    texts: &BTreeMap<String, String>,
+    files: &[&FileChange],
+    all: &[FileChange],
+) -> Option<MeasurementRequest> {
+    let paths = Vec::from_iter(files.iter().map(|it| it.path.as_str()));
+    let mut wanted = MeasurementRequest::of_files(graph, texts, &paths, 0)?;
+    let modules = paths
+        .iter()
+        .filter_map(|path| graph.file(path))
+        .flat_map(|file| &file.modules);
+    let mut affected =
+        BTreeSet::from_iter(modules.flat_map(|module| test_files(graph, &module.name)));
+    affected.extend(all.iter().map(|it| it.path.clone()));
+    wanted.files.retain(|path| affected.contains(path));
+    Some(wanted)
+}
+
+fn is_program(path: &str) -> bool {
+    path.ends_with(".ex")
+        && path
+            .strip_prefix(application(path))
+            .is_some_and(|it| it.starts_with("lib/"))
+}
+
+fn added_lines(change: &FileChange) -> BTreeSet<u32> {
+    let [before, after] =
+        [&change.before, &change.after].map(|it| it.as_deref().unwrap_or_default());
+    let diff = TextDiff::from_lines(before, after);
+    let added = diff
+        .iter_all_changes()
+        .filter(|it| it.tag() == ChangeTag::Insert);
+    added
+        .filter_map(|it| u32::try_from(it.new_index()? + 1).ok())
+        .collect()
+}

@@ -1,0 +1,71 @@
+//! What replies of models cost, at today's prices. Unknown is not zero.
+
+use crate::present::amounts::{dollars, short};
+use aiex_client::Client;
+use aiex_contract::Usage;
+use aiex_executor::Replies;
+use aiex_proto::v1::{ListModelsRequest, ListPricesRequest, ModelInfo, Price};
+
+/// The cluster's routes and prices; the default knows none.
+#[derive(Debug, Default)]
+pub(crate) struct PriceList {
+    routes: Vec<ModelInfo>,
+    prices: Vec<Price>,
+}
+
+impl PriceList {
+    pub(crate) async fn fetch(client: &Client) -> Result<Self, aiex_client::Error> {
+        let (routes, prices) = tokio::try_join!(
+            client.list_models(ListModelsRequest {}),
+            client.list_prices(ListPricesRequest::default())
+        )?;
+        Ok(Self {
+            routes: routes.models,
+            prices: prices.prices,
+        })
+    }
+
+    /// Millionths of a dollar; `None` when a model has no price, or a provider told no usage.
+    pub(crate) fn of(&self, replies: &Replies) -> Option<u64> {
+        let costs = replies.usage.iter().map(|((route, provider), usage)| {
+            let route = self.routes.iter().find(|it| it.name == *route)?;
+            let target = route
+                .targets
+                .iter()
+                .find(|it| it.split('/').next() == Some(provider))?;
+            let price = self.prices.iter().find(|it| it.model == *target)?;
+            (*usage != Usage::default()).then(|| cost(usage, price))
+        });
+        costs.sum()
+    }
+}
+
+/// `$0.0123`, or `unknown`.
+pub(crate) fn amount(micro_dollars: Option<u64>) -> String {
+    micro_dollars.map_or_else(|| "unknown".to_owned(), dollars)
+}
+
+/// `12.3 k tokens in, 450 out · cost $0.0123`.
+pub(crate) fn line(usage: &Usage, micro_dollars: Option<u64>) -> String {
+    let (input, output) = (short(usage.input_tokens), short(usage.output_tokens));
+    format!(
+        "{input} tokens in, {output} out · cost {}",
+        amount(micro_dollars)
+    )
+}
+
+fn cost(usage: &Usage, price: &Price) -> u64 {
+    let cached = usage
+        .cache_read_tokens
+        .saturating_add(usage.cache_write_tokens);
+    let parts = [
+        (usage.input_tokens.saturating_sub(cached), price.input),
+        (usage.cache_read_tokens, price.cache_read),
+        (usage.cache_write_tokens, price.cache_write),
+        (usage.output_tokens, price.output),
+    ];
+    let each = parts
+        .iter()
+        .map(|(tokens, price)| tokens.saturating_mul(*price));
+    each.fold(0, u64::saturating_add).div_ceil(1_000_000)
+}

@@ -1,0 +1,208 @@
+//! Prompts kept as Markdown files, which `/NAME` asks. They are only text: nothing in them is run.
+
+use crate::environment::Environment;
+use aiex_executor::{repository_top, source_hashes};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+const FOLDERS: [&str; 4] = [
+    ".agents/commands",
+    ".claude/commands",
+    ".opencode/commands",
+    ".opencode/command",
+];
+const COMMANDS_MAX: usize = 500;
+const DEPTH_MAX: usize = 3;
+const TEXT_BYTES_MAX: usize = 64 << 10;
+const INIT: &str = "---
+description: writes a first AGENTS.md for this project
+---
+Write AGENTS.md for this project, or improve the rules that it has. Read mix.exs, the README, the CI's configuration and a \
+few modules and tests first. In at most 60 lines say how to set up, run and test it, how the code is arranged, and which \
+conventions a newcomer would break. Say only what you saw.";
+
+/// By name; `git/commit.md` is `git:commit`.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct CustomCommands(BTreeMap<String, CustomCommand>);
+
+#[derive(Debug, Clone)]
+struct CustomCommand {
+    description: String,
+    prompt: String,
+}
+
+impl CustomCommands {
+    /// Ours, then the repository's from its top down, then the person's; a later one replaces an earlier one. Also gives
+    /// the files that were left out, each with its reason.
+    pub(crate) fn find(project: &Path, environment: &Environment) -> (Self, Vec<String>) {
+        let mut found = Self([("init".to_owned(), CustomCommand::read(INIT))].into());
+        let (home, mut skipped) = (environment.home.as_deref(), Vec::new());
+        let root = project
+            .canonicalize()
+            .unwrap_or_else(|_| project.to_owned());
+        let top = repository_top(&root, home);
+        let places = Vec::from_iter(root.ancestors().take_while(|it| it.starts_with(top)));
+        for folder in places
+            .iter()
+            .rev()
+            .flat_map(|place| FOLDERS.map(|it| place.join(it)))
+        {
+            found.add(&folder, Some(top), &mut skipped);
+        }
+        let personal = home
+            .into_iter()
+            .flat_map(|home| FOLDERS.map(|it| home.join(it)));
+        for folder in personal.chain([environment.config_dir.join("commands")]) {
+            found.add(&folder, None, &mut skipped);
+        }
+        (found, skipped)
+    }
+
+    /// Names and descriptions.
+    pub(crate) fn listed(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0
+            .iter()
+            .map(|(name, it)| (name.as_str(), it.description.as_str()))
+    }
+
+    /// The prompt that a line without its `/` stands for.
+    pub(crate) fn expand(&self, line: &str) -> Option<String> {
+        let (name, given) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+        let (prompt, given) = (&self.0.get(name)?.prompt, given.trim());
+        let words = crate::chat::slash_commands::words(given);
+        let mut parts = prompt.split('$');
+        let (mut text, mut is_used) = (parts.next()?.to_owned(), given.is_empty());
+        for part in parts {
+            let number = part.get(..1).and_then(|it| it.parse::<usize>().ok());
+            let number = number
+                .filter(|it| *it > 0 && !part[1..].starts_with(|it: char| it.is_ascii_digit()));
+            let (value, rest) = match (
+                part.strip_prefix("ARGUMENTS"),
+                number.and_then(|it| words.get(it - 1)),
+            ) {
+                (Some(rest), _) => (given, rest),
+                (None, Some(word)) => (word.as_str(), &part[1..]),
+                (None, None) => ("$", part),
+            };
+            is_used |= rest.len() < part.len();
+            text.extend([value, rest]);
+        }
+        Some(if is_used {
+            text
+        } else {
+            format!("{text}\n\n{given}")
+        })
+    }
+
+    /// A repository's links may lead only to Markdown below `top`.
+    fn add(&mut self, folder: &Path, top: Option<&Path>, skipped: &mut Vec<String>) {
+        if !folder.is_dir() {
+            return;
+        }
+        let walk = ignore::WalkBuilder::new(folder)
+            .standard_filters(false)
+            .max_depth(Some(DEPTH_MAX))
+            .build();
+        for entry in walk.flatten().take(COMMANDS_MAX) {
+            let inner = entry
+                .path()
+                .strip_prefix(folder)
+                .ok()
+                .and_then(Path::to_str);
+            let Some(name) = inner.and_then(|it| it.strip_suffix(".md")) else {
+                continue;
+            };
+            match read(entry.path(), top) {
+                Ok(text) => drop(self.0.insert(
+                    name.replace('/', ":").replace(' ', "-"),
+                    CustomCommand::read(&text),
+                )),
+                Err(reason) => skipped.push(format!(
+                    "the command {} is left out: {reason}",
+                    entry.path().display()
+                )),
+            }
+        }
+    }
+}
+
+fn read(file: &Path, top: Option<&Path>) -> Result<String, String> {
+    let real = file.canonicalize().map_err(|error| error.to_string())?;
+    if top.is_some_and(|top| !real.starts_with(top) || real.extension().is_none_or(|it| it != "md"))
+    {
+        return Err("it leads to something else than Markdown of the repository".to_owned());
+    }
+    let text = String::from_utf8(source_hashes::read(&real)?).ok();
+    let text = text
+        .filter(|it| !it.contains('\0'))
+        .ok_or("it is not UTF-8")?;
+    if text.len() > TEXT_BYTES_MAX {
+        return Err(format!("it has more than {TEXT_BYTES_MAX} bytes"));
+    }
+    Ok(text)
+}
+
+impl CustomCommand {
+    /// Of the front matter only `description` counts; `allowed-tools` grants nothing.
+    fn read(text: &str) -> Self {
+        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        let parts = text
+            .strip_prefix("---\n")
+            .and_then(|it| it.split_once("\n---"));
+        let (front, prompt) = parts.unwrap_or(("", &text));
+        let described = front
+            .lines()
+            .find_map(|line| line.strip_prefix("description:"));
+        let description = described
+            .or(prompt.trim().lines().next())
+            .unwrap_or_default();
+        Self {
+            description: format!("{:.80}", description.trim_matches([' ', '#', '"', '\''])),
+            prompt: prompt.trim().to_owned(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    #[test]
+    fn commands_are_found_and_filled_in_and_a_link_leads_nowhere_else() {
+        let place = tempfile::tempdir().unwrap();
+        let (home, project) = (place.path().to_owned(), place.path().join("shop"));
+        for (path, text) in [
+            (
+                "shop/.claude/commands/git/fix.md",
+                "\u{feff}---\r\ndescription: Fixes\r\n---\r\nFix $1 for $10: $ARGUMENTS",
+            ),
+            ("shop/.agents/commands/mine.md", "theirs"),
+            (".claude/commands/mine.md", "mine"),
+            ("secret.md", "s3cret"),
+        ] {
+            fs::create_dir_all(home.join(path).parent().unwrap()).unwrap();
+            fs::write(home.join(path), text).unwrap();
+        }
+        std::os::unix::fs::symlink(
+            "../../../secret.md",
+            project.join(".agents/commands/leak.md"),
+        )
+        .unwrap();
+        let environment = Environment {
+            home: Some(home),
+            ..Environment::default()
+        };
+        let (commands, skipped) = CustomCommands::find(&project, &environment);
+        assert_eq!(
+            Vec::from_iter(commands.listed().map(|it| it.0)),
+            ["git:fix", "init", "mine"]
+        );
+        assert_eq!(skipped.len(), 1);
+        assert_eq!(
+            commands.expand("git:fix 'a b' $1").unwrap(),
+            "Fix a b for $10: 'a b' $1"
+        );
+        assert_eq!(commands.expand("mine now").unwrap(), "mine\n\nnow");
+    }
+}

@@ -1,0 +1,121 @@
+//! What the events of a turn's steps look like to a person.
+
+use crate::output::printable;
+use crate::present::diff::{file_diff, summary};
+use crate::present::failed_call::explained;
+use crate::present::plan::one_line;
+use crate::present::verification_line::ladder;
+use crate::theme::Theme;
+use aiex_contract::{Event, FileChange};
+use aiex_executor::ToolUse;
+use aiex_tool_calls::{Commit, RunCommand, RunSubtask, UpdateSteps, headline};
+
+/// Lines of one tool's output that are shown when it failed.
+const FAILURE_LINES_SHOWN: usize = 12;
+
+/// What goes on after an event, for the spinner.
+pub(crate) fn activity(event: &Event) -> Option<String> {
+    match event {
+        Event::TurnStarted { .. } => Some("preparing".to_owned()),
+        Event::ModelCallIntended { model, .. } => Some(format!("{} is working", printable(model))),
+        Event::ToolCallIntended {
+            name, arguments, ..
+        } => Some(one_line(&headline(name, arguments))),
+        Event::ToolCallFinished { .. } => Some("going on".to_owned()),
+        _ => None,
+    }
+}
+
+/// The lines an event leaves behind on stderr.
+pub(crate) fn step(
+    event: &Event,
+    used: Option<&ToolUse>,
+    with_diffs: bool,
+    theme: Theme,
+) -> Option<String> {
+    match event {
+        // A call that failed ends its turn in the same append; the end says why, once.
+        Event::ModelCallFailed { .. } => None,
+        Event::ToolCallFinished {
+            call_id,
+            status,
+            output,
+            changes,
+            verdict,
+            ..
+        } => {
+            let line = used.map_or_else(
+                || call_id.clone(),
+                |used| headline(&used.name, &used.arguments),
+            );
+            let line = one_line(&line);
+            let tool = used.map_or("", |used| &used.name);
+            let text = output.text().unwrap_or_default();
+            let (ended, text) = match status.as_str() {
+                "ok" => (
+                    String::new(),
+                    used.map(|it| for_the_person(it, text)).unwrap_or_default(),
+                ),
+                "denied" => ("denied".to_owned(), text.to_owned()),
+                _ => explained(tool, text, verdict.as_ref()),
+            };
+            let mut lines = vec![match status.as_str() {
+                "ok" => format!("{} {line}{}", theme.good("✓"), changed(changes, theme)),
+                "denied" => format!("{} {line}: {ended}", theme.warning("−")),
+                _ => format!("{} {line}: {ended}", theme.bad("✗")),
+            }];
+            lines.extend(indented(&text, theme));
+            if with_diffs {
+                lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
+            }
+            lines.extend(verdict.as_ref().map(|verdict| ladder(verdict, theme)));
+            Some(lines.join("\n"))
+        }
+        _ => None,
+    }
+}
+
+/// What a call that went well has to tell: the steps, a commit's id, a server's address, a subtask's answer.
+fn for_the_person(used: &ToolUse, output: &str) -> String {
+    if let Some(steps) = UpdateSteps::of_call(&used.name, &used.arguments) {
+        return Vec::from_iter(steps.iter().map(ToString::to_string)).join("\n");
+    }
+    let is_told = match &*used.name {
+        RunSubtask::NAME => return output.to_owned(),
+        Commit::NAME => true,
+        RunCommand::NAME => output.starts_with("background command "),
+        _ => false,
+    };
+    output
+        .lines()
+        .next()
+        .filter(|_| is_told)
+        .unwrap_or_default()
+        .to_owned()
+}
+
+fn indented(text: &str, theme: Theme) -> Vec<String> {
+    let text = printable(text);
+    let all = text.lines().count();
+    let mut lines: Vec<String> = text
+        .lines()
+        .take(FAILURE_LINES_SHOWN)
+        .map(|line| format!("  {}", theme.faint(line)))
+        .collect();
+    if all > FAILURE_LINES_SHOWN {
+        lines.push(theme.faint(&format!("  … {} more lines", all - FAILURE_LINES_SHOWN)));
+    }
+    lines
+}
+
+fn changed(changes: &[FileChange], theme: Theme) -> String {
+    let counts = summary(changes);
+    if counts == (0, 0) {
+        return String::new();
+    }
+    format!(
+        "  {} {}",
+        theme.good(&format!("+{}", counts.0)),
+        theme.bad(&format!("−{}", counts.1))
+    )
+}

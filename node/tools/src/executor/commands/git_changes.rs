@@ -1,0 +1,63 @@
+//! What differs between a commit and the working tree, with whole texts: for a review.
+
+use std::collections::BTreeSet;
+
+use super::{super::Executor, read_git::output_of};
+use crate::{
+    FileChange,
+    error::{Error, Result},
+    git_query,
+    path::WorkspacePath,
+};
+
+const SCRIPT: &str = include_str!("git_changes.sh");
+
+impl Executor {
+    /// Gives the changes since `HEAD` parted from `base`, untracked files included, and the paths of those that are no text
+    /// or have the same text.
+    ///
+    /// # Errors
+    /// Without a repository or a sandbox, and what Git says of `base`.
+    pub fn changes_since(&self, base: &str) -> Result<(Vec<FileChange>, Vec<String>)> {
+        let own = self.own_directories_in_project();
+        let mut words = git_query::pathspecs("", own.iter().map(String::as_str));
+        base.clone_into(&mut words[0]);
+        let (finished, exchange) = self.run_git_script(self.personal_git()?.job, SCRIPT, words)?;
+        output_of(finished)?;
+        let lists = ["new", "old", "removed"].map(|it| exchange.text(it).unwrap_or_default());
+        let [new, old, removed] = lists
+            .each_ref()
+            .map(|it| BTreeSet::from_iter(it.split_terminator('\0')));
+        let prefix = exchange.text("prefix").unwrap_or_default();
+        let (mut changes, mut others) = (Vec::new(), Vec::new());
+        for path in &old | &new {
+            let before = exchange.text(&format!("before/{}{path}", prefix.trim_end_matches('\n')));
+            let is_text = before
+                .as_ref()
+                .map_or(!old.contains(path), |it| !it.contains('\0'));
+            let after =
+                WorkspacePath::parse(path).and_then(|it| self.workspace.project().read_text(&it));
+            let after = match after {
+                // it may still be there, ignored
+                _ if is_text && removed.contains(path) && !new.contains(path) => None,
+                Ok(file) if is_text => Some(file.content),
+                Err(Error::Missing { .. }) if is_text => None,
+                _ => {
+                    others.push(path.to_owned());
+                    continue;
+                }
+            };
+            let path = path.to_owned();
+            if before == after {
+                others.extend((after.is_some() && !removed.contains(&*path)).then_some(path));
+            } else {
+                changes.push(FileChange {
+                    path,
+                    before,
+                    after,
+                });
+            }
+        }
+        Ok((changes, others))
+    }
+}

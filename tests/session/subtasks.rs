@@ -1,0 +1,141 @@
+//! A subtask has a context of its own, and everything else from its parent.
+
+use crate::harness::{World, check_has, check_results};
+use crate::serve_stdio::Served;
+use aiex_scripted_provider::{Script, Step};
+use anyhow::{Result, ensure};
+use serde_json::json;
+
+const NOTES: &str = "NOTES.md";
+
+fn delegating() -> Result<World> {
+    let child = [
+        Step::tool("read_file", json!({"path": "lib/shop/order.ex"})),
+        Step::tool(
+            "write_file",
+            json!({"path": NOTES, "content": "Orders add up.\n"}),
+        ),
+        Step::text("The notes are written."),
+    ];
+    let parent = [
+        Step::tool("run_subtask", json!({"prompt": "Write the notes"})),
+        Step::text("A subtask did it."),
+    ];
+    World::scripted_shop(
+        Script::default()
+            .with_conversation("Write the notes", child)
+            .with_conversation("", parent),
+    )
+}
+
+fn sessions(world: &World) -> Result<usize> {
+    let listed = world.document(&["list", "sessions"])?;
+    Ok(listed["sessions"].as_array().map_or(0, Vec::len))
+}
+
+#[test]
+fn the_parent_gets_its_answer_its_changes_and_its_cost() -> Result<()> {
+    let world = delegating()?;
+    let (ran, lines) = world.json(&["ask", "--yes", "--model", "scripted", "delegate this"])?;
+    ran.expect(0)?;
+    check_results(
+        &world.last_results()?,
+        &[("ok", "The notes are written.\nchanged NOTES.md")],
+    )?;
+    let requests = world.requests();
+    ensure!(requests.len() == 5 && !requests[1].to_string().contains("delegate this"));
+    ensure!(
+        !requests[4]
+            .to_string()
+            .contains("\"name\":\"write_file\",\"arguments")
+    );
+    let tokens = |usage: &serde_json::Value| usage["input_tokens"].as_u64();
+    let (result, cost) = (&lines[lines.len() - 1], world.document(&["show", "cost"])?);
+    ensure!(
+        tokens(&result["usage_with_subtasks"]) > tokens(&result["usage"]),
+        "{result}"
+    );
+    ensure!(
+        cost["turns"][0]["usage"] == result["usage_with_subtasks"],
+        "{cost}"
+    );
+
+    world.run(&["undo", "--yes"])?.expect(0)?;
+    ensure!(
+        world.read(NOTES).is_err(),
+        "undo has left the subtask's file"
+    );
+    world.ask(&["--yes", "delegate this"])?.expect(0)?;
+    world.run(&["rewind", "session", "--yes"])?.expect(0)?;
+    ensure!(
+        world.read(NOTES).is_err(),
+        "rewind has left the subtask's file"
+    );
+    Ok(())
+}
+
+#[test]
+fn it_can_do_nothing_that_its_parent_may_not() -> Result<()> {
+    let world = delegating()?;
+    world.ask(&["delegate this"])?.expect(5)?;
+    ensure!(world.requests().len() == 3, "the parent went on after a no");
+    world.ask(&["--plan", "delegate this"])?;
+    world.ask(&["--dry-run", "delegate this"])?;
+    world.set_policy("[[rule]]\nname = \"no-notes\"\neffect = \"deny\"\naction = \"write\"\non = [\"NOTES.md\"]\n")?;
+    check_has(
+        &world.ask(&["--yes", "delegate this"])?.transcript(),
+        &["no-notes"],
+    )?;
+    ensure!(world.read(NOTES).is_err());
+    Ok(())
+}
+
+#[test]
+fn it_goes_on_after_the_death_of_its_node() -> Result<()> {
+    let mut world = delegating()?;
+    let mut served = Served::start(&world)?;
+    let question = served.ask("delegate this")?;
+    world.node.kill()?;
+    world.node.restart()?;
+    served.reply(1, &question, "yes")?;
+    let ended = served.last(1)?;
+    ensure!(ended["exit_code"] == 0, "{ended}");
+    ensure!(world.read(NOTES).is_ok() && world.requests().len() == 5 && sessions(&world)? == 2);
+    Ok(())
+}
+
+#[test]
+fn it_goes_on_with_its_parent_after_the_death_of_the_program() -> Result<()> {
+    let world = delegating()?;
+    let mut served = Served::start(&world)?;
+    served.ask("delegate this")?;
+    drop(served);
+    world.run(&["resume", "session", "--yes"])?.expect(0)?;
+    ensure!(world.read(NOTES).is_ok() && world.requests().len() == 5 && sessions(&world)? == 2);
+    Ok(())
+}
+
+#[test]
+fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
+    let order = "<file path=\"lib/shop/order.ex\">\ndefmodule Shop.Order do\n  def sum(lines), do: max(Enum.sum(lines), 0)\nend\n</file>";
+    let script = Script::default()
+        .with_conversation(
+            "Change Shop.Order.sum/1: let it return",
+            [Step::text(order)],
+        )
+        .with_conversation("", [Step::text("I cannot."), Step::text("No.")]);
+    let route = "[[llm.route]]\nmodel = \"small\"\ntargets = [\"scripted/demo-model\"]\n[[agent.route]]\nmodel = \"small\"\ntools = \"none\"\n";
+    let world = World::scripted_shop_with(script, route)?;
+    let ask = |text| world.run(&["ask", "--yes", "--model", "small", text]);
+    ask("Rename Shop.Price.plus/2 to add/2 everywhere.")?.expect(0)?;
+    ensure!(world.requests().is_empty());
+    ask("Rename Shop.Order.total/1 to sum, and let it return at least 0")?.expect(0)?;
+    check_has(
+        &world.requests()[0].to_string(),
+        &["def sum(lines), do: Enum.reduce(lines, 0, &Price.add/2)"],
+    )?;
+    check_has(&world.read("lib/shop/order.ex")?, &["max("])?;
+    let half = ask("Rename Shop.Order.sum/1 to all, and make it faster")?;
+    half.expect(1)?;
+    check_has(&half.stderr, &["the rename is done, but not the rest"])
+}
