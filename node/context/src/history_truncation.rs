@@ -6,7 +6,7 @@
 //! A summary does not depend on the newest step, so it can be written one prompt ahead.
 
 use crate::compaction_summary::Earlier;
-use crate::tokens::Tokenizer;
+use crate::tokens::{BLOCK_TOKENS, MESSAGE_TOKENS, Tokenizer, message_tokens};
 use aiex_session::{Compaction, CompactionStrategy, ContentBlock, Message, Role};
 use std::ops::Range;
 
@@ -33,9 +33,6 @@ const LEDGER: u32 = 20;
 /// The files that a request was shown with stay with it below this share.
 const REQUEST: u32 = 15;
 
-/// What a message and a block cost beside their text.
-const MESSAGE_TOKENS: u32 = 4;
-pub(crate) const BLOCK_TOKENS: u32 = 4;
 const OUTPUT_SHORT_TOKENS: u32 = 256;
 const OUTPUT_TIGHT_TOKENS: u32 = 48;
 
@@ -470,32 +467,4 @@ pub(crate) fn shorten(tokenizer: Tokenizer, text: &str, tokens_max: u32) -> Stri
         _ => end,
     };
     format!("{start}{CUT}{end}")
-}
-
-/// Counts a message: its texts, and what providers add around them.
-pub(crate) fn message_tokens(tokenizer: Tokenizer, message: &Message) -> u32 {
-    let blocks = message
-        .content
-        .iter()
-        .map(|block| block_tokens(tokenizer, block));
-    blocks.fold(MESSAGE_TOKENS, u32::saturating_add)
-}
-
-/// Counts one block.
-pub(crate) fn block_tokens(tokenizer: Tokenizer, block: &ContentBlock) -> u32 {
-    let text = match block {
-        ContentBlock::Text { text } | ContentBlock::Thinking { text, .. } => {
-            tokenizer.count_once(text)
-        }
-        ContentBlock::RedactedThinking { data } => tokenizer.count_once(data),
-        ContentBlock::ToolUse {
-            name, arguments, ..
-        } => tokenizer
-            .count_once(name)
-            .saturating_add(tokenizer.count_once(arguments)),
-        ContentBlock::ToolResult { output, .. } => tokenizer.count_once(output),
-        ContentBlock::Image { .. } => crate::tokens::IMAGE_TOKENS,
-        ContentBlock::Other { value } => tokenizer.count_once(&value.to_string()),
-    };
-    text.saturating_add(BLOCK_TOKENS)
 }

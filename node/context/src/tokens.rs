@@ -4,6 +4,7 @@
 
 use crate::Error;
 use crate::metrics::COUNTED_BYTES_TOTAL;
+use aiex_session::{ContentBlock, Message};
 use std::collections::HashMap;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
@@ -32,7 +33,10 @@ struct Counts {
 }
 
 /// About what providers count for an image of full size.
-pub(crate) const IMAGE_TOKENS: u32 = 1_600;
+const IMAGE_TOKENS: u32 = 1_600;
+/// What a message and a block cost beside their text.
+pub(crate) const MESSAGE_TOKENS: u32 = 4;
+pub(crate) const BLOCK_TOKENS: u32 = 4;
 
 impl Counts {
     fn get(&mut self, key: [u8; 16]) -> Option<u32> {
@@ -154,6 +158,34 @@ fn long_run_cut(text: &str) -> usize {
         }
     }
     text.len()
+}
+
+/// Counts a message: its texts, and what providers add around them.
+pub(crate) fn message_tokens(tokenizer: Tokenizer, message: &Message) -> u32 {
+    let blocks = message
+        .content
+        .iter()
+        .map(|block| block_tokens(tokenizer, block));
+    blocks.fold(MESSAGE_TOKENS, u32::saturating_add)
+}
+
+/// Counts one block.
+fn block_tokens(tokenizer: Tokenizer, block: &ContentBlock) -> u32 {
+    let text = match block {
+        ContentBlock::Text { text } | ContentBlock::Thinking { text, .. } => {
+            tokenizer.count_once(text)
+        }
+        ContentBlock::RedactedThinking { data } => tokenizer.count_once(data),
+        ContentBlock::ToolUse {
+            name, arguments, ..
+        } => tokenizer
+            .count_once(name)
+            .saturating_add(tokenizer.count_once(arguments)),
+        ContentBlock::ToolResult { output, .. } => tokenizer.count_once(output),
+        ContentBlock::Image { .. } => IMAGE_TOKENS,
+        ContentBlock::Other { value } => tokenizer.count_once(&value.to_string()),
+    };
+    text.saturating_add(BLOCK_TOKENS)
 }
 
 #[cfg(test)]

@@ -89,7 +89,7 @@ fn check(assembled: &Assembled, input: &AssembleInput<'_>) {
     let messages: u32 = assembled
         .messages
         .iter()
-        .map(|message| history_truncation::message_tokens(tokenizer, message))
+        .map(|message| crate::tokens::message_tokens(tokenizer, message))
         .sum();
     let tools: u32 = input.tools.iter().map(|tool| tokenizer.count(tool)).sum();
     let recounted = tokenizer.count(&assembled.system) + tools + messages;
@@ -211,7 +211,7 @@ fn ten_new_beginnings_keep_what_was_said() {
         kept_tokens += u64::from(assembled.total_tokens);
         let all = transcript
             .iter()
-            .map(|message| history_truncation::message_tokens(tokenizer(), message));
+            .map(|message| crate::tokens::message_tokens(tokenizer(), message));
         whole_tokens += all.map(u64::from).sum::<u64>();
         let text = format!("{:?}", assembled.messages);
         let turn = transcript
