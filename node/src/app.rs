@@ -18,7 +18,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -28,6 +28,9 @@ const FIRST_LOOK: Duration = Duration::from_millis(500);
 
 /// Time for those who wait to be told that the disk has failed.
 const LAST_WORDS: Duration = Duration::from_millis(200);
+
+/// Connections that may wait to be accepted; the kernel caps it at `net.core.somaxconn`.
+const BACKLOG: u32 = 4096;
 
 /// A running node.
 pub(crate) struct App {
@@ -175,10 +178,28 @@ impl App {
     }
 }
 
+/// As `TcpListener::bind`, whose backlog of 128 overflows when many clients connect at once.
+async fn listen(address: &str) -> std::io::Result<TcpListener> {
+    let listen_at = |address: SocketAddr| {
+        let socket = match address {
+            SocketAddr::V4(_) => TcpSocket::new_v4(),
+            SocketAddr::V6(_) => TcpSocket::new_v6(),
+        }?;
+        socket.set_reuseaddr(true)?;
+        socket.bind(address)?;
+        socket.listen(BACKLOG)
+    };
+    let mut bound = Err(std::io::Error::other("the name has no address"));
+    for address in lookup_host(address).await? {
+        bound = bound.or_else(|_| listen_at(address));
+    }
+    bound
+}
+
 impl Ports {
     async fn bind(config: &NodeConfig, telemetry: &aiex_telemetry::Guard) -> anyhow::Result<Self> {
         let bind = async |key: &str, address: &str| {
-            TcpListener::bind(address)
+            listen(address)
                 .await
                 .with_context(|| format!("{key} = {address} cannot be used"))
         };
