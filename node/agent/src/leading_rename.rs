@@ -2,7 +2,7 @@
 //! for goes to a subtask, which sees the files as they are then.
 
 use crate::config::{Config, Tools};
-use crate::request_intent::asks_for_change;
+use crate::request_intent::{asks_for_change, mentions};
 use crate::turn::{Step, call_id};
 use aiex_llm::OFFLINE;
 use aiex_session::{ErrorCode, SessionId, State, ToolCallIntent, Turn, TurnEnd};
@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 const IMPLIED: &str = "all also and callers calls everywhere files in including its please project tests the too update whole";
 /// These may narrow the rename; then the model gets the whole request.
 const NARROWING: [&str; 6] = ["but", "don't", "except", "keep", "not", "only"];
+const AROUND_NAMES: [char; 4] = ['`', ',', '.', ';'];
 
 #[derive(Debug, PartialEq, Eq)]
 struct LeadingRename {
@@ -83,9 +84,14 @@ fn read(text: &str) -> Option<LeadingRename> {
     {
         return None;
     }
-    let name = |at: usize| words[at].trim().trim_matches(['`', ',', '.', ';']);
+    let name = |at: usize| words[at].trim().trim_matches(AROUND_NAMES);
     let (arguments, renamed) = refactoring(name(old), name(new))?;
-    let rest = rest_of(&words[new..])?.replace(name(old), &renamed);
+    let anew = |word: &str| match word.trim().trim_matches(AROUND_NAMES) == name(old) {
+        true => word.replace(name(old), &renamed),
+        false => word.to_owned(),
+    };
+    let rest = rest_of(&words[new..])?;
+    let rest = String::from_iter(rest.split_inclusive(char::is_whitespace).map(anew));
     Some(LeadingRename {
         arguments,
         rest: about(&rest, &renamed),
@@ -130,7 +136,7 @@ fn about(rest: &str, renamed: &str) -> String {
     let (verb, _) = rest.split_once(" it ").unwrap_or_default();
     match verb.to_lowercase().as_str() {
         "let" | "have" | "make" => format!("Change {renamed}: {rest}"),
-        _ if rest.is_empty() || rest.contains(renamed) => rest.to_owned(),
+        _ if rest.is_empty() || mentions(rest, renamed) => rest.to_owned(),
         _ => format!("{rest}\nThis is about {renamed}."),
     }
 }

@@ -417,15 +417,14 @@ async fn without_tools_the_files_of_an_answer_are_one_change_and_its_verdict_is_
         "test/cart_test.exs",
         &FILES[1].1.replace("Case", "Case, async: true"),
     );
-    let story =
-        ask_without_tools("Rename Cart.total/1 to sum/1.", &[&(code.clone() + &test)]).await;
+    let story = ask_without_tools("Rename total/1 to sum/1.", &[&(code.clone() + &test)]).await;
     assert_eq!(
         (story.end, story.asked, story.approved),
         (TurnEnd::Completed, 1, 1)
     );
     assert_eq!(story.run, ["edit_files"]);
     let half = code + &marked("test/cart_test.exs", "test \"sums\" do");
-    let story = ask_without_tools("Rename Cart.total/1 to sum/1.", &[&half]).await;
+    let story = ask_without_tools("Rename total/1 to sum/1.", &[&half]).await;
     assert_eq!((story.run.len(), story.asked), (0, 2));
     assert!(story.answer.contains("Not written: `test/cart_test.exs`"));
 }
