@@ -44,11 +44,8 @@ fn the_parent_gets_its_answer_its_changes_and_its_cost() -> Result<()> {
     )?;
     let requests = world.requests();
     ensure!(requests.len() == 5 && !requests[1].to_string().contains("delegate this"));
-    ensure!(
-        !requests[4]
-            .to_string()
-            .contains("\"name\":\"write_file\",\"arguments")
-    );
+    let [of_subtask, of_parent] = [3, 4].map(|at| requests[at].to_string());
+    ensure!(of_subtask.contains("Orders add up") && !of_parent.contains("Orders add up"));
     let tokens = |usage: &serde_json::Value| usage["input_tokens"].as_u64();
     let (result, cost) = (&lines[lines.len() - 1], world.document(&["show", "cost"])?);
     ensure!(

@@ -99,6 +99,9 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewChanges) -> Result<Exit,
             remarks::ask(invocation, args, &reviewed, &mut report)?;
         }
     }
+    if reviewed.changes.is_empty() && !reviewed.not_text.is_empty() {
+        report.not_done.push("no tests were run".to_owned());
+    }
     output.rest();
     output.either(&report, |theme| text::whole(&report, theme))?;
     Ok(report.exit())

@@ -90,7 +90,8 @@ pub(super) fn run(
 fn add_untested_lines(coverage: Coverage, changes: &[FileChange], report: &mut ChangesReport) {
     let change = changes.iter().find(|it| it.path == coverage.path);
     let added = change.map(added_lines).unwrap_or_default();
-    if coverage.reached + coverage.missed.len() < coverage.lines {
+    let is_cut = coverage.reached + coverage.missed.len() < coverage.lines;
+    if is_cut {
         report.not_done.push(format!(
             "{} has more untested lines than were listed",
             coverage.path
@@ -98,7 +99,8 @@ fn add_untested_lines(coverage: Coverage, changes: &[FileChange], report: &mut C
     }
     if let Some(file) = report.files.iter_mut().find(|it| it.path == coverage.path) {
         let missed = BTreeSet::from_iter(coverage.missed);
-        file.untested_lines = Some(missed.intersection(&added).copied().collect());
+        let untested = Vec::from_iter(missed.intersection(&added).copied());
+        file.untested_lines = Some(untested).filter(|it| !is_cut || !it.is_empty());
     }
 }
 
