@@ -1,6 +1,7 @@
 defmodule Aiex.DoctestsTest do
   use ExUnit.Case, async: true
 
+  doctest Aiex.Bindings
   doctest Aiex.Completion
   doctest Aiex.Console
   doctest Aiex.Documentation

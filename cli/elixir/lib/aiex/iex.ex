@@ -16,7 +16,7 @@ defmodule Aiex.IEx do
   project. The program behind them is started at the first question, in the directory of that moment, and ends with the VM.
   """
 
-  alias Aiex.{Client, Completion, Console, Documentation, Error, Target}
+  alias Aiex.{Bindings, Client, Completion, Console, Documentation, Error, Target}
 
   # What a name that the project does not have is refused with.
   @unknown ["invalid_argument", "not_found"]
@@ -74,25 +74,51 @@ defmodule Aiex.IEx do
   end
 
   @doc """
-  Completes a piece of code.
+  Completes a name or a piece of code.
 
-  A name at its end is completed from the project's sources and the modules of this VM. Anything else is asked for as it
-  would be with `ai_ask/1`.
+      ai_complete "Shop.Cart.to"
+      ai_complete "def total(cart) do"
+
+  A module or function name at the end is completed from the project's sources and the modules of this VM, without a
+  model. Any other code goes to the model, with the names and types of the shell's variables (see `Aiex.Bindings`).
+
+  This is a macro so that it can read those variables. Called without `import` or `require`, it sends none.
   """
-  @spec ai_complete(String.t()) :: atom()
-  def ai_complete(code) when is_binary(code) do
-    case Completion.of(code, sources()) do
-      {:ok, []} ->
-        show({:ok, %{text: "Nothing begins like this."}})
+  @spec ai_complete(Macro.t()) :: Macro.t()
+  defmacro ai_complete(code) do
+    quote do: Aiex.IEx.__complete__(unquote(code), binding())
+  end
 
-      {:ok, candidates} ->
-        candidates |> Enum.each(&candidate/1) |> quiet()
-
-      :no_name ->
-        show(
-          ask("ask", %{text: "Complete this Elixir code. Answer with the code alone:\n\n" <> code})
-        )
+  # Up to 0.2, `ai_complete/1` was a function, and a function cannot share a macro's name.
+  # Erlang's error handler sends calls of that function here.
+  @doc false
+  @spec unquote(:"$handle_undefined_function")(atom(), [term()]) :: atom()
+  def unquote(:"$handle_undefined_function")(name, arguments) do
+    case {name, arguments} do
+      {:ai_complete, [code]} -> __complete__(code, [])
+      _ -> :error_handler.raise_undef_exception(__MODULE__, name, arguments)
     end
+  end
+
+  @doc false
+  @spec __complete__(String.t(), keyword()) :: atom()
+  def __complete__(code, binding) when is_binary(code) do
+    case Completion.of(code, sources(), Keyword.keys(binding)) do
+      {:ok, []} -> show({:ok, %{text: "No module or function name starts with this."}})
+      {:ok, candidates} -> candidates |> Enum.each(&candidate/1) |> quiet()
+      :no_name -> show(ask("ask", %{text: completion_prompt(code, binding)}))
+    end
+  end
+
+  defp completion_prompt(code, []) do
+    "Complete this Elixir code. Answer with the code alone:\n\n" <> code
+  end
+
+  defp completion_prompt(code, binding) do
+    variables = Enum.join(Bindings.describe(binding), "\n")
+
+    "These variables are bound in my IEx shell, shown with their types:\n\n" <>
+      variables <> "\n\n" <> completion_prompt(code, [])
   end
 
   defp candidate({call, ""}), do: IO.puts(call)
