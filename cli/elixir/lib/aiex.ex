@@ -1,17 +1,17 @@
 defmodule Aiex do
   @moduledoc """
-  Asks Aiex from Elixir code.
+  Calls Aiex from Elixir code.
 
-  People use `mix ai.explain` and its siblings, or import `Aiex.IEx` in their `.iex.exs`. This module is for programs:
-  it starts the terminal program `aiex`, asks one thing, and ends it. `Aiex.Client` keeps it running for several.
+  `request/3` starts the `aiex` executable, sends one request and stops it. To keep it running for several requests, use
+  `Aiex.Client`. For interactive use, see `Aiex.IEx` and Mix tasks such as `mix ai.explain`.
   """
 
   alias Aiex.{Client, Error}
 
   @doc """
-  Carries out one request in the project of the working directory.
+  Runs one request on the project in the current directory.
 
-  Methods and parameters are those of `aiex serve stdio`, which are those of the command line:
+  Methods and parameters are those of `aiex serve stdio`, which mirror the command line:
 
       Aiex.request("explain_code", %{target: "Shop.Cart.total/1"})
       Aiex.request("create_tests", %{target: "Shop.Cart", dry_run: true})

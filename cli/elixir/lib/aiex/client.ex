@@ -1,11 +1,11 @@
 defmodule Aiex.Client do
   @moduledoc """
-  One running `aiex serve stdio`, owned by a process.
+  A GenServer that owns one `aiex serve stdio` process.
 
-  Several callers may ask at once. The program ends with its process, and so with the VM; a request ends when its
-  caller does. The protocol is described in the project's `docs/serve-stdio.md`.
+  It serves concurrent callers. The executable exits when the GenServer or the VM does, and a request is cancelled when
+  its caller exits. The protocol is described in `docs/serve-stdio.md` in the Aiex repository.
 
-  Without the program, and with a cluster's address in `AIEX_ENDPOINT`, `Aiex.Http` answers questions in its place.
+  If the executable is not installed and `AIEX_ENDPOINT` is set, `Aiex.Http` handles read-only requests instead.
   """
 
   use GenServer
@@ -18,21 +18,22 @@ defmodule Aiex.Client do
   @timeout_ms 600_000
 
   @typedoc """
-  What a request came to: the JSON document of the verb, the same as text for people when asked for, and the exit
-  code the command would have had.
+  The result of a request: the command's JSON document, its human-readable text (with `text: true`), and its exit code.
   """
   @type answer :: %{result: JSON.value(), text: String.t(), exit_code: non_neg_integer()}
 
   @doc """
-  Starts the program in the working directory, not linked to the caller.
+  Starts the executable in the current directory. The process is not linked to the caller.
 
-    * `:text` - also give results as text for people
-    * `:color` - colour that text
-    * `:questions` - ask `:on_event` before something changes, instead of denying it
-    * `:name` - registers the process
-    * `:idle_ms` - ends it when it had nothing to do for so long
-    * `:directory` - another working directory
-    * `:env` - more environment variables, as pairs of text
+  ## Options
+
+    * `:text` - also returns results as human-readable text
+    * `:color` - adds ANSI colours to that text
+    * `:questions` - sends approval requests to `:on_event` instead of denying them
+    * `:name` - registers the process under this name
+    * `:idle_ms` - stops the process after this many milliseconds without a request
+    * `:directory` - the working directory
+    * `:env` - extra environment variables, as `{name, value}` strings
   """
   @spec start(keyword()) :: {:ok, pid()} | {:error, Error.t()}
   def start(options \\ []) do
@@ -56,7 +57,7 @@ defmodule Aiex.Client do
     end
   end
 
-  @doc "Ends the program."
+  @doc "Stops the client and its executable."
   @spec stop(GenServer.server()) :: :ok
   def stop(client) do
     GenServer.stop(client)
@@ -66,12 +67,14 @@ defmodule Aiex.Client do
   end
 
   @doc """
-  Asks and waits for the answer.
+  Sends a request and waits for the result.
 
-    * `:on_event` - is called in this process with each event on the way; what it returns for a `question` is the
-      answer: `"yes"`, `"all"` or `"no"`
-    * `:timeout` - milliseconds until the request is cancelled, or `:infinity`; `config :aiex, timeout:` or ten
-      minutes if absent
+  ## Options
+
+    * `:on_event` - a function called in the caller's process with each event. For a `question` event it must return
+      `"yes"`, `"all"` or `"no"`
+    * `:timeout` - milliseconds until the request is cancelled, or `:infinity`. Defaults to `config :aiex, timeout:`,
+      or ten minutes
   """
   @spec request(GenServer.server(), String.t(), map(), keyword()) ::
           {:ok, answer()} | {:error, Error.t()}
@@ -211,7 +214,7 @@ defmodule Aiex.Client do
     %{state | callers: callers}
   end
 
-  @doc "Reads the last line of an answer."
+  @doc "Converts the final line of a response into a result or an error."
   @spec ended(map()) :: {:ok, answer()} | {:error, Error.t()}
   def ended(%{"error" => error, "exit_code" => code}), do: {:error, error(error, code)}
 
@@ -250,7 +253,7 @@ defmodule Aiex.Client do
   defp no_start({program, _options}, reason) do
     %Error{
       code: "no_program",
-      message: "#{program} does not start: #{inspect(reason)}",
+      message: "could not start #{program}: #{inspect(reason)}",
       hint: "try it in a shell: #{program} version"
     }
   end
@@ -258,16 +261,16 @@ defmodule Aiex.Client do
   defp not_the_protocol(state) do
     %Error{
       code: "program_ended",
-      message: "#{state.program} does not answer in the protocol of this package",
-      hint: "see whether it is the terminal program of Aiex: #{state.program} version"
+      message: "#{state.program} sent a response that this package cannot parse",
+      hint: "check that it is the Aiex executable: #{state.program} version"
     }
   end
 
   defp exited(state, status) do
     %Error{
       code: "program_ended",
-      message: "#{state.program} ended with #{status}",
-      hint: "what it printed says why; a program that is too old has no `aiex serve stdio`"
+      message: "#{state.program} exited with status #{status}",
+      hint: "see its output for the cause; old versions do not support `aiex serve stdio`"
     }
   end
 
@@ -276,16 +279,16 @@ defmodule Aiex.Client do
   defp ended_early(reason) do
     %Error{
       code: "program_ended",
-      message: "aiex is not running any more: #{inspect(reason)}",
-      hint: "ask again; mix ai.doctor looks for causes"
+      message: "aiex is no longer running: #{inspect(reason)}",
+      hint: "try again, or run mix ai.doctor to find the cause"
     }
   end
 
   defp timed_out do
     %Error{
       code: "timeout",
-      message: "there was no answer in time, and the request was cancelled",
-      hint: "ask for less, or allow more: config :aiex, timeout: 1_200_000"
+      message: "the request timed out and was cancelled",
+      hint: "make a smaller request, or raise the timeout: config :aiex, timeout: 1_200_000"
     }
   end
 end

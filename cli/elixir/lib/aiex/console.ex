@@ -1,14 +1,14 @@
 defmodule Aiex.Console do
   @moduledoc """
-  Shows a request to a person while it runs: what is going on, notes, and questions before something changes.
+  Prints a running request's progress, notes and warnings, and prompts for approvals.
 
-  Everything here goes to stderr. What is going on is only shown where it can be wiped out again.
+  Messages go to stderr. Progress is shown only on ANSI terminals, where the line can be cleared.
   """
 
   @wipe "\r\e[2K"
 
   @doc """
-  A function for `:on_event` of `Aiex.Client.request/4`. With `quiet: true` only warnings and questions are shown.
+  Returns an `:on_event` handler for `Aiex.Client.request/4`. With `quiet: true` only warnings and questions are shown.
   """
   @spec handler(keyword()) :: (map() -> String.t() | :ok)
   def handler(options \\ []) do
@@ -23,12 +23,12 @@ defmodule Aiex.Console do
     end
   end
 
-  @doc "Wipes out what was going on; called before a result is printed."
+  @doc "Clears the progress line. Call it before printing a result."
   @spec rest() :: :ok
   def rest, do: if(IO.ANSI.enabled?(), do: IO.write(:stderr, @wipe), else: :ok)
 
   @doc """
-  Understands the answer of a person; anything but a yes is a no.
+  Parses the answer to an approval prompt. Anything unrecognised means no.
 
       iex> Enum.map(["y\\n", "All", "", "nope", :eof], &Aiex.Console.words/1)
       ["yes", "all", "no", "no", "no"]

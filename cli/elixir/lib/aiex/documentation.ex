@@ -1,10 +1,10 @@
 defmodule Aiex.Documentation do
   @moduledoc """
-  What compiled modules say about themselves: for code that is not part of the project.
+  Reads the documentation of compiled modules, for code outside the project.
   """
 
   @doc """
-  Markdown for `Module` or `Module.function/arity`; `nil` when there is no such thing in this VM.
+  Returns Markdown for `Module` or `Module.function/arity`, or `nil` if this VM cannot load it.
 
       iex> Aiex.Documentation.of("Enum.reverse/1") |> String.split("\\n") |> hd()
       "# Enum.reverse(enumerable)"
@@ -27,7 +27,7 @@ defmodule Aiex.Documentation do
   end
 
   @doc """
-  The functions and macros a module offers, each with its signature and the first sentence about it.
+  Lists a module's public functions and macros, each with its signature and summary.
 
       iex> [function | _] = Aiex.Documentation.functions("Enum")
       iex> function.signature

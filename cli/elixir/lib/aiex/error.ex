@@ -1,9 +1,9 @@
 defmodule Aiex.Error do
   @moduledoc """
-  What kept a request from being done: a stable code, a message, and mostly a hint.
+  The error of a failed request: a stable code, a message, and usually a hint.
 
   The codes are those of `aiex` (`not_found`, `unavailable`, `usage` …). The package adds `no_program`, `program_ended`
-  and `timeout`. `exit_code` is what the terminal program would have ended with.
+  and `timeout`. `exit_code` is the exit status of the equivalent `aiex` command.
   """
 
   @type t :: %__MODULE__{
@@ -17,10 +17,10 @@ defmodule Aiex.Error do
 
   @impl true
   @doc """
-  The message and the hint, as people read them.
+  Formats the message and the hint.
 
-      iex> Exception.message(%Aiex.Error{message: "nothing is there", hint: "look again"})
-      "nothing is there\\nhint: look again"
+      iex> Exception.message(%Aiex.Error{message: "file not found", hint: "check the path"})
+      "file not found\\nhint: check the path"
   """
   def message(%__MODULE__{message: message, hint: ""}), do: message
   def message(%__MODULE__{message: message, hint: hint}), do: message <> "\nhint: " <> hint

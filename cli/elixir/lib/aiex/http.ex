@@ -1,9 +1,9 @@
 defmodule Aiex.Http do
   @moduledoc """
-  Asks a cluster by plain HTTP, where the program `aiex` is not installed.
+  The HTTP client used when the `aiex` executable is not installed.
 
-  Understands the requests of `Aiex.Client`, but answers questions only: whatever changes files or runs code needs the
-  program. The sources of the project are sent with each question.
+  It accepts the same requests as `Aiex.Client`, but only questions and explanations: changing files or running code
+  needs the executable. Each request uploads the project's sources.
   """
 
   use GenServer
@@ -14,10 +14,10 @@ defmodule Aiex.Http do
   @connect_ms 10_000
 
   @doc """
-  Addresses of the cluster's nodes, from `AIEX_ENDPOINT` or `config :aiex, endpoint:`; none when neither is set.
+  Returns the node addresses from `AIEX_ENDPOINT` or `config :aiex, endpoint:`, or `[]` if neither is set.
 
-  The token comes from `AIEX_TOKEN` or `config :aiex, token:`, and `config :aiex, ca_file:` names the authority behind an
-  `https` address that the system does not know.
+  The token comes from `AIEX_TOKEN` or `config :aiex, token:`. For an `https` address with a private certificate
+  authority, set `config :aiex, ca_file:`.
 
       iex> Aiex.Http.addresses("10.0.0.1:7400, https://aiex.example.com/")
       ["http://10.0.0.1:7400", "https://aiex.example.com"]
@@ -60,8 +60,8 @@ defmodule Aiex.Http do
     {call, workers} = Map.pop(state.workers, worker)
 
     unless reason in [:normal, :noproc] do
-      message = "the question ended early: #{inspect(reason)}"
-      send(call, {call, {:ended, {:error, %Error{message: message, hint: "ask again"}}}})
+      message = "the request failed: #{inspect(reason)}"
+      send(call, {call, {:ended, {:error, %Error{message: message, hint: "try again"}}}})
     end
 
     {:noreply, %{state | workers: workers}}
@@ -83,8 +83,8 @@ defmodule Aiex.Http do
     end
   end
 
-  defp task(_method, %{"session" => _}, _), do: needs_program("going on in a session")
-  defp task(_method, %{"continue" => true}, _), do: needs_program("going on in a session")
+  defp task(_method, %{"session" => _}, _), do: needs_program("continuing a session")
+  defp task(_method, %{"continue" => true}, _), do: needs_program("continuing a session")
   defp task("ask", %{"text" => text}, _), do: {:ok, %{task: "ask", text: text}}
 
   defp task("explain_code", %{"target" => target}, directory) do
@@ -98,7 +98,7 @@ defmodule Aiex.Http do
      %Error{
        code: "no_program",
        message: "#{what} needs the program aiex, which is not installed",
-       hint: "mix help aiex.install_binary says how; questions and explanations work without it"
+       hint: "see mix help aiex.install_binary; questions and explanations work without it"
      }}
   end
 
@@ -138,8 +138,8 @@ defmodule Aiex.Http do
         {:error,
          %Error{
            code: "unavailable",
-           message: "the answer broke off",
-           hint: "ask again",
+           message: "the connection closed before the response was complete",
+           hint: "try again",
            exit_code: 7
          }}
 
@@ -221,7 +221,7 @@ defmodule Aiex.Http do
     %Error{
       code: "unavailable",
       message: "#{address} cannot be reached: #{reason}",
-      hint: "see whether AIEX_ENDPOINT names a node of the cluster",
+      hint: "check that AIEX_ENDPOINT is the address of a node of the cluster",
       exit_code: 7
     }
   end
@@ -229,9 +229,8 @@ defmodule Aiex.Http do
   defp no_node(status) do
     %Error{
       code: "unavailable",
-      message:
-        "what answers at this address, with status #{status}, is no node that takes questions by HTTP",
-      hint: "its version may be older than this package, or a proxy may stand before it",
+      message: "unexpected response from the endpoint (HTTP status #{status})",
+      hint: "check the address and any proxy; the node may also be older than this package",
       exit_code: 7
     }
   end

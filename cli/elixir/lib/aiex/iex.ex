@@ -6,14 +6,14 @@ defmodule Aiex.IEx do
 
   Then:
 
-      iex> ai_explain Shop.Cart
-      iex> ai_explain &Shop.Cart.total/1
-      iex> ai_complete "Shop.Cart.to"
-      iex> ai_test Shop.Cart
-      iex> ai_ask "who calls Shop.Cart.total/1?"
+      ai_explain Shop.Cart
+      ai_explain &Shop.Cart.total/1
+      ai_complete "Shop.Cart.to"
+      ai_test Shop.Cart
+      ai_ask "who calls Shop.Cart.total/1?"
 
-  They look at the project's sources as they are on the disk, and at the modules of this VM for what is not part of the
-  project. The program behind them is started at the first question, in the directory of that moment, and ends with the VM.
+  The helpers read the project's sources from disk, and use this VM's modules for code outside the project. The `aiex`
+  executable starts on first use, in the current directory, and exits with the VM or after ten idle minutes.
   """
 
   alias Aiex.{Bindings, Client, Completion, Console, Documentation, Error, Target}
@@ -26,8 +26,8 @@ defmodule Aiex.IEx do
   @doc """
   Explains a module, a function, a file or a piece of code.
 
-  Takes a module, a capture (`&Shop.Cart.total/1`), or a text: a name, a path with or without a line, or code. What the
-  project does not have is explained from its documentation.
+  Accepts a module, a capture (`&Shop.Cart.total/1`), or a string with a name, a path (optionally with a line) or code.
+  For modules outside the project, it shows their documentation.
   """
   @spec ai_explain(module() | function() | String.t()) :: atom()
   def ai_explain(target) do
@@ -52,7 +52,7 @@ defmodule Aiex.IEx do
   @doc """
   Writes tests for a module or a file, runs them in a sandbox, and shows those that pass.
 
-  They are put into the project with `write: true` only.
+  Pass `write: true` to save them in the project.
   """
   @spec ai_test(module() | function() | String.t(), keyword()) :: atom()
   def ai_test(target, options \\ []) do
@@ -65,8 +65,12 @@ defmodule Aiex.IEx do
         show(ask("create_tests", Map.put(change, :target, module)))
 
       {:ok, {:code, _}} ->
-        hint = "name a module or a file; code has to be in the project to be tested"
-        show({:error, %Error{code: "usage", message: "this is no target for tests", hint: hint}})
+        hint = "pass a module or a file of the project"
+
+        show(
+          {:error,
+           %Error{code: "usage", message: "cannot generate tests for a snippet", hint: hint}}
+        )
 
       error ->
         show(error)
@@ -127,7 +131,7 @@ defmodule Aiex.IEx do
     IO.puts(IO.ANSI.format([call, "  ", :faint, about]))
   end
 
-  @doc "Asks about the project, or gives an instruction. Files change only after a yes."
+  @doc "Asks a question or gives an instruction. File changes need your approval."
   @spec ai_ask(String.t()) :: atom()
   def ai_ask(text) when is_binary(text), do: show(ask("ask", %{text: text}))
 

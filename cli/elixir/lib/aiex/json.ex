@@ -1,15 +1,15 @@
 defmodule Aiex.JSON do
   @moduledoc """
-  JSON without a dependency: OTP's own `:json` where there is one (OTP 27), `Aiex.JSON.Codec` before it.
+  Encodes and decodes JSON with `:json` on OTP 27 and later, and with `Aiex.JSON.Codec` on older versions.
 
-  `null` is `nil`, objects are maps with text keys, and are written in the order of their keys.
+  `null` is `nil`. Objects are maps with string keys, and are encoded in key order.
   """
 
   @type value ::
           nil | boolean() | number() | String.t() | [value()] | %{optional(String.t()) => value()}
 
   @doc """
-  Writes a term; keys and atoms become text.
+  Encodes a term. Keys and atoms become strings.
 
       iex> Aiex.JSON.encode!(%{path: "lib/a.ex", line: 3, ok: nil})
       ~s({"line":3,"ok":null,"path":"lib/a.ex"})
@@ -18,7 +18,7 @@ defmodule Aiex.JSON do
   def encode!(term), do: term |> write() |> IO.iodata_to_binary()
 
   @doc """
-  Reads a text.
+  Decodes a JSON string.
 
       iex> Aiex.JSON.decode(~S({"a": [1, 2.5, "\\u00e9", null]}))
       {:ok, %{"a" => [1, 2.5, "é", nil]}}

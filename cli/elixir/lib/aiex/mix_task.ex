@@ -1,8 +1,8 @@
 defmodule Aiex.MixTask do
   @moduledoc """
-  What the `mix ai.*` tasks have in common: options, one request, the result, a report, the exit status.
+  Shared code of the `mix ai.*` tasks: option parsing, the request, output and exit status.
 
-  Nothing here compiles or starts the project, so the tasks work while it is broken. An umbrella is one project:
+  Nothing here compiles or starts the project, so the tasks work even when it does not compile. An umbrella is one project:
   a task gives the same answer at its root and in an application.
   """
 
@@ -21,10 +21,9 @@ defmodule Aiex.MixTask do
   @ours [:json, :quiet]
 
   @doc """
-  Reads the options of a task: its own, those of every task, and with `changes: true` also `--dry-run`, `--yes` and
-  `--allow-unchecked`.
+  Parses a task's own options and the common ones. `changes: true` adds `--dry-run`, `--yes` and `--allow-unchecked`.
 
-  An unknown option ends the task, as Mix does it.
+  Raises on an unknown option.
   """
   @spec parse!([String.t()], keyword(), keyword()) :: {keyword(), [String.t()]}
   def parse!(argv, own \\ [], options \\ []) do
@@ -32,14 +31,14 @@ defmodule Aiex.MixTask do
     OptionParser.parse!(argv, strict: own ++ changing ++ @everywhere, aliases: @aliases)
   end
 
-  @doc "Ends a task that was called wrongly; exit status 2."
+  @doc "Raises a usage error with exit status 2."
   @spec usage!(String.t()) :: no_return()
   def usage!(line), do: Mix.raise("usage: " <> line, exit_status: 2)
 
   @doc """
-  Asks for `method` and prints what came: text, or with `--json` the document.
+  Sends the request and prints the result as text, or as JSON with `--json`.
 
-  Ends the VM with the exit status that the same command of `aiex` has when it is not 0.
+  On failure, exits with the same status as the equivalent `aiex` command.
   """
   @spec run(String.t(), map(), keyword()) :: :ok
   def run(method, params, options) do
@@ -62,7 +61,7 @@ defmodule Aiex.MixTask do
     end
   end
 
-  @doc "Ends a task with an error; with `json` it is also the last document on stdout."
+  @doc "Raises the error. If `json` is true, first prints it to stdout as JSON."
   @spec fail!(Error.t(), boolean()) :: no_return()
   def fail!(error, json) do
     if json do
@@ -86,11 +85,11 @@ defmodule Aiex.MixTask do
   end
 
   @doc """
-  The completion report of a task that changed files; `nil` when nothing changed.
+  Returns the summary of a task that changed files, or `nil` if nothing changed.
 
       iex> verdict = %{"steps" => [%{"name" => "parse", "status" => "passed"}, %{"name" => "tests", "status" => "skipped"}]}
       iex> Aiex.MixTask.report(%{"changed_files" => ["lib/a.ex"], "verdict" => verdict}, 1234)
-      "1 file changed in 1.2 s: lib/a.ex\\nverified: parse passed, tests skipped\\ntaken back by: mix ai.undo"
+      "1 file changed in 1.2 s: lib/a.ex\\nverified: parse passed, tests skipped\\nto undo: mix ai.undo"
   """
   @spec report(JSON.value(), non_neg_integer()) :: String.t() | nil
   def report(%{"changed_files" => [_ | _] = files} = result, elapsed_ms) do
@@ -108,7 +107,7 @@ defmodule Aiex.MixTask do
 
     Enum.join(
       ["#{count} changed in #{seconds} s: #{Enum.join(files, ", ")}"] ++
-        verified ++ ["taken back by: mix ai.undo"],
+        verified ++ ["to undo: mix ai.undo"],
       "\n"
     )
   end

@@ -1,17 +1,15 @@
 defmodule Aiex.Program do
   @moduledoc """
-  Finds the terminal program `aiex`, and installs it.
+  Finds and installs the `aiex` executable.
 
-  Looks at `AIEX_BINARY`, then `config :aiex, binary: "/path/to/aiex"`, then the search path, then where
-  `mix aiex.install_binary` puts it. The first that is set must be right: nothing is guessed behind it.
+  The lookup order is `AIEX_BINARY`, `config :aiex, binary: "/path/to/aiex"`, `PATH`, then `install_dir/0`. A configured
+  path that does not exist is an error; there is no fallback.
   """
 
   alias Aiex.Error
 
   @doc """
-  Path of the program.
-
-  The error says where was looked and how to get it.
+  Returns the path of the executable, or an error that says how to install it.
   """
   @spec find() :: {:ok, Path.t()} | {:error, Error.t()}
   def find do
@@ -21,7 +19,7 @@ defmodule Aiex.Program do
     end
   end
 
-  @doc "Whether a program is named, rightly or wrongly."
+  @doc "Returns whether a path is configured, even one that does not exist."
   @spec named?() :: boolean()
   def named?, do: name() != nil
 
@@ -38,7 +36,8 @@ defmodule Aiex.Program do
     if File.regular?(path) do
       {:ok, path}
     else
-      {:error, missing("#{source} names #{path}, which is no file", "correct it, or unset it")}
+      {:error,
+       missing("#{source} names #{path}, which is not a file", "correct the path, or unset it")}
     end
   end
 
@@ -53,21 +52,21 @@ defmodule Aiex.Program do
   end
 
   defp how_to_install do
-    "mix aiex.install_binary PATH|URL puts it into #{install_dir()}; or put it on the PATH, or name it in AIEX_BINARY"
+    "run mix aiex.install_binary PATH|URL to install it in #{install_dir()}, add it to PATH, or set AIEX_BINARY"
   end
 
   defp missing(message, hint) do
     %Error{code: "no_program", message: message, hint: hint, exit_code: 1}
   end
 
-  @doc "Where `mix aiex.install_binary` puts programs: one directory for each user."
+  @doc "Returns the per-user directory that `mix aiex.install_binary` installs into."
   @spec install_dir() :: Path.t()
   def install_dir, do: :filename.basedir(:user_data, "aiex") |> to_string() |> Path.join("bin")
 
   @doc """
-  Puts a program into `install_dir/0`, whole or not at all, and makes it executable.
+  Atomically installs an executable in `install_dir/0`, and returns its path and checksum.
 
-  `expected` is the SHA-256 it must have, in hexadecimal; `nil` takes it as it is. Gives the path and the checksum.
+  `expected` is the required SHA-256 in hexadecimal, or `nil` to skip the check.
   """
   @spec install(String.t(), binary(), String.t() | nil) ::
           {:ok, Path.t(), String.t()} | {:error, Error.t()}
@@ -88,14 +87,14 @@ defmodule Aiex.Program do
        %Error{
          code: "verification_failed",
          message: "#{name} has the checksum #{sum}, not #{expected}",
-         hint: "it is damaged or another version; nothing was installed",
+         hint: "the file is corrupt or a different version; nothing was installed",
          exit_code: 6
        }}
     end
   end
 
   @doc """
-  The SHA-256 of a content, as `sha256sum` prints it.
+  Returns the SHA-256 of `content`, as `sha256sum` prints it.
 
       iex> Aiex.Program.checksum("abc")
       "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"

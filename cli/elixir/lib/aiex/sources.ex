@@ -1,8 +1,8 @@
 defmodule Aiex.Sources do
   @moduledoc """
-  The sources of the project around a directory, for clients that send them themselves.
+  Collects a project's sources for `Aiex.Http` to upload.
 
-  Takes what the terminal program takes: Elixir and templates, no ignored files, dependencies, build output or links.
+  Like the executable, it reads Elixir files and templates, and skips ignored files, dependencies, build output and symlinks.
   """
 
   alias Aiex.Error
@@ -28,7 +28,7 @@ defmodule Aiex.Sources do
     end
   end
 
-  @doc "A path as seen from the root of the project; anything else stays as it is."
+  @doc "Makes a file path relative to the project root. Other targets are unchanged."
   @spec target(String.t(), Path.t()) :: String.t()
   def target(typed, directory) do
     [path | line] = String.split(typed, ":", parts: 2)
@@ -64,8 +64,7 @@ defmodule Aiex.Sources do
     case File.read(Path.join(root, ".aiex.toml")) do
       {:ok, text} ->
         if text =~ ~r/^\s*exclude\s*=/m do
-          message =
-            ".aiex.toml excludes files from being sent, and only the program aiex can tell which"
+          message = ".aiex.toml sets `exclude`, which needs the program aiex; nothing was sent"
 
           {:error,
            %Error{
@@ -108,8 +107,8 @@ defmodule Aiex.Sources do
   defp no_git(reason) do
     %Error{
       code: "internal",
-      message: "git does not say which files are ignored: #{reason}",
-      hint: "nothing was sent; see what `git ls-files` says here"
+      message: "could not list the project's files with git: #{reason}",
+      hint: "nothing was sent; check that `git ls-files` works in this directory"
     }
   end
 
@@ -143,9 +142,9 @@ defmodule Aiex.Sources do
       :ok
     else
       message =
-        "the project's sources have #{div(size, 1024 * 1024)} MiB, too much for one request"
+        "the project's sources are #{div(size, 1024 * 1024)} MiB, too large for one request"
 
-      hint = "the program aiex sends only what changed: mix help aiex.install_binary"
+      hint = "the program aiex uploads only changes; see mix help aiex.install_binary"
       {:error, %Error{code: "limit_reached", message: message, hint: hint, exit_code: 4}}
     end
   end

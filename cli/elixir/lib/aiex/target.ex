@@ -1,15 +1,15 @@
 defmodule Aiex.Target do
   @moduledoc """
-  What a person points at in IEx: a module, a captured function, a name, a path, or code itself.
+  Parses the argument of an IEx helper: a module, a function capture, a name, a path or code.
   """
 
   alias Aiex.Error
 
-  @typedoc "Something with a name that `aiex explain code` understands, or a piece of code."
+  @typedoc "A name or path that `aiex explain code` accepts, or a piece of code."
   @type t :: {:named, String.t()} | {:code, String.t()}
 
   @doc """
-  Says what is meant.
+  Classifies the argument as a name or as code.
 
       iex> Aiex.Target.of(Enum)
       {:ok, {:named, "Enum"}}
@@ -35,14 +35,17 @@ defmodule Aiex.Target do
       {:ok, {:named, Exception.format_mfa(info[:module], info[:name], info[:arity])}}
     else
       {:error,
-       unusable("the function has no name", "capture one of a module: &Shop.Cart.total/1")}
+       unusable(
+         "anonymous and local functions are not supported",
+         "capture a public function: &Shop.Cart.total/1"
+       )}
     end
   end
 
   def of(text) when is_binary(text) do
     cond do
       String.trim(text) == "" ->
-        {:error, unusable("the text is empty", "name a module or a file")}
+        {:error, unusable("the string is empty", "pass a module or a file")}
 
       text =~ ~r/\A[[:upper:]][\w.]*([.][\w?!]+\/\d+)?\z/u ->
         {:ok, {:named, text}}
@@ -56,8 +59,8 @@ defmodule Aiex.Target do
   end
 
   def of(other) do
-    hint = "give a module, &Module.function/arity, or a text with a name, a path or code"
-    {:error, unusable("#{inspect(other, limit: 5)} has no source", hint)}
+    hint = "pass a module, &Module.function/arity, or a string with a name, a path or code"
+    {:error, unusable("#{inspect(other, limit: 5)} is not a valid target", hint)}
   end
 
   defp unusable(message, hint) do

@@ -41,6 +41,6 @@ defmodule Aiex.SourcesTest do
   test "what the project excludes is not guessed", %{write: write, till: till} do
     write.(".aiex.toml", "exclude = [\"parts/till/**\"]\n")
     assert {:error, %Error{message: message}} = Sources.read(till)
-    assert message =~ "only the program aiex can tell which"
+    assert message =~ "needs the program aiex"
   end
 end

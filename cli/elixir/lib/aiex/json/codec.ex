@@ -1,11 +1,11 @@
 defmodule Aiex.JSON.Codec do
   @moduledoc """
-  The JSON codec for an OTP that has none: RFC 8259, numbers as integers or floats.
+  An RFC 8259 JSON codec for OTP versions without `:json`. Numbers are integers or floats.
 
-  Use `Aiex.JSON`, which chooses.
+  Use `Aiex.JSON`, which selects the codec.
   """
 
-  @doc "Writes a term as iodata."
+  @doc "Encodes a term as iodata."
   @spec encode(term()) :: iodata()
   def encode(nil), do: "null"
   def encode(true), do: "true"
@@ -38,14 +38,14 @@ defmodule Aiex.JSON.Codec do
   end
 
   defp escape("", text, from, size), do: [binary_part(text, from, size)]
-  defp escape(_, _, _, _), do: raise(ArgumentError, "the text is not UTF-8")
+  defp escape(_, _, _, _), do: raise(ArgumentError, "the string is not valid UTF-8")
 
   defp escaped(?"), do: "\\\""
   defp escaped(?\\), do: "\\\\"
   defp escaped(?\n), do: "\\n"
   defp escaped(char), do: ["\\u00", char |> Integer.to_string(16) |> String.pad_leading(2, "0")]
 
-  @doc "Reads a text that holds one value."
+  @doc "Decodes a string that contains one JSON value."
   @spec decode(String.t()) :: {:ok, Aiex.JSON.value()} | :error
   def decode(text) do
     {value, rest} = value(space(text))

@@ -2,23 +2,23 @@ defmodule Mix.Tasks.Ai.Analyze do
   @shortdoc "Shows structure, metrics and findings of the sources"
 
   @moduledoc """
-  Shows structure, metrics and findings of Elixir sources. Needs no cluster and sends nothing anywhere.
+  Shows structure, metrics and findings of Elixir sources. Runs locally and uploads nothing.
 
       $ mix ai.analyze
       $ mix ai.analyze lib/shop --findings
       $ mix ai.analyze --app shop_web
       $ mix ai.analyze --html report.html
 
-  Without a path it looks at the whole project; in an umbrella at all applications, or at the one it is called in.
+  Without a path it analyzes the current project: all applications at an umbrella root, or the application it is run in.
 
   ## Options
 
     * `--app NAME` - one application of the umbrella
     * `--findings` - findings only
-    * `--html FILE` - also write the report as one page for a browser, with a picture of the dependencies
+    * `--html FILE` - also writes an HTML report with a dependency graph
     * `--json`, `--quiet` - as in `mix help ai.explain`
 
-  Ends with 6 when a single file is named and does not parse.
+  Exits with status 6 if the path is a single file that does not parse.
   """
 
   use Mix.Task
@@ -35,7 +35,7 @@ defmodule Mix.Tasks.Ai.Analyze do
         MixTask.run("analyze_code", %{path: app_path(app)}, options)
 
       {options, [path]} ->
-        if options[:app], do: Mix.raise("name a path or --app, not both", exit_status: 2)
+        if options[:app], do: Mix.raise("pass a path or --app, not both", exit_status: 2)
         MixTask.run("analyze_code", %{path: path}, options)
 
       _ ->
@@ -53,7 +53,7 @@ defmodule Mix.Tasks.Ai.Analyze do
         path
 
       nil when paths == %{} ->
-        Mix.raise("--app is for the root of an umbrella", exit_status: 2)
+        Mix.raise("--app works only at the root of an umbrella", exit_status: 2)
 
       nil ->
         known = paths |> Map.keys() |> Enum.sort() |> Enum.join(", ")

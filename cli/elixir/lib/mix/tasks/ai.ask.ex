@@ -2,16 +2,16 @@ defmodule Mix.Tasks.Ai.Ask do
   @shortdoc "Asks a question about the project, or gives an instruction"
 
   @moduledoc """
-  Asks about the project, or tells what to do in it.
+  Asks a question about the project, or gives an instruction.
 
       $ mix ai.ask "where is the total computed?"
       $ mix ai.ask --continue "and who calls it?"
 
-  Without a model the answer comes from the code alone, and says so. Files change only after a yes.
+  Without a model, the answer comes from static analysis and is labelled as such. File changes need your approval.
 
   ## Options
 
-    * `--continue`, `-c` - goes on in the last session of the project
+    * `--continue`, `-c` - continues the project's last session
     * `--dry-run`, `-n` - shows what would change and changes nothing
     * `--yes`, `-y` - approves every change
     * `--json`, `--quiet`, `--model`, `--session`, `--endpoint` - as in `mix help ai.explain`

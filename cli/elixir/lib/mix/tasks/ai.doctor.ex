@@ -1,12 +1,12 @@
 defmodule Mix.Tasks.Ai.Doctor do
-  @shortdoc "Checks what Aiex needs on this machine"
+  @shortdoc "Checks the installation, configuration and cluster"
 
   @moduledoc """
-  Says which `aiex` is used, then checks the machine, the configuration and the cluster. Nothing is started.
+  Prints the path of the `aiex` executable, then checks the machine, the configuration and the cluster. It does not start a node.
 
       $ mix ai.doctor
 
-  Ends with 1 when a check fails.
+  Exits with status 1 if a check fails.
 
   ## Options
 
@@ -32,7 +32,7 @@ defmodule Mix.Tasks.Ai.Doctor do
 
             # The program looks at all else, so there is nothing more to say.
             Mix.shell().info(
-              "note  program   #{error.message}: questions go to #{hd(Http.addresses())} by HTTP, and no more works"
+              "note  program   #{error.message}: questions go to #{hd(Http.addresses())} by HTTP, other tasks are unavailable"
             )
         end
 

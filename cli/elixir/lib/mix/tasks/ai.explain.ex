@@ -2,7 +2,7 @@ defmodule Mix.Tasks.Ai.Explain do
   @shortdoc "Explains a file, a module or a function"
 
   @moduledoc """
-  Explains code: what it is for, what it offers, who uses it, what looks risky. Each statement names its place.
+  Explains code: its purpose, public functions, callers and risks. Each statement cites its source location.
 
       $ mix ai.explain Shop.Cart
       $ mix ai.explain Shop.Cart.total/1
@@ -14,9 +14,9 @@ defmodule Mix.Tasks.Ai.Explain do
 
     * `--json` - prints one JSON document
     * `--quiet`, `-q` - prints the result only
-    * `--model NAME` - asks this model
-    * `--session ID` - works in this session
-    * `--endpoint ADDRESS` - asks this cluster
+    * `--model NAME` - the model to use
+    * `--session ID` - the session to continue
+    * `--endpoint ADDRESS` - the cluster to connect to
   """
 
   use Mix.Task

@@ -1,21 +1,21 @@
 defmodule Mix.Tasks.Ai.Gen.Module do
-  @shortdoc "Writes a new module and a first test for it"
+  @shortdoc "Generates a module and its first test"
 
   @moduledoc """
-  Writes a module where Mix expects it, and a first test for it.
+  Generates a module and its first test at the conventional paths.
 
       $ mix ai.gen.module Shop.Cart --kind genserver
       $ mix ai.gen.module Shop.Price --kind struct --description "an amount and a currency" --dry-run
       $ mix ai.gen.module Shop.Order --kind schema --field number:integer --field total:decimal
 
-  The change is shown and asked for; afterwards the project is formatted, compiled and tested in a sandbox. An existing
-  file is not overwritten. In an umbrella the name decides the application.
+  The task shows the diff and asks for approval, then formats, compiles and tests the project in a sandbox. It never
+  overwrites a file. In an umbrella, the module name selects the application.
 
   ## Options
 
     * `--kind KIND` - `plain`, `genserver`, `supervisor`, `behaviour`, `struct` or `schema`, which needs Ecto
-    * `--field NAME:TYPE` - a field of a schema or struct, with a type of Ecto; may be given several times
-    * `--description TEXT` - what it is for, in a sentence
+    * `--field NAME:TYPE` - a field of a schema or struct, with an Ecto type; can be repeated
+    * `--description TEXT` - the module's purpose, in one sentence
     * `--dry-run`, `-n` - shows what would be written and writes nothing
     * `--yes`, `-y` - writes without asking
     * `--json`, `--quiet`, `--model`, `--session`, `--endpoint` - as in `mix help ai.explain`

@@ -1,21 +1,23 @@
 defmodule Mix.Tasks.Ai.Gen.Tests do
-  @shortdoc "Writes ExUnit tests and keeps those that prove something"
+  @shortdoc "Generates ExUnit tests for a module or a file"
 
   @moduledoc """
-  Writes tests for a module or a file. Every test is run in a sandbox before it is offered, and stays if it reaches a
-  line or notices a mistake in the code that no other test does. The report gives a score.
+  Generates ExUnit tests for a module or a file.
+
+  Each test is first run in a sandbox. It is kept if it covers a line or catches a mutation that no other test does. The
+  report includes a score.
 
       $ mix ai.gen.tests Shop.Cart
       $ mix ai.gen.tests lib/shop/cart.ex --dry-run
 
-  Some tests record what a function gives. After a change, this gives them the values of today, and shows those that
-  changed though nobody touched their function:
+  Recorded (snapshot) tests assert the value a function returned. After a change, `--update` refreshes those
+  values and reports those that changed although their function did not:
 
       $ mix ai.gen.tests Shop.Cart --update
 
   ## Options
 
-    * `--update` - updates the recorded tests that are there; with `--all` also those of unchanged functions
+    * `--update` - updates existing recorded tests; with `--all`, also those of unchanged functions
     * `--dry-run`, `-n` - shows the tests and writes nothing
     * `--yes`, `-y` - writes without asking
     * `--json`, `--quiet`, `--model`, `--session`, `--endpoint` - as in `mix help ai.explain`

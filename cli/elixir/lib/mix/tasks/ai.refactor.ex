@@ -1,21 +1,21 @@
 defmodule Mix.Tasks.Ai.Refactor do
-  @shortdoc "Changes code without changing what it does"
+  @shortdoc "Applies a refactoring, such as a rename"
 
   @moduledoc """
-  Refactors the project, shows the difference and asks; afterwards it is compiled and the affected tests run.
+  Applies a refactoring. Shows the diff and asks for approval, then compiles and runs the affected tests.
 
       $ mix ai.refactor rename-function Shop.Cart.sum/1 total --dry-run
       $ mix ai.refactor rename-function Shop.Cart.sum/1 total --yes
 
-  What can be done, and with which arguments, is told by `aiex refactor code --help`.
+  `aiex refactor code --help` lists the refactorings and their arguments.
 
   ## Options
 
     * `--dry-run`, `-n` - shows what would change and changes nothing
     * `--yes`, `-y` - changes without asking
-    * `--mentions` - `rename-module` also changes comments, docs and texts
-    * `--style` - how `organize-aliases` writes them
-    * `--functions` - what `split-module` takes out: `total/2,discount/1`
+    * `--mentions` - `rename-module` also changes comments, docs and strings
+    * `--style` - the alias style for `organize-aliases`
+    * `--functions` - the functions that `split-module` moves: `total/2,discount/1`
     * `--json`, `--quiet`, `--model`, `--session`, `--endpoint` - as in `mix help ai.explain`
   """
 

@@ -1,8 +1,8 @@
 defmodule Mix.Tasks.Ai.Undo do
-  @shortdoc "Puts the files of the last change back"
+  @shortdoc "Reverts the last change made by Aiex"
 
   @moduledoc """
-  Puts the files back that the last change of Aiex touched. A file that was changed since is not overwritten.
+  Reverts the last change made by Aiex. Files that were edited since are not overwritten.
 
       $ mix ai.undo
 

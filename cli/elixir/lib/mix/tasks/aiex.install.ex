@@ -1,19 +1,19 @@
 defmodule Mix.Tasks.Aiex.Install do
-  @shortdoc "Prepares a project for Aiex"
+  @shortdoc "Sets up a project for Aiex"
 
   @moduledoc """
-  Prepares the project for Aiex, after it was added to the dependencies. Says what it does; a second run changes nothing.
+  Sets up the project for Aiex. Run it after adding the dependency; running it again changes nothing.
 
       $ mix aiex.install
 
-    * `.iex.exs` - imports `Aiex.IEx`, so that `iex -S mix` has `ai_explain/1` and its siblings
-    * `.aiex.toml` - what the project forbids to Aiex; made with every line commented out
+    * `.iex.exs` - imports `Aiex.IEx`, so that `iex -S mix` has the `ai_*` helpers
+    * `.aiex.toml` - the project's restrictions on Aiex, created with every line commented out
 
-  It also looks at the dependency in `mix.exs` and at the program. In an umbrella it belongs to the root.
+  It also checks the dependency in `mix.exs` and looks for the `aiex` executable. In an umbrella, run it at the root.
 
   ## Options
 
-    * `--dry-run`, `-n` - says what it would do and does nothing
+    * `--dry-run`, `-n` - shows the changes and writes nothing
   """
 
   use Mix.Task
@@ -29,7 +29,7 @@ defmodule Mix.Tasks.Aiex.Install do
   """
 
   @aiex_toml """
-  # What Aiex may not do in this project. It only takes away; see docs/cli.md of Aiex.
+  # Restrictions on Aiex in this project. This file cannot grant permissions; see docs/cli.md in Aiex.
   # exclude = ["priv/secrets/**"]     # files that are not sent to the cluster
   # read_only = true                  # refuses every tool that changes files or runs commands
   # deny_tools = ["run_command"]
@@ -58,13 +58,13 @@ defmodule Mix.Tasks.Aiex.Install do
     advise(Enum.find(Mix.Project.config()[:deps] || [], &(elem(&1, 0) == :aiex)))
 
     case Program.find() do
-      {:ok, program} -> Mix.shell().info("the program is #{program}; next: mix ai.doctor")
+      {:ok, program} -> Mix.shell().info("found #{program}; next, run mix ai.doctor")
       {:error, error} -> Mix.shell().info(Exception.message(error))
     end
   end
 
   @doc """
-  What becomes of an `.iex.exs`: its new text, or `:unchanged`.
+  Returns the new contents of `.iex.exs`, or `:unchanged`.
 
       iex> Mix.Tasks.Aiex.Install.iex_exs("IO.puts(:hello)")
       "IO.puts(:hello)\\nimport_if_available(Aiex.IEx)\\n"
@@ -111,7 +111,7 @@ defmodule Mix.Tasks.Aiex.Install do
 
     unless is_list(options) and options[:runtime] == false and options[:only] do
       Mix.shell().info("""
-      mix.exs: {:aiex, …, only: :dev, runtime: false} keeps it out of releases and of the tests\
+      mix.exs: use {:aiex, …, only: :dev, runtime: false} to keep it out of releases and tests\
       """)
     end
   rescue

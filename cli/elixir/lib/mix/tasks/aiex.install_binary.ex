@@ -1,27 +1,26 @@
 defmodule Mix.Tasks.Aiex.InstallBinary do
-  @shortdoc "Installs the program that does the work"
+  @shortdoc "Installs the aiex and aiex-node executables"
 
   @moduledoc """
-  Installs `aiex`, and `aiex-node` for the private node of this machine, for the present user.
+  Installs `aiex` and `aiex-node` (the server, needed for a local node) for the current user.
 
       $ mix aiex.install_binary ~/aiex/target/release
       $ mix aiex.install_binary ./aiex --sha256 9f86d0…
       $ mix aiex.install_binary https://example.com/aiex --sha256 9f86d0…
 
-  A source is a directory that holds the programs, a file, or a URL; a file whose name begins with `aiex-node` is the
-  server. A download must have the given checksum; that of a file is checked when it is given, or stands beside it as
-  `FILE.sha256`. The task says where it put what, and with which checksum.
+  A source is a directory with the executables, a file, or a URL. A file whose name starts with `aiex-node` is installed
+  as the server. A URL requires `--sha256`. A file is verified if you pass `--sha256` or if `FILE.sha256` exists. The
+  task prints each installed path and its checksum.
 
   ## Options
 
-    * `--sha256 HEX` - the checksum of the source; once for each, in their order
+    * `--sha256 HEX` - the expected checksum; repeat it for each source, in order
   """
 
   use Mix.Task
 
   alias Aiex.{MixTask, Program}
 
-  # What a download may weigh.
   @timeout_ms 300_000
 
   @impl true
@@ -54,10 +53,10 @@ defmodule Mix.Tasks.Aiex.InstallBinary do
   defp version(path) do
     case System.cmd(path, ["--version"], stderr_to_stdout: true) do
       {version, 0} -> " (#{String.trim(version)})"
-      {said, status} -> Mix.raise("#{path} does not run here, it ended with #{status}: #{said}")
+      {said, status} -> Mix.raise("#{path} failed to run (exit status #{status}): #{said}")
     end
   rescue
-    error in ErlangError -> Mix.raise("#{path} does not run here: #{inspect(error.original)}")
+    error in ErlangError -> Mix.raise("#{path} failed to run: #{inspect(error.original)}")
   end
 
   defp fetch("http" <> _ = url, sum) do
@@ -67,7 +66,7 @@ defmodule Mix.Tasks.Aiex.InstallBinary do
 
   defp fetch(path, sum) do
     if File.dir?(path) do
-      if sum, do: Mix.raise("a checksum belongs to a file, not to a directory", exit_status: 2)
+      if sum, do: Mix.raise("--sha256 cannot be used with a directory", exit_status: 2)
       files = Enum.filter(["aiex", "aiex-node"], &File.regular?(Path.join(path, &1)))
       if files == [], do: Mix.raise("there is neither aiex nor aiex-node in #{path}")
       Enum.flat_map(files, &fetch(Path.join(path, &1), nil))
@@ -105,13 +104,18 @@ defmodule Mix.Tasks.Aiex.InstallBinary do
     http = [timeout: @timeout_ms] ++ if(url =~ ~r/^https:/, do: [ssl: tls], else: [])
 
     case :httpc.request(:get, {to_charlist(url), []}, http, body_format: :binary) do
-      {:ok, {{_, 200, _}, _, content}} -> content
-      {:ok, {{_, status, _}, _, _}} -> Mix.raise("#{url} answered with #{status}" <> by_hand())
-      {:error, reason} -> Mix.raise("#{url} cannot be reached: #{inspect(reason)}" <> by_hand())
+      {:ok, {{_, 200, _}, _, content}} ->
+        content
+
+      {:ok, {{_, status, _}, _, _}} ->
+        Mix.raise("#{url} returned HTTP status #{status}" <> by_hand())
+
+      {:error, reason} ->
+        Mix.raise("#{url} cannot be reached: #{inspect(reason)}" <> by_hand())
     end
   end
 
   defp by_hand do
-    "\nhint: download it in another way, then: mix aiex.install_binary FILE --sha256 HEX"
+    "\nhint: download it manually, then run: mix aiex.install_binary FILE --sha256 HEX"
   end
 end
