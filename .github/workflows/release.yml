@@ -1,0 +1,96 @@
+# On a tag vVERSION: runs `make release`, pushes the image to ghcr.io/OWNER/REPOSITORY:VERSION and
+# publishes the files as a GitHub release. It does not run the tests: tag a commit that passed them.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions: {}
+
+concurrency:
+  group: release-${{ github.ref }}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  # Runs the build scripts of dependencies, so its token is read-only. It restores no cache, so
+  # nothing from an earlier run can end up in a release.
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+
+      - name: Check that the tag matches Cargo.toml
+        run: |
+          version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "::error::The tag must be v$version, the version in Cargo.toml."
+            exit 1
+          fi
+
+      - uses: ./.github/actions/prepare-runner
+
+      - name: Build the release
+        run: make release DIST="$RUNNER_TEMP/dist"
+
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: dist
+          path: ${{ runner.temp }}/dist
+          if-no-files-found: error
+          retention-days: 7
+
+  image:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      packages: write
+    steps:
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+        with:
+          name: dist
+
+      - name: Push the image
+        env:
+          TOKEN: ${{ github.token }}
+          REGISTRY_AUTH_FILE: ${{ runner.temp }}/registry-auth.json
+        run: |
+          sha256sum --check SHA256SUMS
+          version=${GITHUB_REF_NAME#v}
+          skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          # Image names must be lowercase.
+          skopeo copy --retry-times 3 "docker-archive:aiex-$version-image.tar" "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$version"
+
+  # Last, so that a release is never announced without its image.
+  publish:
+    needs: image
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+        with:
+          name: dist
+
+      - name: Publish the GitHub release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sha256sum --check SHA256SUMS
+          version=${GITHUB_REF_NAME#v}
+          changelog=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md
+          options=(--verify-tag --title "Aiex $version")
+          options+=(--notes "See the [changelog]($changelog). Container image: \`ghcr.io/${GITHUB_REPOSITORY,,}:$version\`.")
+          if [[ $version == *-* ]]; then options+=(--prerelease); fi
+          gh release create "$GITHUB_REF_NAME" "${options[@]}" ./*
