@@ -37,9 +37,9 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-audit", Side::Node, 0, true),
     ("aiex-redaction", Side::Node, 0, true),
     ("aiex-policy", Side::Node, 2, true),
-    ("aiex-identity", Side::Node, 1, false),
+    ("aiex-identity", Side::Node, 2, false),
     ("aiex-audit-trail", Side::Node, 4, false),
-    ("aiex-security", Side::Node, 0, false),
+    ("aiex-security", Side::Node, 1, false),
     ("aiex-profile", Side::Node, 0, false),
     ("aiex-telemetry", Side::Node, 0, false),
     ("aiex-placement", Side::Cluster, 0, true),
@@ -88,7 +88,6 @@ const PEOPLE_MAY_SEE: &[&str] = &[
 /// Outside package and the only crates that may name it.
 const DOORS: &[(&str, &[&str])] = &[
     ("prost", &["aiex-proto", "aiex-consensus", "aiex-bench"]),
-    ("imara-diff", &["aiex-session"]),
     (
         "tree-sitter",
         &[

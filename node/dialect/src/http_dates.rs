@@ -1,83 +1,28 @@
-//! Dates in headers, to and from seconds since 1970. Pure arithmetic on the civil calendar; reads no clock.
+//! Dates in headers, to and from seconds since 1970. Reads no clock.
 
-const DAY_S: i64 = 86_400;
-const MONTHS: [&str; 12] = [
-    "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
-];
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
 
-/// Days from 1970-01-01, after H. Hinnant, "chrono-compatible low-level date algorithms".
-const fn days(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
-}
-
-fn seconds(year: i64, month: i64, day: i64, time: &str) -> Option<i64> {
-    let mut parts = time.split(':').map(|part| part.parse::<i64>().ok());
-    let (hour, minute, second) = (parts.next()??, parts.next()??, parts.next()??);
-    let sane = (1970..=9999).contains(&year)
-        && (1..=12).contains(&month)
-        && (1..=31).contains(&day)
-        && (0..24).contains(&hour)
-        && (0..60).contains(&minute)
-        && (0..=60).contains(&second)
-        && parts.next().is_none();
-    sane.then(|| days(year, month, day) * DAY_S + hour * 3_600 + minute * 60 + second)
-}
-
-/// Reads `2026-12-17T09:30:00Z`, also with a fraction (cut off) or an offset.
+/// Reads `2026-12-17T09:30:00Z`, also with a fraction (cut off), another offset or none.
 pub(crate) fn from_rfc3339(text: &str) -> Option<i64> {
-    let (date, time) = text.trim().split_once(['T', 't', ' '])?;
-    let mut parts = date.splitn(3, '-').map(|part| part.parse::<i64>().ok());
-    let (year, month, day) = (parts.next()??, parts.next()??, parts.next()??);
-    let clock = time.get(..8)?;
-    let zone = time
-        .get(8..)?
-        .trim_start_matches(|ch: char| ch == '.' || ch.is_ascii_digit());
-    let offset_s = match zone {
-        "Z" | "z" | "" => 0,
-        _ => {
-            let sign = if zone.starts_with('-') { -1 } else { 1 };
-            let (hours, minutes) = zone.get(1..)?.split_once(':')?;
-            sign * (hours.parse::<u8>().ok().map(i64::from)? * 3_600
-                + minutes.parse::<u8>().ok().map(i64::from)? * 60)
-        }
-    };
-    Some(seconds(year, month, day, clock)? - offset_s)
+    let text = text.trim();
+    let moment: Timestamp = text.parse().or_else(|_| format!("{text}Z").parse()).ok()?;
+    // Go writes the year 1 for "no time"
+    Some(moment.as_second()).filter(|unix_s| *unix_s >= 0)
 }
 
 /// Reads the date of an HTTP header: `Thu, 17 Dec 2026 09:30:00 GMT`.
 pub(crate) fn from_http(text: &str) -> Option<i64> {
-    let mut parts = text.trim().split_once(", ")?.1.split(' ');
-    let day = parts.next()?.parse().ok()?;
-    let name = parts.next()?;
-    let month = MONTHS.iter().position(|month| *month == name)?;
-    let year = parts.next()?.parse().ok()?;
-    seconds(year, i64::try_from(month).ok()? + 1, day, parts.next()?)
+    let parser = DateTimeParser::new().relaxed_weekday(true);
+    Some(parser.parse_timestamp(text.trim()).ok()?.as_second())
 }
 
 /// Writes `2026-12-17T09:30:00Z`.
 pub(crate) fn to_rfc3339(unix_s: u64) -> String {
-    let unix_s = i64::try_from(unix_s).unwrap_or(0);
-    let (day_number, second) = (unix_s / DAY_S + 719_468, unix_s % DAY_S);
-    let era = day_number / 146_097;
-    let day_of_era = day_number % 146_097;
-    let year_of_era =
-        (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted + 2) / 5 + 1;
-    let month = if shifted < 10 {
-        shifted + 3
-    } else {
-        shifted - 9
-    };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    let (hour, minute, second) = (second / 3_600, second / 60 % 60, second % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z")
+    let moment = i64::try_from(unix_s)
+        .ok()
+        .and_then(|it| Timestamp::from_second(it).ok());
+    moment.unwrap_or(Timestamp::UNIX_EPOCH).to_string()
 }
 
 #[cfg(test)]

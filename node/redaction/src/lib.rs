@@ -17,3 +17,4 @@ pub use json_strings::{JsonField, RawJsonString, rewrite_json_strings, rewrite_r
 pub use placeholders::{Placeholders, SeenSecrets};
 pub use request_scan::{RequestScan, ScanResult};
 pub use scanner::{Config, Error, SecretScanner};
+pub use shapes::TOKEN_SHAPES;

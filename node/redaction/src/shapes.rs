@@ -6,38 +6,66 @@
 const START: &str = r"(?:(?-u:\b)|\\[nrt])";
 const SECRET_NAME: &str = r"(?:secret|passw(?:or)?d|passphrase|token|salt|(?:api|access|private|signing|encryption|license)[_-]?key)";
 
-const TOKENS: [(&str, &str); 12] = [
-    ("aiex_token", r"aiex_[0-9a-f]{16}_[A-Za-z0-9_-]{16,}"),
-    ("api_key", r"(?:sk-|gsk_|xai-|pplx-)[A-Za-z0-9_-]{20,}"),
-    ("aws_key_id", r"(?:AKIA|ASIA|ABIA|ACCA)[A-Z2-7]{16}(?-u:\b)"),
+/// Tokens with a shape of their own, for prompts and for logs: kind, a quick pattern that is in every match, and the pattern.
+pub const TOKEN_SHAPES: [(&str, &str, &str); 12] = [
+    (
+        "aiex_token",
+        r"aiex_[0-9a-f]{4}",
+        r"aiex_[0-9a-f]{16}_[A-Za-z0-9_-]{16,}",
+    ),
+    (
+        "api_key",
+        r"sk-|gsk_|xai-|pplx-",
+        r"(?:sk-|gsk_|xai-|pplx-)[A-Za-z0-9_-]{20,}",
+    ),
+    (
+        "aws_key_id",
+        r"AKIA|ASIA|ABIA|ACCA",
+        r"(?:AKIA|ASIA|ABIA|ACCA)[A-Z2-7]{16}(?-u:\b)",
+    ),
     (
         "github_token",
+        r"gh[pousr]_|github_pat_",
         r"gh[pousr]_[A-Za-z0-9]{36,}|github_pat_[A-Za-z0-9_]{22,}",
     ),
-    ("gitlab_token", r"gl(?:pat|dt|rt|ptt)-[A-Za-z0-9_-]{20,}"),
+    (
+        "gitlab_token",
+        r"gl(?:pat|dt|rt|ptt)-",
+        r"gl(?:pat|dt|rt|ptt)-[A-Za-z0-9_-]{20,}",
+    ),
     (
         "slack_token",
+        r"xox|xapp-|hooks\.slack",
         r"(?:xox[abeoprs]|xapp)-[A-Za-z0-9-]{10,}|hooks\.slack\.com/services/[A-Za-z0-9/]{20,}",
     ),
-    ("google_key", r"(?:AIza|GOCSPX-|ya29\.)[A-Za-z0-9_-]{24,}"),
+    (
+        "google_key",
+        r"AIza|GOCSPX-|ya29\.",
+        r"(?:AIza|GOCSPX-|ya29\.)[A-Za-z0-9_-]{24,}",
+    ),
     (
         "stripe_key",
+        r"k_live_|k_test_|whsec_",
         r"(?:[sr]k_(?:live|test)|whsec)_[A-Za-z0-9]{16,}",
     ),
     (
         "sendgrid_key",
+        r"SG\.",
         r"SG\.[A-Za-z0-9_-]{16,}\.[A-Za-z0-9_-]{16,}",
     ),
     (
         "registry_token",
+        r"npm_|hf_|dckr_pat_|pypi-",
         r"(?:npm_|hf_|dckr_pat_)[A-Za-z0-9]{27,}|pypi-[A-Za-z0-9_-]{40,}",
     ),
     (
         "infrastructure_token",
+        r"dop_v1_|fo1_|fm2_|hvs\.|glsa_|shpat_|AGE-SECRET",
         r"(?:dop_v1_|fo1_|fm2_|hvs\.|glsa_|shpat_|AGE-SECRET-KEY-1)[A-Za-z0-9_+/=-]{30,}",
     ),
     (
         "jwt",
+        r"eyJ",
         r"eyJ[A-Za-z0-9_-]{8,}\.eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]*",
     ),
 ];
@@ -62,7 +90,7 @@ pub(crate) fn built_in() -> Vec<(String, String)> {
         r"(?:Bearer|Basic) ([A-Za-z0-9._~+/=-]{16,})".to_owned(),
     ];
     let key = r"-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----((?:-?[^-])*)".to_owned();
-    let tokens = TOKENS.map(|(kind, pattern)| (kind, format!("{START}({pattern})")));
+    let tokens = TOKEN_SHAPES.map(|(kind, _, pattern)| (kind, format!("{START}({pattern})")));
     // a search or a range of lines shows a key without its header
     let line = r"(?:^|[ \t\n:]|\\[nt])([A-Za-z0-9+/]{64,76})(?:\r|\\|(?m:$))".to_owned();
     let last = r"([A-Za-z0-9+/=]+)[\r\n\\][ \t\n\\rn0-9]*-----END [A-Z ]*PRIVATE".to_owned();

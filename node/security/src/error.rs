@@ -119,16 +119,4 @@ impl Error {
             Self::Certificate(_) => "check that getrandom(2) is allowed for this process".into(),
         }
     }
-
-    /// True when the caller is not who it claims to be (as opposed to a fault of ours).
-    pub const fn is_authentication(&self) -> bool {
-        matches!(
-            self,
-            Self::TokenMalformed
-                | Self::TokenChecksum
-                | Self::TokenUnknown
-                | Self::TokenExpired
-                | Self::TokenRevoked
-        )
-    }
 }

@@ -3,11 +3,12 @@
 //! Works by shape, so it also hides what only looks like a secret: hiding too much is the better
 //! mistake. Not a filter for prompts: those need file rules and known values as well.
 
+use aiex_redaction::TOKEN_SHAPES;
 use regex::{Regex, RegexSet};
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
-/// Kind, hint and pattern. What group `keep` matched stays; the rest of the match is replaced.
+/// What logs hide besides [`TOKEN_SHAPES`], and looser forms of two of those: kind, hint and pattern. What group `keep` matched stays; the rest of the match is replaced.
 /// Patterns are ASCII and never match a quote or backslash at their end, so that redacted JSON
 /// stays JSON. The hint is in every match: all patterns at once take a hundred times as long as all hints.
 const RULES: &[(&str, &str, &str)] = &[
@@ -23,37 +24,6 @@ const RULES: &[(&str, &str, &str)] = &[
         r"aiex_[0-9a-f]{16}_[A-Za-z0-9_-]{16,}",
     ),
     ("api_key", "sk-", r"(?-u:\b)sk-[A-Za-z0-9_-]{16,}"),
-    (
-        "aws_key_id",
-        "AKIA|ASIA|ABIA|ACCA",
-        r"(?-u:\b)(?:AKIA|ASIA|ABIA|ACCA)[A-Z2-7]{16}(?-u:\b)",
-    ),
-    (
-        "github_token",
-        "gh[pousr]_|github_pat_",
-        r"(?-u:\b)(?:gh[pousr]_[A-Za-z0-9]{36,}|github_pat_[A-Za-z0-9_]{22,})",
-    ),
-    (
-        "gitlab_token",
-        "glpat-",
-        r"(?-u:\b)glpat-[A-Za-z0-9_-]{20,}",
-    ),
-    (
-        "slack_token",
-        "xox",
-        r"(?-u:\b)xox[abeoprs]-[A-Za-z0-9-]{10,}",
-    ),
-    ("google_key", "AIza", r"(?-u:\b)AIza[A-Za-z0-9_-]{35}"),
-    (
-        "registry_token",
-        "npm_|hf_|pypi-",
-        r"(?-u:\b)(?:npm_[A-Za-z0-9]{36}|hf_[A-Za-z0-9]{30,}|pypi-[A-Za-z0-9_-]{40,})",
-    ),
-    (
-        "jwt",
-        "eyJ",
-        r"(?-u:\b)eyJ[A-Za-z0-9_-]{8,}\.eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]*",
-    ),
     (
         "bearer",
         "(?i-u:bearer|authorization)",
@@ -73,14 +43,24 @@ const RULES: &[(&str, &str, &str)] = &[
 
 struct Rules {
     hints: RegexSet,
-    each: Vec<Regex>,
+    each: Vec<(&'static str, Regex)>,
 }
 
 static COMPILED: LazyLock<Option<Rules>> = LazyLock::new(|| {
-    let patterns = RULES.iter().map(|(_, _, pattern)| Regex::new(pattern));
+    let tokens = TOKEN_SHAPES.map(|(kind, hint, it)| (kind, hint, format!(r"(?-u:\b)(?:{it})")));
+    let mut rules = Vec::from_iter(
+        RULES
+            .iter()
+            .map(|&(kind, hint, it)| (kind, hint, it.to_owned())),
+    );
+    // after the private key, whose text may look like anything
+    rules.splice(1..1, tokens);
+    let each = rules
+        .iter()
+        .map(|(kind, _, it)| Some((*kind, Regex::new(it).ok()?)));
     Some(Rules {
-        hints: RegexSet::new(RULES.iter().map(|(_, hint, _)| hint)).ok()?,
-        each: patterns.collect::<Result<_, _>>().ok()?,
+        hints: RegexSet::new(rules.iter().map(|(_, hint, _)| hint)).ok()?,
+        each: each.collect::<Option<_>>()?,
     })
 });
 
@@ -93,8 +73,9 @@ pub fn redact(text: &str) -> Cow<'_, str> {
     let hits = rules.hints.matches(text);
     let mut result = Cow::Borrowed(text);
     for index in &hits {
-        let replacement = format!("${{keep}}[redacted:{}]", RULES[index].0);
-        let replaced = rules.each[index].replace_all(&result, replacement.as_str());
+        let (kind, pattern) = &rules.each[index];
+        let replacement = format!("${{keep}}[redacted:{kind}]");
+        let replaced = pattern.replace_all(&result, replacement.as_str());
         if let Cow::Owned(changed) = replaced {
             result = Cow::Owned(changed);
         }
@@ -155,6 +136,9 @@ mod tests {
                 "[redacted:github_token]",
             ),
             ("glpat-0123456789_abcdefXYZ", "[redacted:gitlab_token]"),
+            ("gsk_0123456789abcdefghijkl", "[redacted:api_key]"),
+            ("xai-0123456789abcdefghijkl", "[redacted:api_key]"),
+            ("sk_live_0123456789abcdef", "[redacted:stripe_key]"),
             ("xoxb-0123456789-abc", "[redacted:slack_token]"),
             (
                 "AIzaSyA0123456789abcdefghijklmnopqrstuv",

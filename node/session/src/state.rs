@@ -192,11 +192,6 @@ impl State {
         state
     }
 
-    /// Tells the turn a request started, if it did.
-    pub fn turn_of_request(&self, request_id: &str) -> Option<TurnNumber> {
-        self.turn_requests.get(request_id).map(|known| known.turn)
-    }
-
     /// The messages of the running turn, its prompt first; empty when idle.
     pub fn turn_messages(&self) -> &[Message] {
         let first = self.turn.as_ref().map(|turn| turn.first_message);

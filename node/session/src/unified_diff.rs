@@ -1,11 +1,13 @@
 //! Line diffs by Myers' algorithm, printed as unified diffs that `patch` accepts.
 
-use imara_diff::{Algorithm, Diff, Hunk, InternedInput};
-use std::fmt::Write;
+use similar::{ChangeTag, DiffOp, TextDiff};
 use std::ops::Range;
+use std::time::Duration;
 
 /// Lines shown around a change.
-const CONTEXT_LINES: u32 = 3;
+const CONTEXT_LINES: usize = 3;
+/// Time for the shortest diff; of texts with thousands of changed lines a longer one will do.
+const SHORTEST_LIMIT: Duration = Duration::from_secs(1);
 
 /// A diff between two versions of one file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,86 +27,44 @@ impl LineDiff {
 
 /// Compares two versions line by line; `None` is a file that does not exist.
 pub fn line_diff(path: &str, before: Option<&str>, after: Option<&str>) -> LineDiff {
-    let old: Vec<&str> = lines(before.unwrap_or_default());
-    let new: Vec<&str> = lines(after.unwrap_or_default());
-    let mut input = InternedInput::default();
-    input.update_before(old.iter().copied());
-    input.update_after(new.iter().copied());
-    let mut diff = Diff::compute(Algorithm::Myers, &input);
-    diff.postprocess_lines(&input);
-    let mut unified = String::new();
-    let hunks: Vec<Hunk> = diff.hunks().collect();
-    if !hunks.is_empty() || before.is_some() != after.is_some() {
-        let name = |side: &str, exists: bool| {
-            let there = format!("{side}/{path}");
-            if exists {
-                there
-            } else {
-                "/dev/null".to_owned()
-            }
-        };
-        let old_name = name("a", before.is_some());
-        let new_name = name("b", after.is_some());
-        unified = format!("--- {old_name}\n+++ {new_name}\n");
-    }
-    for group in grouped(&hunks) {
-        print_group(&mut unified, group, &old, &new);
-    }
-    LineDiff {
-        unified,
-        lines_added: diff.count_additions(),
-        lines_removed: diff.count_removals(),
-    }
-}
-
-fn lines(text: &str) -> Vec<&str> {
-    text.split_inclusive('\n').collect()
-}
-
-/// Hunks whose context would touch are printed under one header.
-fn grouped(hunks: &[Hunk]) -> impl Iterator<Item = &[Hunk]> {
-    hunks.chunk_by(|one, next| next.before.start - one.before.end <= 2 * CONTEXT_LINES)
-}
-
-fn print_group(out: &mut String, group: &[Hunk], old: &[&str], new: &[&str]) {
-    let (Some(first), Some(last)) = (group.first(), group.last()) else {
-        return;
+    let [old, new] =
+        [before, after].map(|it| Vec::from_iter(it.unwrap_or_default().split_inclusive('\n')));
+    let compared = TextDiff::configure()
+        .timeout(SHORTEST_LIMIT)
+        .diff_slices(&old, &new);
+    let mut diff = LineDiff {
+        unified: String::new(),
+        lines_added: 0,
+        lines_removed: 0,
     };
-    let lead = first.before.start.min(CONTEXT_LINES);
-    let trail = (old.len() as u32 - last.before.end).min(CONTEXT_LINES);
-    let before = first.before.start - lead..last.before.end + trail;
-    let after = first.after.start - lead..last.after.end + trail;
-    // Writing to a string cannot fail.
-    let _ = writeln!(out, "@@ -{} +{} @@", span(&before), span(&after));
-    let mut at = before.start;
-    for hunk in group {
-        print_lines(out, ' ', old, at..hunk.before.start);
-        print_lines(out, '-', old, hunk.before.clone());
-        print_lines(out, '+', new, hunk.after.clone());
-        at = hunk.before.end;
+    if before != after {
+        let name = |side, text: Option<&str>| {
+            text.map_or("/dev/null".to_owned(), |_| format!("{side}/{path}"))
+        };
+        diff.unified = format!("--- {}\n+++ {}\n", name("a", before), name("b", after));
     }
-    print_lines(out, ' ', old, at..before.end);
+    for group in compared.grouped_ops(CONTEXT_LINES) {
+        let [from, to] =
+            [DiffOp::old_range, DiffOp::new_range].map(|side| span(group.iter().map(side)));
+        diff.unified.push_str(&format!("@@ -{from} +{to} @@\n"));
+        for change in group.iter().flat_map(|it| compared.iter_changes(it)) {
+            diff.lines_added += u32::from(change.tag() == ChangeTag::Insert);
+            diff.lines_removed += u32::from(change.tag() == ChangeTag::Delete);
+            diff.unified
+                .push_str(&format!("{}{}", change.tag(), change.value()));
+            if !change.value().ends_with('\n') {
+                diff.unified.push_str("\n\\ No newline at end of file\n");
+            }
+        }
+    }
+    diff
 }
 
 /// `start,length` with lines counted from 1; an empty side names the line before it.
-fn span(range: &Range<u32>) -> String {
-    let length = range.end - range.start;
-    let start = if length == 0 {
-        range.start
-    } else {
-        range.start + 1
-    };
-    format!("{start},{length}")
-}
-
-fn print_lines(out: &mut String, mark: char, lines: &[&str], range: Range<u32>) {
-    for line in &lines[range.start as usize..range.end as usize] {
-        out.push(mark);
-        out.push_str(line);
-        if !line.ends_with('\n') {
-            out.push_str("\n\\ No newline at end of file\n");
-        }
-    }
+fn span(parts: impl Iterator<Item = Range<usize>> + Clone) -> String {
+    let start = parts.clone().map(|it| it.start).min().unwrap_or_default();
+    let length: usize = parts.map(|it| it.len()).sum();
+    format!("{},{length}", start + usize::from(length > 0))
 }
 
 #[cfg(test)]

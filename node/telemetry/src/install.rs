@@ -38,11 +38,6 @@ impl Guard {
         self.metrics.clone()
     }
 
-    /// Gives all metrics in the Prometheus text format.
-    pub fn metrics_text(&self) -> String {
-        self.metrics.render()
-    }
-
     /// Ends the upkeep and sends the last traces, within [`SHUTDOWN_LIMIT`]. Returns false when
     /// traces were left behind; nothing else is lost then.
     pub async fn shutdown(self) -> bool {

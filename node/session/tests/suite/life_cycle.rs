@@ -100,7 +100,6 @@ fn a_turn_starts_when_none_runs_and_only_by_a_person() {
 fn a_repeated_prompt_starts_no_second_turn() {
     let running = Given::events([created()]).and(&ana(), start("p1", ask("?")));
     running.when(&ana(), start("p1", ask("?"))).then(&[]);
-    assert_eq!(running.state.turn_of_request("p1"), Some(1));
     let other = start("p1", Task::Explain { target: text("A") });
     running
         .when(&ana(), other)

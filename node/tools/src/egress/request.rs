@@ -8,6 +8,7 @@ use super::{
 };
 
 const HEAD_BYTES_MAX: usize = 16 << 10;
+const HEADERS_MAX: usize = 128;
 const PLAIN_PORT: u16 = 80;
 /// Headers that are for the proxy, or that the broker sets itself.
 const NOT_PASSED: [&str; 7] = [
@@ -26,7 +27,8 @@ pub(super) struct ProxyRequest {
     method: String,
     /// Without its first slash.
     path: String,
-    headers: Vec<String>,
+    /// Names and values.
+    headers: Vec<(String, String)>,
 }
 
 pub(super) enum ProxyUse {
@@ -71,16 +73,14 @@ impl ProxyRequest {
         let mut head =
             format!("{method} /{path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n");
         let mut body_bytes = 0;
-        for line in headers {
-            let (name, value) = line.split_once(':').ok_or(MALFORMED)?;
+        for (name, value) in headers {
             match name.to_ascii_lowercase().as_str() {
-                name if name.contains(' ') || !name.is_ascii() => return Err(MALFORMED.into()),
                 "transfer-encoding" => return Err("a body needs a length".into()),
                 "content-length" if method == "POST" => {
                     body_bytes = value.trim().parse().or(Err(MALFORMED))?;
                 }
                 name if NOT_PASSED.contains(&name) => {}
-                _ => head.push_str(&format!("{line}\r\n")),
+                _ => head.push_str(&format!("{name}: {value}\r\n")),
             }
         }
         if method == "POST" {
@@ -91,13 +91,25 @@ impl ProxyRequest {
     }
 
     fn parse(head: &str) -> Option<Self> {
-        let mut lines = head.strip_suffix("\r\n\r\n")?.split("\r\n");
-        if lines.clone().any(|line| line.contains(char::is_control)) {
+        // stricter than the parser, which takes tabs and bare line feeds
+        if head
+            .split("\r\n")
+            .any(|line| line.contains(char::is_control))
+        {
             return None;
         }
-        let words: Vec<&str> = lines.next()?.split(' ').collect();
-        let [method, target, "HTTP/1.1" | "HTTP/1.0"] = words[..] else {
-            return None;
+        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut request = httparse::Request::new(&mut headers);
+        request
+            .parse(head.as_bytes())
+            .ok()
+            .filter(httparse::Status::is_complete)?;
+        let (method, target) = request.method.zip(request.path)?;
+        let owned = |it: &httparse::Header<'_>| {
+            (
+                it.name.to_owned(),
+                String::from_utf8_lossy(it.value).into_owned(),
+            )
         };
         let (destination, path) = if method == "CONNECT" {
             (Destination::parse(target, TLS_PORT)?, "")
@@ -110,7 +122,7 @@ impl ProxyRequest {
             destination,
             method: method.into(),
             path: path.into(),
-            headers: lines.map(String::from).collect(),
+            headers: request.headers.iter().map(owned).collect(),
         })
     }
 }
