@@ -90,7 +90,7 @@ impl LocalNode {
         self.dir.join("token")
     }
 
-    /// The running node, proved to be ours by its start time and command line.
+    /// The running node, proved to be ours by the lock that it holds.
     pub(crate) fn running(&self) -> Option<Record> {
         let record = Record::read(&self.dir)?;
         Process::of(&record, &self.dir).is_alive().then_some(record)

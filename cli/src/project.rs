@@ -15,7 +15,6 @@ use aiex_executor::project_state::ProjectState;
 use moved_directories::ProjectLocation;
 use repository_name::{Repository, origin_url, plain_url};
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 /// Most bytes read of `mix.exs` and of a git configuration.
@@ -227,8 +226,9 @@ fn name_of_0_1(root: &Path) -> String {
 }
 
 fn executor_id(root: &Path) -> String {
-    let host = read_small(Path::new("/proc/sys/kernel/hostname")).unwrap_or_default();
-    let user = fs::metadata("/proc/self").map_or(0, |metadata| metadata.uid());
+    let system = rustix::system::uname();
+    let host = system.nodename().to_string_lossy();
+    let user = rustix::process::geteuid().as_raw();
     let mut hasher = blake3::Hasher::new();
     hasher
         .update(host.trim().as_bytes())

@@ -116,7 +116,11 @@ async fn in_browser(invocation: &Invocation, client: &Client) -> Result<Login, E
         printable(&begun.url)
     ));
     if invocation.environment.stdin_is_terminal && begun.url.starts_with("https://") {
-        let mut opener = tokio::process::Command::new("xdg-open");
+        let mut opener = tokio::process::Command::new(if cfg!(target_os = "macos") {
+            "open"
+        } else {
+            "xdg-open"
+        });
         let _the_address_was_shown = opener
             .arg(&begun.url)
             .stdin(Stdio::null())

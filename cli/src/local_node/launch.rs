@@ -1,6 +1,6 @@
 //! Finding the server program, starting it detached, and waiting until it serves.
 
-use super::process::{Process, started_ticks};
+use super::process::{Process, running_lock, started_ticks};
 use super::{LocalNode, Record, wait_until};
 use crate::environment::now_unix_ms;
 use crate::error::Error;
@@ -95,14 +95,16 @@ pub(super) fn launch(
     // Lines of earlier runs explain nothing about this one.
     let log_start = log_file.metadata().map_or(0, |metadata| metadata.len());
     let told = local.told().settings;
+    // The lock of the new node must not vouch for the id of an old one.
+    Record::forget(&local.dir);
     let mut child = spawn(binary, local, addresses, log_file)?;
     let log = || local.last_log_lines(log_start);
     let started = wait_addresses(&mut child, &addresses_file, &log).and_then(|addresses| {
         let pid = i32::try_from(child.id()).unwrap_or(i32::MAX);
         let record = Record {
             pid,
-            process_started_ticks: started_ticks(pid)
-                .ok_or_else(|| failed("it ended at once", &log()))?,
+            process_started_ticks: started_ticks(pid).unwrap_or_default(),
+            holds_lock: true,
             started_unix_ms: now_unix_ms(),
             client: addresses.client,
             operations: addresses.operations,
@@ -168,7 +170,7 @@ fn spawn(
         .arg(local.token_file())
         .current_dir(&local.dir)
         .env_remove("AIEX_TOKEN")
-        .stdin(Stdio::null())
+        .stdin(running_lock(&local.dir)?)
         .stdout(printed)
         .stderr(log)
         // Its own group: Ctrl-C in the terminal is for this program, not for the node.

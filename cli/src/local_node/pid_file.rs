@@ -14,7 +14,11 @@ const NAME: &str = "node.json";
 pub(crate) struct Record {
     pub(crate) pid: i32,
     /// Start time of the process in clock ticks since boot: tells it from a later process with the same id.
+    /// Only releases up to 0.2 rely on it; 0 without `/proc`.
     pub(crate) process_started_ticks: u64,
+    /// It holds the lock of [`super::process::running_lock`], as nodes do that 0.3 or later has started.
+    #[serde(default)]
+    pub(crate) holds_lock: bool,
     pub(crate) started_unix_ms: i64,
     /// Address for clients.
     pub(crate) client: String,

@@ -1,14 +1,20 @@
 //! One process, identified well enough to signal it: its id alone may belong to somebody else by now.
 
-use super::Record;
+use super::{Record, wait_until};
 use crate::error::Error;
 use aiex_proto::code::ErrorCode;
 use rustix::process::{Pid, Signal, kill_process};
-use std::fs;
+use std::fs::{self, File, OpenOptions, TryLockError};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 /// Position of the start time in `/proc/PID/stat`, counted after the command's closing parenthesis.
 const START_TIME_FIELD: usize = 19;
+
+/// The file that a running node keeps locked.
+const RUNNING: &str = "running";
+/// How long others may look at that lock.
+const PROBES_WAIT_MS: u64 = 2_000;
 
 /// State of an open connection in `/proc/net/tcp`.
 const ESTABLISHED: &str = "01";
@@ -18,6 +24,7 @@ const ESTABLISHED: &str = "01";
 pub(super) struct Process {
     pid: i32,
     started_ticks: u64,
+    holds_lock: bool,
     data_dir: PathBuf,
 }
 
@@ -26,12 +33,17 @@ impl Process {
         Self {
             pid: record.pid,
             started_ticks: record.process_started_ticks,
+            holds_lock: record.holds_lock,
             data_dir: data_dir.to_owned(),
         }
     }
 
     /// True when it runs and is the node of this data directory.
     pub(super) fn is_alive(&self) -> bool {
+        if self.holds_lock {
+            let probed = File::open(self.data_dir.join(RUNNING)).map(|it| it.try_lock_shared());
+            return matches!(probed, Ok(Err(TryLockError::WouldBlock)));
+        }
         started_ticks(self.pid) == Some(self.started_ticks) && self.serves_our_directory()
     }
 
@@ -72,6 +84,30 @@ impl Process {
     }
 }
 
+/// A locked file to be the standard input of a new node: the system releases the lock when that has ended.
+pub(super) fn running_lock(data_dir: &Path) -> Result<File, Error> {
+    let path = data_dir.join(RUNNING);
+    let mut options = OpenOptions::new();
+    let file = options
+        .read(true)
+        .append(true)
+        .create(true)
+        .mode(0o600)
+        .open(&path);
+    let file = file.map_err(|error| Error::file("open", &path, &error))?;
+    if wait_until(PROBES_WAIT_MS, || file.try_lock().is_ok()) {
+        return Ok(file);
+    }
+    Err(Error::refused(
+        ErrorCode::Conflict,
+        format!(
+            "an unknown node is already running in {}",
+            data_dir.display()
+        ),
+        "find it with: pgrep -fl aiex-node; then stop it with kill",
+    ))
+}
+
 /// True when a program holds a connection to this address of the machine's loopback.
 pub(super) fn is_connected(address: &str) -> bool {
     let Some(port) = address
@@ -80,12 +116,24 @@ pub(super) fn is_connected(address: &str) -> bool {
     else {
         return false;
     };
-    let connections = fs::read_to_string("/proc/net/tcp").unwrap_or_default();
+    let Ok(connections) = fs::read_to_string("/proc/net/tcp") else {
+        let mut netstat = std::process::Command::new("/usr/sbin/netstat");
+        let listed = netstat.args(["-n", "-p", "tcp"]).output();
+        return listed.is_ok_and(|it| netstat_has(&String::from_utf8_lossy(&it.stdout), port));
+    };
     connections.lines().skip(1).any(|line| {
         let mut fields = line.split_whitespace().skip(1);
         let (local, _, state) = (fields.next(), fields.next(), fields.next());
         state == Some(ESTABLISHED)
             && local.is_some_and(|local| local.ends_with(&format!(":{port:04X}")))
+    })
+}
+
+/// Reads the table of the BSD `netstat`, whose addresses end in `.PORT`.
+pub(super) fn netstat_has(table: &str, port: u16) -> bool {
+    table.lines().any(|line| {
+        let fields = Vec::from_iter(line.split_whitespace());
+        matches!(fields[..], [_, _, _, local, _, "ESTABLISHED", ..] if local.ends_with(&format!(".{port}")))
     })
 }
 

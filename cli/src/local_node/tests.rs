@@ -115,10 +115,11 @@ fn a_foreign_process_under_the_same_id_is_left_alone() {
     create_private_dir(&node.dir).expect("a directory");
     let own = i32::try_from(std::process::id()).expect("a process id");
     let ticks = process::started_ticks(own).expect("this process runs");
-    for process_started_ticks in [ticks, ticks + 1] {
+    for (process_started_ticks, holds_lock) in [(ticks, false), (ticks + 1, false), (ticks, true)] {
         let record = Record {
             pid: own,
             process_started_ticks,
+            holds_lock,
             started_unix_ms: 0,
             client: "127.0.0.1:1".into(),
             operations: "127.0.0.1:1".into(),
@@ -153,4 +154,24 @@ fn a_token_others_can_read_is_refused() {
     fs::set_permissions(node.token_file(), fs::Permissions::from_mode(0o644)).expect("a mode");
     let error = node.token().expect_err("too open");
     assert!(error.hint().contains("chmod 600"), "{}", error.hint());
+}
+
+#[test]
+fn a_node_of_an_earlier_release_is_found_without_its_lock() {
+    let _turn = turn();
+    let dir = tempfile::tempdir().expect("a directory");
+    let node = local(dir.path(), SERVES);
+    let mut record = node.start().expect("a start").record;
+    record.holds_lock = false;
+    record.write(&node.dir).expect("a note");
+    assert_eq!(node.stop().expect("a stop"), Stopped::Gracefully);
+}
+
+#[test]
+fn connections_are_read_from_the_table_of_netstat() {
+    let table = "Proto Recv-Q Send-Q  Local Address  Foreign Address  (state)\n\
+        tcp4 0 0  127.0.0.1.7400  127.0.0.1.50000  ESTABLISHED\n\
+        tcp4 0 0  127.0.0.1.7401  127.0.0.1.50001  TIME_WAIT\n";
+    let found = [7400, 400, 7401, 50000].map(|port| process::netstat_has(table, port));
+    assert_eq!(found, [true, false, false, false]);
 }

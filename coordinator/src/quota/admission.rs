@@ -218,6 +218,10 @@ fn no_ledger() -> Error {
 
 /// Microseconds of a clock that goes on while the machine is suspended: a lease must not outlast that.
 pub(super) fn now_us() -> u64 {
+    #[cfg(target_os = "linux")]
     let now = clock_gettime(ClockId::Boottime);
+    // macOS counts sleep in this one
+    #[cfg(not(target_os = "linux"))]
+    let now = clock_gettime(ClockId::Monotonic);
     now.tv_sec.unsigned_abs() * 1_000_000 + now.tv_nsec.unsigned_abs() / 1_000
 }

@@ -7,6 +7,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 /// Above this many new objects one sync of the file system is quicker than one for each.
+#[cfg(target_os = "linux")]
 const SYNCED_SINGLY_MAX: usize = 32;
 
 /// Names a content or a whole directory.
@@ -68,10 +69,13 @@ impl Objects {
         let staged = std::mem::take(&mut self.staged);
         match staged.len() {
             0 => return Ok(()),
-            1..=SYNCED_SINGLY_MAX => staged
+            #[cfg(target_os = "linux")]
+            count if count > SYNCED_SINGLY_MAX => {
+                rustix::fs::syncfs(File::open(&self.dir).at(&self.dir)?).at(&self.dir)?;
+            }
+            _ => staged
                 .iter()
                 .try_for_each(|id| sync(&self.staged_path(*id)))?,
-            _ => rustix::fs::syncfs(File::open(&self.dir).at(&self.dir)?).at(&self.dir)?,
         }
         for id in staged {
             fs::rename(self.staged_path(id), self.path(id)).at(&self.dir)?;

@@ -1,30 +1,34 @@
 //! The wish to end early: wakes what waits for a program or a lock, and stays for all that comes after it.
 
 use std::{
-    os::fd::{AsFd, BorrowedFd, OwnedFd},
+    net::Shutdown,
+    os::{
+        fd::{AsFd, BorrowedFd},
+        unix::net::UnixStream,
+    },
     sync::Arc,
     time::Duration,
 };
 
-use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::error::{Error, Result};
 
 /// A handle for any thread; all clones are one wish.
 #[derive(Debug, Clone)]
-pub struct Cancellation(Arc<OwnedFd>);
+pub struct Cancellation(Arc<(UnixStream, UnixStream)>);
 
 impl Cancellation {
     pub(crate) fn new() -> Result<Self> {
-        let wish = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK);
-        let wish = wish.map_err(|errno| Error::io("preparing to be cancelled", errno))?;
+        let wish = UnixStream::pair();
+        let wish = wish.map_err(|error| Error::io("preparing to be cancelled", error))?;
         Ok(Self(Arc::new(wish)))
     }
 
     /// Ends programs that run, and lets none start again. Effects are completed or taken back, never left half done.
     pub fn cancel(&self) {
-        // only a full counter refuses, and that says the same
-        rustix::io::write(&*self.0, &1u64.to_ne_bytes()).ok();
+        // the other end stays readable from now on; only a repetition can fail
+        self.0.1.shutdown(Shutdown::Write).ok();
     }
 
     /// True from the wish on.
@@ -38,7 +42,7 @@ impl Cancellation {
             tv_sec: i64::try_from(time.as_secs()).unwrap_or(i64::MAX),
             tv_nsec: i64::from(time.subsec_nanos()),
         };
-        let mut watched = [PollFd::new(&*self.0, PollFlags::IN)];
+        let mut watched = [PollFd::new(self, PollFlags::IN)];
         poll(&mut watched, Some(&time)).is_ok_and(|ready| ready > 0)
     }
 
@@ -55,6 +59,6 @@ impl Cancellation {
 impl AsFd for Cancellation {
     /// Readable from the wish on.
     fn as_fd(&self) -> BorrowedFd<'_> {
-        self.0.as_fd()
+        self.0.0.as_fd()
     }
 }

@@ -1,18 +1,18 @@
-//! A directory held by descriptor; every file operation resolves beneath it in the kernel.
+//! A directory held by descriptor; every file operation resolves beneath it.
 //!
-//! `openat2` with `RESOLVE_BENEATH`, `NO_SYMLINKS` and `NO_MAGICLINKS` makes the check and the open one
-//! step, so nobody can swap a link in between. No operation here takes an absolute path.
+//! A path is opened name by name with `O_NOFOLLOW`, which makes the check and the open one step, so nobody can swap a
+//! link in between. No operation here takes an absolute path or `..`.
 
 use std::{
     io::{Read, Write},
-    os::fd::OwnedFd,
+    os::fd::{AsFd, BorrowedFd, OwnedFd},
     path::{Path, PathBuf},
     sync::Arc,
 };
 
 use rustix::{
-    fs::{self, AtFlags, FileType, Mode, OFlags, ResolveFlags, Stat},
-    io::Errno,
+    fs::{self, AtFlags, FileType, Mode, OFlags, RawMode, Stat},
+    io::{Errno, retry_on_intr},
 };
 
 use crate::{
@@ -25,9 +25,12 @@ use crate::{
 /// Largest text file a tool reads or writes, in bytes.
 pub const TEXT_BYTES_MAX: u64 = 4 << 20;
 /// Bits of the mode that survive a write: set-id bits are dropped.
-const MODE_KEPT: u32 = 0o777;
-/// The kernel answers EAGAIN when a rename races with the resolution; this often is tried again.
-const RACE_RETRIES_MAX: usize = 8;
+const MODE_KEPT: RawMode = 0o777;
+/// How a directory on the way is opened. Linux can do without the right to list it.
+#[cfg(target_os = "linux")]
+const TO_PASS: OFlags = OFlags::PATH;
+#[cfg(not(target_os = "linux"))]
+const TO_PASS: OFlags = OFlags::RDONLY;
 
 /// A text file as it was read: content, hash and what a rewrite must keep.
 #[derive(Debug, Clone)]
@@ -40,7 +43,7 @@ pub struct TextFile {
 /// Owner and mode of a file that is about to be replaced.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct FileOwner {
-    mode: u32,
+    mode: RawMode,
     user: u32,
     group: u32,
 }
@@ -117,11 +120,6 @@ impl Root {
         &self.location
     }
 
-    /// Says whether writes are allowed beneath it at all.
-    pub fn is_writable(&self) -> bool {
-        self.writable
-    }
-
     /// Reads a text file whole.
     ///
     /// # Errors
@@ -165,9 +163,7 @@ impl Root {
 
     /// Says whether something is at the path, without opening it for reading.
     pub fn kind(&self, path: &WorkspacePath) -> Result<FileType> {
-        let handle = self.open_beneath(path, OFlags::PATH, Mode::empty())?;
-        let stat = fs::fstat(&handle).map_err(|errno| translate(errno, path.for_kernel()))?;
-        Ok(FileType::from_raw_mode(stat.st_mode))
+        Ok(FileType::from_raw_mode(self.stat(path)?.st_mode))
     }
 
     /// Refuses a write to a place that tools must not write, before anything is prepared.
@@ -186,15 +182,13 @@ impl Root {
                 path: path.to_string(),
             });
         }
-        match self.open_beneath(path, OFlags::PATH, Mode::empty()) {
-            Ok(handle) => {
-                let stat =
-                    fs::fstat(&handle).map_err(|errno| translate(errno, path.for_kernel()))?;
+        match self.stat(path) {
+            Ok(stat) => {
                 require_regular(&stat, path)?;
                 if stat.st_nlink > 1 {
                     return Err(Error::HardLinked {
                         path: path.to_string(),
-                        links: stat.st_nlink,
+                        links: widened(stat.st_nlink),
                     });
                 }
                 Ok(())
@@ -279,19 +273,13 @@ impl Root {
     pub(crate) fn open_file(&self, path: &WorkspacePath) -> Result<OwnedFd> {
         self.rules.check_read(&self.location.join(path.as_str()))?;
         // looked at first, because opening a device or a FIFO has effects of its own
-        let handle = self.open_beneath(path, OFlags::PATH, Mode::empty())?;
-        let stat = fs::fstat(&handle).map_err(|errno| translate(errno, path.for_kernel()))?;
-        require_regular(&stat, path)?;
-        self.open_beneath(
-            path,
-            OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY,
-            Mode::empty(),
-        )
+        require_regular(&self.stat(path)?, path)?;
+        self.open_beneath(path, OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY)
     }
 
     /// Opens a directory for listing.
     pub(crate) fn open_directory(&self, path: &WorkspacePath) -> Result<OwnedFd> {
-        self.open_beneath(path, OFlags::RDONLY | OFlags::DIRECTORY, Mode::empty())
+        self.open_beneath(path, OFlags::RDONLY | OFlags::DIRECTORY)
     }
 
     fn make_directory(&self, path: &WorkspacePath) -> Result<OwnedFd> {
@@ -313,26 +301,62 @@ impl Root {
         self.open_directory(path)
     }
 
-    fn open_beneath(&self, path: &WorkspacePath, flags: OFlags, mode: Mode) -> Result<OwnedFd> {
+    fn stat(&self, path: &WorkspacePath) -> Result<Stat> {
+        self.at_last_name(path, |directory, name| {
+            fs::statat(directory, name, AtFlags::SYMLINK_NOFOLLOW)
+        })
+    }
+
+    fn open_beneath(&self, path: &WorkspacePath, flags: OFlags) -> Result<OwnedFd> {
+        self.at_last_name(path, |directory, name| open_name(directory, name, flags))
+    }
+
+    /// Calls `act` with the directory that holds the path's last name, and that name.
+    fn at_last_name<T>(
+        &self,
+        path: &WorkspacePath,
+        act: impl FnOnce(BorrowedFd<'_>, &str) -> rustix::io::Result<T>,
+    ) -> Result<T> {
         if self.hidden.iter().any(|hidden| path.is_beneath(hidden)) {
             return Err(Error::PathRefused {
                 path: path.to_string(),
                 reason: "it belongs to aiex itself",
             });
         }
-        let resolve =
-            ResolveFlags::BENEATH | ResolveFlags::NO_SYMLINKS | ResolveFlags::NO_MAGICLINKS;
-        let flags = flags | OFlags::CLOEXEC | OFlags::NOFOLLOW;
-        for _ in 0..RACE_RETRIES_MAX {
-            match fs::openat2(&self.directory, path.for_kernel(), flags, mode, resolve) {
-                Err(Errno::AGAIN | Errno::INTR) => {}
-                other => return other.map_err(|errno| translate(errno, path.for_kernel())),
-            }
+        let failed = |errno| translate(errno, path.for_kernel());
+        let mut names = path.for_kernel().split('/');
+        let last = names.next_back().unwrap_or(".");
+        if names.clone().chain([last]).any(|name| name == "..") {
+            return Err(failed(Errno::XDEV));
         }
-        Err(Error::Escape {
-            path: path.to_string(),
-        })
+        let mut reached: Option<OwnedFd> = None;
+        for name in names {
+            let directory = reached.as_ref().unwrap_or(&self.directory);
+            reached = Some(enter(directory.as_fd(), name).map_err(failed)?);
+        }
+        act(reached.as_ref().unwrap_or(&self.directory).as_fd(), last).map_err(failed)
     }
+}
+
+fn open_name(directory: BorrowedFd<'_>, name: &str, flags: OFlags) -> rustix::io::Result<OwnedFd> {
+    let flags = flags | OFlags::CLOEXEC | OFlags::NOFOLLOW;
+    retry_on_intr(|| fs::openat(directory, name, flags, Mode::empty()))
+}
+
+/// Opens a directory on the way; a link there is [`Errno::LOOP`], whatever the system calls it.
+fn enter(directory: BorrowedFd<'_>, name: &str) -> rustix::io::Result<OwnedFd> {
+    open_name(directory, name, TO_PASS | OFlags::DIRECTORY).map_err(|errno| {
+        let found = fs::statat(directory, name, AtFlags::SYMLINK_NOFOLLOW);
+        match found.map(|stat| FileType::from_raw_mode(stat.st_mode)) {
+            Ok(FileType::Symlink) => Errno::LOOP,
+            _ => errno,
+        }
+    })
+}
+
+/// The width of a link count differs between systems.
+fn widened(links: impl Into<u64>) -> u64 {
+    links.into()
 }
 
 /// The path without symbolic links, as far as it is there.

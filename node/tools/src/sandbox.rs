@@ -2,26 +2,39 @@
 //!
 //! Best first: bubblewrap (own file system view, own processes, own network with loopback only) plus
 //! seccomp; Landlock plus seccomp (a loopback over unix sockets); nothing, which the policy must allow by name.
-//! A command prefix that the person granted takes the place of all three.
+//! macOS has Seatbelt in the place of the first two. A command prefix that the person granted takes the place of all.
 //! The tier is what probes found at first use, not what is installed.
+#![cfg_attr(
+    not(target_os = "linux"),
+    allow(dead_code, reason = "parts of the Linux tiers")
+)]
 
 mod background;
+#[cfg(target_os = "linux")]
 mod bubblewrap;
 mod container;
 mod forwarder;
 mod job;
+#[cfg(target_os = "linux")]
 mod landlock;
 mod limits;
 mod masks;
+#[cfg(not(target_os = "linux"))]
+mod no_write_watch;
 mod output_buffer;
 mod probe;
 mod process;
+mod process_table;
 mod published_port;
+mod reexec;
 mod remedy;
 mod resident;
+mod seatbelt;
+#[cfg(target_os = "linux")]
 mod seccomp;
 mod services;
 mod watchdog;
+#[cfg(target_os = "linux")]
 mod write_watch;
 
 use std::{
@@ -45,16 +58,19 @@ pub(crate) use container::FOLDER as CONTAINER_FOLDER;
 use forwarder::Openings;
 pub(crate) use forwarder::receive_listener;
 pub(crate) use job::{Access, Finished, Job, Mount};
-pub use landlock::reexec_main_if_child;
 pub use limits::CommandLimits;
 pub(crate) use masks::Masks;
+#[cfg(not(target_os = "linux"))]
+pub(crate) use no_write_watch::NoWriteWatch as WriteWatch;
 use process::PreparedCommand;
 pub use process::ServerProcess;
+pub use reexec::reexec_main_if_child;
 pub use remedy::remedy;
 pub(crate) use resident::ResidentProcess;
 use services::Services;
 pub(crate) use services::is_listening;
 use watchdog::Watchdog;
+#[cfg(target_os = "linux")]
 pub(crate) use write_watch::WriteWatch;
 
 /// How well commands are fenced in.
@@ -65,6 +81,8 @@ pub enum Tier {
     Bubblewrap,
     /// Landlock and seccomp; a loopback only for programs that use the C library.
     Landlock,
+    /// `sandbox-exec` of macOS; no loopback of its own.
+    Seatbelt,
     /// Whatever the person's command prefix leads to.
     Container,
     /// None, and the policy allows that.
@@ -74,11 +92,19 @@ pub enum Tier {
 }
 
 impl Tier {
+    /// Those that this system may have, best first.
+    const TRIED: &[Self] = if cfg!(target_os = "macos") {
+        &[Self::Seatbelt]
+    } else {
+        &[Self::Bubblewrap, Self::Landlock]
+    };
+
     /// The name in results and records.
     pub fn name(self) -> &'static str {
         match self {
             Self::Bubblewrap => "bubblewrap",
             Self::Landlock => "landlock",
+            Self::Seatbelt => "seatbelt",
             Self::Container => "container",
             Self::Unsandboxed => "unsandboxed",
             Self::None => "none",
@@ -142,7 +168,7 @@ impl Sandbox {
         if let Some(prefix) = policy.prefix() {
             return sandbox.enter_container(site, prefix);
         }
-        for tier in [Tier::Bubblewrap, Tier::Landlock] {
+        for &tier in Tier::TRIED {
             if policy.sandbox.is_some_and(|wanted| wanted != tier) {
                 notes.push(format!("{}: not wanted by the policy", tier.name()));
                 continue;
@@ -261,6 +287,11 @@ impl Sandbox {
         self.tier == Tier::Bubblewrap
     }
 
+    /// Says whether a later mount can take a part out of an earlier one.
+    pub(crate) fn can_cover_mounts(&self) -> bool {
+        matches!(self.tier, Tier::Bubblewrap | Tier::Seatbelt)
+    }
+
     /// Says why no job can run.
     pub(crate) fn check(&self) -> Result<()> {
         if self.tier == Tier::None {
@@ -343,6 +374,7 @@ impl Sandbox {
         };
         let mut command = self.command(job, openings)?;
         command.inherited.extend(way_out);
+        #[cfg(target_os = "linux")]
         if let Some(socket) = job.write_watch.clone().filter(|_| self.can_watch_writes()) {
             write_watch::announce_writes(&mut command.command, socket);
         }
@@ -350,14 +382,17 @@ impl Sandbox {
     }
 
     /// A watched program gains no privileges, which a setuid bubblewrap needs; a container's processes are not ours.
+    #[cfg(target_os = "linux")]
     fn can_watch_writes(&self) -> bool {
         let program = self.bubblewrap.as_ref().and_then(|it| it.metadata().ok());
         let is_setuid = program.is_some_and(|it| it.permissions().mode() & libc::S_ISUID != 0);
         self.tier == Tier::Landlock || self.tier == Tier::Bubblewrap && !is_setuid
     }
 
+    #[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
     fn command(&self, job: &Job, openings: Openings) -> Result<PreparedCommand> {
         Ok(match (self.tier, &self.container) {
+            #[cfg(target_os = "linux")]
             (Tier::Bubblewrap, _) => {
                 let program = self.bubblewrap.as_deref().unwrap_or(Path::new("bwrap"));
                 let opens =
@@ -368,10 +403,17 @@ impl Sandbox {
                 let size = self.limits_scratch.then_some(self.limits.scratch_bytes);
                 bubblewrap::command(program, begun.as_ref().unwrap_or(job), &self.home, size)?
             }
+            #[cfg(target_os = "linux")]
             (Tier::Landlock, _) => {
                 let loopback = self.script("loopback.so", landlock::LOOPBACK)?;
                 landlock::command(job, &self.home, &self.scratch, &loopback, openings)?
             }
+            #[cfg(not(target_os = "linux"))]
+            (Tier::Bubblewrap | Tier::Landlock, _) => {
+                let reason = format!("{} needs Linux", self.tier.name());
+                return Err(Error::NoSandbox { reason });
+            }
+            (Tier::Seatbelt, _) => seatbelt::command(job, &self.home, &self.scratch)?,
             (Tier::Container, Some(container)) => container.command(job),
             (Tier::Unsandboxed, _) => PreparedCommand::plain(job),
             (Tier::None | Tier::Container, _) => {

@@ -10,10 +10,7 @@ use std::{
     time::Duration,
 };
 
-use rustix::{
-    event::{PollFd, PollFlags, Timespec, poll},
-    process::{Pid, PidfdFlags, pidfd_open},
-};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::{
     Sandbox, Tier,
@@ -174,7 +171,7 @@ fn watch(
     stop: &Cancellation,
     said: &Mutex<BackgroundOutput>,
 ) -> io::Result<BackgroundEnd> {
-    let ended = pidfd_open(Pid::from_child(&child.0), PidfdFlags::empty())?;
+    let ended = process::exit_notice(&child.0)?;
     let pause = Timespec::try_from(WATCH_EVERY).map_err(io::Error::other)?;
     let (mut chunk, mut is_open) = (vec![0; 64 << 10], true);
     loop {

@@ -24,8 +24,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     job::{Access, Job, Mount},
-    landlock::require_reexec,
     process::inherited,
+    reexec::require_reexec,
 };
 use crate::error::{Error, Result};
 
@@ -35,6 +35,12 @@ pub(super) const ARGUMENT: &str = "--aiex-sandbox-forwarder";
 const PROGRAM: &str = "/aiex-forwarder";
 /// Programs differ in the spelling that they read.
 const VARIABLES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"];
+
+#[cfg(target_os = "linux")]
+const RECEIVING: RecvFlags = RecvFlags::CMSG_CLOEXEC;
+/// No tier of another system sends sockets.
+#[cfg(not(target_os = "linux"))]
+const RECEIVING: RecvFlags = RecvFlags::empty();
 
 /// What is opened inside before the command starts.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -153,7 +159,7 @@ pub(super) fn receive_socket(socket: &UnixStream) -> io::Result<Option<(u16, Own
         socket,
         &mut [IoSliceMut::new(&mut port)],
         &mut control,
-        RecvFlags::CMSG_CLOEXEC,
+        RECEIVING,
     )?;
     let received = control.drain().find_map(|message| match message {
         RecvAncillaryMessage::ScmRights(mut descriptors) => descriptors.next(),

@@ -1,7 +1,7 @@
 //! The Landlock tier: our own program starts anew, fences itself in, and becomes the command.
 //!
 //! Starting anew gives a process with one thread, in which restricting and allocating are both safe.
-//! It works only in programs whose `main` calls [`reexec_main_if_child`] first; in others the tier is
+//! It works only in programs whose `main` calls [`super::reexec_main_if_child`] first; in others the tier is
 //! not there. Landlock cannot take a part out of what it allows, so the project's protected entries are
 //! kept by allowing writes to all its other entries one by one.
 //!
@@ -17,7 +17,6 @@ use std::{
     },
     path::{Path, PathBuf},
     process::Command,
-    sync::atomic::{AtomicBool, Ordering},
 };
 
 use landlock::{
@@ -27,9 +26,10 @@ use landlock::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    forwarder::{self, Openings},
+    forwarder::Openings,
     job::{self, Job},
     process::PreparedCommand,
+    reexec::require_reexec,
     seccomp::{Sockets, filters},
 };
 use crate::{
@@ -39,7 +39,7 @@ use crate::{
 };
 
 /// First argument of a program that is to fence itself in. Not a flag people type.
-const CHILD_ARGUMENT: &str = "--aiex-sandbox-child";
+pub(super) const CHILD_ARGUMENT: &str = "--aiex-sandbox-child";
 /// Newest rules asked for; older kernels give what they have, and the probes judge it.
 const NEWEST: ABI = ABI::V6;
 /// Readable by every command, with what bubblewrap lends of `/etc`.
@@ -48,15 +48,10 @@ const READABLE: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
 const DEVICES: [&str; 4] = ["/dev/null", "/dev/zero", "/dev/urandom", "/dev/random"];
 /// Entries of one writable directory that are allowed one by one.
 const ENTRIES_MAX: usize = 4096;
-/// Exit when the fence could not be built; the message is on stderr.
-const FENCE_FAILED: i32 = 125;
 
 /// The compiled `loopback.c`.
 pub(super) const LOOPBACK: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/loopback.so"));
 const PRELOAD: &str = "LD_PRELOAD";
-
-/// Set when `main` has shown that it can be started as a child.
-static READY: AtomicBool = AtomicBool::new(false);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Fence {
@@ -71,43 +66,6 @@ struct Fence {
     /// Names the private loopback; `None` where no socket may be opened.
     network: Option<String>,
     openings: Openings,
-}
-
-/// To be called first in `main`: becomes the command when this process was started to be one.
-///
-/// Returns at once otherwise. Does not return in a child: it becomes the command or exits with 125.
-pub fn reexec_main_if_child() {
-    let mut arguments = std::env::args_os().skip(1);
-    let problem = match arguments.next().unwrap_or_default().to_str() {
-        Some(CHILD_ARGUMENT) => match arguments.next().and_then(|text| text.into_string().ok()) {
-            Some(text) => become_command(&text),
-            None => "the description of the command is missing".to_owned(),
-        },
-        Some(forwarder::ARGUMENT) => {
-            let Err(error) = forwarder::become_command(arguments);
-            error.to_string()
-        }
-        Some(super::published_port::ARGUMENT) => {
-            let port = arguments.next().and_then(|it| it.to_str()?.parse().ok());
-            let served = port.map(super::published_port::serve_dials);
-            std::process::exit(i32::from(!matches!(served, Some(Ok(())))));
-        }
-        _ => return READY.store(true, Ordering::Relaxed),
-    };
-    tracing::error!(problem, "sandbox child failed");
-    let message = format!("sandbox: {problem}\n");
-    rustix::io::write(rustix::stdio::stderr(), message.as_bytes()).ok();
-    std::process::exit(FENCE_FAILED);
-}
-
-/// Fails in a program whose `main` did not call [`reexec_main_if_child`].
-pub(super) fn require_reexec() -> Result<()> {
-    if !READY.load(Ordering::Relaxed) {
-        return Err(Error::NoSandbox {
-            reason: "this program cannot start itself as a sandbox child".into(),
-        });
-    }
-    Ok(())
 }
 
 /// Builds the command that runs a job.
@@ -236,7 +194,8 @@ fn entries_beside(hidden: &[&Path], found: Vec<PathBuf>) -> std::io::Result<Vec<
     Ok(beside)
 }
 
-fn become_command(text: &str) -> String {
+/// Returns only what went wrong.
+pub(super) fn become_command(text: &str) -> String {
     let fence: Fence = match serde_json::from_str(text) {
         Ok(fence) => fence,
         Err(error) => return format!("the description of the command is unreadable: {error}"),

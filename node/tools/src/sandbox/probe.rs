@@ -4,6 +4,7 @@
 //! that did not run proves nothing.
 
 use std::{
+    net::{Ipv4Addr, TcpListener},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -33,6 +34,12 @@ if [ -r /proc/net/dev ]; then while read -r line; do echo "net $line"; done < /p
 echo end
 "#;
 
+const PORTS: &str = r#"
+if ( : <> "/dev/tcp/127.0.0.1/$GRANTED" ) 2>/dev/null; then echo granted; fi
+if ( : <> "/dev/tcp/127.0.0.1/$OTHER" ) 2>/dev/null; then echo other; fi
+echo end
+"#;
+
 /// Probes the sandbox's present tier.
 pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
     if sandbox.tier() == Tier::Bubblewrap && sandbox.bubblewrap.is_none() {
@@ -50,7 +57,7 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
         .and_then(|()| std::fs::write(&canary, "secret\n"));
     prepared.map_err(|error| format!("preparing the probe: {error}"))?;
     let mut mounts = vec![Mount::same(&project, Access::WriteUnprotected)];
-    if sandbox.can_move_mounts() {
+    if sandbox.can_cover_mounts() {
         mounts.push(Mount::same(project.join(".git"), Access::Read));
     }
     let job = Job {
@@ -80,7 +87,37 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
             finished.end(),
             finished.stderr.lines().next().unwrap_or("")
         )
-    })
+    })?;
+    if sandbox.tier() == Tier::Seatbelt {
+        return probe_ports(sandbox, job);
+    }
+    Ok(())
+}
+
+/// For a tier on this machine's own loopback: of two ports of ours, only the granted one may be reached.
+fn probe_ports(sandbox: &Sandbox, mut job: Job) -> Result<(), String> {
+    let listen = || {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        std::io::Result::Ok((listener.local_addr()?.port(), listener))
+    };
+    let failed = |error| format!("preparing the probe: {error}");
+    let (granted, _accepts) = listen().map_err(failed)?;
+    let (other, _accepts_too) = listen().map_err(failed)?;
+    job.program = "/bin/bash".into();
+    job.arguments = vec!["-c".into(), PORTS.into()];
+    job.env = vec![
+        ("GRANTED".into(), granted.to_string()),
+        ("OTHER".into(), other.to_string()),
+    ];
+    job.services = vec![granted];
+    let finished = sandbox.run(&job, &|_| {}).map_err(|it| it.to_string())?;
+    match finished.stdout.as_str() {
+        "granted\nend\n" => Ok(()),
+        said if said.contains("other") => {
+            Err("the probe reached a port that is not granted".into())
+        }
+        _ => Err("the probe did not reach a granted port".into()),
+    }
 }
 
 /// Has a command prefix show that it leads to this very project; gives the project's path there.
@@ -129,7 +166,7 @@ fn judge(tier: Tier, report: &str) -> Result<(), String> {
             return Err(format!("the probe did not report `{needed}`"));
         }
     }
-    if tier == Tier::Landlock {
+    if matches!(tier, Tier::Landlock | Tier::Seatbelt) {
         return Ok(());
     }
     for (field, expected) in [
@@ -163,6 +200,29 @@ mod tests {
     use super::*;
 
     const GOOD: &str = "begin\ninside git\ninside write\nstatus Seccomp:\t2\nstatus NoNewPrivs:\t1\nstatus CapEff:\t0000000000000000\nnet lo: 0 0\nend\n";
+
+    #[test]
+    fn an_open_loopback_fails_the_probe_of_ports() {
+        let state = tempfile::tempdir().unwrap();
+        let site = crate::sandbox::SandboxSite {
+            project: state.path(),
+            state: state.path(),
+            bubblewrap: None,
+            variables: &Default::default(),
+        };
+        let policy = crate::Policy {
+            sandbox: Some(Tier::Unsandboxed),
+            allow_unsandboxed: true,
+            ..Default::default()
+        };
+        let open = Sandbox::prove(&site, &policy, crate::Cancellation::new().unwrap());
+        let job = Job {
+            directory: state.path().to_owned(),
+            time_limit: PROBE_LIMIT,
+            ..Job::default()
+        };
+        assert!(probe_ports(&open, job).unwrap_err().contains("not granted"));
+    }
 
     #[test]
     fn judges_by_what_was_seen() {

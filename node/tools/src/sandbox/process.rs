@@ -17,7 +17,7 @@ use rustix::{
     event::{PollFd, PollFlags, Timespec, poll},
     io::Errno,
     process::{
-        Pid, PidfdFlags, Resource, Rlimit, Signal, kill_process_group, pidfd_open, setrlimit,
+        Pid, Resource, Rlimit, Signal, WaitId, WaitIdOptions, kill_process_group, setrlimit, waitid,
     },
 };
 
@@ -25,7 +25,8 @@ use super::{
     job::{Finished, Job},
     limits::CommandLimits,
     output_buffer::{OutputBuffer, WINDOW_BYTES},
-    watchdog::{Watchdog, threads_of_machine},
+    process_table::threads_of_machine,
+    watchdog::Watchdog,
 };
 use crate::{
     cancellation::Cancellation,
@@ -166,7 +167,22 @@ pub(super) fn inherited(descriptor: RawFd) -> OwnedFd {
     unsafe { OwnedFd::from_raw_fd(descriptor) }
 }
 
+/// Becomes readable when the child has ended, and leaves it to be waited for. Its thread ends then, too.
+pub(super) fn exit_notice(child: &Child) -> std::io::Result<Cancellation> {
+    let notice = Cancellation::new().map_err(std::io::Error::other)?;
+    let (ended, pid) = (notice.clone(), Pid::from_child(child));
+    let waiting = std::thread::Builder::new().name("exit-notice".into());
+    waiting.spawn(move || {
+        let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        // it fails when the child was waited for already
+        rustix::io::retry_on_intr(|| waitid(WaitId::Pid(pid), options)).ok();
+        ended.cancel();
+    })?;
+    Ok(notice)
+}
+
 /// A file in memory, read from its beginning.
+#[cfg(target_os = "linux")]
 pub(super) fn memory_file(name: &str, bytes: &[u8]) -> std::io::Result<OwnedFd> {
     use std::io::{Seek, Write};
     let descriptor = rustix::fs::memfd_create(name, rustix::fs::MemfdFlags::CLOEXEC)?;
@@ -197,6 +213,10 @@ fn kernel_limits(limits: &CommandLimits) -> [(Resource, u64); 5] {
 
 fn limit_resources(limits: [(Resource, u64); 5]) -> std::io::Result<()> {
     for (resource, most) in limits {
+        // there a new process has reserved more than any such limit
+        if cfg!(target_os = "macos") && resource == Resource::As {
+            continue;
+        }
         let ceiling = rustix::process::getrlimit(resource)
             .maximum
             .map_or(most, |maximum| maximum.min(most));
@@ -230,7 +250,7 @@ fn collect(
     progress: &dyn Fn(&str),
 ) -> std::io::Result<(OutputBuffer, OutputBuffer, bool)> {
     let group = Pid::from_child(child);
-    let ended = pidfd_open(group, PidfdFlags::empty())?;
+    let ended = exit_notice(child)?;
     let mut streams = [
         take(child.stdout.take().map(OwnedFd::from))?,
         take(child.stderr.take().map(OwnedFd::from))?,
@@ -293,7 +313,7 @@ struct Ready {
 fn wait(
     streams: &[OutputPipe; 2],
     open: &[usize],
-    ended: Option<&OwnedFd>,
+    ended: Option<&Cancellation>,
     cancelled: &Cancellation,
     time: Duration,
 ) -> std::io::Result<Ready> {

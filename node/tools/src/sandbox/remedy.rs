@@ -19,6 +19,9 @@ pub fn remedy(note: &str) -> &'static str {
     if note.starts_with("container:") {
         "start the container; the prefix must run a program in the project's directory there, with standard input \
          and no terminal, as `docker compose exec -T web` does"
+    } else if note.starts_with("seatbelt:") {
+        "the macOS sandbox failed its probes, as it does inside another sandbox; run Elixir in a container \
+         (aiex create grant --help), or set allow_unsandboxed = true in config.toml"
     } else if NO_NAMESPACES.iter().any(|said| note.contains(said)) {
         ALLOW_NAMESPACES
     } else if note.contains("bwrap is not installed") {

@@ -15,10 +15,7 @@ use std::{
     time::Duration,
 };
 
-use rustix::{
-    event::{PollFd, PollFlags, poll},
-    net::{SocketFlags, accept_with},
-};
+use rustix::event::{PollFd, PollFlags, poll};
 
 use super::forwarder::receive_socket;
 use crate::{Cancellation, Error, FileAccess, Result};
@@ -110,7 +107,7 @@ fn accept(
     let sockets: Vec<&OwnedFd> = listeners.iter().map(|(_, socket)| socket).collect();
     while let Some(index) = ready(&sockets, stop)? {
         let (port, listener) = &listeners[index];
-        let Ok(client) = accept_with(listener, SocketFlags::CLOEXEC) else {
+        let Ok(client) = accept_one(listener) else {
             continue;
         };
         relays.retain(ForwardedConnection::is_open);
@@ -121,6 +118,14 @@ fn accept(
         }
     }
     Ok(())
+}
+
+/// The listener may be a unix socket, whose addresses the standard library's `TcpListener` refuses.
+fn accept_one(listener: &OwnedFd) -> rustix::io::Result<OwnedFd> {
+    #[cfg(target_os = "linux")]
+    return rustix::net::accept_with(listener, rustix::net::SocketFlags::CLOEXEC);
+    #[cfg(not(target_os = "linux"))]
+    rustix::net::accept(listener)
 }
 
 /// Waits for a readable socket; `None` when it is told to stop.

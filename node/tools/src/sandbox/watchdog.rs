@@ -1,20 +1,27 @@
-//! Adds up what a command's processes use, from `/proc`: an ordinary user has no cgroup to ask.
+//! Adds up what a command's processes use: an ordinary user has no cgroup to ask.
 //!
 //! It has no thread: the loop that reads the output lets it look. Between two looks a command can overshoot.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     fs,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use super::limits::{CommandLimits, size};
+use super::{
+    limits::{CommandLimits, size},
+    process_table::{ProcessUse, family, open_files},
+};
 use crate::clock::{Stopwatch, today_s};
 
-/// Time between two looks at the processes.
-const PAUSE: Duration = Duration::from_millis(100);
+/// Time between two looks at the processes; without `/proc` each starts a program.
+const PAUSE: Duration = Duration::from_millis(if cfg!(target_os = "linux") {
+    100
+} else {
+    1_000
+});
 /// Time between two looks at the files, unless the disk fills fast.
 const DISK_PAUSE: Duration = Duration::from_secs(5);
 /// Entries of one directory tree that a look at the files takes in.
@@ -69,9 +76,13 @@ impl Watchdog {
         let (family, limits) = (family(leader), self.limits);
         if family.len() as u64 > limits.processes {
             Some(format!("the limit of {} processes", limits.processes))
-        } else if family.values().sum::<u64>() > limits.threads {
+        } else if family.iter().map(|it| it.threads).sum::<u64>() > limits.threads {
             Some(format!("the limit of {} threads", limits.threads))
-        } else if family.keys().copied().filter_map(memory_bytes).sum::<u64>() > limits.memory_bytes
+        } else if family
+            .iter()
+            .filter_map(ProcessUse::memory_bytes)
+            .sum::<u64>()
+            > limits.memory_bytes
         {
             Some(format!("the memory limit of {}", size(limits.memory_bytes)))
         } else if self.is_disk_due() && self.growth_bytes(&family) > limits.growth_bytes {
@@ -92,7 +103,7 @@ impl Watchdog {
         self.looked_at_disk.elapsed() >= DISK_PAUSE || self.places.iter().any(fills)
     }
 
-    fn growth_bytes(&mut self, family: &BTreeMap<u32, u64>) -> u64 {
+    fn growth_bytes(&mut self, family: &[ProcessUse]) -> u64 {
         let (mut counted, mut bytes) = (BTreeSet::new(), 0);
         let mut count = |file: fs::Metadata| {
             if file.ctime() >= self.began_s && counted.insert((file.dev(), file.ino())) {
@@ -110,73 +121,12 @@ impl Watchdog {
             files.for_each(&mut count);
         }
         // deleted files and files in memory take room as long as they are open
-        let open = family
-            .keys()
-            .flat_map(|pid| entries(format!("/proc/{pid}/fd")));
-        let open = open.filter_map(|entry| fs::metadata(entry.path()).ok());
+        let open = family.iter().flat_map(open_files);
         open.filter(|file| file.is_file() && file.nlink() == 0)
             .for_each(count);
         self.looked_at_disk = Stopwatch::start();
         bytes
     }
-}
-
-/// The threads of the whole machine.
-pub(super) fn threads_of_machine() -> Option<u64> {
-    let load = fs::read_to_string("/proc/loadavg").ok()?;
-    load.split_once('/')?.1.split(' ').next()?.parse().ok()
-}
-
-/// The leader's process group and all their offspring, each with its number of threads.
-fn family(leader: u32) -> BTreeMap<u32, u64> {
-    let mut children: BTreeMap<u32, Vec<(u32, u64)>> = BTreeMap::new();
-    let mut waiting = Vec::new();
-    let pids = entries("/proc".into()).filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    for pid in pids {
-        match parent_group_threads(pid) {
-            Some((_, group, threads)) if group == leader => waiting.push((pid, threads)),
-            Some((parent, _, threads)) => children.entry(parent).or_default().push((pid, threads)),
-            None => {}
-        }
-    }
-    let mut family = BTreeMap::new();
-    while let Some((pid, threads)) = waiting.pop() {
-        family.insert(pid, threads);
-        waiting.extend(children.remove(&pid).unwrap_or_default());
-    }
-    family
-}
-
-fn parent_group_threads(pid: u32) -> Option<(u32, u32, u64)> {
-    // a process chooses its name, which may hold brackets and any bytes
-    let stat = fs::read(format!("/proc/{pid}/stat")).ok()?;
-    let stat = String::from_utf8_lossy(&stat);
-    let mut fields = stat.rsplit_once(") ")?.1.split(' ');
-    Some((
-        fields.nth(1)?.parse().ok()?,
-        fields.next()?.parse().ok()?,
-        fields.nth(14)?.parse().ok()?,
-    ))
-}
-
-/// Asks any thread that lives: the first one may have ended.
-fn memory_bytes(pid: u32) -> Option<u64> {
-    entries(format!("/proc/{pid}/task")).find_map(|thread| {
-        let status = fs::read(thread.path().join("status")).ok()?;
-        let status = String::from_utf8_lossy(&status);
-        let bytes = |name: &str| {
-            let value = status.lines().find_map(|line| line.strip_prefix(name))?;
-            Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
-        };
-        ["RssAnon:", "RssShmem:", "VmSwap:"]
-            .into_iter()
-            .map(bytes)
-            .sum()
-    })
-}
-
-fn entries(directory: String) -> impl Iterator<Item = fs::DirEntry> {
-    fs::read_dir(directory).into_iter().flatten().flatten()
 }
 
 fn free_bytes(place: &Path) -> u64 {

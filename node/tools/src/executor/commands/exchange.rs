@@ -2,6 +2,11 @@
 
 use std::{fs, io::Read, path::Path};
 
+use rustix::{
+    io::Errno,
+    process::{Pid, test_kill_process},
+};
+
 use super::super::Executor;
 use crate::{
     build_seed::names,
@@ -22,6 +27,11 @@ pub(super) struct Exchange {
     place: tempfile::TempDir,
 }
 
+fn is_running(pid: &str) -> bool {
+    let pid = pid.parse().ok().and_then(Pid::from_raw);
+    pid.is_some_and(|pid| test_kill_process(pid) != Err(Errno::SRCH))
+}
+
 impl Exchange {
     /// Also removes those of programs that ended with a VM still running.
     pub(super) fn new(parent: &Path) -> Result<Self> {
@@ -29,7 +39,7 @@ impl Exchange {
             let owner = name
                 .strip_prefix(PREFIX)
                 .and_then(|rest| rest.split('-').next());
-            if owner.is_some_and(|pid| !Path::new("/proc").join(pid).exists()) {
+            if owner.is_some_and(|pid| !is_running(pid)) {
                 fs::remove_dir_all(parent.join(&name)).ok();
             }
         }

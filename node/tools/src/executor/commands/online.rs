@@ -31,7 +31,7 @@ impl Executor {
                     reason: "a list of hosts needs a sandbox".into(),
                 });
             }
-            Tier::Landlock | Tier::None => {
+            Tier::Landlock | Tier::Seatbelt | Tier::None => {
                 let mut finished = self.run_job(&line, &job)?;
                 finished.remark("it ran without a network: the proxy needs bubblewrap");
                 return Ok(finished);

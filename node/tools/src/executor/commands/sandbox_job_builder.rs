@@ -53,7 +53,7 @@ impl Executor {
             .extend(dependencies.map(|it| {
                 Mount::same(root.location().join(it.as_str()), Access::WriteUnprotected)
             }));
-        if self.sandbox().can_move_mounts() {
+        if self.sandbox().can_cover_mounts() {
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
                 found
@@ -237,7 +237,7 @@ impl Executor {
         let mut mounts: Vec<Mount> = outside
             .map(|directory| Mount::same(directory, Access::Read))
             .collect();
-        if self.sandbox().can_move_mounts() {
+        if self.sandbox().can_cover_mounts() {
             let hidden = self.workspace.hidden_outside();
             mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         }

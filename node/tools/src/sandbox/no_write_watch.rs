@@ -1,0 +1,23 @@
+//! Where the kernel announces no writes: commands run unwatched, so their changes have no known author.
+
+use std::{io, os::fd::OwnedFd, path::Path, sync::Arc};
+
+use aiex_contract::Writers;
+
+/// There is none on this system.
+#[derive(Debug)]
+pub(crate) enum NoWriteWatch {}
+
+impl NoWriteWatch {
+    pub(crate) fn start(_project: &Path) -> io::Result<Self> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub(crate) const fn socket(&self) -> Arc<OwnedFd> {
+        match *self {}
+    }
+
+    pub(crate) const fn finish(self) -> Option<Writers> {
+        match self {}
+    }
+}
