@@ -3,6 +3,7 @@
 //! Looked up once, when a turn begins, and recorded with the turn's first call: from then on it stands there in every
 //! prompt. So a later question finds the code of an earlier one, and no prompt rewrites the beginning of the one before.
 
+mod near_copies;
 mod relevant_files;
 mod seen_files;
 
@@ -254,7 +255,7 @@ impl LookUp<'_> {
 
     /// Files that matter to the request and that the model has not seen as they are now.
     fn files(&self, index: &ProjectIndex, question: &str) -> Vec<Shown> {
-        let hits = index.search(question, HITS_MAX);
+        let (hits, copies) = near_copies::split(index, question, index.search(question, HITS_MAX));
         let mut wanted = relevant_files::paths(index, question, &hits);
         if self.tools == Tools::None {
             // such a model cannot look them up
@@ -279,6 +280,9 @@ impl LookUp<'_> {
                 room -= tokens;
                 files.push(file);
             }
+        }
+        if !copies.is_empty() && !self.seen.has_text(&copies) {
+            files.push(item("task", "search", "near copies are only named", copies));
         }
         files
     }

@@ -17,7 +17,7 @@ pub use aiex_graph::mix_file::{
 pub use aiex_graph::reference_check::unfounded;
 pub use aiex_graph::{
     CodeGraph, Edge, FunctionName, Resolution, TRACED_CALLS_PATH, Target, TestReach, TracedCall,
-    TracedCalls, TracedFile, Unresolved, metrics, read_trace,
+    TracedCalls, TracedFile, Unresolved, metrics, read_trace, similarity,
 };
 pub use aiex_reading::module_facts::{
     Alias, Attribute, Call, CallForm, Directive, FileAnalysis, ModuleForm, ModuleInfo,

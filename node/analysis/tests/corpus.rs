@@ -19,6 +19,8 @@ use std::time::{Duration, Instant};
 
 #[path = "corpus/refactorings.rs"]
 mod refactorings;
+#[path = "corpus/similar_code.rs"]
+mod similar_code;
 
 /// Share of chunks whose own text must parse.
 const MIN_WHOLE: f64 = 0.99;

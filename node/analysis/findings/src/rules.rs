@@ -23,6 +23,7 @@ mod predicate_name;
 mod project_facts;
 mod rescue_everything;
 mod self_call;
+mod similar_function;
 mod sleep_in_test;
 mod start_link_in_test;
 mod stateless_server;
@@ -128,6 +129,7 @@ pub const RULES: &[Rule] = &[
     predicate_name::RULE,
     rescue_everything::RULE,
     self_call::RULE,
+    similar_function::RULE,
     sleep_in_test::RULE,
     start_link_in_test::RULE,
     stateless_server::RULE,

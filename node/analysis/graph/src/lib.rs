@@ -5,5 +5,6 @@ pub mod metrics;
 pub mod mix_file;
 pub mod module_path;
 pub mod reference_check;
+pub mod similarity;
 
 pub use graph::*;

@@ -9,7 +9,7 @@ use super::{
     Explanation, Fact, Reader, Section, at, fact, first_line_of, first_paragraph, shortened,
 };
 use aiex_findings as findings;
-use aiex_graph::Resolution;
+use aiex_graph::{Resolution, similarity};
 use aiex_reading::clause::{Clause, clauses};
 use aiex_reading::module_facts::{CallForm, FileAnalysis};
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
@@ -83,8 +83,22 @@ pub(super) fn sections(
             .any(|s| (s.start_line..=s.end_line).contains(&line))
     };
     add("What looks risky", risks(findings.filter(|f| own(f.line))));
+    add("Similar functions", similar(reader, chunk, &text));
     add("Tests", function_tests(reader, chunk, path, arity));
     out
+}
+
+fn similar(reader: &Reader<'_>, chunk: &Chunk, text: &str) -> Vec<Fact> {
+    let found = similarity::like(reader.graph, reader.sources, chunk, text);
+    let facts = found.iter().map(|it| {
+        let said = format!(
+            "`{}` has {} % of the same structure",
+            it.title(),
+            it.percent
+        );
+        fact(said, it.path, it.line())
+    });
+    shortened(facts.collect(), "similar functions")
 }
 
 fn purpose(reader: &Reader<'_>, chunk: &Chunk, path: &str) -> Vec<Fact> {

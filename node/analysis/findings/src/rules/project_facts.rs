@@ -1,10 +1,10 @@
 //! What only a look at every text of a project can tell.
 
-use super::unused_public;
+use super::{similar_function, unused_public};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use aiex_syntax::source_provider::SourceText;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 /// Facts about a whole project that rules ask for.
 #[derive(Debug, Default)]
@@ -13,6 +13,8 @@ pub(super) struct Surroundings {
     pub(super) unmentioned: HashSet<String>,
     /// Modules whose process always registers the module's own name.
     pub(super) named: HashSet<String>,
+    /// See [`similar_function::copies`].
+    pub(super) copies: HashMap<String, String>,
 }
 
 impl Surroundings {
@@ -32,6 +34,7 @@ impl Surroundings {
         Self {
             unmentioned: unused_public::unmentioned(graph, sources),
             named,
+            copies: similar_function::copies(graph, sources),
         }
     }
 }
