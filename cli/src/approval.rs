@@ -57,6 +57,7 @@ pub(crate) fn wording(tool: &str) -> String {
         _ if effect_of(tool) == Some(Effect::Write) => "Make this change".to_owned(),
         GRANT_QUESTION => "Allow this".to_owned(),
         LIMIT_QUESTION => "Go on".to_owned(),
+        crate::commands::create_config::QUESTION => "Use this".to_owned(),
         "erase" => "Erase it".to_owned(),
         "restore" => "Put these files back".to_owned(),
         tool => format!("Allow {}", printable(tool)),

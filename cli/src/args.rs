@@ -3,6 +3,7 @@
 mod budget;
 mod code_and_cluster;
 mod create;
+mod help;
 mod ignored_options;
 mod inspection;
 mod keys_and_templates;
@@ -54,7 +55,8 @@ pub(crate) use update::{Review, ReviewTests, ReviewWhat, Update, UpdateTests, Up
 
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
-    Cli::try_parse_from(arguments)
+    let arguments = help::as_option(arguments.into_iter().collect());
+    help::of_program(&arguments).map_or_else(|| Cli::try_parse_from(arguments), Err)
 }
 
 /// Ask, explain, change and test Elixir code, together with your team's cluster
@@ -70,7 +72,7 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli
     subcommand_required = true,
     arg_required_else_help = true,
     max_term_width = 100,
-    after_help = "Run 'aiex VERB --help' for details and examples.",
+    after_help = "Run 'aiex help VERB' for details and examples.",
     after_long_help = AFTER_LONG_HELP,
 )]
 pub(crate) struct Cli {

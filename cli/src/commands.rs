@@ -13,6 +13,7 @@ mod compare_session;
 mod complete;
 mod create_backup;
 mod create_budget;
+pub(crate) mod create_config;
 mod create_index;
 mod create_key;
 pub(crate) mod create_memory;
@@ -114,6 +115,7 @@ use clap::error::ErrorKind;
 /// Runs the command and says how it ended.
 #[allow(clippy::too_many_lines, reason = "a flat list, one arm for each verb")]
 pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Error> {
+    create_config::offer(invocation, &command)?;
     left_turn::offer(invocation, &command)?;
     match command {
         Command::Chat(args) => chat::run(invocation, &args),
@@ -253,6 +255,7 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
         CreateWhat::Tests(args) => create_tests::run(invocation, args),
         CreateWhat::Index(args) => create_index::run(invocation, &args),
         CreateWhat::Note(args) => create_note::run(invocation, args),
+        CreateWhat::Config(args) => create_config::run(invocation, &args),
         CreateWhat::Memory(args) => create_memory::run(invocation, &args),
         CreateWhat::Checkpoint(args) => checkpoints::create(invocation, &args),
         CreateWhat::Grant(args) => grants::create(invocation, &args),

@@ -13,6 +13,7 @@ mod database;
 mod editors;
 mod elixir_package;
 mod executor;
+mod first_answer;
 mod first_start;
 mod harness;
 mod hostile_repository;

@@ -122,7 +122,10 @@ fn generated_tests_pass_and_undo_takes_them_back() -> Result<()> {
     ensure!(written.contains("Price.free?("), "{written}");
     let verdict = world.mix_test(&["test/shop/price_test.exs"])?;
     ensure!(verdict.contains("0 failures"), "{verdict}");
-    ensure!(verdict.contains("1 doctest"), "{verdict}");
+    let source = world.read("lib/shop/price.ex")?;
+    ensure!(source.contains("iex> Shop.Price.free?("), "{source}");
+    let doctests = format!("{} doctests", source.matches("iex> ").count());
+    ensure!(verdict.contains(&doctests), "{verdict}");
     world.run(&["undo", "--yes"])?.expect(0)?;
     ensure!(world.files()? == before, "undo left something behind");
     Ok(())
@@ -159,7 +162,12 @@ fn recorded_tests_follow_a_change_of_their_function() -> Result<()> {
         world.read(path)? == recorded,
         "a disturbed value was taken over"
     );
-    world.write("lib/shop/tax.ex", TAX.replace("percent()", "percent() + 1"))?;
+    let documented = world.read("lib/shop/tax.ex")?;
+    ensure!(documented.contains("iex> Shop.Tax.of("), "{documented}");
+    world.write(
+        "lib/shop/tax.ex",
+        documented.replace("percent()", "percent() + 1"),
+    )?;
     let ran = world.run(&update)?;
     ensure!(ran.expect(0)?.contains("Updated, as"), "{}", ran.stdout);
     ensure!(world.read(path)? != recorded, "nothing was updated");

@@ -1,5 +1,6 @@
 //! A project that does not exist yet: made here, and carried on with the verbs that need one.
 
+use crate::harness::check_has;
 use aiex_tests::{CommandLine, Node, run_to_end};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -77,5 +78,62 @@ fn a_project_is_made_and_grows_by_the_other_verbs() -> Result<()> {
     let failed = beginner.run(&umbrella, &till, 6)?;
     ensure!(failed.contains("removed again"), "{failed}");
     ensure!(!umbrella.join("apps/till").exists(), "something was left");
+    Ok(())
+}
+
+const WEB: [&str; 7] = [
+    "create",
+    "project",
+    "--name",
+    "my_app",
+    "--template",
+    "web",
+    "--yes",
+];
+/// Stands in for the installer of Phoenix, which CI cannot fetch.
+const PHX_NEW: &str = r#"defmodule Mix.Tasks.Phx.New do
+  def run([path, "--module", module, "--no-install"]) do
+    Mix.Generator.create_file(path <> "/mix.exs", "defmodule #{module}.MixProject do\nend\n")
+    Mix.Generator.create_file(path <> "/priv/static/favicon.ico", <<0, 255>>)
+  end
+end
+"#;
+
+#[test]
+fn a_web_project_is_plug_or_phoenix_and_says_which() -> Result<()> {
+    let home = tempfile::tempdir()?;
+    let user_in = |name: &str| {
+        std::fs::create_dir_all(home.path().join(name))?;
+        CommandLine::new(home.path(), &home.path().join(name), None)
+    };
+    let mix = |name, words: &[&str]| {
+        run_to_end(&mut user_in(name)?.program("mix", words)?)?
+            .expect(0)
+            .map(drop)
+    };
+    let said = user_in("plug")?.run(WEB)?;
+    check_has(
+        said.expect(0)?,
+        &["A Plug application", "Not compiled", "mix deps.get"],
+    )?;
+    mix(
+        "plug/my_app",
+        &[
+            "format",
+            "--check-formatted",
+            "test/my_app/router_test.exs",
+            "mix.exs",
+        ],
+    )?;
+
+    let installer = aiex_tests::mix_project(home.path(), "phx_new")?;
+    std::fs::write(installer.join("lib/task.ex"), PHX_NEW)?;
+    mix("phx_new", &["archive.install", "--force"])?;
+    check_has(
+        user_in("phoenix")?.run(WEB)?.expect(0)?,
+        &["A Phoenix application", "mix phx.server"],
+    )?;
+    let icon = home.path().join("phoenix/my_app/priv/static/favicon.ico");
+    ensure!(std::fs::read(icon)? == [0, 255]);
     Ok(())
 }

@@ -5,7 +5,7 @@ use super::session::{ListSessions, ShowSession};
 use super::{ShowNode, ShowUsage, TurnOptions};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::Shell;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
@@ -57,13 +57,20 @@ pub(crate) enum AnalyzeWhat {
 #[command(after_long_help = "\
 Examples:
   aiex analyze code lib
+  aiex analyze code --path ./lib --depth 3
   aiex analyze code lib/shop/cart.ex --json
   aiex analyze code . --findings --stats
   aiex analyze code lib --html report.html")]
 pub(crate) struct AnalyzeCode {
     /// File or directory
-    #[arg(value_name = "PATH", value_hint = ValueHint::AnyPath)]
-    pub(crate) path: PathBuf,
+    #[arg(value_name = "PATH", value_hint = ValueHint::AnyPath, required_unless_present = "path")]
+    target: Option<PathBuf>,
+    /// The same as the argument PATH
+    #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath, conflicts_with = "target")]
+    path: Option<PathBuf>,
+    /// Summarize by folder, this many levels deep
+    #[arg(long, value_name = "NUMBER", conflicts_with = "findings")]
+    pub(crate) depth: Option<u8>,
     /// Findings only
     #[arg(long)]
     pub(crate) findings: bool,
@@ -76,6 +83,15 @@ pub(crate) struct AnalyzeCode {
     /// Threads to use; as many as the machine has if absent
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) threads: Option<u16>,
+}
+
+impl AnalyzeCode {
+    pub(crate) fn path(&self) -> &Path {
+        self.target
+            .as_deref()
+            .or(self.path.as_deref())
+            .unwrap_or(Path::new("."))
+    }
 }
 
 /// Show what the tests prove: the lines they reach and the mistakes they notice

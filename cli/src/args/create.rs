@@ -4,9 +4,10 @@ use super::{
     ChangeOptions, CreateBudget, CreateCheckpoint, CreateKey, CreatePrice, CreateRule,
     CreateServer, CreateTeam, TurnOptions,
 };
+use aiex_analysis::project_gen::ProjectShape;
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
@@ -22,6 +23,7 @@ pub(crate) enum CreateWhat {
     Tests(CreateTests),
     Index(CreateIndex),
     Note(CreateNote),
+    Config(crate::commands::create_config::CreateConfig),
     Memory(crate::commands::create_memory::CreateMemory),
     Checkpoint(CreateCheckpoint),
     Rule(CreateRule),
@@ -73,31 +75,71 @@ pub(crate) struct CreateBackup {
     pub(crate) incremental: bool,
 }
 
-/// Write a new Mix project that compiles and has a first test
+/// Create a Mix project with a first test
 ///
-/// Its files are those of 'mix new'. They are shown and asked for, then formatted, compiled and tested in the sandbox. Needs no
-/// cluster. Inside the apps of an umbrella it becomes one of its applications.
+/// The files are written after you approve them, then formatted, compiled and tested in the sandbox. A web project is not
+/// compiled, because its dependencies must be fetched first. Needs no cluster. In the apps folder of an umbrella, the project
+/// becomes one of its applications.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex create project shop
+  aiex create project --name my_app --template web
   aiex create project work/my_shop --sup --module Acme.Shop
   aiex create project acme --umbrella")]
 pub(crate) struct CreateProject {
     /// Name of the application, or the directory to make; the directory is new or empty
-    #[arg(value_name = "NAME", value_hint = ValueHint::DirPath)]
-    pub(crate) path: PathBuf,
+    #[arg(value_name = "NAME", value_hint = ValueHint::DirPath, required_unless_present = "name")]
+    path: Option<PathBuf>,
+    /// The same as the argument NAME
+    #[arg(long, value_name = "NAME", value_hint = ValueHint::DirPath, conflicts_with = "path")]
+    name: Option<PathBuf>,
+    /// The kind of project
+    #[arg(long, value_enum, default_value_t = ProjectTemplate::Lib, conflicts_with_all = ["sup", "umbrella"])]
+    template: ProjectTemplate,
     /// The first module; Shop for shop if absent
     #[arg(long, value_name = "MODULE")]
     pub(crate) module: Option<String>,
-    /// Also make an application that starts a supervisor
+    /// Short for --template sup
     #[arg(long, conflicts_with = "umbrella")]
-    pub(crate) sup: bool,
-    /// Make an umbrella for several applications
+    sup: bool,
+    /// Short for --template umbrella
     #[arg(long)]
-    pub(crate) umbrella: bool,
+    umbrella: bool,
     #[command(flatten)]
     pub(crate) change: ChangeOptions,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum ProjectTemplate {
+    /// A library
+    Lib,
+    /// An application with a supervisor
+    Sup,
+    /// An umbrella for several applications
+    Umbrella,
+    /// Phoenix if 'mix phx.new' is installed, otherwise a small Plug application
+    Web,
+}
+
+impl CreateProject {
+    pub(crate) fn path(&self) -> &Path {
+        self.path
+            .as_deref()
+            .or(self.name.as_deref())
+            .unwrap_or(Path::new("."))
+    }
+
+    pub(crate) const fn shape(&self) -> ProjectShape {
+        match self.template {
+            _ if self.sup => ProjectShape::Supervised,
+            _ if self.umbrella => ProjectShape::Umbrella,
+            ProjectTemplate::Lib => ProjectShape::Library,
+            ProjectTemplate::Sup => ProjectShape::Supervised,
+            ProjectTemplate::Umbrella => ProjectShape::Umbrella,
+            ProjectTemplate::Web => ProjectShape::Web,
+        }
+    }
 }
 
 /// Write a new module and a first test for it
@@ -171,6 +213,9 @@ pub(crate) struct CreateTests {
     /// Module (Shop.Cart) or file (lib/shop/cart.ex)
     #[arg(value_name = "TARGET")]
     pub(crate) target: String,
+    /// Do not add examples to the @doc of functions that have none
+    #[arg(long)]
+    pub(crate) no_doctests: bool,
     #[command(flatten)]
     pub(crate) turn: TurnOptions,
     #[command(flatten)]

@@ -49,6 +49,7 @@ impl Command {
                 args.what,
                 CreateWhat::Project(_)
                     | CreateWhat::Checkpoint(_)
+                    | CreateWhat::Config(_)
                     | CreateWhat::Memory(_)
                     | CreateWhat::Rule(_)
                     | CreateWhat::Grant(_)

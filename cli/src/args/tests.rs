@@ -22,6 +22,9 @@ const LINES: &[&str] = &[
     "aiex review changes --since main --no-model --json",
     "aiex review changes --turn 2 --no-tests",
     "aiex show cost",
+    "aiex create config --yes",
+    "aiex create project --name my_app --template web",
+    "aiex analyze code --path ./lib --depth 3",
     "aiex create memory --personal answer in German",
     "aiex explain code Shop.Cart.total/1",
     "aiex analyze code lib --findings --stats --json",
@@ -175,7 +178,7 @@ fn helps(command: &mut clap::Command, path: &str, all: &mut String) {
 
 #[test]
 fn the_help_is_what_it_was() {
-    let mut command = Cli::command().term_width(100);
+    let mut command = help::with_headings().term_width(100);
     command.build();
     let mut all = String::new();
     helps(&mut command, "aiex", &mut all);

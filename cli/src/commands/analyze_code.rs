@@ -1,6 +1,7 @@
 //! `aiex analyze code PATH`: structure, metrics and findings, on this machine alone.
 
 mod dependency_diagram;
+mod folders;
 mod page;
 mod page_file;
 mod sources;
@@ -37,6 +38,9 @@ struct CodeReport {
     files: Vec<FileLine>,
     modules: Vec<ModuleLine>,
     findings: Vec<Finding>,
+    /// With `--depth`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    folders: Vec<folders::FolderLine>,
     #[serde(skip_serializing_if = "Option::is_none")]
     stats: Option<Stats>,
     /// Where the report was written as a page.
@@ -100,16 +104,19 @@ pub(super) fn run(invocation: &Invocation, args: &AnalyzeCode) -> Result<Exit, E
     let page_file = args.html.as_ref().map(|path| PageFile::new(path, cwd));
     let page_file = page_file.transpose()?;
     output.progress("reading");
-    let sources = Sources::read(&args.path, cwd)?;
+    let sources = Sources::read(args.path(), cwd)?;
     for skipped in &sources.skipped {
         output.warn(&format!("{} is left out: {}", skipped.path, skipped.reason));
     }
     output.progress(&format!("analysing {} files", sources.files.len()));
     let threads = args.threads.map_or_else(processors, usize::from);
     let (mut report, graph) = analyse(&sources, threads, args.stats);
+    if let Some(depth) = args.depth {
+        report.folders = folders::summed(&report, args.path(), depth.into());
+    }
     if let Some(file) = &page_file {
         let dependencies = between_modules(&graph, &sources.files);
-        let subject = page_file::subject(&args.path, &invocation.environment);
+        let subject = page_file::subject(args.path(), &invocation.environment);
         file.write(&page::page(&subject, &report, &dependencies))?;
         report.page = Some(file.path.clone());
     }
@@ -192,6 +199,7 @@ fn analyse(sources: &Sources, threads: usize, with_stats: bool) -> (CodeReport, 
             files,
             modules,
             findings,
+            folders: Vec::new(),
             stats,
             page: None,
         },

@@ -2,6 +2,7 @@
 
 mod cleanup;
 mod mix;
+mod phoenix;
 mod report;
 mod target_directory;
 
@@ -19,7 +20,9 @@ use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::EditFiles;
 use aiex_tools::ToolCall;
 use cleanup::Traces;
-use report::{Checked, ProjectReport};
+use report::{Checked, ProjectGenerator, ProjectReport};
+use std::fs::File;
+use std::io::Write as _;
 use target_directory::TargetDirectory;
 use uuid::Uuid;
 
@@ -28,11 +31,25 @@ const TOOL: &str = EditFiles::NAME;
 
 pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit, Error> {
     let output = &invocation.output;
-    let site = TargetDirectory::find(&invocation.environment.cwd, &args.path)?;
-    let project = generate(&site, args)?;
+    let site = TargetDirectory::find(&invocation.environment.cwd, args.path())?;
+    let mut project = generate(&site, args)?;
+    let is_web = args.shape() == ProjectShape::Web;
+    // phx.new would have to run inside an umbrella to join it
+    let phoenix =
+        (is_web && site.umbrella.is_none()).then(|| phoenix::generate(invocation, &project));
+    let phoenix = phoenix.transpose()?.flatten();
+    if let Some(files) = &phoenix {
+        project.files = phoenix::shown(files);
+    }
+    let generator = match (&phoenix, is_web) {
+        (Some(_), _) => ProjectGenerator::Phoenix,
+        (None, true) => ProjectGenerator::Plug,
+        (None, false) => ProjectGenerator::Mix,
+    };
     let mut report = ProjectReport {
-        path: args.path.display().to_string(),
-        next: next(&project, &site, args),
+        path: args.path().display().to_string(),
+        next: next(&project, &site, args, generator),
+        generator,
         app: project.app.clone(),
         module: project.module.clone(),
         files: project.files.clone(),
@@ -44,10 +61,18 @@ pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit,
         refuse_where_limited(&site)?;
         approve(invocation, &workplace, &project, &write, args.change.yes)?;
         let traces = prepare(&site, &project)?;
-        output.progress("writing the project, compiling and testing it");
-        let checked = mix::write_and_judge(invocation, &workplace, &site, write);
-        output.rest();
-        report.checked = Some(checked?);
+        report.checked = Some(if is_web {
+            let own = project
+                .files
+                .iter()
+                .map(|it| (it.path.clone(), it.content.clone().into_bytes()));
+            write_unchecked(&site, phoenix.unwrap_or_else(|| own.collect()))?
+        } else {
+            output.progress("writing the project, compiling and testing it");
+            let checked = mix::write_and_judge(invocation, &workplace, &site, write);
+            output.rest();
+            checked?
+        });
         traces.keep();
     }
     output.either(&report, |theme| report.text(theme))?;
@@ -67,11 +92,7 @@ fn generate(site: &TargetDirectory, args: &CreateProject) -> Result<GeneratedPro
     let wanted = ProjectRequest {
         app: &site.app,
         module: args.module.as_deref(),
-        shape: match (args.umbrella, args.sup) {
-            (true, _) => ProjectShape::Umbrella,
-            (false, true) => ProjectShape::Supervised,
-            (false, false) => ProjectShape::Library,
-        },
+        shape: args.shape(),
         umbrella: way_up.as_deref(),
     };
     project_gen::create(&wanted).map_err(|error| {
@@ -83,6 +104,16 @@ fn generate(site: &TargetDirectory, args: &CreateProject) -> Result<GeneratedPro
         };
         Error::usage(error.to_string(), hint)
     })
+}
+
+/// Nothing can be compiled before the dependencies are fetched, which is left to the person.
+fn write_unchecked(site: &TargetDirectory, files: phoenix::FileBytes) -> Result<Checked, Error> {
+    for (path, bytes) in files {
+        let path = site.directory.join(path);
+        let written = File::create_new(&path).and_then(|mut file| file.write_all(&bytes));
+        written.map_err(|error| Error::file("write", &path, &error))?;
+    }
+    Ok(Checked::NeedsDependencies("mix deps.get".to_owned()))
 }
 
 fn write_call(project: &GeneratedProject) -> ToolCall {
@@ -167,12 +198,21 @@ fn prepare(site: &TargetDirectory, project: &GeneratedProject) -> Result<Traces,
 }
 
 /// What a newcomer does next.
-fn next(project: &GeneratedProject, site: &TargetDirectory, args: &CreateProject) -> Vec<String> {
+fn next(
+    project: &GeneratedProject,
+    site: &TargetDirectory,
+    args: &CreateProject,
+    generator: ProjectGenerator,
+) -> Vec<String> {
     let mut lines = Vec::new();
     if !site.is_here {
-        lines.push(format!("cd {}", quoted(&args.path.display().to_string())));
+        lines.push(format!("cd {}", quoted(&args.path().display().to_string())));
     }
-    if args.umbrella {
+    if generator == ProjectGenerator::Phoenix {
+        lines.extend(["mix setup", "mix test", "mix phx.server"].map(str::to_owned));
+    } else if generator == ProjectGenerator::Plug {
+        lines.extend(["mix deps.get", "mix test", "mix run --no-halt"].map(str::to_owned));
+    } else if args.shape() == ProjectShape::Umbrella {
         lines.push(format!("aiex create project apps/{}", project.app));
     } else {
         let part = if project.module == "Cart" {

@@ -18,6 +18,7 @@ pub(super) fn run(invocation: &Invocation, args: CreateTests) -> Result<Exit, Er
             target,
             dry_run: args.change.dry_run,
             proposed: String::new(),
+            doctests: !args.no_doctests,
         },
         place: invocation.place()?,
         model: args.turn.model,

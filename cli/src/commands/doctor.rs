@@ -225,7 +225,7 @@ fn sandbox_check(capabilities: &Capabilities) -> Check {
         format!("{tier}: {note}")
     };
     match tier.as_str() {
-        "bubblewrap" => ok("sandbox", message),
+        "bubblewrap" | "seatbelt" => ok("sandbox", message),
         "container" => ok(
             "sandbox",
             "container: your command prefix replaces the sandbox",
@@ -343,7 +343,7 @@ fn models_check(models: &ListModelsReply, route: &Route) -> Check {
     }
     let hint = match &route.local {
         Some(local) => format!(
-            "add a provider and a route to {}, as docs/configuration.md shows",
+            "run 'aiex create config', or add a provider and a route to {}",
             local.node_config().display()
         ),
         None => "who runs the cluster adds them to its configuration".to_owned(),

@@ -4,6 +4,7 @@ use crate::output::printable;
 use crate::theme::Theme;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use unicode_width::UnicodeWidthStr as _;
 
 /// Lays out rows under headings; an empty table is one sentence.
 pub(crate) fn table<const N: usize>(
@@ -23,16 +24,13 @@ pub(crate) fn table<const N: usize>(
         })
         .collect();
     let width = |column: usize| {
-        let cells = rows.iter().map(|row| row[column].chars().count());
-        cells
-            .chain([headings[column].chars().count()])
-            .max()
-            .unwrap_or(0)
+        let cells = rows.iter().map(|row| row[column].width());
+        cells.chain([headings[column].width()]).max().unwrap_or(0)
     };
     let widths: [usize; N] = std::array::from_fn(width);
     let line = |cells: [&str; N]| {
         let padded = std::array::from_fn::<String, N, _>(|column| {
-            format!("{:<width$}", cells[column], width = widths[column])
+            cells[column].to_owned() + &" ".repeat(widths[column] - cells[column].width())
         });
         padded.join("  ").trim_end().to_owned()
     };

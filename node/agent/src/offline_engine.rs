@@ -119,7 +119,14 @@ fn run(task: &Task, index: &ProjectIndex, replay: &mut Replay) -> Result<String,
             target,
             dry_run,
             proposed,
-        } => create_tests::run(index, target, proposed, *dry_run, replay),
+            doctests,
+        } => {
+            let output = create_tests::TestOutput {
+                dry_run: *dry_run,
+                doctests: *doctests,
+            };
+            create_tests::run(index, target, proposed, output, replay)
+        }
         Task::CreateModule {
             name,
             kind,

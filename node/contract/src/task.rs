@@ -29,6 +29,9 @@ pub enum Task {
         /// A test file to choose from, instead of tests that the offline engine thinks of itself.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         proposed: String,
+        /// Functions without examples get some in their `@doc`. Nodes before 0.3 ignore it.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        doctests: bool,
     },
     /// Write a new module. `kind` is one of `plain`, `genserver`, `supervisor`, `behaviour`, `struct`, `schema`.
     CreateModule {

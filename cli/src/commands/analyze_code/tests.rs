@@ -97,3 +97,21 @@ fn results_keep_their_order_whatever_the_threads() {
     }
     assert!(in_parallel(&[] as &[u8], 4, |item| *item).is_empty());
 }
+
+#[test]
+fn folders_are_summed_up_to_a_depth() {
+    let dir = project();
+    for folder in ["lib/shop/orders/old", "lib/shop_web"] {
+        fs::create_dir_all(dir.path().join(folder)).expect("directories");
+        let module = CART.replace("Cart", &format!("Cart{}", folder.len()));
+        fs::write(dir.path().join(folder).join("a.ex"), module).expect("a file");
+    }
+    let named = Path::new("./lib");
+    let (mut report, _) = analyse(
+        &Sources::read(named, dir.path()).expect("sources"),
+        1,
+        false,
+    );
+    report.folders = folders::summed(&report, named, 2);
+    insta::assert_snapshot!("folders", text::whole(&report, Theme::default()));
+}

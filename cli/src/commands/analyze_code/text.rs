@@ -26,11 +26,15 @@ const HEADINGS: [&str; 8] = [
 ];
 
 pub(super) fn whole(report: &CodeReport, theme: Theme) -> String {
-    let mut parts = vec![
-        totals(report),
-        modules(&report.modules, theme),
-        findings(&report.findings, theme),
-    ];
+    let mut parts = vec![totals(report)];
+    if report.folders.is_empty() {
+        parts.extend([
+            modules(&report.modules, theme),
+            findings(&report.findings, theme),
+        ]);
+    } else {
+        parts.push(super::folders::text(&report.folders, theme));
+    }
     parts.extend(report.stats.as_ref().map(stats));
     parts.join("\n\n")
 }

@@ -82,6 +82,7 @@ fn traces_go_with_what_failed_and_nothing_else() {
 #[test]
 fn a_project_that_nobody_compiled_says_so() {
     let report = ProjectReport {
+        generator: ProjectGenerator::Mix,
         path: "my shop".into(),
         app: "shop".into(),
         module: "Shop".into(),

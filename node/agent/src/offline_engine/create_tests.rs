@@ -11,14 +11,15 @@ use super::resumable_procedure::{Halt, Replay, ToolRequest, ToolResult};
 use super::{EngineRefusal, IndexedSources, counted, roll_back_if_failed};
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_analysis::test_gen::{
-    Filtered, Score, TestProposal, TestResult, filter, judge, probe_script, propose,
+    Filtered, Score, TestProposal, TestResult, filter, judge, new_doctests, probe_script, propose,
     read_observations, render, trim, with_observations, written,
 };
 use aiex_analysis::{Target, Unresolved};
 use aiex_context::ProjectIndex;
+use aiex_session::line_diff;
 use aiex_tool_calls::TestReport;
 use aiex_tool_calls::edit::with_ends_of;
-use aiex_tool_calls::{RunTests, WriteFile};
+use aiex_tool_calls::{EditFiles, RunTests, WriteFile};
 use report::{left_open, nothing_kept, summary};
 use serde_json::json;
 use std::fmt::Write as _;
@@ -33,11 +34,19 @@ const MEASURING_BUDGET_MS: u64 = 18_000;
 /// The measuring run ends by itself; this is for a machine on which even its first part does not.
 const MEASURING_LIMIT_MS: u64 = 180_000;
 
+/// What becomes of the tests that are kept.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct TestOutput {
+    pub(super) dry_run: bool,
+    /// Some also go into the `@doc` of their functions.
+    pub(super) doctests: bool,
+}
+
 pub(super) fn run(
     index: &ProjectIndex,
     target: &str,
     proposed: &str,
-    dry_run: bool,
+    output: TestOutput,
     replay: &mut Replay,
 ) -> Result<String, Halt> {
     let module = module_of(index, target)?;
@@ -49,7 +58,7 @@ pub(super) fn run(
             Ok(proposal) => {
                 let trial = parsed_report(&replay.call(RunTests::NAME, || try_all(&proposal))?)?;
                 if !trial.did_not_compile() {
-                    return keep_the_best(index, &proposal, &trial, dry_run, replay);
+                    return keep_the_best(index, &proposal, &trial, output, replay);
                 }
                 format!("they do not compile: {}", first_line(&trial.diagnostics))
             }
@@ -68,7 +77,7 @@ pub(super) fn run(
         return Ok(remark + &nothing_kept(&proposal, None));
     }
     let trial = report_of(&replay.call(RunTests::NAME, || try_all(&proposal))?)?;
-    Ok(remark + &keep_the_best(index, &proposal, &trial, dry_run, replay)?)
+    Ok(remark + &keep_the_best(index, &proposal, &trial, output, replay)?)
 }
 
 /// Measures what the tests prove that passed their trial, and writes those that add something.
@@ -76,7 +85,7 @@ fn keep_the_best(
     index: &ProjectIndex,
     proposal: &TestProposal,
     trial: &TestReport,
-    dry_run: bool,
+    output: TestOutput,
     replay: &mut Replay,
 ) -> Result<String, Halt> {
     let caveat = match &trial.nowhere_else {
@@ -99,35 +108,65 @@ fn keep_the_best(
         }
         return Ok(text + &caveat);
     }
-    Ok(write(index, proposal, &worth, dry_run, replay)? + &caveat)
+    Ok(write(index, proposal, &worth, output, replay)? + &caveat)
 }
 
 fn write(
     index: &ProjectIndex,
     proposal: &TestProposal,
     worth: &Worth,
-    dry_run: bool,
+    output: TestOutput,
     replay: &mut Replay,
 ) -> Result<String, Halt> {
-    let content = render(proposal, &worth.filtered.kept);
+    let kept = &worth.filtered.kept;
     let tested = index.graph().module(&proposal.module);
-    let source = tested.and_then(|(_, file)| index.source(&file.path));
-    let content = source.map_or(content.clone(), |source| with_ends_of(&source, &content));
-    if dry_run {
-        let text = format!(
-            "{}\nWould write {}:\n\n```elixir\n{content}```\n",
-            summary(proposal, worth),
-            proposal.path
+    let source = tested
+        .and_then(|(_, file)| index.source(&file.path))
+        .unwrap_or_default();
+    let documented = output
+        .doctests
+        .then(|| new_doctests(index.graph(), &IndexedSources(index), proposal, kept))
+        .flatten();
+    let content = documented
+        .as_ref()
+        .map_or_else(|| render(proposal, kept), |it| it.tests.clone());
+    let content = with_ends_of(&source, &content);
+    let mut summary = summary(proposal, worth);
+    let mut originals = vec![json!({ "path": proposal.path, "delete": true })];
+    let mut call = (
+        WriteFile::NAME,
+        json!({ "path": proposal.path, "content": content, "put_back": true }),
+    );
+    let mut diff = String::new();
+    if let Some(it) = &documented {
+        let after = with_ends_of(&source, &it.source);
+        let _ = writeln!(
+            summary,
+            "\nNew doctests in {}: {}.",
+            it.path,
+            it.functions.join(", ")
         );
-        return Ok(text);
+        diff = format!(
+            "\n```diff\n{}```\n",
+            line_diff(&it.path, Some(&source), Some(&after)).unified
+        );
+        originals.push(json!({ "path": it.path, "content": &*source }));
+        let files = json!([{ "path": proposal.path, "content": content }, { "path": it.path, "content": after }]);
+        call = (EditFiles::NAME, json!({ "files": files, "put_back": true }));
     }
-    let written = replay.call(WriteFile::NAME, || ToolRequest {
+    if output.dry_run {
+        let path = &proposal.path;
+        return Ok(format!(
+            "{summary}\nWould write {path}:\n\n```elixir\n{content}```\n{diff}"
+        ));
+    }
+    let written = replay.call(call.0, || ToolRequest {
         text: format!(
             "Writing {} to {}.\n",
-            counted(worth.filtered.kept.len(), "test"),
+            counted(kept.len(), "test"),
             proposal.path
         ),
-        arguments: json!({ "path": proposal.path, "content": content, "put_back": true }),
+        arguments: call.1,
     })?;
     if written.was_refused() {
         return Err(EngineRefusal::new(
@@ -139,9 +178,8 @@ fn write(
         )
         .into());
     }
-    let originals = [json!({ "path": proposal.path, "delete": true })];
     let rollback = roll_back_if_failed(&written, &originals, replay)?;
-    Ok(rollback.map_or_else(|| summary(proposal, worth), |rollback| rollback.answer))
+    Ok(rollback.map_or(summary, |rollback| rollback.answer))
 }
 
 /// The one module a target means.

@@ -332,6 +332,7 @@ fn a_name_that_is_not_here_may_be_in_a_project_beside() {
             target: target.clone(),
         },
         Task::CreateTests {
+            doctests: false,
             target: "Till".to_owned(),
             dry_run: false,
             proposed: String::new(),

@@ -8,7 +8,8 @@ use super::{EngineRefusal, IndexedSources, counted};
 use aiex_analysis::measurement::application;
 use aiex_analysis::refactor::apply;
 use aiex_analysis::test_gen::{
-    Comparison, Today, agreed, compare, probe_script, read_observations, recorded, trial, updates,
+    Comparison, Today, agreed, compare, probe_script, read_observations, recorded, trial,
+    updated_examples, updates,
 };
 use aiex_context::ProjectIndex;
 use aiex_session::line_diff;
@@ -66,12 +67,8 @@ pub(super) fn run(
     let report = report(&module, &compared, all, dry_run);
     let mut files = Vec::new();
     let mut diff = String::new();
-    for (path, splices) in updates(&compared, all) {
-        let before = index.source(&path).unwrap_or_default();
-        let after = apply(&before, &splices).ok_or_else(|| {
-            EngineRefusal::new(format!("{path} is not what was read"), "run it again")
-        })?;
-        diff.push_str(&line_diff(&path, Some(&before), Some(&after)).unified);
+    for (path, after) in updated_files(index, &module, &compared, all)? {
+        diff.push_str(&line_diff(&path, index.source(&path).as_deref(), Some(&after)).unified);
         files.push(json!({ "path": path, "content": after }));
     }
     if files.is_empty() {
@@ -96,6 +93,28 @@ pub(super) fn run(
         .into());
     }
     Ok(report)
+}
+
+/// Paths and new texts: of the tests, and of the module where its documentation shows the same calls.
+fn updated_files(
+    index: &ProjectIndex,
+    module: &str,
+    compared: &[Comparison],
+    all: bool,
+) -> Result<Vec<(String, String)>, EngineRefusal> {
+    let mut files = Vec::new();
+    for (path, splices) in updates(compared, all) {
+        let after = apply(&index.source(&path).unwrap_or_default(), &splices).ok_or_else(|| {
+            EngineRefusal::new(format!("{path} is not what was read"), "run it again")
+        })?;
+        files.push((path, after));
+    }
+    if let Some((_, file)) = index.graph().module(module) {
+        let before = index.source(&file.path).unwrap_or_default();
+        let after = updated_examples(&before, module, compared, all);
+        files.extend((*after != *before).then(|| (file.path.clone(), after)));
+    }
+    Ok(files)
 }
 
 fn report(module: &str, compared: &[Comparison], all: bool, dry_run: bool) -> String {

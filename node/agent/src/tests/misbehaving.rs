@@ -388,6 +388,7 @@ async fn what_a_model_only_talks_of_creating_is_created_without_it() {
     assert_eq!((&story.end, story.asked), (&TurnEnd::Completed, 1));
     assert!(!story.run.is_empty(), "the engine did nothing");
     let tests = Task::CreateTests {
+        doctests: false,
         target: "Cart".to_owned(),
         dry_run: false,
         proposed: String::new(),

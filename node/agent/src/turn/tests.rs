@@ -381,6 +381,7 @@ fn call_ids_fit_the_strictest_provider_and_differ() {
 
 fn create_tests() -> (Command, Actor) {
     start(Task::CreateTests {
+        doctests: false,
         target: "Shop.Price".to_owned(),
         dry_run: false,
         proposed: String::new(),

@@ -22,6 +22,8 @@ pub enum ProjectShape {
     Supervised,
     /// A place for several applications.
     Umbrella,
+    /// A supervised application that serves HTTP with Plug.
+    Web,
 }
 
 /// What is asked for.
@@ -73,6 +75,7 @@ pub fn create(wanted: &ProjectRequest<'_>) -> Result<GeneratedProject, Error> {
     let path = underscore(&module);
     let files = match wanted.shape {
         ProjectShape::Umbrella => templates::umbrella(),
+        ProjectShape::Web => templates::web(&path, wanted.umbrella),
         ProjectShape::Library => templates::application(&path, wanted.umbrella, false),
         ProjectShape::Supervised => templates::application(&path, wanted.umbrella, true),
     };
@@ -85,7 +88,7 @@ pub fn create(wanted: &ProjectRequest<'_>) -> Result<GeneratedProject, Error> {
         files: files.collect(),
         directories: match wanted.shape {
             ProjectShape::Umbrella => vec!["apps".to_owned()],
-            ProjectShape::Library | ProjectShape::Supervised => Vec::new(),
+            ProjectShape::Library | ProjectShape::Supervised | ProjectShape::Web => Vec::new(),
         },
         module,
     })

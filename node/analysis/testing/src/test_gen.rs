@@ -11,6 +11,7 @@ mod effects;
 mod existing_calls;
 mod fixture_functions;
 mod imported_file;
+mod new_doctests;
 mod probe;
 mod probe_results;
 mod properties_from_names;
@@ -29,6 +30,7 @@ mod update_recorded_values;
 pub use candidate_arguments::ParameterHint;
 pub use fixture_functions::FixtureCall;
 pub use imported_file::written;
+pub use new_doctests::{NewDoctests, new_doctests, updated_examples};
 pub use probe::probe_script;
 pub use probe_results::{
     Argument, CallOutcome, Observation, agreed, read_observations, with_observations,

@@ -207,6 +207,7 @@ fn tasks() -> Vec<(&'static str, Event)> {
         (
             "turn_started.create_tests",
             Task::CreateTests {
+                doctests: false,
                 target: target(),
                 dry_run: true,
                 proposed: String::new(),

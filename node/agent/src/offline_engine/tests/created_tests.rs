@@ -5,6 +5,7 @@ use aiex_tool_calls::{RunTests, WriteFile};
 
 fn create_tests() -> Turn {
     Turn::of(Task::CreateTests {
+        doctests: false,
         target: "Shop.Cart".to_owned(),
         dry_run: false,
         proposed: String::new(),
@@ -254,6 +255,7 @@ end
 #[test]
 fn tests_of_a_model_are_tried_and_measured_like_the_engines_own() {
     let turn = Turn::of(Task::CreateTests {
+        doctests: false,
         target: "Shop.Cart".to_owned(),
         dry_run: false,
         proposed: PROPOSED.to_owned(),
@@ -274,6 +276,7 @@ fn tests_of_a_model_are_tried_and_measured_like_the_engines_own() {
 #[test]
 fn the_engines_own_tests_take_the_place_of_a_models_that_do_not_compile() {
     let turn = Turn::of(Task::CreateTests {
+        doctests: false,
         target: "Shop.Cart".to_owned(),
         dry_run: false,
         proposed: PROPOSED.to_owned(),

@@ -33,6 +33,24 @@ pub(super) fn application(path: &str, umbrella: Option<&str>, is_supervised: boo
     files
 }
 
+/// A supervised application that serves HTTP with Plug.
+pub(super) fn web(path: &str, umbrella: Option<&str>) -> Files {
+    let mut files = application(path, umbrella, true);
+    for (_, text) in &mut files {
+        *text = match text.as_str() {
+            README => WEB_README.to_owned(),
+            APPLICATION => WEB_APPLICATION.to_owned(),
+            other => other.replace(NO_DEPENDENCIES, WEB_DEPENDENCIES),
+        };
+    }
+    files.push((format!("lib/{path}/router.ex"), ROUTER.to_owned()));
+    files.push((
+        format!("test/{path}/router_test.exs"),
+        ROUTER_TEST.to_owned(),
+    ));
+    files
+}
+
 /// An umbrella without applications.
 pub(super) fn umbrella() -> Files {
     [
@@ -72,3 +90,11 @@ const UMBRELLA_README: &str = include_str!("../../templates/umbrella/README.md")
 const UMBRELLA_MIX: &str = include_str!("../../templates/umbrella/mix.exs");
 const UMBRELLA_FORMATTER: &str = include_str!("../../templates/umbrella/.formatter.exs");
 const UMBRELLA_CONFIG: &str = include_str!("../../templates/umbrella/config/config.exs");
+
+const NO_DEPENDENCIES: &str = "defp deps do\n    []";
+const WEB_DEPENDENCIES: &str =
+    "defp deps do\n    [\n      {:bandit, \"~> 1.5\"},\n      {:plug, \"~> 1.16\"}\n    ]";
+const WEB_README: &str = include_str!("../../templates/web/README.md");
+const WEB_APPLICATION: &str = include_str!("../../templates/web/application.ex");
+const ROUTER: &str = include_str!("../../templates/web/router.ex");
+const ROUTER_TEST: &str = include_str!("../../templates/web/router_test.exs");

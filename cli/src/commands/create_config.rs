@@ -1,0 +1,153 @@
+//! `aiex create config`: gives the private node the models that this machine has a key or a server for. The first chat or
+//! question at a terminal offers the same, once.
+
+mod found_models;
+
+use crate::approval::{Person, confirm};
+use crate::args::Command;
+use crate::environment::node_variables;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::local_node::LocalNode;
+use crate::output::printable;
+use aiex_executor::project_state::{create_private_dir, replace_file};
+use aiex_proto::code::ErrorCode;
+use clap::Args;
+use found_models::FoundModel;
+use std::io::{ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
+
+/// The name of the question.
+pub(crate) const QUESTION: &str = "config";
+/// In the state directory, after a no.
+const DECLINED: &str = "models-declined";
+
+/// Set up language models for the private node
+///
+/// Looks for ANTHROPIC_API_KEY, OPENAI_API_KEY, GEMINI_API_KEY, GOOGLE_API_KEY and a running Ollama, and adds what it finds
+/// to ~/.config/aiex/node.toml. The file names the variables; keys are not copied into it.
+#[derive(Debug, Args)]
+pub(crate) struct CreateConfig {
+    /// Write the file without asking
+    #[arg(long, short)]
+    yes: bool,
+}
+
+pub(super) fn run(invocation: &Invocation, args: &CreateConfig) -> Result<Exit, Error> {
+    let file = file(invocation);
+    if has_models(&file) {
+        let message = format!("{} already has model settings", file.display());
+        return Err(Error::refused(
+            ErrorCode::Conflict,
+            message,
+            "edit that file; 'aiex list models' shows what is active",
+        ));
+    }
+    let found = found_models::find(&invocation.environment.variables.0);
+    if found.is_empty() {
+        return Err(Error::refused(
+            ErrorCode::NotFound,
+            "found no API key in the environment, and no running Ollama with a model",
+            "set ANTHROPIC_API_KEY, OPENAI_API_KEY or GEMINI_API_KEY, or start Ollama, then run this again",
+        ));
+    }
+    if !args.yes && !confirm(invocation, QUESTION, &preview(&found, &file))? {
+        return Err(Error::refused(
+            ErrorCode::ApprovalDenied,
+            "nothing was written",
+            "write the file with --yes",
+        ));
+    }
+    let said = write(invocation, &found, &file)?;
+    let models = Vec::from_iter(found.iter().map(|it| &it.model));
+    invocation
+        .output
+        .either(&serde_json::json!({"file": file, "models": models}), |_| {
+            said
+        })?;
+    Ok(Exit::Done)
+}
+
+/// Before a command that needs a model, when the private node has none and a person can be asked.
+pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Error> {
+    let environment = &invocation.environment;
+    let (file, declined) = (file(invocation), environment.state_dir.join(DECLINED));
+    let is_due = matches!(command, Command::Chat(_) | Command::Ask(_))
+        && matches!(invocation.person, Person::Terminal)
+        && !has_models(&file)
+        && !declined.exists()
+        && !node_variables()
+            .iter()
+            .any(|(name, _)| name.starts_with("AIEX__LLM"))
+        && invocation
+            .settings(None)
+            .is_ok_and(|it| it.endpoint.is_none());
+    let found = is_due.then(|| found_models::find(&environment.variables.0));
+    let Some(found) = found.filter(|it| !it.is_empty()) else {
+        return Ok(());
+    };
+    if confirm(invocation, QUESTION, &preview(&found, &file))? {
+        invocation.output.note(&write(invocation, &found, &file)?);
+    } else {
+        create_private_dir(&environment.state_dir)?;
+        replace_file(&declined, b"")?;
+        invocation
+            .output
+            .note("continuing without a model; set one up later with: aiex create config");
+    }
+    Ok(())
+}
+
+fn file(invocation: &Invocation) -> PathBuf {
+    LocalNode::new(&invocation.environment)
+        .node_config()
+        .to_owned()
+}
+
+/// A file that cannot be read is left alone, too.
+fn has_models(file: &Path) -> bool {
+    let names_them = |line: &str| {
+        line.trim_start_matches([' ', '\t', '[', '\u{feff}'])
+            .starts_with("llm")
+    };
+    match std::fs::read_to_string(file) {
+        Ok(text) => text.lines().any(names_them),
+        Err(error) => error.kind() != ErrorKind::NotFound,
+    }
+}
+
+fn preview(found: &[FoundModel], file: &Path) -> String {
+    let lines = found.iter().enumerate().map(|(number, it)| {
+        let source = it.key_variable.unwrap_or("Ollama");
+        let role = if number == 0 { " (default)" } else { "" };
+        format!("\n  {source}: {} at {}{role}", it.model, it.base_url)
+    });
+    let text = format!(
+        "No language model is set up. Found:{}\nAiex would send your questions and parts of your code there, and save this choice in {}.",
+        String::from_iter(lines),
+        file.display()
+    );
+    printable(&text).into_owned()
+}
+
+/// Adds to the file, and says so.
+fn write(invocation: &Invocation, found: &[FoundModel], file: &Path) -> Result<String, Error> {
+    create_private_dir(&invocation.environment.config_dir)?;
+    let tables = String::from_iter(found.iter().map(FoundModel::tables));
+    let text = format!(
+        "\n# The first route is the default. To use another model, change its targets.{tables}"
+    );
+    let opened = std::fs::File::options()
+        .create(true)
+        .append(true)
+        .open(file);
+    let written = opened.and_then(|mut it| it.write_all(text.as_bytes()));
+    written.map_err(|error| Error::file("write", file, &error))?;
+    let default = found.first().map_or("", |it| &it.model);
+    Ok(printable(&format!(
+        "wrote {}; the default model is {default}",
+        file.display()
+    ))
+    .into_owned())
+}
