@@ -6,7 +6,7 @@ SHELL := bash
 # Everything built or downloaded lives here, outside the checkout, so that a second run is quick.
 export AIEX_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/aiex
 export CARGO_TARGET_DIR ?= $(AIEX_CACHE)/target
-# RocksDB is compiled once for every profile (see tests/rocksdb).
+# One RocksDB serves every profile (see tests/rocksdb).
 export ROCKSDB_LIB_DIR ?= $(AIEX_CACHE)/rocksdb
 export ROCKSDB_STATIC := 1
 # Elixir's own source: the real input of the suites.
@@ -17,6 +17,10 @@ KUBE := PATH="$(AIEX_CACHE)/kubernetes/bin:$(AIEX_CACHE)/kubernetes/python/bin:$
 DENY := PATH="$(AIEX_CACHE)/deny/bin:$$PATH" AIEX_ADVISORIES="$(AIEX_CACHE)/advisories"
 VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
 DIST := $(CARGO_TARGET_DIR)/dist/$(VERSION)
+SHIPPED := $(CARGO_TARGET_DIR)/shipped
+# Where `make install` puts what `make build` makes. PROGRAMS=aiex leaves out the node, and with it RocksDB.
+PREFIX ?= $(HOME)/.local
+PROGRAMS ?= aiex aiex-node
 # The commit of 0.1.0.
 FIRST_RELEASE := 52246a3
 # How many random ones `make bench-elixir` applies.
@@ -24,6 +28,7 @@ REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
+.PHONY: install shipped check-platforms
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -31,10 +36,23 @@ help: ## list the targets
 setup: ## install what the machine lacks (system packages, RocksDB, the corpus, the judges)
 	@tests/setup
 
-build: ## build the release binaries: aiex and aiex-node
-	@tests/setup build
-	cargo build --release --locked -p aiex -p aiex-node
-	@ls -l $(CARGO_TARGET_DIR)/release/aiex $(CARGO_TARGET_DIR)/release/aiex-node
+build: ## optimised programs for daily use: aiex and aiex-node
+	@tests/setup $(if $(filter aiex-node,$(PROGRAMS)),build,client)
+	cargo build --release --locked $(addprefix -p ,$(PROGRAMS))
+	@ls -l $(addprefix $(CARGO_TARGET_DIR)/release/,$(PROGRAMS))
+
+install: build ## the programs, man pages and completions into PREFIX, by default ~/.local
+	packaging/install "$(PREFIX)" $(addprefix $(CARGO_TARGET_DIR)/release/,$(sort $(PROGRAMS)))
+	@[[ :$$PATH: == *":$(PREFIX)/bin:"* ]] || echo 'installed; now run: export PATH="$(PREFIX)/bin:$$PATH"'
+
+shipped: ## the programs as they are released and measured: smaller, faster, slow to build
+	@tests/setup shipped
+	cargo build --profile shipped --locked -p aiex -p aiex-node
+	@ls -l $(SHIPPED)/aiex $(SHIPPED)/aiex-node
+
+check-platforms: ## type-check both programs for macOS and for Linux on arm64
+	@tests/setup test
+	tests/platforms $(AIEX_CACHE)/zig
 
 check: ## formatting and lints; writes nothing
 	cargo fmt --all --check
@@ -50,7 +68,8 @@ test: ## everything CI runs
 	@tests/setup test
 	@$(MAKE) --no-print-directory check
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
-		node/tools/src/executor/commands/*.sh
+		tests/{rocksdb,prebuilt_rocksdb,actionlint,platforms} node/tools/src/executor/commands/*.sh
+	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
 		tests/supply_chain/advisories
 	$(DENY) cargo deny --locked check licenses bans sources
@@ -66,26 +85,28 @@ advisories: ## known flaws of the crates in use; needs GitHub, or DATABASE=DIR, 
 
 demo: ## the main job on a real Elixir project, start to finish
 	@tests/setup demo
-	cargo build --locked -p aiex -p aiex-node -p aiex-scripted-provider
+	@# with --workspace and an example, packages get the features of `make test`, so none is compiled twice
+	cargo build --locked --workspace --bin aiex --bin aiex-node --bin aiex-scripted-provider --example translate
 	@tests/demo
 
-bench: ## measure and print; release build
+bench: shipped ## measure and print
 	@tests/setup bench
-	cargo build --release --locked -p aiex -p aiex-node -p aiex-bench
-	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(CARGO_TARGET_DIR)/release --peers $(AIEX_CACHE)/peers --corpus $(AIEX_CORPUS)
+	cargo build --release --locked -p aiex-bench
+	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --peers $(AIEX_CACHE)/peers --corpus $(AIEX_CORPUS)
 
 bench-elixir: ## how well the Elixir project at PROJECT=DIR is understood, changed and tested
 	@[ -n "$(PROJECT)" ] || { echo "say which: make bench-elixir PROJECT=DIR (a Git checkout whose tests pass)" >&2; exit 2; }
 	@tests/setup plots
-	cargo build --release --locked -p aiex -p aiex-node -p aiex-bench
-	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(CARGO_TARGET_DIR)/release --corpus $(AIEX_CORPUS) \
+	@$(MAKE) --no-print-directory shipped
+	cargo build --release --locked -p aiex-bench
+	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
 		--project "$(PROJECT)" --refactorings $(REFACTORINGS) --only chunks --only retrieval --only facts --only refactorings --only tests --only verdict
 
-bench-release: ## today's programs against the last release, in turns; fails when one is a quarter worse
+bench-release: shipped ## today's programs against the last release, in turns; fails when one is a quarter worse
 	@tests/setup plots
 	@tests/last_release --release
-	cargo build --release --locked -p aiex -p aiex-node -p aiex-bench
-	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(CARGO_TARGET_DIR)/release --corpus $(AIEX_CORPUS) \
+	cargo build --release --locked -p aiex-bench
+	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
 		--earlier $(AIEX_CACHE)/earlier/release --only release --rounds 5 --strict
 
 kubernetes: ## a Kubernetes on this machine, three pods and the main job
@@ -100,12 +121,12 @@ test-kubernetes: ## every alert and runbook, on real pods; ONLY=WORD picks some
 	@$(KUBE) AIEX_EARLIER=$(AIEX_CACHE)/earlier/debug tests/kubernetes/run $(CARGO_TARGET_DIR)/debug \
 		env PYTHONPATH=tests/kubernetes python3 -m unittest -vf $(if $(ONLY),-k $(ONLY)) test_pods test_drills
 
-image: build ## the container image as an archive, without an engine
+image: shipped ## the container image as an archive, without an engine
 	@tests/setup chart
-	@packaging/image $(DIST)/aiex-$(VERSION)-image.tar localhost/aiex:$(VERSION) $(CARGO_TARGET_DIR)/release/aiex{-node,}
+	@packaging/image $(DIST)/aiex-$(VERSION)-image.tar localhost/aiex:$(VERSION) $(SHIPPED)/aiex{-node,}
 
 release: image ## image, archive, Debian and hex packages, chart, SBOM and checksums
-	@$(KUBE) packaging/release $(CARGO_TARGET_DIR)/release $(DIST)
+	@$(KUBE) packaging/release $(SHIPPED) $(DIST)
 
 chaos: ## real nodes under kills, pauses, partitions, bad clocks and disks
 	@tests/setup test
@@ -120,7 +141,7 @@ chaos-long: ## the same, five times as long, with five times the faults
 real-model: ## small tasks done by a language model on this machine, by Aiex and by aider; TASKS="WORDS" picks some, RESUME=1 goes on
 	@tests/setup test
 	@tests/real_model/setup $(AIEX_CACHE)/real-model
-	cargo build --locked -p aiex -p aiex-node -p aiex-bench
+	cargo build --locked --workspace --bins --examples
 	@tests/real_model/run $(AIEX_CACHE)/real-model $(if $(TASKS),--task "$(TASKS)") $(if $(RESUME),--resume)
 
 test-verdicts: ## 500 random edits: the VM that stays and a fresh mix test agree; SEED=N draws others

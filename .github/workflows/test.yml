@@ -61,7 +61,7 @@ jobs:
             ~/.cache/aiex/*
             !~/.cache/aiex/target
           key: >-
-            aiex-ubuntu-24.04-${{ runner.arch }}-${{ hashFiles('Cargo.lock', 'tests/**/setup', 'tests/rocksdb*',
+            aiex-ubuntu-24.04-${{ runner.arch }}-${{ hashFiles('Cargo.lock', 'tests/**/setup', 'tests/*rocksdb*',
             'tests/corpus', 'tests/elixirs', 'tests/**/package.json', 'tests/**/requirements.txt', 'tests/security/judges/**') }}
           restore-keys: aiex-ubuntu-24.04-${{ runner.arch }}-
 

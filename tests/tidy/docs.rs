@@ -23,6 +23,46 @@ fn links_lead_somewhere() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn paths_in_backticks_exist() -> Result<()> {
+    const FOLDERS: [&str; 9] = [
+        "chaos",
+        "cli",
+        "coordinator",
+        "docs",
+        "helm",
+        "k8s",
+        "node",
+        "packaging",
+        "tests",
+    ];
+    let is_ours = |code: &&str| {
+        let is_plain = code
+            .chars()
+            .all(|it| it.is_alphanumeric() || "/._-".contains(it));
+        is_plain
+            && code
+                .split_once('/')
+                .is_some_and(|(top, _)| FOLDERS.contains(&top))
+    };
+    let mut missing = Vec::new();
+    let manual = |name: &&String| name.ends_with(".md") && *name != "CHANGELOG.md";
+    for name in tracked_files()?.iter().filter(manual) {
+        let text = read(name)?;
+        let prose = text.split("```").step_by(2);
+        for path in prose
+            .flat_map(|it| it.split('`').skip(1).step_by(2))
+            .filter(is_ours)
+        {
+            if !root().join(path).try_exists()? {
+                missing.push(format!("{name}: {path}"));
+            }
+        }
+    }
+    assert!(missing.is_empty(), "{}", missing.join("\n"));
+    Ok(())
+}
+
 /// Targets of `[text](target)` outside fenced code.
 fn links(text: &str) -> Vec<String> {
     let mut found = Vec::new();
