@@ -210,7 +210,7 @@ async fn write_state(
             Some(keys) => pages.send_changes(group, &keys)?,
             None => {
                 if after.flatten().is_some() {
-                    tracing::info!(%group, "the replica does not know all changes since the last backup, so this increment has its whole state");
+                    tracing::info!(%group, "the replica does not have all changes since the last backup, so this increment contains its full state");
                 }
                 pages.send_all(group)?;
             }
@@ -288,6 +288,6 @@ impl StatePages<'_> {
 
 fn not_taken() -> Error {
     Error::Unavailable {
-        reason: "nobody takes the backup any more".to_owned(),
+        reason: "the backup's receiver disconnected".to_owned(),
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn unless_record_refused(answer: Bytes) -> Result<Bytes, Error> {
     match answer.is_empty() {
         false => Ok(answer),
         true => Err(Error::Unavailable {
-            reason: "nothing was changed: the audit record was sealed under a key that has just been replaced".to_owned(),
+            reason: "nothing was changed: the audit record was encrypted with a key that has just been rotated".to_owned(),
         }),
     }
 }

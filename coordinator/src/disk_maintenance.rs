@@ -45,8 +45,8 @@ pub(crate) async fn publish_disk_space(local: Arc<LocalNode>) {
         if is_full != told && peers.gossip.set_disk_full(is_full).await.is_ok() {
             told = is_full;
             match is_full {
-                true => tracing::warn!("the disk is full: this node takes no more shards"),
-                false => tracing::info!("the disk has room again"),
+                true => tracing::warn!("the disk is full: this node accepts no more shards"),
+                false => tracing::info!("the disk has free space again"),
             }
         }
     }

@@ -9,7 +9,7 @@ use thiserror::Error;
 #[derive(Clone, Debug, Error)]
 pub enum Error {
     /// Another node leads the shard; nothing was written here.
-    #[error("this node does not lead the shard; {}", match hint { Some(node) => format!("ask node {node}"), None => "its leader is not known yet".to_owned() })]
+    #[error("this node is not the shard's leader; {}", match hint { Some(node) => format!("ask node {node}"), None => "its leader is not known yet".to_owned() })]
     NotLeader {
         /// Who probably leads it.
         hint: Option<NodeId>,
@@ -114,7 +114,7 @@ pub enum Error {
         reason: String,
     },
     /// No member took this node in.
-    #[error("no member of the cluster takes this node in ({reasons})")]
+    #[error("could not join the cluster through any member ({reasons})")]
     NotAdmitted {
         /// What each of them said last.
         reasons: String,
@@ -127,7 +127,7 @@ pub enum Error {
     },
     /// The directory belongs to a member that has no way to the others now.
     #[error(
-        "this node was admitted to a cluster but never heard from it; give it the cluster's secret and a member to ask"
+        "this node was admitted to a cluster but never heard from it; set cluster.secret and cluster.join"
     )]
     NoWayBack,
     /// A change of the placement is not possible.
@@ -140,7 +140,7 @@ pub enum Error {
     #[error(
         "the limit {} is reached; {}",
         String::from_utf8_lossy(key),
-        match retry_after { Some(wait) => format!("try again in {} s", wait.as_secs() + 1), None => "it never allows so much at once".to_owned() }
+        match retry_after { Some(wait) => format!("try again in {} s", wait.as_secs() + 1), None => "the request is larger than the whole limit".to_owned() }
     )]
     LimitReached {
         /// The limit.

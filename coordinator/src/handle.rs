@@ -291,7 +291,7 @@ impl Handle {
     pub fn client_channel(&self, node: NodeId) -> Result<ClientChannel, Error> {
         let local = self.local()?;
         let peers = local.peers.as_ref().ok_or_else(|| Error::Unavailable {
-            reason: "this node has no others".to_owned(),
+            reason: "this node has no peers".to_owned(),
         })?;
         Ok(peers.link.client_channel(node)?)
     }

@@ -73,7 +73,7 @@ async fn instance(directory: &Path) -> Result<[u8; 16], Error> {
     };
     let made = blocking(read_or_make).await?;
     made.map_err(|e| Error::Storage {
-        reason: format!("the file {INSTANCE_FILE} cannot be kept: {e}"),
+        reason: format!("cannot read or write the file {INSTANCE_FILE}: {e}"),
     })
 }
 
@@ -130,7 +130,7 @@ async fn ask_as(
             said.push(format!("{member}: {reason}"));
         }
         if may_found {
-            tracing::info!("no other node has a cluster: founding one");
+            tracing::info!("no other node has a cluster: creating one");
             return Ok(None);
         }
         let (reasons, now) = (said.join("; "), Instant::now());
@@ -143,7 +143,7 @@ async fn ask_as(
             let limit = until.map_or_else(String::new, |_| {
                 format!(" for {} minutes", ASK_FOR.as_secs() / 60)
             });
-            tracing::warn!(%reasons, hint = JOIN_HINT, "not admitted yet; asking again{limit}");
+            tracing::warn!(%reasons, hint = JOIN_HINT, "not admitted to the cluster yet; retrying{limit}");
             told = Some((reasons, now));
         }
         tokio::time::sleep(RETRY_PAUSE).await;
@@ -167,7 +167,7 @@ async fn accept(
     if let Some(other) = unreachable_address(own, others) {
         tracing::warn!(
             %own, %other,
-            "one of these addresses leads to its own machine only: nodes on different machines need cluster.peer_advertise"
+            "one of these addresses is a loopback address: nodes on different machines need cluster.peer_advertise"
         );
     }
     Ok(admitted)
@@ -203,7 +203,7 @@ async fn ask_member_to_join(
             Err(JoinRefusal::Retry(Error::from(refusal).to_string()))
         }
         _ => Err(JoinRefusal::Final(
-            "an answer of another version".to_owned(),
+            "a response from an incompatible version".to_owned(),
         )),
     }
 }

@@ -154,7 +154,7 @@ impl MembershipReconciler {
                 tracing::info!(group = %id, ?step, %error, "could not change the membership of a group; retrying");
             }
             Err(_) => {
-                tracing::warn!(group = %id, ?step, "a membership change takes long; looking at the group again");
+                tracing::warn!(group = %id, ?step, "a membership change is slow; checking the group again");
             }
         }
     }

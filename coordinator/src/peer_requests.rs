@@ -27,7 +27,7 @@ impl PeerRequestHandler for PeerRequests {
     fn handle(&self, from: Option<NodeId>, message: Bytes) -> HandlerFuture<'_> {
         Box::pin(async move {
             let (request, value) = decode::<PeerRequest>(&message)
-                .ok_or_else(|| "the question is of a newer version".to_owned())?;
+                .ok_or_else(|| "the request is from a newer version".to_owned())?;
             let local = self.local.upgrade();
             let local = local.ok_or_else(|| "the node is stopping".to_owned())?;
             let response = match (from, request) {

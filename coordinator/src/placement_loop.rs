@@ -97,7 +97,7 @@ pub(crate) async fn replace_predecessors(local: Arc<LocalNode>) {
         }
         match local.change_table(|table| table.leaving(lost.id)).await {
             Ok(_) => {
-                tracing::warn!(lost = %lost.id, "replacing the silent member that had this address");
+                tracing::warn!(lost = %lost.id, "replacing the unresponsive member that had this address");
             }
             Err(error) => {
                 tracing::info!(lost = %lost.id, %error, "could not decommission a lost member; retrying");

@@ -35,7 +35,7 @@ const UNFINISHED: &str = "RESTORING";
 const MAX_PART_BYTES: usize = 72 << 20;
 
 /// Said of a file that is something else.
-const NO_BACKUP: &str = "it is no backup of a cluster";
+const NO_BACKUP: &str = "it is not a cluster backup";
 
 /// What to make the new cluster of.
 #[derive(Clone, Debug)]
@@ -191,7 +191,7 @@ impl BackupReader {
                 Err("its content does not match its hash; copy it again".to_owned())
             }
             Some(part) => Ok(part),
-            None => Err(self.foreign("a part is of another version")),
+            None => Err(self.foreign("a part is from an incompatible version")),
         }
     }
 
@@ -206,7 +206,7 @@ impl BackupReader {
 
 fn read_error(error: &io::Error) -> String {
     match error.kind() {
-        io::ErrorKind::UnexpectedEof => "the file ends too early; copy it again".to_owned(),
+        io::ErrorKind::UnexpectedEof => "the file is truncated; copy it again".to_owned(),
         _ => error.to_string(),
     }
 }
@@ -268,7 +268,7 @@ impl Restore {
                 let reason = match sound {
                     Some(_) => "it does not continue the file before it; copy both again",
                     None => {
-                        "it is an increment; give it back its name, beside the earlier files of its chain"
+                        "it is an incremental backup; restore its original file name and put it beside the earlier files of its chain"
                     }
                 };
                 return Err(chain::broken(backup_error(file, &reason), sound));
@@ -309,7 +309,7 @@ impl Restore {
         split.deal(pairs, self.scope_of).map_err(|key| {
             let kind = key[..key.len().min(2)].escape_ascii();
             let reason = format!(
-                "its shards cannot be split, as this release does not know records of the kind {kind}; begin again in an empty data directory, with a newer release or the earlier node.planned_nodes"
+                "its shards cannot be split, as this release does not know records of the kind {kind}; start over in an empty data directory, with a newer release or the earlier node.planned_nodes"
             );
             backup_error(&self.file, &reason)
         })

@@ -133,7 +133,7 @@ impl LocalNode {
         limit: Duration,
     ) -> Result<(PeerResponse, Bytes), Error> {
         let peers = self.peers.as_ref().ok_or_else(|| Error::Unavailable {
-            reason: "this node has no others".to_owned(),
+            reason: "this node has no peers".to_owned(),
         })?;
         let message = encode(request, value);
         let answer = peers.link.ask(node, message, limit).await?;
@@ -265,7 +265,7 @@ impl LocalNode {
 
 pub(crate) fn unexpected_response(node: NodeId) -> Error {
     Error::Unavailable {
-        reason: format!("node {node} gave an answer of another version"),
+        reason: format!("node {node} sent a response from an incompatible version"),
     }
 }
 

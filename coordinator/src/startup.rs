@@ -167,7 +167,7 @@ impl<'a> Startup<'a> {
             }
             _ => {
                 let reason =
-                    "an earlier try was interrupted; give the node an empty data directory"
+                    "an earlier restore was interrupted; give the node an empty data directory"
                         .to_owned();
                 return Err(Error::Backup { reason });
             }
@@ -292,11 +292,11 @@ impl<'a> Startup<'a> {
                     && settings.founder.is_none() =>
             {
                 Some(
-                    "the data directory holds a cluster of this node alone, so cluster.join has no effect; to join another one, name an empty directory",
+                    "the data directory belongs to a single-node cluster, so cluster.join has no effect; to join another cluster, use an empty directory",
                 )
             }
             None if !is_alone => Some(
-                "the data directory belongs to a member of a cluster, which finds the others with cluster.secret only",
+                "the data directory belongs to a cluster member, which needs cluster.secret to reach the other nodes",
             ),
             _ => None,
         }

@@ -42,7 +42,7 @@ impl LocalNode {
             }
         }
         Err(Error::Unavailable {
-            reason: "the placement table changes all the time".to_owned(),
+            reason: "too many concurrent changes to the placement table".to_owned(),
         })
     }
 

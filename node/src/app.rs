@@ -168,7 +168,7 @@ impl App {
             () = signals.asked() => return shutdown::run(self, signals).await,
             reason = coordinator.broken() => {
                 tokio::time::sleep(LAST_WORDS).await;
-                return Err(reason).context("the node gives up, so that the others go on without it");
+                return Err(reason).context("fatal error; exiting so that other nodes take over");
             }
             died = &mut self.client_port => ("the client port", died),
             died = &mut self.operations_port.task => ("the operations port", died),
@@ -189,7 +189,7 @@ async fn listen(address: &str) -> std::io::Result<TcpListener> {
         socket.bind(address)?;
         socket.listen(BACKLOG)
     };
-    let mut bound = Err(std::io::Error::other("the name has no address"));
+    let mut bound = Err(std::io::Error::other("the host name has no address"));
     for address in lookup_host(address).await? {
         bound = bound.or_else(|_| listen_at(address));
     }
@@ -302,7 +302,7 @@ async fn start_coordinator(
     if ShardSplit::new(shards, planned).shards() > shards {
         tracing::warn!(
             shards,
-            "node.planned_nodes = {planned} is left out: the number of shards was fixed when the cluster was made; restoring a backup with this setting splits them"
+            "node.planned_nodes = {planned} is ignored: the number of shards was fixed when the cluster was created; restoring a backup with this setting splits them"
         );
     }
     Ok((handle, coordinator))
@@ -322,7 +322,7 @@ async fn open_budgets(handle: &Handle, journal: PathBuf) -> anyhow::Result<Budge
     let now = Arc::new(|| SystemClock.now_unix_ms());
     let open = move || Budgets::open(handle, now, &journal);
     let opened = tokio::task::spawn_blocking(open).await?;
-    opened.context("open the journal of model calls")
+    opened.context("open the usage journal")
 }
 
 #[allow(clippy::print_stdout, reason = "asked for by --print-addresses")]

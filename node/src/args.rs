@@ -6,14 +6,14 @@ use std::path::PathBuf;
 /// Runs one node of an Aiex cluster.
 ///
 /// Settings come from defaults, then --config, then AIEX__SECTION__KEY variables, then flags.
-/// Exit codes: 0 stopped as asked, 1 failed, 2 wrong usage, 78 wrong configuration.
+/// Exit codes: 0 clean shutdown, 1 failure, 2 usage error, 78 configuration error.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "aiex-node", version, about, long_about)]
 pub(crate) struct Args {
     /// Configuration file (TOML)
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
-    /// Directory that holds everything the node keeps
+    /// Directory for all of the node's data
     #[arg(long, value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
     /// Address for clients, host:port; port 0 means any free port
@@ -28,7 +28,7 @@ pub(crate) struct Args {
     /// Address for gossip, address:port (UDP)
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) gossip_address: Option<String>,
-    /// What all nodes of the cluster share: env:NAME or file:PATH; without it the node is alone
+    /// Secret shared by all nodes: env:NAME or file:PATH; without it the node runs standalone
     #[arg(long, value_name = "REFERENCE")]
     pub(crate) cluster_secret: Option<String>,
     /// Peer address of a member, host:port; an empty data directory joins its cluster. May be repeated
@@ -43,22 +43,22 @@ pub(crate) struct Args {
     /// Name of the user the first token belongs to
     #[arg(long, value_name = "NAME", default_value = "admin")]
     pub(crate) bootstrap_user: String,
-    /// Make the new cluster of this backup or increment when the data directory is empty; of a folder, its newest
+    /// Restore this full or incremental backup (or the newest in a folder) as a new cluster, if the data directory is empty
     #[arg(long, value_name = "FILE")]
     pub(crate) restore: Option<PathBuf>,
     /// The master key of the cluster that the backup is from: keys/master.key of any of its nodes
     #[arg(long, value_name = "FILE", requires = "restore")]
     pub(crate) restore_key: Option<PathBuf>,
-    /// Leave when the backup is restored; fail when the data directory holds a cluster already
+    /// Exit after restoring the backup; fail if the data directory already contains a cluster
     #[arg(long, requires = "restore")]
     pub(crate) restore_only: bool,
-    /// Check the configuration and leave
+    /// Check the configuration and exit
     #[arg(long)]
     pub(crate) check_config: bool,
-    /// Print the description of the HTTP interface, as OpenAPI, and leave
+    /// Print the OpenAPI description of the HTTP API and exit
     #[arg(long)]
     pub(crate) print_openapi: bool,
-    /// Print the configuration in force, secrets redacted, and leave
+    /// Print the effective configuration, secrets redacted, and exit
     #[arg(long)]
     pub(crate) dump_config: bool,
 }

@@ -81,7 +81,10 @@ impl ClusterSecretWatch {
             match found {
                 Ok(found) => self.hold(found, &trail),
                 Err(reason) if told != last => {
-                    tracing::warn!(reason, "the cluster's secrets stay as they are");
+                    tracing::warn!(
+                        reason,
+                        "could not reload the cluster secret; keeping the current one"
+                    );
                 }
                 Err(_) => {}
             }

@@ -170,14 +170,14 @@ impl Config {
                     "node.planned_nodes = {} is not 1 to 50",
                     self.node.planned_nodes
                 ),
-                hint: "it is the size the cluster is planned for, fixed when the cluster is made"
+                hint: "it is the planned cluster size, fixed when the cluster is created"
                     .to_owned(),
             });
         }
         if self.cluster.secret.is_none() && !self.cluster.join.is_empty() {
             return Err(ConfigError {
                 message: "cluster.join is set, but cluster.secret is not".to_owned(),
-                hint: "give the node the secret that the members have, as file:PATH or env:NAME"
+                hint: "set it to the secret that the other nodes use, as file:PATH or env:NAME"
                     .to_owned(),
             });
         }
@@ -283,7 +283,7 @@ impl Config {
             });
             checked.map_err(|why| ConfigError {
                 message: format!("{name}: {why}"),
-                hint: "name a variable or a file that holds the secret and nothing else, and that the node can read".to_owned(),
+                hint: "name a variable or a file that contains only the secret, and that the node can read".to_owned(),
             })?;
         }
         Ok(())

@@ -42,7 +42,7 @@ pub(crate) async fn make(
     let Some(file) = args.bootstrap_token_file.clone() else {
         if entrance == Entrance::Closed {
             tracing::warn!(
-                "nobody can enter the cluster: it has no administrator's token; start once with --bootstrap-token-file FILE"
+                "no valid admin token exists; start once with --bootstrap-token-file FILE"
             );
         }
         return Ok(());
@@ -67,7 +67,7 @@ fn holds(file: &Path, entrance: &Entrance) -> bool {
             if !file.exists() {
                 tracing::info!(
                     file = %file.display(),
-                    "the cluster has an administrator already, so no first token is written; others are made with: aiex create token"
+                    "the cluster has an administrator already, so no first token is written; create more with: aiex create token"
                 );
             }
             true
@@ -87,7 +87,7 @@ fn write(file: &Path, text: &[u8]) -> Result<(), Unwritable> {
     };
     match std::fs::metadata(file) {
         Ok(found) if found.is_dir() => return Err(refuse("it is a folder".to_owned())),
-        Ok(found) if !found.is_file() => return Err(refuse("it is no plain file".to_owned())),
+        Ok(found) if !found.is_file() => return Err(refuse("it is not a regular file".to_owned())),
         _ => {}
     }
     match std::fs::remove_file(file) {
@@ -116,7 +116,7 @@ mod tests {
         for (file, reason) in [
             (folder.clone(), "it is a folder"),
             (plain.join("token"), "Not a directory"),
-            (PathBuf::from("/dev/null"), "it is no plain file"),
+            (PathBuf::from("/dev/null"), "it is not a regular file"),
         ] {
             let refused = write(&file, b"text").unwrap_err().to_string();
             assert!(refused.contains(reason), "{refused}");

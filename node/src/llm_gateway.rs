@@ -44,7 +44,7 @@ impl OfflineEngine for Nobody {
     fn reply(&self, _: &ModelRequest) -> Result<Reply, Error> {
         Err(Error::new(
             ErrorKind::Offline,
-            "the node does not serve yet",
+            "the node is not serving yet",
         ))
     }
 }

@@ -56,7 +56,7 @@ impl ClusterKeys for MasterKeyFile {
             // A lost disk must not need an operator who has replaced the key and not yet the setting.
             Some(_) if self.is_given => {
                 tracing::warn!(
-                    "cluster.master_key is not the cluster's key, and opens none of its new backups; the cluster's is taken"
+                    "cluster.master_key is not the cluster's current key and cannot decrypt new backups; using the cluster's key"
                 );
                 self.store
                     .stage(&key)
@@ -65,7 +65,7 @@ impl ClusterKeys for MasterKeyFile {
                     .map_err(told)
             }
             Some(_) => Err(format!(
-                "{} holds the key of another cluster; give the node an empty data directory",
+                "{} contains the key of another cluster; give the node an empty data directory",
                 self.store.path().display()
             )),
             None => self.store.install(&key).map_err(told),

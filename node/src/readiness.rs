@@ -54,7 +54,7 @@ pub(crate) async fn copies_arrived(cluster: &Handle) {
         };
         let changed = timeout(limit, tables.changed()).await;
         if !matches!(changed, Ok(Ok(()))) || begun.elapsed() > ALL_COPIED_WITHIN {
-            tracing::warn!("serving although the copies for this node have not arrived");
+            tracing::warn!("serving although this node's replicas are not fully copied yet");
             return;
         }
     }

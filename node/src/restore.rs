@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// The key that came with a backup cannot be used here.
 #[derive(Debug, thiserror::Error)]
-#[error("the key of the backup is not taken")]
+#[error("the backup's key cannot be used")]
 pub(crate) struct KeyNotTaken;
 
 /// Puts a given key in its place, and says what to restore.
@@ -38,7 +38,7 @@ pub(crate) async fn prepare(
                 .context(KeyNotTaken)?,
             (None, Some(key)) => {
                 security::make_keys_private(&place);
-                keep_key(&key, &place, is_taken).context("cluster.master_key is not taken")?
+                keep_key(&key, &place, is_taken).context("cluster.master_key cannot be used")?
             }
             (None, None) => return Ok(None),
         };
@@ -54,12 +54,12 @@ pub(crate) async fn prepare(
         }
         anyhow::ensure!(
             !args.restore_only,
-            "nothing was restored: the data directory holds a cluster already"
+            "nothing was restored: the data directory already contains a cluster"
         );
         // The same command line starts a restored node again, so this is no error.
         tracing::warn!(
             backup = %file.display(),
-            "the data directory holds a cluster already, so --restore is left out; to go back to the backup, name an empty directory with --data-dir"
+            "the data directory already contains a cluster, so --restore is ignored; to restore the backup, name an empty directory with --data-dir"
         );
         Ok(None)
     };
@@ -127,10 +127,10 @@ fn keep_key(
     match place.load()? {
         Some(known) if is_it(&known) || is_taken && place.staged()?.iter().any(is_it) => {}
         Some(_) if is_taken && place.was_retired(&key) => tracing::warn!(
-            "the master key that this node is given was replaced; give it the new one, which new nodes and backups need"
+            "this node's configured master key was replaced; configure the new one, which new nodes and backups need"
         ),
         Some(_) if is_taken => anyhow::bail!(
-            "the data directory holds a cluster with another master key; name an empty one with --data-dir"
+            "the data directory contains a cluster with another master key; name an empty one with --data-dir"
         ),
         _ => place.install(&key)?,
     }

@@ -44,15 +44,18 @@ pub(crate) fn previous_cluster_secret(
 pub(crate) fn first_token(reference: &SecretRef) -> Result<PresentedToken, String> {
     let text = read(reference, aiex_secret::key)?;
     PresentedToken::parse(text.expose_secret()).map_err(|error| {
-        format!("{error}; this makes one: echo aiex_$(openssl rand -hex 8)_$(openssl rand -hex 32)")
+        format!(
+            "{error}; generate one with: echo aiex_$(openssl rand -hex 8)_$(openssl rand -hex 32)"
+        )
     })
 }
 
 /// The same for the master key, in any form of [`master_key_copy`].
 pub(crate) fn master_key(reference: &SecretRef) -> Result<[u8; KEY_FILE_BYTES], String> {
     let (place, saved) = saved(reference)?;
-    binary_key(&saved)
-        .ok_or_else(|| format!("{place} holds no master key; this makes one: openssl rand -hex 32"))
+    binary_key(&saved).ok_or_else(|| {
+        format!("{place} is not a valid master key; generate one with: openssl rand -hex 32")
+    })
 }
 
 /// Resolves a setting that may be absent, with one of the functions above.
@@ -74,7 +77,7 @@ pub(crate) fn master_key_copy(
     let saved = saved.with_context(|| format!("there is no key {}", path.display()))?;
     binary_key(&store.unwrapped(saved)?).with_context(|| {
         let path = path.display();
-        format!("{path} is no master key, which has {KEY_FILE_BYTES} bytes; copy keys/master.key of a node again")
+        format!("{path} is not a master key of {KEY_FILE_BYTES} bytes; copy keys/master.key from a node again")
     })
 }
 
@@ -83,7 +86,7 @@ fn read(
     take_out: impl Fn(&[u8]) -> Result<String, Flaw>,
 ) -> Result<SecretString, String> {
     let (place, saved) = saved(reference)?;
-    let secret = take_out(&saved).map_err(|flaw| format!("{place} holds no secret: {flaw}"))?;
+    let secret = take_out(&saved).map_err(|flaw| format!("{place} has no valid secret: {flaw}"))?;
     Ok(SecretString::from(secret))
 }
 
@@ -100,7 +103,7 @@ fn saved(reference: &SecretRef) -> Result<(String, Vec<u8>), String> {
             let read = read_file(path).map_err(|error| format!("{path}: {error}"))?;
             (path.clone(), read)
         }
-        SecretRef::Cluster(_) => return Err("the cluster keeps keys of providers only".to_owned()),
+        SecretRef::Cluster(_) => return Err("cluster:NAME is for provider keys only".to_owned()),
     })
 }
 
@@ -111,7 +114,7 @@ fn read_file(path: &str) -> std::io::Result<Vec<u8>> {
     match saved.len() as u64 {
         0..=SECRET_BYTES_MAX => Ok(saved),
         _ => Err(std::io::Error::other(format!(
-            "more than {SECRET_BYTES_MAX} bytes; that is no secret"
+            "more than {SECRET_BYTES_MAX} bytes; too large for a secret"
         ))),
     }
 }

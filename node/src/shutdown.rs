@@ -143,7 +143,7 @@ async fn in_order(app: App) -> anyhow::Result<()> {
     let (books, records) =
         tokio::join!(timeout(BOOKS_WITHIN, books), timeout(BOOKS_WITHIN, records));
     if !matches!(records, Ok(Ok(()))) {
-        tracing::info!("the last audit records wait on this node's disk for its restart");
+        tracing::info!("the last audit records stay on disk; they are sent after the restart");
     }
     if !matches!(books, Ok(Ok(()))) {
         tracing::info!("usage of the last model calls not reported; it is sent after the restart");

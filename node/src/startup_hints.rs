@@ -11,7 +11,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         return aiex_llm::OPEN_FILES_HINT;
     }
     if error.chain().any(|cause| cause.is::<Unwritable>()) {
-        return "name a file that can be written with --bootstrap-token-file; the next start makes the token";
+        return "name a writable file with --bootstrap-token-file; the next start creates the token";
     }
     if error.chain().any(|cause| {
         matches!(
@@ -40,7 +40,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
             return "start the release that wrote it (docs/operations.md), or name another directory with --data-dir";
         }
         Some(E::Backup { .. }) => {
-            return "the cluster that the backup was made of is untouched; see docs/operations.md for how to restore";
+            return "the cluster that was backed up is unaffected; see docs/operations.md for how to restore";
         }
         Some(E::Port { .. }) => {
             return "choose another address in [cluster], or port 0 for any free port";

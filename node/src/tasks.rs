@@ -55,7 +55,10 @@ pub(crate) fn ready_when_whole(
                 tracing::warn!(%error, "serving although not every shard can be reached");
             }
             if let Err(error) = first_token::make(&waiting.tokens, &args, given.as_ref()).await {
-                tracing::error!(error = format!("{error:#}"), "no first token was made");
+                tracing::error!(
+                    error = format!("{error:#}"),
+                    "could not create the first token"
+                );
             }
             waiting.readiness.set(Life::Ready);
         }));
@@ -118,11 +121,11 @@ pub(crate) fn sweep_workspaces(services: &Services, every: Duration) {
             let store = Arc::clone(&store);
             match tokio::task::spawn_blocking(move || store.sweep(SystemTime::now())).await {
                 Ok(Ok(0)) => {}
-                Ok(Ok(files)) => tracing::info!(files, "removed unused files of projects"),
+                Ok(Ok(files)) => tracing::info!(files, "removed unused project files"),
                 Ok(Err(error)) => {
-                    tracing::warn!(%error, "could not remove unused files of projects");
+                    tracing::warn!(%error, "could not remove unused project files");
                 }
-                Err(error) => tracing::error!(%error, "the sweep of projects' files ended early"),
+                Err(error) => tracing::error!(%error, "the cleanup of project files was aborted"),
             }
         }
     };

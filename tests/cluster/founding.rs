@@ -87,7 +87,7 @@ fn a_founder_with_a_lost_disk_joins_and_replaces_itself() -> Result<()> {
     drop((two, third));
 
     let _founder = start(home, 0, "empty")?;
-    founder_waits(home, "empty", "not admitted yet")?;
+    founder_waits(home, "empty", "not admitted to the cluster yet")?;
     let _others = [start(home, 1, "b")?, start(home, 2, "c")?];
     let after = cluster_when_ready(home)?;
 

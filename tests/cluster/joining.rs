@@ -91,8 +91,14 @@ fn a_node_that_still_joins_ends_at_a_signal_and_joins_another_time() -> Result<(
     let silent = TcpListener::bind("127.0.0.1:0")?;
     let silent_address = silent.local_addr()?.to_string();
     for (member, reason) in [
-        ("127.0.0.1:1", "nobody listens there (connection refused)"),
-        (&silent_address, "it takes connections and says nothing"),
+        (
+            "127.0.0.1:1",
+            "nothing is listening there (connection refused)",
+        ),
+        (
+            &silent_address,
+            "it accepts connections but does not respond",
+        ),
     ] {
         let command = site.joining("late", &site.secret, member)?;
         let (mut child, said) = site.until_it_says(command, reason, SOON)?;
@@ -133,14 +139,14 @@ fn a_node_that_is_never_taken_in_ends_with_the_cause() -> Result<()> {
             &site.other_secret,
             &there,
             format!(
-                "no member of the cluster takes this node in ({there}: its cluster.secret is another: neither side takes the certificate of the other)"
+                "could not join the cluster through any member ({there}: its cluster.secret is different: each side rejects the other's certificate)"
             ),
         ),
         (
             "used",
             &site.secret,
             &there,
-            "master.key holds the key of another cluster; give the node an empty data directory"
+            "master.key contains the key of another cluster; give the node an empty data directory"
                 .to_owned(),
         ),
     ] {
@@ -169,7 +175,7 @@ fn a_directory_of_another_cluster_or_format_is_no_new_member() -> Result<()> {
     let command = site.joining("node", &site.secret, "127.0.0.1:1")?;
     let (mut child, _) = site.until_it_says(
         command,
-        "holds a cluster of this node alone, so cluster.join has no effect; to join another one, name an empty directory",
+        "belongs to a single-node cluster, so cluster.join has no effect; to join another cluster, use an empty directory",
         JOINS_WITHIN,
     )?;
     terminate(child.id())?;

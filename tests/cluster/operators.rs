@@ -62,7 +62,7 @@ fn a_node_without_the_others_answers_and_says_so() -> Result<()> {
     shown.expect(7)?;
     for words in [
         "unavailable",
-        "n1 does not reach a majority of the nodes",
+        "n1 cannot reach a majority of the nodes",
         "n2 does not answer",
         "n3 does not answer",
     ] {

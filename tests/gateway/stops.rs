@@ -12,7 +12,7 @@ use std::time::Duration;
 const GRACE: &str = "\n[node]\nshutdown_grace_ms = 4000\n";
 const ARRIVAL_MAX: Duration = Duration::from_secs(30);
 const SAYS: &str = "this node is stopping";
-const HINT: &str = "ask again";
+const HINT: &str = "try again";
 
 /// How a client asks, and how it is told.
 struct Way {

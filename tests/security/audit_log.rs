@@ -71,7 +71,7 @@ fn verify(company: &Company, offline: &CommandLine, made: &Value) -> Result<()> 
     );
     assert_has(
         &offline.ends(6, "verify audit first --keys keys --against second")?,
-        "it was cut",
+        "it was truncated",
     );
     assert_has(
         &offline.ends(

@@ -254,7 +254,7 @@ fn every_key_is_replaced_under_load_and_nothing_is_left_under_an_old_one() -> Re
             .admin
             .run(["rotate", "keys", "--master-key", &old.to_string_lossy()])?
             .stderr
-            .contains("replaced before")
+            .contains("already retired")
     );
     for node in &mut company.cluster.nodes {
         node.kill()?;

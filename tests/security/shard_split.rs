@@ -63,10 +63,7 @@ fn sessions_and_their_records_outlive_a_split() -> Result<()> {
     }
     assert!(verify("erased")?["destroyed"].as_u64() > Some(2 * SESSIONS as u64));
     let earlier = "verify audit ../before --keys ../before/keys --against ../erased";
-    assert_has(
-        &admin.ends(6, earlier)?,
-        "of a kept checkpoint is not there",
-    );
+    assert_has(&admin.ends(6, earlier)?, "of a saved checkpoint is missing");
     admin.ends(
         0,
         &format!("{earlier} --skip-newer --later-keys ../erased/keys"),

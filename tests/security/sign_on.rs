@@ -165,7 +165,7 @@ fn a_revocation_holds_at_once_and_a_node_that_is_cut_off_stops_believing() -> Re
         Ok(company
             .http(0, company.cluster.token(), "/v1/models", None)?
             .1
-            .contains("cannot tell whether"))
+            .contains("cannot check whether"))
     };
     wait_until("the node that is alone refuses", WITHIN, || {
         refuses(&company)

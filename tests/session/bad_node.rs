@@ -99,7 +99,7 @@ fn a_member_whose_disk_fails_ends() -> Result<()> {
     let code = node.ended();
     ensure!(matches!(code, Ok(Some(1))), "{code:?}\n{}", node.log()?);
     wait_until("the node says why", Duration::from_secs(10), || {
-        Ok(node.log()?.contains("the node gives up"))
+        Ok(node.log()?.contains("fatal error; exiting"))
     })
 }
 

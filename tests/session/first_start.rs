@@ -34,7 +34,7 @@ fn a_first_token_that_cannot_be_written_is_not_lost() -> Result<()> {
         check(reason, &ran, 1, &says)?;
         ensure!(
             ran.stderr
-                .contains("hint: name a file that can be written with --bootstrap-token-file"),
+                .contains("hint: name a writable file with --bootstrap-token-file"),
             "{}",
             ran.transcript()
         );
@@ -92,14 +92,14 @@ fn a_restore_over_a_cluster_changes_nothing() -> Result<()> {
         anyhow::Ok(command)
     };
     let ran = run_to_end(&mut restoring(&other_key)?)?;
-    let says = "the data directory holds a cluster with another master key; name an empty one with --data-dir";
+    let says = "the data directory contains a cluster with another master key; name an empty one with --data-dir";
     check("another key", &ran, 1, says)?;
     // With the key of this cluster it is the command line that once restored it, and starts it again.
     let log = world.home.path().join("again.log");
     serve_once(restoring(&data_dir.join("keys/master.key"))?, &log)?;
     let said = std::fs::read_to_string(&log)?;
     ensure!(
-        said.contains("the data directory holds a cluster already, so --restore is left out"),
+        said.contains("the data directory already contains a cluster, so --restore is ignored"),
         "{said}"
     );
     world.node.restart()?;

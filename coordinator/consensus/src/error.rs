@@ -7,7 +7,7 @@ use thiserror::Error;
 #[derive(Clone, Debug, Error)]
 pub enum Error {
     /// Another node leads the group; nothing was written here.
-    #[error("this node does not lead the group; {}", match hint { Some(node) => format!("ask node {node}"), None => "its leader is not known yet".to_owned() })]
+    #[error("this node is not the group's leader; {}", match hint { Some(node) => format!("ask node {node}"), None => "its leader is not known yet".to_owned() })]
     NotLeader {
         /// Who probably leads it.
         hint: Option<NodeId>,

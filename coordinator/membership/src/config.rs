@@ -108,13 +108,13 @@ impl Timing {
         if self.max_interval <= self.gossip_interval {
             return Err(refused(
                 "timing.max_interval",
-                "it must be above the gossip interval, or no heartbeat counts",
+                "it must be above the gossip interval, or every heartbeat is late",
             ));
         }
         if self.dead_grace <= self.min_silence + self.dead_after {
             return Err(refused(
                 "timing.dead_grace",
-                "it must be above dead_after, or nobody is ever dead",
+                "it must be above dead_after, or no node is ever marked dead",
             ));
         }
         Ok(())
@@ -127,13 +127,13 @@ impl Config {
         self.timing.check()?;
         self.attributes().encode(self.node_id)?;
         if self.generation_file.file_name().is_none() {
-            return Err(refused("generation_file", "it names no file"));
+            return Err(refused("generation_file", "it is not a file path"));
         }
         let ip = self.advertise.unwrap_or(self.listen).ip();
         if is_everywhere(ip) {
             return Err(refused(
                 "advertise",
-                "peers cannot reach an unspecified address; name one of this machine",
+                "peers cannot reach a wildcard address; use one of this machine's addresses",
             ));
         }
         Seed::parse_all(&self.seeds)

@@ -34,7 +34,7 @@ pub enum Error {
         reason: String,
     },
     /// The generation file cannot be read or written. Without it a restart could go unnoticed.
-    #[error("generation file {path} cannot be kept: {source}")]
+    #[error("cannot read or write generation file {path}: {source}")]
     Generation {
         /// The file.
         path: PathBuf,

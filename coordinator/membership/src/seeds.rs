@@ -92,7 +92,7 @@ impl Seed {
             .ok_or_else(|| {
                 refused(
                     "seeds",
-                    &format!("{text:?} is no address:port and no name:port"),
+                    &format!("{text:?} is not address:port or name:port"),
                 )
             })
     }

@@ -43,21 +43,21 @@ pub enum Error {
     },
     /// The node was decommissioned.
     #[error(
-        "node {node} has left the cluster for good; start it with an empty data directory to join as a new node"
+        "node {node} has left the cluster permanently; start it with an empty data directory to join as a new node"
     )]
     Gone {
         /// The node.
         node: NodeId,
     },
     /// Nothing would be left to hold the data.
-    #[error("node {node} is the last one that stays; add another node before this one leaves")]
+    #[error("node {node} is the last remaining node; add another node before this one leaves")]
     LastNode {
         /// The node.
         node: NodeId,
     },
     /// The node's program is too old or too new for the others.
     #[error(
-        "the cluster runs at feature level {cluster} and takes nodes of level {cluster} and the next two; this one has {node}: upgrade in smaller steps"
+        "the cluster runs at feature level {cluster} and accepts nodes of level {cluster} and the next two; this one has {node}: upgrade in smaller steps"
     )]
     FeatureLevel {
         /// What the node has.
@@ -66,7 +66,7 @@ pub enum Error {
         cluster: u32,
     },
     /// Levels are raised one by one and never lowered.
-    #[error("the cluster runs at feature level {current}; it can go to {} only", current + 1)]
+    #[error("the cluster runs at feature level {current}; it can only be raised to {}", current + 1)]
     LevelStep {
         /// What the cluster runs at.
         current: u32,

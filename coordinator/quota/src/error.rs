@@ -8,14 +8,14 @@ use thiserror::Error;
 pub enum Error {
     /// The node is not, or no longer, a member.
     #[error(
-        "node {node} has no part in the quota ledger; it takes part again as soon as the cluster lists it as a member"
+        "node {node} is not in the quota ledger; it is added again as soon as the cluster lists it as a member"
     )]
     NotMember {
         /// The node.
         node: u64,
     },
     /// Something newer was applied before.
-    #[error("a newer version has arrived before; read the current one and try again")]
+    #[error("a newer version already exists; read the current one and try again")]
     Stale,
     /// There is no such limit, or it is of another kind.
     #[error("no limit of that kind has this key; set it first")]
@@ -38,7 +38,7 @@ pub enum Error {
         most: u64,
     },
     /// The refund is older than anything the ledger remembers.
-    #[error("the refund comes too late to be told from a repeated one; it is not counted")]
+    #[error("the refund arrived too late to rule out a duplicate; it is not counted")]
     Late,
     /// The bytes are of a newer release, or damaged.
     #[error("the ledger does not understand this command; upgrade all nodes to the same release")]

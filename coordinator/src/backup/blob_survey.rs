@@ -72,7 +72,9 @@ impl BlobSurvey<'_> {
         let told: Vec<_> = told.filter_map(|(node, it)| Some((node, it?))).collect();
         if 2 * told.len() <= holders.len() {
             return Err(Error::Unavailable {
-                reason: format!("too few copies of shard {shard} answer for a complete backup"),
+                reason: format!(
+                    "too few replicas of shard {shard} are reachable for a complete backup"
+                ),
             });
         }
         if let Some(marks) = marks {

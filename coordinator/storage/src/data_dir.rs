@@ -93,7 +93,7 @@ impl DataDir {
         )?;
         let log = MultiGroupLog::open(backend, Box::new(durable_round), LogConfig::default())?;
         if fresh && !log.is_pristine() {
-            let reason = "it holds a log but its marker file NODE is missing".to_owned();
+            let reason = "it contains a log but its marker file NODE is missing".to_owned();
             return Err(Error::Quarantined { reason });
         }
         let state = RocksState::open(

@@ -175,7 +175,7 @@ async fn a_link_that_is_missing_damaged_or_foreign_is_named() {
             &damaged[..],
             "its content does not match its hash; copy it again",
         ),
-        (&sound[..50], "the file ends too early; copy it again"),
+        (&sound[..50], "the file is truncated; copy it again"),
         (
             &foreign[..],
             "it does not continue the file before it; copy both again",

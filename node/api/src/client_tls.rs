@@ -50,7 +50,9 @@ impl ClientTls {
             let files = Arc::clone(&self.files);
             match tokio::task::spawn_blocking(move || files.read()).await {
                 Ok(Ok(acceptor)) => drop(self.current.send_replace(acceptor)),
-                Ok(Err(error)) => tracing::warn!(%error, "the last certificate stays in force"),
+                Ok(Err(error)) => {
+                    tracing::warn!(%error, "could not reload the TLS certificate; keeping the current one")
+                }
                 Err(_stopping) => return,
             }
         }
@@ -74,7 +76,7 @@ impl PemFiles {
         }
         let private = PrivateKeyDer::from_pem_file(&self.key);
         let private = private
-            .map_err(|error| Error::Tls(format!("{key} gives no private key in PEM: {error}")))?;
+            .map_err(|error| Error::Tls(format!("{key} has no PEM private key: {error}")))?;
         let config = ServerConfig::builder()
             .with_no_client_auth()
             .with_single_cert(chain, private);

@@ -106,7 +106,7 @@ pub(crate) async fn rotate(services: Arc<Services>) {
         };
         let advanced = journal.advance_rotation(followed).await;
         if let Err(error) = &advanced {
-            tracing::debug!(%error, "a rotation waits");
+            tracing::debug!(%error, "could not advance the key rotation");
         }
         // The store holds the other end.
         let _changed = match advanced {

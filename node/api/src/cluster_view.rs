@@ -233,7 +233,7 @@ fn health(cluster: &v1::ClusterStatus) -> (String, Vec<String>) {
     let mut reasons = Vec::new();
     if !cluster.quorum {
         let node = &cluster.answered_by;
-        reasons.push(format!("{node} does not reach a majority of the nodes"));
+        reasons.push(format!("{node} cannot reach a majority of the nodes"));
     }
     if !cluster.shards_without_leader.is_empty() {
         let shards = counted(
@@ -241,7 +241,7 @@ fn health(cluster: &v1::ClusterStatus) -> (String, Vec<String>) {
             "shard has",
             "shards have",
         );
-        reasons.push(format!("{shards} no leader: sessions there wait"));
+        reasons.push(format!("{shards} no leader: sessions there are blocked"));
     }
     let waits = !reasons.is_empty();
     let silent = cluster.nodes.iter().filter(|node| is_silent(node));
@@ -252,7 +252,7 @@ fn health(cluster: &v1::ClusterStatus) -> (String, Vec<String>) {
             "shard has",
             "shards have",
         );
-        reasons.push(format!("{shards} fewer live copies than wanted"));
+        reasons.push(format!("{shards} too few live replicas"));
     }
     let word = match (waits, reasons.is_empty()) {
         (true, _) => "unavailable",

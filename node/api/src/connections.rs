@@ -54,7 +54,7 @@ pub(crate) async fn serve(
             accepted = accepted => accepted,
         };
         if let Err(error) = prepare(&stream) {
-            tracing::debug!(%error, "a connection keeps its defaults");
+            tracing::debug!(%error, "could not set socket options");
         }
         let (tls, router, stopping) = (tls.clone(), router.clone(), stopping.clone());
         tasks::spawn(&connections, async move {
@@ -141,7 +141,7 @@ async fn serve_connection(
         tokio::select! {
             ended = connection.as_mut() => {
                 if let Err(error) = ended {
-                    tracing::debug!(%error, "a connection broke");
+                    tracing::debug!(%error, "a connection failed");
                 }
                 return;
             }

@@ -5,10 +5,10 @@
 pub enum Error {
     #[error("a port stopped serving")]
     Serve(#[source] std::io::Error),
-    #[error("the contract's descriptors do not load")]
+    #[error("could not load the gRPC reflection descriptors")]
     Reflection(#[source] tonic_reflection::server::Error),
-    #[error("the first token cannot be made: {0}")]
+    #[error("could not create the first token: {0}")]
     FirstToken(String),
-    #[error("the client port cannot speak TLS: {0}")]
+    #[error("could not set up TLS on the client port: {0}")]
     Tls(String),
 }

@@ -87,7 +87,7 @@ impl Elsewhere for PeerWorkspaces {
                 .runtime
                 .block_on(read_contents(client, &mut wanted, found));
             if let Err(status) = read {
-                tracing::debug!(peer = %node, %status, "a node sent no more contents");
+                tracing::debug!(peer = %node, %status, "could not fetch files from a node");
             }
         }
     }
@@ -99,7 +99,7 @@ async fn read_contents(
     wanted: &mut BTreeSet<ContentHash>,
     found: &mut dyn FnMut(ContentHash, &[u8]),
 ) -> Result<(), Status> {
-    let silent = |_| Status::deadline_exceeded("silent for too long");
+    let silent = |_| Status::deadline_exceeded("idle for too long");
     let hashes = wanted.iter().map(|hash| Bytes::copy_from_slice(hash));
     let request = with_trace(ReadContentsRequest {
         hashes: hashes.collect(),

@@ -42,7 +42,7 @@ pub fn openapi() -> Value {
         "openapi": "3.1.0",
         "info": {"title": "Aiex over HTTP", "version": env!("CARGO_PKG_VERSION")},
         "servers": [{"url": "http://127.0.0.1:7400"}],
-        "tags": [{"name": "Gateway", "description": "Requests, answers and errors are those of the API that is named."}],
+        "tags": [{"name": "Gateway", "description": "Requests, responses and errors follow the named API."}],
         "security": [{"token": []}],
         "components": {"securitySchemes": {"token": {"type": "http", "scheme": "bearer"}}},
         "paths": paths,

@@ -47,14 +47,13 @@ pub(crate) async fn inspect(
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, aiex_profile::Error> + Send + 'static,
 ) -> Result<T, Refusal> {
-    let failed =
-        |message: String| Refusal::new(ErrorCode::Internal, message, "see the log of the node");
+    let failed = |message: String| Refusal::new(ErrorCode::Internal, message, "see the node's log");
     match tokio::task::spawn_blocking(work).await {
         Ok(Ok(done)) => Ok(done),
         Ok(Err(busy @ aiex_profile::Error::Busy)) => Err(Refusal::new(
             ErrorCode::Conflict,
             busy.to_string(),
-            "ask again in some seconds",
+            "try again in a few seconds",
         )),
         Ok(Err(error)) => Err(failed(error.to_string())),
         Err(error) => Err(failed(error.to_string())),

@@ -20,7 +20,7 @@ pub fn describe_metrics() {
     describe_histogram!(
         GATEWAY_SECONDS,
         Unit::Seconds,
-        "Calls of models by people's own tools, by how they ended"
+        "Model calls through the gateway, by outcome"
     );
 }
 

@@ -107,7 +107,7 @@ impl<'a> OwnerSearch<'a> {
             return Err(refusal);
         }
         let reason = refusal.message;
-        tracing::debug!(shard = %self.shard, tries = self.tries, reason, "looking for the owner again");
+        tracing::debug!(shard = %self.shard, tries = self.tries, reason, "retrying the session owner lookup");
         let until = Instant::now() + pause_after(self.tries, rand::random());
         while Instant::now() < until {
             tokio::time::sleep(LOOK_EVERY).await;
@@ -128,8 +128,8 @@ fn pause_after(tries: u32, random: u32) -> Duration {
 fn no_owner() -> Refusal {
     Refusal::new(
         ErrorCode::Unavailable,
-        "no node leads the session's shard now",
-        "try again; if it stays, `aiex show cluster` says what is missing",
+        "the session's shard has no leader now",
+        "try again; if it persists, `aiex show cluster` shows what is missing",
     )
 }
 

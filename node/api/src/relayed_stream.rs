@@ -132,7 +132,7 @@ fn leads_there(own: &str, hint: &str) -> bool {
 fn silent() -> Refusal {
     Refusal::new(
         ErrorCode::Unavailable,
-        "the node that works on the session did not open it in time",
+        "the node that owns the session did not open it in time",
         "attach again with the last event seen",
     )
 }

@@ -80,7 +80,7 @@ pub(crate) fn need_level(services: &Services) -> Result<(), Refusal> {
         Refusal::new(
             ErrorCode::Conflict,
             format!("this needs feature level {SECURITY_LEVEL}"),
-            format!("when all nodes are upgraded for good: aiex set cluster --feature-level {SECURITY_LEVEL}"),
+            format!("once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {SECURITY_LEVEL}"),
         )
     })
 }

@@ -32,7 +32,7 @@ pub(crate) async fn refresh(services: &Services) {
     let coordinator = &services.coordinator;
     set(
         "aiex_audit_spool_bytes",
-        "Audit records that wait on this node for the cluster",
+        "Audit records spooled on this node",
         services.security.trail.spool_bytes() as f64,
     );
     let disk = tokio::time::timeout(DISK_WITHIN, coordinator.disk_space());
@@ -53,7 +53,7 @@ pub(crate) async fn refresh(services: &Services) {
         );
         set(
             "aiex_disk_available_bytes",
-            "What is free of it",
+            "Free space on the data directory's disk",
             disk.available as f64,
         );
     }
@@ -82,7 +82,7 @@ fn count_allocations() {
     counter!("aiex_node_allocations_total").absolute(count);
     describe_counter!(
         "aiex_node_allocated_bytes_total",
-        "Their bytes, freed or not"
+        "Bytes allocated, including freed ones"
     );
     counter!("aiex_node_allocated_bytes_total").absolute(bytes);
 }
@@ -96,12 +96,12 @@ fn set_cluster(view: &ClusterView) {
         ("aiex_cluster_moves_paused", "1 when an operator has stopped moves", usize::from(cluster.paused)),
         ("aiex_cluster_nodes", "Members", cluster.nodes.len()),
         ("aiex_cluster_nodes_silent", "Members that do not answer this node", cluster.suspects.len()),
-        ("aiex_cluster_shards_without_leader", "Shards whose sessions wait", cluster.shards_without_leader.len()),
-        ("aiex_cluster_shards_under_replicated", "Shards short of live copies", cluster.shards_under_replicated.len()),
-        ("aiex_cluster_shards_moving", "Shards on their way between nodes", cluster.shards_moving.len()),
+        ("aiex_cluster_shards_without_leader", "Shards without a leader", cluster.shards_without_leader.len()),
+        ("aiex_cluster_shards_under_replicated", "Shards with too few live replicas", cluster.shards_under_replicated.len()),
+        ("aiex_cluster_shards_moving", "Shards moving between nodes", cluster.shards_moving.len()),
         ("aiex_node_shards_led", "Shards that this node leads", node.shards_led as usize),
-        ("aiex_node_shards_held", "Shards that this node has a copy of", node.shards_total as usize),
-        ("aiex_node_lag_entries", "Entries that its worst copy is behind", node.lag as usize),
+        ("aiex_node_shards_held", "Shards with a replica on this node", node.shards_total as usize),
+        ("aiex_node_lag_entries", "Log entries that its slowest replica is behind", node.lag as usize),
     ] {
         set(name, help, value as f64);
     }

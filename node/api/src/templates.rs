@@ -85,7 +85,7 @@ impl TemplateShelf {
         let value = serde_json::to_vec(&version).map_err(|error| {
             tracing::error!(%error, "a template cannot be encoded");
             let message = "the template cannot be stored";
-            Refusal::new(ErrorCode::Internal, message, "see the log of the node")
+            Refusal::new(ErrorCode::Internal, message, "see the node's log")
         })?;
         let (key, request_id) = (key(name, number), uuid::Uuid::now_v7().to_string());
         let coordinator = &self.coordinator;
@@ -104,7 +104,7 @@ impl TemplateShelf {
         let coordinator = &self.coordinator;
         let forgotten = coordinator.registry_delete(NAMESPACE, &key, None, &request_id);
         if let Err(error) = forgotten.await {
-            tracing::debug!(%error, "an old version of a template is still there");
+            tracing::debug!(%error, "could not remove an old template version");
         }
     }
 }

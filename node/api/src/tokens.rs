@@ -355,7 +355,7 @@ fn decode(value: &[u8]) -> Result<TokenRecord, Refusal> {
         Refusal::new(
             ErrorCode::Internal,
             "a token record is damaged",
-            "see the log of the node",
+            "see the node's log",
         )
     })
 }
@@ -365,7 +365,7 @@ fn unencodable(error: serde_json::Error) -> Refusal {
     Refusal::new(
         ErrorCode::Internal,
         "the token cannot be stored",
-        "see the log of the node",
+        "see the node's log",
     )
 }
 
@@ -373,7 +373,7 @@ fn unbelieved(error: aiex_security::Error) -> Refusal {
     Refusal::new(
         ErrorCode::Unauthenticated,
         error.to_string(),
-        "set AIEX_TOKEN to a valid token; an administrator makes one with: aiex create token",
+        "set AIEX_TOKEN to a valid token; an administrator creates one with: aiex create token",
     )
 }
 
@@ -382,7 +382,7 @@ fn ended(token: &TokenRecord, error: aiex_security::Error) -> Refusal {
         Some(_) => Refusal::new(
             ErrorCode::Unauthenticated,
             error.to_string(),
-            "sign on again: aiex login",
+            "sign in again: aiex login",
         ),
         None => unbelieved(error),
     }

@@ -110,7 +110,7 @@ impl Copies {
     }
 
     fn leave_out(&self, node: NodeId, reason: &str) -> Vec<Bytes> {
-        tracing::debug!(peer = %node, reason, "a node is left out of projects' files for now");
+        tracing::debug!(peer = %node, reason, "skipping a node for workspace replication for now");
         let mut left_out = self.left_out.lock().unwrap_or_else(PoisonError::into_inner);
         left_out.insert(node, Instant::now());
         Vec::new()
@@ -137,7 +137,7 @@ impl UploadCopies {
         self.0.retain(|copy| {
             let goes_on = passed.next().unwrap_or(false);
             if !goes_on {
-                tracing::debug!(peer = %copy.node, "a node does not take an upload's copy");
+                tracing::debug!(peer = %copy.node, "could not replicate an upload to a node");
             }
             goes_on
         });

@@ -49,7 +49,7 @@ pub fn verify_proof(
     keys: &TrustedKeys,
     cosigners: usize,
 ) -> Result<(RecordId, AuditRecord), Error> {
-    let malformed = || Error::new("it is no proof of an audit record");
+    let malformed = || Error::new("it is not an audit record proof");
     let (extra, index, path, note) = parts(proof).ok_or_else(malformed)?;
     let (leaf, body) = extra.split_once('\n').ok_or_else(malformed)?;
     let head = SignedHead::open(note, keys, cosigners)?.head;

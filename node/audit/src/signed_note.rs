@@ -108,7 +108,7 @@ impl TrustedKeys {
             };
             list.push(
                 VerifierKey::parse(key)
-                    .ok_or_else(|| Error(format!("line {number} is no public key")))?,
+                    .ok_or_else(|| Error(format!("line {number} is not a public key")))?,
             );
         }
         let logs = valid.iter().filter(|key| key.kind == LOG).count();
@@ -155,7 +155,7 @@ impl TrustedKeys {
         }
         require(
             is_signed || !is_outdated,
-            "it is signed with a key that has been replaced, and needs the keys of its time",
+            "it is signed with a key that has been replaced; use the keys that were valid then",
         )?;
         require(is_signed, "it is not signed with the given key")?;
         Ok(cosigned.into_values().collect())

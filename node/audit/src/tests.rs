@@ -230,10 +230,13 @@ fn checkpoints_from_before_a_split_hide_no_log() {
     assert!(verify([2, 2], &[]).is_ok());
     for counts in [[3, 2], [2, 3]] {
         let refusal = verify(counts, &[]).unwrap_err();
-        assert_eq!(refusal, "1/checkpoint: it counts other logs than the first");
+        assert_eq!(
+            refusal,
+            "1/checkpoint: its number of logs differs from the first checkpoint's"
+        );
     }
     let refusal = verify([2, 2], &[export(2, 3).0]).unwrap_err();
-    assert!(refusal.contains("log 2 of a kept checkpoint"), "{refusal}");
+    assert!(refusal.contains("log 2 of a saved checkpoint"), "{refusal}");
 }
 
 #[test]

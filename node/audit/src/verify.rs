@@ -43,7 +43,7 @@ impl Verifier<'_> {
         let logs = self.checkpoint(0)?.head.logs;
         if let Some(kept) = self.earlier.iter().find(|it| it.log >= logs && it.size > 0) {
             return Err(Error(format!(
-                "log {} of a kept checkpoint is not there: it was left out, or the export is the older one",
+                "log {} of a saved checkpoint is missing: it was left out, or the export is older than the checkpoint",
                 kept.log
             )));
         }
@@ -52,7 +52,7 @@ impl Verifier<'_> {
             // A split adds logs under the same key; a checkpoint from before it must not hide them.
             require(
                 signed.head.logs == logs,
-                "it counts other logs than the first",
+                "its number of logs differs from the first checkpoint's",
             )
             .map_err(|error| error.at(&format!("{log}/checkpoint")))?;
             self.walk(&signed.head, &mut missing, &mut |record| {
@@ -101,7 +101,7 @@ impl Verifier<'_> {
             let mut bodies: Vec<_> = bodies.split(|byte| *byte == b'\n').collect();
             if bodies.pop() != Some(b"") || [leaves.len(), bodies.len()] != [width as usize; 2] {
                 return Err(Error(format!(
-                    "log {log}: tile {name} does not hold {width} leaves and records"
+                    "log {log}: tile {name} does not contain {width} leaves and records"
                 )));
             }
             for (leaf, body) in leaves.into_iter().zip(bodies) {
@@ -123,7 +123,7 @@ impl Verifier<'_> {
                 while let Some(kept) = earlier.pop_if(|kept| kept.size == tree.size()) {
                     if kept.root != tree.root() {
                         return Err(Error(format!(
-                            "log {log} has two histories: its first {} records are not those of a kept checkpoint",
+                            "log {log} has two histories: its first {} records do not match a saved checkpoint",
                             kept.size
                         )));
                     }
@@ -133,12 +133,12 @@ impl Verifier<'_> {
         }
         if tree.root() != head.root {
             return Err(Error(format!(
-                "log {log}: its records are not those that were signed"
+                "log {log}: its records do not match the signed checkpoint"
             )));
         }
         if let Some(longer) = earlier.first() {
             return Err(Error(format!(
-                "log {log} has {} records, a kept checkpoint {}: it was cut, or the export is the older one",
+                "log {log} has {} records, a saved checkpoint {}: it was truncated, or the export is older than the checkpoint",
                 head.size, longer.size
             )));
         }
@@ -149,7 +149,7 @@ impl Verifier<'_> {
         for (path, expected) in tiles {
             if self.file(log, &path)? != expected {
                 return Err(Error(format!(
-                    "{log}/{path}: its hashes are not those of the records"
+                    "{log}/{path}: its hashes do not match the records"
                 )));
             }
         }

@@ -71,7 +71,7 @@ impl CheckpointSink {
             Url::parse(url)
                 .ok()
                 .filter(|url| ["http", "https"].contains(&url.scheme()))
-                .ok_or_else(|| failed("its url is no http or https address"))
+                .ok_or_else(|| failed("its url is not an http or https URL"))
         };
         Ok(match config {
             SinkConfig::File { path } => Self::File(path),
@@ -161,7 +161,7 @@ impl CheckpointSink {
             .await;
         match answer.map_err(reqwest::Error::without_url)?.status() {
             status if status.is_success() => Ok(()),
-            status => Err(format!("it answers {status}").into()),
+            status => Err(format!("it returned {status}").into()),
         }
     }
 }

@@ -148,7 +148,7 @@ impl SpoolWriter {
     fn write(&mut self, lines: &[u8], sync: bool) -> io::Result<()> {
         if self.bytes.load(Ordering::Relaxed) >= self.bytes_max {
             return Err(io::Error::other(
-                "as many records wait for the cluster as audit.spool_bytes_max allows",
+                "the audit spool is full (audit.spool_bytes_max)",
             ));
         }
         let mut open = self
@@ -201,7 +201,7 @@ impl OpenSegment {
 }
 
 fn stalled() -> Error {
-    Error::Spool("the disk does not keep up".to_owned())
+    Error::Spool("the disk is too slow".to_owned())
 }
 
 fn count_unwritten(records: usize) {

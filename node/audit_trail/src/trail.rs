@@ -136,7 +136,7 @@ impl AuditTrail {
             match &flushed {
                 Ok(()) => self.news.notified().await,
                 Err(error) if !was_failing => {
-                    tracing::info!(%error, "audit records wait on this node");
+                    tracing::info!(%error, "could not flush audit records; they stay spooled on this node");
                 }
                 Err(_) => {}
             }
@@ -211,7 +211,7 @@ impl AuditTrail {
             bytes += line.len() + OVERHEAD_BYTES;
         }
         for (number, lines) in batches.into_iter().enumerate() {
-            let torn = |error: &aiex_audit::Error| tracing::warn!(%error, "a torn line of the audit spool is left out");
+            let torn = |error: &aiex_audit::Error| tracing::warn!(%error, "skipping a partly written line of the audit spool");
             let records: Vec<_> = lines
                 .into_iter()
                 .filter_map(|line| {

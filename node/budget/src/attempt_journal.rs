@@ -96,7 +96,7 @@ impl Journal {
         let file = Arc::clone(&self.0);
         let report = tasks::on_disk(move || file.next_report()).await;
         report.unwrap_or_else(|error| {
-            tracing::warn!(%error, "the journal of model calls did not reach the disk");
+            tracing::warn!(%error, "could not write the usage journal to disk");
             None
         })
     }
@@ -199,7 +199,7 @@ impl Book {
         match rewritten(&self.path, &self.tally) {
             Ok((file, bytes)) => (self.file, self.bytes) = (file, bytes),
             Err(error) => {
-                tracing::warn!(%error, "the journal of model calls cannot be shortened");
+                tracing::warn!(%error, "could not truncate the usage journal");
                 // Not again for every line.
                 self.bytes = 0;
             }
@@ -230,7 +230,7 @@ fn rewritten(path: &Path, tally: &Tally) -> io::Result<(File, u64)> {
         .parent()
         .map_or(Ok(()), |it| File::open(it)?.sync_all());
     if let Err(error) = folder {
-        tracing::warn!(%error, "the folder of the journal of model calls cannot be synced");
+        tracing::warn!(%error, "could not sync the usage journal's directory");
     }
     Ok((file, bytes))
 }

@@ -11,7 +11,7 @@ use crate::{Measure, Window};
 pub enum Error {
     /// The name of a budget has three parts.
     #[error(
-        "{text:?} names no budget; write for example money/month/user:ana or requests/minute/all"
+        "{text:?} is not a budget name; write for example money/month/user:ana or requests/minute/all"
     )]
     Name {
         /// What was given.
@@ -42,16 +42,16 @@ pub enum Error {
         target: String,
     },
     /// The ledger was asked whether a budget has enough, and has not answered in time.
-    #[error("nobody can say now what is left of the budget {name}; try again in a moment")]
+    #[error("the balance of the budget {name} is unavailable; try again in a moment")]
     Silent {
         /// The budget.
         name: String,
     },
     /// Others change the same thing all the time.
-    #[error("somebody else changes it at the same time; look again, then repeat")]
+    #[error("it was changed concurrently; check its current state and try again")]
     Contended,
     /// An answer would be too long.
-    #[error("more was used in that time than fits one answer; ask for fewer days")]
+    #[error("too much usage data for one response; ask for fewer days")]
     TooMuch,
     /// The cluster cannot say or do it.
     #[error(transparent)]
@@ -60,7 +60,8 @@ pub enum Error {
 
 fn when(retry_after: &Option<Duration>) -> String {
     let Some(wait) = retry_after else {
-        return "it never allows so much at once: ask for less, or for a larger budget".to_owned();
+        return "the request exceeds the whole budget: ask for less, or for a larger budget"
+            .to_owned();
     };
     let seconds = wait.as_millis().div_ceil(1_000).max(1);
     let (number, unit) = match seconds {

@@ -63,8 +63,9 @@ pub(crate) fn refused(name: &Name, target: &str) -> aiex_llm::Error {
         retry_after_ms: None,
         elsewhere: true,
     };
-    let hint =
-        format!("a lead gives it one: aiex create price {target} --input DOLLARS --output DOLLARS");
+    let hint = format!(
+        "a lead can set a price: aiex create price {target} --input DOLLARS --output DOLLARS"
+    );
     aiex_llm::Error::new(kind, refused.to_string()).with_hint(hint)
 }
 

@@ -47,7 +47,7 @@ impl Budgets {
                 () = self.inner.ended.notified(), if !is_news => is_news = true,
                 _ = reports.tick(), if is_news => match self.report().await {
                     Ok(is_more) => is_news = is_more,
-                    Err(error) => tracing::debug!(%error, "the cluster did not hear yet what was used"),
+                    Err(error) => tracing::debug!(%error, "could not report usage to the cluster"),
                 },
                 _ = looks.tick() => self.follow_calendar(&mut begun).await,
                 Some(pause) = pauses.recv() => self.pass_on(pause, &mut paused).await,
@@ -112,7 +112,7 @@ impl Budgets {
         for key in keys {
             if let Err(error) = quota.lower(&key, 0).await {
                 let error = Error::from(error);
-                tracing::debug!(%error, "a provider's refusal was not passed on");
+                tracing::debug!(%error, "could not share a provider's rate limit");
             }
         }
         paused.insert(pause.target, Instant::now());

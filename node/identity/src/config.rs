@@ -104,7 +104,7 @@ impl Config {
             && claims["email_verified"] != "true"
         {
             return Err(Error::Refused(format!(
-                "the identity provider has not verified the address {user}; with one that never says so, sign_on.user_claim must name another claim"
+                "the identity provider has not verified the address {user}; if it never verifies addresses, set sign_on.user_claim to another claim"
             )));
         }
         let groups = self
@@ -146,7 +146,7 @@ pub(crate) fn protected(address: &str) -> Result<Url, Error> {
     Url::parse(address)
         .ok()
         .filter(is_protected)
-        .ok_or_else(|| Error::Protocol(format!("{address:?} is no https address")))
+        .ok_or_else(|| Error::Protocol(format!("{address:?} is not an https URL")))
 }
 
 pub(crate) fn is_loopback(url: &Url) -> bool {

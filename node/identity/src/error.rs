@@ -4,7 +4,7 @@
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Says nothing about the person.
-    #[error("the identity provider cannot be asked: {0}")]
+    #[error("the request to the identity provider failed: {0}")]
     Unreachable(String),
     /// The settings here and there do not fit, or the answer is not to be believed.
     #[error("{0}")]

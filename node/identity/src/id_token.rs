@@ -24,7 +24,7 @@ pub(crate) fn verify(
         .ok_or_else(|| wrong("is not signed with one of its keys by RS256 or ES256"))?;
     let (now, client) = (now_unix_ms as f64 / 1000.0, config.client_id.as_str());
     let checks = [
-        (claims["iss"] == config.issuer, "names another issuer"),
+        (claims["iss"] == config.issuer, "has a different issuer"),
         (
             names(&claims["aud"], client) && claims.get("azp").is_none_or(|party| party == client),
             "is for another client",

@@ -161,7 +161,7 @@ impl RelyingParty {
             ("refresh_token", refresh_token),
         ];
         let SignOnStep::Done(mut identity) = self.redeem(&form, None, now_unix_ms).await? else {
-            return Err(Error::Unreachable("it asks to wait".to_owned()));
+            return Err(Error::Unreachable("it asked to retry later".to_owned()));
         };
         identity
             .refresh_token
@@ -209,7 +209,7 @@ impl RelyingParty {
         match field(&provider, "issuer")? {
             named if named == issuer => Ok(provider),
             named => Err(Error::Protocol(format!(
-                "sign_on.issuer is {issuer:?}, but the provider calls itself {named:?}"
+                "sign_on.issuer is {issuer:?}, but the provider reports {named:?}"
             ))),
         }
     }
@@ -242,7 +242,7 @@ async fn json(request: RequestBuilder) -> Result<Value, Error> {
         .map_err(unreachable)?;
     let (status, mut body) = (response.status(), Vec::new());
     if status.is_server_error() || status == 429 {
-        return Err(Error::Unreachable(format!("it answers {status}")));
+        return Err(Error::Unreachable(format!("it returned {status}")));
     }
     while body.len() < ANSWER_BYTES_MAX
         && let Some(chunk) = response.chunk().await.map_err(unreachable)?
@@ -250,7 +250,7 @@ async fn json(request: RequestBuilder) -> Result<Value, Error> {
         body.extend(chunk);
     }
     serde_json::from_slice(&body)
-        .map_err(|_| Error::Protocol(format!("{} answers {status}, and no JSON", response.url())))
+        .map_err(|_| Error::Protocol(format!("{} returned {status} without JSON", response.url())))
 }
 
 fn accepted(answer: Value) -> Result<Value, Error> {
@@ -270,7 +270,7 @@ fn accepted(answer: Value) -> Result<Value, Error> {
 fn field<'a>(answer: &'a Value, name: &str) -> Result<&'a str, Error> {
     answer[name]
         .as_str()
-        .ok_or_else(|| Error::Protocol(format!("the identity provider names no {name}")))
+        .ok_or_else(|| Error::Protocol(format!("the identity provider returned no {name}")))
 }
 
 fn endpoint(answer: &Value, name: &str) -> Result<Url, Error> {
@@ -279,7 +279,7 @@ fn endpoint(answer: &Value, name: &str) -> Result<Url, Error> {
 
 fn random() -> Result<String, Error> {
     let bytes = generate::<[u8; 32]>(&SystemRandom::new())
-        .map_err(|_| Error::Protocol("the operating system gave no randomness".to_owned()))?;
+        .map_err(|_| Error::Protocol("the system's random generator failed".to_owned()))?;
     Ok(BASE64.encode(bytes.expose()))
 }
 

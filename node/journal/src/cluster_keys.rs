@@ -154,7 +154,7 @@ impl ClusterKeys {
                 Err(error) => return Err(error.into()),
             }
         }
-        let reason = "the cluster's keys change all the time".to_owned();
+        let reason = "too many concurrent changes to the cluster's keys".to_owned();
         Err(aiex_coordinator::Error::Unavailable { reason }.into())
     }
 

@@ -20,20 +20,20 @@ pub enum Error {
     #[error("the key of session {session} was destroyed")]
     KeyDestroyed { session: SessionId },
     /// Its key was wrapped by a version of the cluster's key that this node does not know.
-    #[error("session {session} cannot be opened: {reason}")]
+    #[error("session {session} cannot be decrypted: {reason}")]
     KeyUnknown { session: SessionId, reason: String },
     /// The cluster's keys cannot be opened or changed.
     #[error(transparent)]
     Keys(#[from] aiex_security::Error),
-    #[error("session data cannot be sealed: {0}")]
+    #[error("session data cannot be encrypted: {0}")]
     Seal(String),
     /// Another node has claimed the shard since this one did.
-    #[error("another node owns the shard by now")]
+    #[error("another node now owns the shard")]
     StaleOwner,
     /// The shard answered in a way this build does not know.
     #[error("the shard refused the append")]
     Refused,
-    #[error("a blocking task of the journal did not end: {0}")]
+    #[error("a blocking journal task did not finish: {0}")]
     Task(String),
 }
 

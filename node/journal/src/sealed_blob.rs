@@ -135,7 +135,7 @@ pub(crate) async fn apply_patch(
         let text =
             patched(&base, &patch.bytes, MAX_BLOB_BYTES).map_err(|e| damaged(e.to_string()))?;
         if blake3::hash(text.as_bytes()) != patch.plain {
-            return Err(damaged("its patch gives another content".to_owned()));
+            return Err(damaged("the patched content has the wrong hash".to_owned()));
         }
         Ok(text)
     })
@@ -187,7 +187,7 @@ fn open_text(keys: &SessionKeys, plain: &[u8; 32], sealed: &[u8]) -> Result<Stri
         .map_err(|e| damaged(e.to_string()))?;
     let bytes = unpacked(&packed, MAX_BLOB_BYTES).map_err(|e| damaged(e.to_string()))?;
     if blake3::hash(&bytes) != *plain {
-        return Err(damaged("it is another content".to_owned()));
+        return Err(damaged("its hash does not match".to_owned()));
     }
     String::from_utf8(bytes).map_err(|error| damaged(error.to_string()))
 }

@@ -104,7 +104,7 @@ impl OpenedKeys {
             .map_err(|error| damaged(&error))?;
         let digest_key = digest_key
             .try_into()
-            .map_err(|_| damaged(&"a key of another length"))?;
+            .map_err(|_| damaged(&"a key of the wrong length"))?;
         Ok(SessionKeys {
             session,
             sealer,

@@ -61,7 +61,12 @@ pub(crate) async fn answer(
         ClientBody::Stream(chunks.boxed())
     } else {
         // whole by now: see `CallKind::patience_ms`
-        let cut = || Error::new(ErrorKind::Cut, "the answer ended before it began");
+        let cut = || {
+            Error::new(
+                ErrorKind::Cut,
+                "the provider's response ended before any output",
+            )
+        };
         match steps.next().await.ok_or_else(cut)?? {
             ClientStep::Untouched { bytes, events } => ClientBody::Whole {
                 bytes,

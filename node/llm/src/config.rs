@@ -360,12 +360,12 @@ impl ProviderConfig {
         if let Some(effort) = &self.reasoning_effort
             && Effort::from_name(effort).is_none()
         {
-            let message = format!("{effort:?} is no effort");
+            let message = format!("{effort:?} is not a valid effort");
             return Err(Error::config(format!("{key}.reasoning_effort"), message)
                 .with_hint("efforts are none, minimal, low, medium, high, xhigh and max"));
         }
         if self.requests_per_minute == Some(0) {
-            let message = "0 would never send anything; leave it out for no limit";
+            let message = "0 would block every request; leave it out for no limit";
             return Err(Error::config(format!("{key}.requests_per_minute"), message));
         }
         let timeouts = self.timeouts.over(&TimeoutConfig::default());

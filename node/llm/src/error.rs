@@ -264,7 +264,7 @@ const fn default_hint(kind: &ErrorKind) -> &'static str {
         ErrorKind::Retired => {
             "name a model in the route that the provider has, or add a second target"
         }
-        ErrorKind::Unsupported => "use a target whose dialect can carry it",
+        ErrorKind::Unsupported => "use a target whose dialect supports this request",
         _ => "",
     }
 }

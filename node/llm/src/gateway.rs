@@ -303,7 +303,12 @@ impl Gateway {
     pub async fn embed(&self, call: &EmbeddingCall) -> Result<EmbeddingAnswer, Error> {
         let (targets, meters) = self.targets_for(&call.model, &call.payer)?;
         let (_, mut steps) = attempt::run(&self.inner, &meters, targets, call).await?;
-        let none = || Error::new(ErrorKind::Cut, "the answer ended before it began");
+        let none = || {
+            Error::new(
+                ErrorKind::Cut,
+                "the provider's response ended before any output",
+            )
+        };
         steps.next().await.ok_or_else(none)?
     }
 

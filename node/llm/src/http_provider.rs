@@ -66,7 +66,7 @@ impl HttpProvider {
     ) -> Result<Self, Error> {
         let dialect = options.dialect.wire().ok_or_else(|| {
             let name = options.dialect.name();
-            let message = format!("dialect {name:?} is not spoken over HTTP");
+            let message = format!("dialect {name:?} does not use HTTP");
             Error::config("llm.provider.dialect", message)
         })?;
         if let Some(KeySource::Fixed(key)) = &key {
@@ -199,7 +199,8 @@ pub(crate) fn is_loopback(base_url: &str) -> bool {
 
 fn header_of(key: &SecretString, provider: &str) -> Result<HeaderValue, Error> {
     let mut value = HeaderValue::from_str(key.expose_secret().trim()).map_err(|_| {
-        let message = format!("the key of provider {provider:?} has characters no header may have");
+        let message =
+            format!("the key of provider {provider:?} has characters not allowed in a header");
         Error::config("llm.provider.key", message)
     })?;
     value.set_sensitive(true);
@@ -377,7 +378,7 @@ impl Attempt {
 }
 
 fn timed_out(stage: Stage, after_ms: u64) -> Error {
-    let message = format!("the provider ran out of time: {stage} took more than {after_ms} ms");
+    let message = format!("the provider timed out: {stage} took more than {after_ms} ms");
     Error::new(ErrorKind::Timeout { stage }, message)
 }
 

@@ -60,8 +60,7 @@ where
 pub fn check_key(key: &SecretString) -> Result<(), String> {
     let plain = http::HeaderValue::from_str(key.expose_secret().trim());
     plain.map(drop).map_err(|_| {
-        "the key has characters no header may have; the key alone belongs there, on one line"
-            .to_owned()
+        "the key has characters not allowed in a header; give only the key, on one line".to_owned()
     })
 }
 
@@ -85,9 +84,9 @@ impl ProviderKeys {
     fn get(&self, name: &str) -> Result<SecretString, Error> {
         let known = self.0.read().unwrap_or_else(PoisonError::into_inner);
         known.get(name).cloned().ok_or_else(|| {
-            let message = format!("the cluster keeps no key named {name:?}");
+            let message = format!("the cluster has no key named {name:?}");
             Error::new(ErrorKind::Auth, message).with_hint(format!(
-                "an administrator gives it one: aiex create key {name}"
+                "an administrator can add it: aiex create key {name}"
             ))
         })
     }

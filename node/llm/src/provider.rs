@@ -60,7 +60,7 @@ pub trait Provider: Send + Sync + 'static {
 }
 
 fn sessions_only(model: &str) -> Error {
-    let message = format!("model {model:?} answers in sessions of aiex only");
+    let message = format!("model {model:?} is only available in aiex sessions");
     Error::new(ErrorKind::Unsupported, message).with_hint("choose a model with a provider")
 }
 

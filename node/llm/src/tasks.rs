@@ -25,8 +25,8 @@ pub(crate) async fn offline_reply(
         Ok(reply) => reply,
         Err(_) => Err(Error::new(
             ErrorKind::Offline,
-            "the offline engine stopped on this request",
+            "the offline engine crashed on this request",
         )
-        .with_hint("this is a fault of ours: please report the file it was asked about")),
+        .with_hint("this is a bug in Aiex: please report it with the file you asked about")),
     }
 }

@@ -200,7 +200,7 @@ fn rendered<C: Serialize>(
 
 fn too_large(name: &str, limit_bytes: usize) -> Error {
     let limit = "template_bytes";
-    let message = format!("template {name:?} has or gives more than {limit_bytes} bytes");
+    let message = format!("template {name:?} or its output is over {limit_bytes} bytes");
     Error::new(ErrorKind::Limit { limit }, message)
 }
 

@@ -157,7 +157,7 @@ fn block(block: &ContentBlock) -> Result<Block, Error> {
 pub(crate) fn withdrawn(stop: &Stop) -> Result<(), Error> {
     match stop.is_withdrawal() {
         true => {
-            let message = "the provider withdrew its answer: it does not keep to the schema";
+            let message = "the provider withdrew its answer: it does not match the schema";
             Err(Error::new(ErrorKind::Malformed, message))
         }
         false => Ok(()),
@@ -218,7 +218,7 @@ fn kept(block: Block) -> Result<ContentBlock, Error> {
                 .map_err(|_| Error::new(ErrorKind::Malformed, "a block is nested too deep"))?,
         },
         _ => {
-            let message = "the answer holds a block that was not asked for";
+            let message = "the answer contains a block that was not asked for";
             return Err(Error::new(ErrorKind::Malformed, message));
         }
     })

@@ -101,7 +101,7 @@ impl Approvals {
                 if all.from.is_empty() {
                     let rules = all.explanation;
                     return Err(format!(
-                        "{rules} name no approver in common; do one thing at a time"
+                        "{rules} have no approver in common; do one thing at a time"
                     ));
                 }
             }
@@ -136,10 +136,10 @@ pub fn refusal_of_terms(terms: &ApprovalTerms) -> Option<(String, &'static str)>
     };
     Some((
         format!(
-            "this needs approval by {who}, under {}; nobody can be asked for it here",
+            "this needs approval by {who}, under {}; approval cannot be requested here",
             terms.reason
         ),
-        "have it done in a session, where colleagues can approve: aiex ask, then aiex share session",
+        "run it in a session, where colleagues can approve: aiex ask, then aiex share session",
     ))
 }
 

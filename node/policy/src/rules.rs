@@ -193,23 +193,23 @@ impl PolicyRule {
         let flaws = [
             (
                 self.on.is_empty(),
-                "`on` names nothing; [\"*\"] names everything",
+                "`on` is empty; [\"*\"] matches everything",
             ),
             (
                 connects != (self.effect == RuleEffect::Allow),
-                "`allow` and `connect` go together: commands have no network, and all else is allowed already",
+                "`allow` and `connect` must be used together: commands have no network, and all else is allowed already",
             ),
             (
                 approves && !matches!(self.action, Write | Command | AccessKind::Risk),
-                "only `write`, `command` and `risk` can wait for approvals",
+                "only `write`, `command` and `risk` can require approval",
             ),
             (
                 self.people.is_some_and(|people| !approves || people == 0),
-                "`people` goes with `approve` and is at least 1",
+                "`people` requires `approve` and must be at least 1",
             ),
             (
                 self.has_terms() && (!approves || self.within_ms == Some(0)),
-                "`from` and `within_ms` go with `approve`, and `within_ms` is at least 1",
+                "`from` and `within_ms` require `approve`, and `within_ms` must be at least 1",
             ),
             (
                 self.action == AccessKind::Risk && !all(is_risk),

@@ -132,7 +132,7 @@ fn a_rule_that_cannot_work_is_refused() {
         ("role:lead", "role:led", "is not user:NAME"),
         ("*.pem", "**/*.pem", "its only wildcard"),
         ("config/prod.exs", "./config", "relative to the project"),
-        ("\"allow\"", "\"deny\"", "go together"),
+        ("\"allow\"", "\"deny\"", "used together"),
         ("repo.hex.pm", "https://repo.hex.pm", "takes HOST"),
         ("local/*", "large", "PROVIDER/MODEL"),
         ("variable AWS_*", "AWS_*", "a grant is"),

@@ -11,7 +11,7 @@ const NOT_UNWOUND: [&str; 5] = ["libc", "libgcc", "ld-linux", "pthread", "vdso"]
 /// Why there is no profile.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("another profile is being taken")]
+    #[error("another profile is already running")]
     Busy,
     #[error("the profiler, which needs a temporary directory, failed: {0}")]
     Failed(String),

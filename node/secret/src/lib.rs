@@ -17,10 +17,10 @@ pub enum Flaw {
     #[error("it is empty")]
     Empty,
     /// Neither UTF-8 nor UTF-16.
-    #[error("it is no text; save it as UTF-8")]
+    #[error("it is not text; save it as UTF-8")]
     NotText,
     /// A key or a token is one line.
-    #[error("it has {lines} lines; a key is one, without comments")]
+    #[error("it has {lines} lines; a key is one line, without comments")]
     Lines {
         /// Lines that are not blank.
         lines: usize,
@@ -29,10 +29,10 @@ pub enum Flaw {
     #[error("it is the name of a variable, not its value")]
     Unexpanded,
     /// JSON, PEM and the like.
-    #[error("it is a document; the key alone belongs there")]
+    #[error("expected a bare key, found JSON or PEM")]
     Document,
     /// White space, or what no header may have.
-    #[error("it has white space or characters that no key has")]
+    #[error("it has white space or characters not valid in a key")]
     Characters,
 }
 

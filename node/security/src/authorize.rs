@@ -91,7 +91,7 @@ pub fn ceiling(principal: &Principal, action: Action) -> Result<Scope, Denied> {
                 "this token is for {} only, not for {action}",
                 scopes.join(", ")
             ),
-            hint: "use another token; an administrator makes one with: aiex create token".into(),
+            hint: "use another token; an administrator creates one with: aiex create token".into(),
         });
     }
     let granted = principal
@@ -105,7 +105,7 @@ pub fn ceiling(principal: &Principal, action: Action) -> Result<Scope, Denied> {
             "your roles ({}) do not allow {action}",
             names(&principal.roles)
         ),
-        hint: format!("roles that do: {}", names(&roles_allowing(action))),
+        hint: format!("roles that allow it: {}", names(&roles_allowing(action))),
     })
 }
 

@@ -21,17 +21,19 @@ pub enum Error {
     #[error("unknown role `{name}`")]
     UnknownRole { name: String },
 
-    #[error("the sealed record is damaged, or was moved from another place")]
+    #[error("the encrypted record is damaged, or was moved from another place")]
     RecordRefused,
-    #[error("the sealed record has version {version}, which this build cannot read")]
+    #[error("the encrypted record has version {version}, which this build cannot read")]
     RecordVersion { version: u8 },
     #[error("the key was wrapped by master key {wrapped_by}, but {present} is loaded")]
     OtherMasterKey { wrapped_by: String, present: String },
-    #[error("it is sealed under version {version} of the data key, which this node does not have")]
+    #[error(
+        "it is encrypted with version {version} of the data key, which this node does not have"
+    )]
     DataKeyUnknown { version: u32 },
     #[error("{versions} versions of the cluster's key are in use already")]
     RotationUnderWay { versions: usize },
-    #[error("this sealer belongs to another session")]
+    #[error("this encryption key belongs to another session")]
     OtherSession,
     #[error("the plaintext of {size_bytes} bytes is above the limit of {limit_bytes}")]
     RecordTooLarge {
@@ -45,7 +47,7 @@ pub enum Error {
     FileOwner { path: PathBuf },
     #[error("{path} is not a regular file", path = path.display())]
     FileKind { path: PathBuf },
-    #[error("{path} holds {found} bytes, expected {expected}", path = path.display())]
+    #[error("{path} has {found} bytes, expected {expected}", path = path.display())]
     FileSize {
         path: PathBuf,
         found: u64,
@@ -61,7 +63,7 @@ pub enum Error {
     },
     #[error("the key service: {0}")]
     KeyService(String),
-    #[error("the operating system gave no randomness")]
+    #[error("the system's random generator failed")]
     Entropy,
     #[error("a key could not be derived")]
     KeyDerivation,
@@ -70,7 +72,7 @@ pub enum Error {
         "the cluster secret has {found} characters, at least {CLUSTER_SECRET_CHARACTERS_MIN} are needed"
     )]
     ClusterSecretShort { found: usize },
-    #[error("the certificate for the other nodes could not be made")]
+    #[error("could not create the peer TLS certificate")]
     Certificate(#[from] rcgen::Error),
 }
 
@@ -100,9 +102,9 @@ impl Error {
             }
             Self::DataKeyUnknown { .. } => "try again: the keys may just have been rotated".into(),
             Self::RotationUnderWay { .. } => {
-                "wait until what is under the old ones was sealed anew; see: aiex show keys".into()
+                "wait until data under the old keys is re-encrypted; see: aiex show keys".into()
             }
-            Self::OtherSession => "open the sealer with that session's own wrapped key".into(),
+            Self::OtherSession => "use that session's own wrapped key".into(),
             Self::RecordTooLarge { .. } => "store large contents as blobs".into(),
             Self::FileModeTooWide { path, .. } => format!("run `chmod 600 {}`", path.display()),
             Self::FileOwner { .. } => "run as the file's owner, or change its owner".into(),
@@ -114,7 +116,7 @@ impl Error {
             Self::Entropy => "check that getrandom(2) is allowed for this process".into(),
             Self::KeyDerivation => "report this: it cannot happen with keys of 32 bytes".into(),
             Self::ClusterSecretShort { .. } => {
-                "make one with `openssl rand -hex 32` and give the same to every node".into()
+                "generate one with `openssl rand -hex 32` and use it on every node".into()
             }
             Self::Certificate(_) => "check that getrandom(2) is allowed for this process".into(),
         }

@@ -379,14 +379,14 @@ impl KeyRing {
                 });
             }
             _ if !self.record.secrets.contains_key(name) && self.secrets().len() >= SECRETS_MAX => {
-                format!("the cluster keeps {SECRETS_MAX} already")
+                format!("the cluster already has {SECRETS_MAX} keys")
             }
             [] => "it is empty".to_owned(),
             secret if secret.len() > SECRET_BYTES_MAX => {
                 format!("it is above {SECRET_BYTES_MAX} bytes")
             }
             secret if !secret.iter().all(u8::is_ascii_graphic) => {
-                "it has white space or characters that no header may have".to_owned()
+                "it has white space or characters not allowed in a header".to_owned()
             }
             _ => return Ok(()),
         };

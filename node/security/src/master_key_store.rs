@@ -135,7 +135,7 @@ impl MasterKeyStore {
                 .map(Zeroizing::new)
                 .map_err(Error::KeyService),
             (Some(_), None) => Err(Error::KeyService(
-                "one wraps the master key, but cluster.kms_socket is not set".to_owned(),
+                "the master key is wrapped by a KMS, but cluster.kms_socket is not set".to_owned(),
             )),
         }
     }
@@ -165,7 +165,7 @@ impl MasterKeyStore {
         // a plugin that may encrypt and not decrypt would take the only copy
         if self.unwrapped(saved.clone().into())?.as_slice() != key.expose() {
             return Err(Error::KeyService(
-                "it does not give back what it was given".to_owned(),
+                "decrypting did not return the key that was encrypted".to_owned(),
             ));
         }
         replace_secret_file(path, &saved)

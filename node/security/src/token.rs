@@ -252,7 +252,7 @@ fn checked_roles(request: &NewToken) -> Result<Vec<AccessRole>, Error> {
         r if r.label.chars().any(char::is_control) => refuse("label", "it has control characters"),
         r if r.lifetime_ms > TOKEN_LIFETIME_MS_MAX => refuse("lifetime", "it is above ten years"),
         r if !r.scopes.iter().all(|scope| is_scope(scope)) => {
-            refuse("scope", "it names no action and no group of them")
+            refuse("scope", "it is not an action or a group of actions")
         }
         _ if roles.is_empty() => refuse("roles", "at least one is needed"),
         _ => Ok(roles),

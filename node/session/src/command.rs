@@ -145,7 +145,7 @@ impl FromStr for Actor {
             None if text == "node" => Ok(Actor::Node),
             Some(("user", name)) if !name.is_empty() => Ok(Actor::User(name.to_owned())),
             _ => Err(Rejection::invalid(
-                format!("{text:?} names no actor"),
+                format!("{text:?} is not a valid actor"),
                 "use user:NAME or node",
             )),
         }

@@ -124,7 +124,7 @@ fn retitle(state: &State, title: String) -> Result<Vec<Event>, Rejection> {
 fn archive(state: &State) -> Result<Vec<Event>, Rejection> {
     if let Some(turn) = &state.turn {
         return Err(Rejection::conflict(
-            format!("turn {} still runs", turn.number),
+            format!("turn {} is still running", turn.number),
             "follow it with: aiex resume session ID; Ctrl-C there ends it, then archive",
         ));
     }
@@ -150,7 +150,7 @@ fn running(state: &State) -> Result<&Turn, Rejection> {
     state
         .turn
         .as_ref()
-        .ok_or_else(|| Rejection::conflict("no turn runs", "send a prompt to start one"))
+        .ok_or_else(|| Rejection::conflict("no turn is running", "send a prompt to start one"))
 }
 
 fn need_node(actor: &Actor) -> Result<(), Rejection> {
@@ -170,7 +170,7 @@ fn need_user(actor: &Actor, what: &str) -> Result<(), Rejection> {
         Actor::Node => Err(Rejection::new(
             ErrorCode::PermissionDenied,
             format!("a node may not {what}"),
-            "this needs a person",
+            "only a user can do this",
         )),
     }
 }

@@ -25,6 +25,6 @@ pub enum Error {
     /// The named turn, or any turn, changed no file that is not undone already.
     #[error("{0}")]
     NothingToUndo(String),
-    #[error("the earlier content of {path} is not at hand")]
+    #[error("the earlier content of {path} is not available")]
     ContentMissing { path: String },
 }

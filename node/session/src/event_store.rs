@@ -95,7 +95,7 @@ pub struct Appended {
 /// Why the store did not do it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
-    #[error("the session ends at {actual}, not where the writer believed")]
+    #[error("append conflict: the session is at sequence {actual}")]
     SeqConflict { actual: Seq },
     #[error("request {request_id} was used before for other events")]
     IdempotencyConflict { request_id: String },
@@ -111,10 +111,10 @@ pub enum StoreError {
     #[error("another node owns the session")]
     Elsewhere { owner: Option<u64> },
     /// An append without events or without a usable request id.
-    #[error("not an append: {0}")]
+    #[error("invalid append: {0}")]
     Invalid(String),
     /// No leader, no quorum, shutting down: safe to repeat with the same request id.
-    #[error("the session's shard cannot answer now: {0}")]
+    #[error("the session's shard is unavailable: {0}")]
     Unavailable(String),
     #[error("stored data cannot be read: {0}")]
     Damaged(String),

@@ -237,7 +237,7 @@ fn read_event(bytes: &[u8], line: usize, expected: Seq) -> Result<Recorded, Impo
     let place =
         EventHeader::deserialize(&value).map_err(|error| damaged(line, error.to_string()))?;
     if place.seq != expected {
-        let message = format!("event {} where {expected} belongs", place.seq);
+        let message = format!("found event {}, expected {expected}", place.seq);
         return Err(damaged(line, message));
     }
     let kind = &place.event_type;
@@ -282,7 +282,7 @@ fn verify_check(bytes: &[u8], line: usize) -> Result<(), ImportError> {
     }
     Err(damaged(
         line,
-        "the line does not match its check".to_owned(),
+        "the line does not match its checksum".to_owned(),
     ))
 }
 
@@ -290,7 +290,7 @@ fn damaged(line: usize, message: String) -> ImportError {
     ImportError {
         line,
         message,
-        hint: "the file was cut or changed after it was written; export the session again"
+        hint: "the file was truncated or changed after it was written; export the session again"
             .to_owned(),
     }
 }

@@ -89,9 +89,10 @@ fn found(key: &str, address: IpAddr) -> Result<(), ConfigError> {
         false => Ok(()),
         true => Err(ConfigError {
             message: format!(
-                "{key} = {address} leads nowhere: it stands for every address of a machine"
+                "{key} = {address} is a wildcard address, which others cannot connect to"
             ),
-            hint: "name one address or the host's name, as 10.0.0.1 or aiex-1.internal".to_owned(),
+            hint: "use a specific address or host name, such as 10.0.0.1 or aiex-1.internal"
+                .to_owned(),
         }),
     }
 }
@@ -133,7 +134,10 @@ fn found_by_nodes(config: &Config) -> Result<(), ConfigError> {
             "cluster.{name}_address = {listens} is where this node listens, not where others find it; \
              cluster.{name}_advertise is not set"
         ),
-        hint: format!("say where others reach this node: {}", keys.join(" and ")),
+        hint: format!(
+            "set the address where others reach this node: {}",
+            keys.join(" and ")
+        ),
     })
 }
 
@@ -171,7 +175,7 @@ mod tests {
             (":7401", "write it as"),
             ("", "write it as"),
             ("a b:7401", "write it as"),
-            ("0.0.0.0:7401", "every address"),
+            ("0.0.0.0:7401", "wildcard"),
         ] {
             let told = asked(member).unwrap_or_default();
             assert!(told.contains("cluster.join[0]"), "{member:?}: {told}");

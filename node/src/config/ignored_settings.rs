@@ -11,14 +11,14 @@ impl Config {
             let alone = self.cluster.chosen_for_others();
             if !alone.is_empty() {
                 told.push(format!(
-                    "{} has no effect: without cluster.secret this node is alone",
+                    "{} has no effect: without cluster.secret this node runs standalone",
                     alone.join(", ")
                 ));
             }
         }
         if args.restore.is_some() && !self.cluster.join.is_empty() && self.cluster.founder.is_none()
         {
-            let why = "--restore makes a new cluster, and joins none";
+            let why = "--restore creates a new cluster instead of joining one";
             told.push(format!("cluster.join has no effect: {why}"));
         }
         told

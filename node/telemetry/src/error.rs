@@ -26,10 +26,10 @@ impl Error {
         match self {
             Self::Filter { .. } => "write directives as `info` or `info,aiex_llm=debug`",
             Self::Endpoint { .. } => {
-                "name a collector beside the node, as `http://127.0.0.1:4317`, or leave it out"
+                "use a collector near the node, such as `http://127.0.0.1:4317`, or leave it out"
             }
             Self::Ratio { .. } => "write 1.0 for all traces, 0.0 for none",
-            Self::Metrics { .. } | Self::Installed => "install telemetry once a process",
+            Self::Metrics { .. } | Self::Installed => "install telemetry once per process",
             Self::NoRuntime => "install telemetry from within the runtime",
         }
     }

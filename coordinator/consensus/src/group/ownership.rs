@@ -31,7 +31,7 @@ impl Group {
         };
         tokio::time::timeout(READY_LIMIT, claimed)
             .await
-            .map_err(|_| unavailable("this node leads, but does not have the whole state yet"))?
+            .map_err(|_| unavailable("this node is the leader, but has not caught up yet"))?
     }
 
     /// Resolves when this node no longer leads the group in `term`, or the group has stopped.

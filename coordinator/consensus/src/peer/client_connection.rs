@@ -111,7 +111,7 @@ impl ClientConnection {
         let response = client.exchange(request).await;
         let response = response.map_err(|status| status.message().to_owned())?;
         let answer = super::service::read_hello(response.metadata())
-            .ok_or("the peer did not say who it is")?;
+            .ok_or("the peer did not identify itself")?;
         let PeerConfig { cluster, node, .. } = &self.config;
         match hello_problem(&answer, cluster, *node, Some(self.node)) {
             Some(problem) => Err(problem),
@@ -133,7 +133,7 @@ impl ClientConnection {
                     break;
                 }
             }
-            "the peer takes no more".to_owned()
+            "the peer stopped accepting data".to_owned()
         };
         let pending = &self.pending;
         // Never waits for who gets an answer, so both sides always read and none can block the other for good.

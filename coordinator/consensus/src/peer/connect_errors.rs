@@ -7,10 +7,11 @@ use tonic::{Code, ConnectError, Status};
 
 /// Nodes of one cluster trust the certificates of their common secret only.
 pub(super) const OTHER_SECRET: &str =
-    "its cluster.secret is another: neither side takes the certificate of the other";
-const NO_PEER_PORT: &str = "no node listens there for nodes; the peer port is 7401 unless cluster.peer_address says otherwise";
+    "its cluster.secret is different: each side rejects the other's certificate";
+const NO_PEER_PORT: &str =
+    "that is not a node's peer port; the peer port is 7401 unless cluster.peer_address is set";
 
-const SILENT: &str = "it takes connections and says nothing: a node that still starts, or no node";
+const SILENT: &str = "it accepts connections but does not respond: a node that is still starting, or another program";
 /// What the transport says of a handshake that took too long; it has no type of its own.
 const HANDSHAKE_TIMEOUT: &str = "TLS handshake timeout.";
 
@@ -52,7 +53,7 @@ fn of_connection(error: &io::Error) -> String {
             NO_PEER_PORT.to_owned()
         }
         (None, io::ErrorKind::ConnectionRefused) => {
-            "nobody listens there (connection refused)".to_owned()
+            "nothing is listening there (connection refused)".to_owned()
         }
         (None, io::ErrorKind::TimedOut) => {
             "it does not answer: it is down, or a firewall is in between".to_owned()

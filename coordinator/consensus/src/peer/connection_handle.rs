@@ -124,7 +124,7 @@ impl ConnectionHandle {
     }
 
     fn lost(&self) -> RequestError {
-        let lost = || RequestError::Down(Arc::from("it broke before the answer came"));
+        let lost = || RequestError::Down(Arc::from("it was lost before the response arrived"));
         self.check().err().unwrap_or_else(lost)
     }
 
@@ -192,7 +192,7 @@ impl AppendStream<'_> {
             Some(Body::Appended(appended)) => Ok(appended),
             Some(Body::Refused(refused)) => Err(RequestError::Refused(refused.reason)),
             Some(_) => Err(RequestError::Refused(
-                "an answer to another question".to_owned(),
+                "a response to a different request".to_owned(),
             )),
             None => Err(self.handle.lost()),
         }

@@ -146,7 +146,7 @@ impl ServerConnection {
             return Ok(());
         }
         if self.calls.len() >= MAX_CALLS {
-            ready.push(frame(group, call, refused("too many questions at once")));
+            ready.push(frame(group, call, refused("too many concurrent requests")));
             return Ok(());
         }
         let answer = carry_out(raft, body)?;
@@ -167,11 +167,11 @@ impl ServerConnection {
             .get(&group)
             .map_or(0, |stream| stream.call);
         if call < newest {
-            return Err("a newer lane of the group is open");
+            return Err("a newer append stream is open for the group");
         }
         if call > newest {
             let (appends, queue) = mpsc::channel(PIPELINE_APPENDS);
-            let end = stream::once(async { refused("the lane has ended") });
+            let end = stream::once(async { refused("the append stream has ended") });
             let answers = raft.stream_append(ReceiverStream::new(queue));
             let answers = answers.map(|answer| match answer {
                 Ok(result) => put_appended(result),
@@ -185,11 +185,11 @@ impl ServerConnection {
         let stream = self
             .append_streams
             .get(&group)
-            .ok_or("the lane is closed")?;
+            .ok_or("the append stream is closed")?;
         // Full only when the peer sends more than it may have unanswered; closed when the stream has ended, which was answered.
         match stream.appends.try_send(append) {
             Ok(()) | Err(mpsc::error::TrySendError::Closed(_)) => Ok(()),
-            Err(mpsc::error::TrySendError::Full(_)) => Err("too many appends without an answer"),
+            Err(mpsc::error::TrySendError::Full(_)) => Err("too many unacknowledged appends"),
         }
     }
 }

@@ -51,7 +51,7 @@ impl v1::peers_server::Peers for PeerService {
         &self,
         request: Request<Streaming<v1::Batch>>,
     ) -> Result<Response<Self::ExchangeStream>, Status> {
-        let unproved = || Status::unauthenticated("a peer must say who it is");
+        let unproved = || Status::unauthenticated("a peer must identify itself");
         let hello = read_hello(request.metadata()).ok_or_else(unproved)?;
         if let Some(problem) = hello_problem(&hello, &self.cluster, self.node, None) {
             tracing::warn!(peer = hello.from, %problem, "refused a connection from a peer");

@@ -83,13 +83,16 @@ async fn identity_is_proved_on_open() {
     let two = link(7, 2, PeerSecurity::Insecure).await;
     assert_eq!(ask(&one, &two, 2).await, REACHED);
     let misrouted = ask(&one, &two, 3).await;
-    assert_eq!(misrouted, "down: node 3 was meant, this is node 2");
+    assert_eq!(
+        misrouted,
+        "down: the peer expected node 3, but this is node 2"
+    );
     let stranger = link(8, 3, PeerSecurity::Insecure).await;
     let refused = ask(&stranger, &two, 2).await;
     assert_eq!(refused, "down: the peer belongs to another cluster");
     let double = link(7, 2, PeerSecurity::Insecure).await;
     let refused = ask(&double, &two, 2).await;
-    assert_eq!(refused, "down: another node calls itself 2");
+    assert_eq!(refused, "down: another node also has the id 2");
     for link in [one, two, stranger, double] {
         link.shutdown().await;
     }
@@ -222,7 +225,7 @@ async fn a_node_that_is_not_taken_in_hears_the_true_reason() {
     let starting = knock(&there, authority.tls()).await;
     assert!(starting.contains("the node is starting"), "{starting}");
     let other = knock(&there, Authority::new().tls()).await;
-    assert!(other.contains("its cluster.secret is another"), "{other}");
+    assert!(other.contains("its cluster.secret is different"), "{other}");
     let http = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = http.local_addr().unwrap().to_string();
     let answering = async {
@@ -232,10 +235,10 @@ async fn a_node_that_is_not_taken_in_hears_the_true_reason() {
         stream
     };
     let (no_tls, _) = tokio::join!(knock(&address, authority.tls()), answering);
-    assert!(no_tls.contains("no node listens there"), "{no_tls}");
+    assert!(no_tls.contains("not a node's peer port"), "{no_tls}");
     drop(http);
     let nobody = knock(&address, authority.tls()).await;
-    assert!(nobody.contains("nobody listens there"), "{nobody}");
+    assert!(nobody.contains("nothing is listening there"), "{nobody}");
     let unknown = knock("no-such-host.invalid:7401", authority.tls()).await;
     assert!(unknown.contains("failed to look up its name"), "{unknown}");
     assert!(!unknown.contains("dns error"), "{unknown}");

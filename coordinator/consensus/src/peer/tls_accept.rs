@@ -96,6 +96,6 @@ fn reason(error: &io::Error) -> Option<&'static str> {
             "it expects another node at this address"
         }
         true => OTHER_SECRET,
-        false => "it is no node: it speaks no TLS; clients use node.client_address",
+        false => "it is not a node: it does not use TLS; clients use node.client_address",
     })
 }

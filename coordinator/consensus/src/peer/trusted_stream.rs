@@ -43,7 +43,7 @@ impl AsyncRead for TrustedStream {
         self.distrusted
             .take_if(|it| it.poll_unpin(context).is_ready());
         if self.distrusted.is_none() {
-            let reason = "the secret that the peer has proved was replaced";
+            let reason = "the cluster secret that the peer authenticated with was replaced";
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::PermissionDenied, reason)));
         }
         Pin::new(&mut self.stream).poll_read(context, buffer)

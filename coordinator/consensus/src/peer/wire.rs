@@ -56,22 +56,22 @@ pub(crate) fn hello_problem(
     }
     if hello.version != VERSION {
         return Some(format!(
-            "the peer speaks version {} of the protocol, this node version {VERSION}",
+            "the peer uses protocol version {}, this node version {VERSION}",
             hello.version
         ));
     }
     if hello.to != node.0 {
         return Some(format!(
-            "node {} was meant, this is node {}",
+            "the peer expected node {}, but this is node {}",
             hello.to, node.0
         ));
     }
     match expected {
         Some(expected) if hello.from != expected.0 => Some(format!(
-            "node {} answers where node {} should",
+            "node {} answered instead of node {}",
             hello.from, expected.0
         )),
-        None if hello.from == node.0 => Some(format!("another node calls itself {}", node.0)),
+        None if hello.from == node.0 => Some(format!("another node also has the id {}", node.0)),
         _ => None,
     }
 }

@@ -59,7 +59,7 @@ pub enum Retry {
 impl std::fmt::Display for Retry {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Ask => f.write_str("more is being asked for"),
+            Self::Ask => f.write_str("more quota is being requested"),
             Self::After(us) => write!(f, "try again in {} ms", us.div_ceil(1_000)),
             Self::Never => f.write_str("ask for less at once"),
         }

@@ -85,10 +85,7 @@ fn a_lost_follower_costs_copies_but_no_work() {
     assert_eq!(cluster.health, "degraded");
     assert_eq!(
         cluster.reasons,
-        [
-            "n3 does not answer",
-            "2 shards have fewer live copies than wanted"
-        ]
+        ["n3 does not answer", "2 shards have too few live replicas"]
     );
     assert_eq!(states(&cluster), ["up", "up", "dead"]);
     assert_eq!(cluster.suspects, ["n3"]);
@@ -102,8 +99,8 @@ fn a_node_cut_off_says_that_it_knows_little() {
     assert_eq!(
         cluster.reasons[..2],
         [
-            "n1 does not reach a majority of the nodes",
-            "1 shard has no leader: sessions there wait"
+            "n1 cannot reach a majority of the nodes",
+            "1 shard has no leader: sessions there are blocked"
         ]
     );
     // the leader of shard 1 may be well, but not for those who come here

@@ -34,8 +34,8 @@ impl Refusal {
         tracing::error!(%error, "a call failed");
         Self::new(
             ErrorCode::Internal,
-            "the node failed",
-            "see the log of the node",
+            "internal node error",
+            "see the node's log",
         )
     }
 
@@ -104,7 +104,7 @@ impl From<aiex_agent::Error> for Refusal {
             ),
             E::Damaged(_) => {
                 tracing::error!(%message, "stored data is damaged");
-                Self::new(ErrorCode::Internal, message, "see the log of the node")
+                Self::new(ErrorCode::Internal, message, "see the node's log")
             }
             E::LimitReached { .. } => {
                 Self::new(ErrorCode::LimitReached, message, "ask for less at once")
@@ -132,7 +132,7 @@ impl From<aiex_session::StoreError> for Refusal {
             E::SeqConflict { .. } | E::IdempotencyConflict { .. } => Self::new(
                 ErrorCode::Conflict,
                 message,
-                "read the session again, then repeat",
+                "reload the session, then try again",
             ),
             E::TooLarge { .. } => Self::new(ErrorCode::LimitReached, message, "send less at once"),
             E::Invalid(_) => Self::invalid(message, "the client may be newer than the node"),
@@ -141,7 +141,7 @@ impl From<aiex_session::StoreError> for Refusal {
             }
             E::Damaged(_) => {
                 tracing::error!(%message, "stored data is damaged");
-                Self::new(ErrorCode::Internal, message, "see the log of the node")
+                Self::new(ErrorCode::Internal, message, "see the node's log")
             }
         }
     }
@@ -163,13 +163,13 @@ impl From<aiex_coordinator::Error> for Refusal {
             E::VersionMismatch { .. } | E::IdempotencyConflict { .. } => Self::new(
                 ErrorCode::Conflict,
                 message,
-                "somebody else was first; look again",
+                "it was changed concurrently; check its current state",
             ),
             E::Placement(_) => Self::new(ErrorCode::Conflict, message, "see: aiex list nodes"),
             E::LimitReached { .. } => {
                 Self::new(ErrorCode::BudgetReached, message, "try again later")
             }
-            E::Quota(_) => Self::invalid(message, "see the log of the node"),
+            E::Quota(_) => Self::invalid(message, "see the node's log"),
             // the node gives up, and others have what it had
             E::Quarantined { .. } => {
                 tracing::error!(%message, "the disk is damaged");
@@ -186,7 +186,7 @@ impl From<aiex_coordinator::Error> for Refusal {
             | E::Backup { .. }
             | E::Storage { .. } => {
                 tracing::error!(%message, "storage failed");
-                Self::new(ErrorCode::Internal, message, "see the log of the node")
+                Self::new(ErrorCode::Internal, message, "see the node's log")
             }
         }
     }
@@ -258,11 +258,11 @@ impl From<aiex_identity::Error> for Refusal {
             ),
             E::Protocol(_) => (
                 ErrorCode::Internal,
-                "compare [sign_on] of the nodes with the client at the identity provider",
+                "compare the nodes' [sign_on] settings with the client registered at the identity provider",
             ),
             E::Refused(_) => (
                 ErrorCode::Unauthenticated,
-                "sign on again with aiex login, or ask who manages your account",
+                "sign in again with aiex login, or ask your account's administrator",
             ),
         };
         Self::new(code, error.to_string(), hint)

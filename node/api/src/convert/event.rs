@@ -23,7 +23,7 @@ fn unencodable(error: serde_json::Error) -> Refusal {
     Refusal::new(
         aiex_proto::code::ErrorCode::Internal,
         "an event cannot be encoded",
-        "see the log of the node",
+        "see the node's log",
     )
 }
 
@@ -164,7 +164,7 @@ pub(crate) fn incoming_from_wire(frame: v1::ClientFrame) -> Result<Incoming, Ref
             reason: cancel.reason,
         }),
         Some(Frame::Open(_)) => Err(Refusal::invalid(
-            "the stream is open already",
+            "the stream is already open",
             "send Open once, as the first frame",
         )),
         None => Err(Refusal::invalid(

@@ -38,7 +38,7 @@ impl Admin for AdminService {
         request: Request<v1::BackupRequest>,
     ) -> Result<Response<Self::BackupStream>, Status> {
         let permit = permit(&request, ClusterBackup)?;
-        tracing::info!(user = permit.principal().user, "a backup begins");
+        tracing::info!(user = permit.principal().user, "backup started");
         let wanted = request.into_inner();
         let (pieces, ready) = mpsc::channel(PIECES_WAITING);
         let (done, ended) = oneshot::channel();
@@ -170,7 +170,7 @@ async fn back_up(
         false => Err(Refusal::new(
             ErrorCode::Conflict,
             "the cluster's key was rotated, or its feature level raised, during the backup",
-            "take it again",
+            "run the backup again",
         )),
     }
 }

@@ -177,8 +177,12 @@ impl Audit for AuditService {
             // that may have taken long
             refuse_if_held(&self.0, session).await?;
         }
-        let record = audit::of_success()
-            .ok_or_else(|| Refusal::invalid("an erasure is not relayed", "use the client port"))?;
+        let record = audit::of_success().ok_or_else(|| {
+            Refusal::invalid(
+                "an erasure cannot be relayed between nodes",
+                "use the client port",
+            )
+        })?;
         match self
             .0
             .journal
@@ -194,7 +198,7 @@ impl Audit for AuditService {
 
 async fn refuse_if_held(services: &Services, session: SessionId) -> Result<(), Refusal> {
     hold_of(services, session).await?.map_or(Ok(()), |hold| {
-        let mut message = format!("the legal hold {:?} keeps this session", hold.name);
+        let mut message = format!("the legal hold {:?} protects this session", hold.name);
         if !hold.session_id.is_empty() && hold.session_id != session.to_string() {
             message += &format!(", as it has audit records of its fork {}", hold.session_id);
         }
@@ -220,7 +224,7 @@ fn check_text(what: &str, text: &str) -> Result<(), Refusal> {
     is_sound.then_some(()).ok_or_else(|| {
         Refusal::invalid(
             format!("{what} is not one line of 1 to {TEXT_BYTES_MAX} bytes"),
-            "a ticket's number will do",
+            "a ticket number is enough",
         )
     })
 }

@@ -115,8 +115,8 @@ impl Budgets for BudgetService {
         let wanted = request.into_inner().price.unwrap_or_default();
         if !wanted.model.contains('/') || wanted.model.len() > NAME_BYTES_MAX {
             return Err(Refusal::invalid(
-                format!("{:?} is no provider/model", wanted.model),
-                "providers charge, not routes: write for example openai/gpt-5",
+                format!("{:?} is not provider/model", wanted.model),
+                "prices are per provider model, not per route: for example openai/gpt-5",
             )
             .into());
         }
@@ -221,7 +221,7 @@ impl Budgets for BudgetService {
         let text = &request.get_ref().node_id;
         let number = text.strip_prefix('n').and_then(|id| id.parse().ok());
         let node = number.map(NodeId).ok_or_else(|| {
-            let message = format!("{text:?} names no node");
+            let message = format!("{text:?} is not a node id");
             Refusal::invalid(message, "see: aiex list nodes")
         })?;
         let released = self.services.budgets.release(node.0).await;

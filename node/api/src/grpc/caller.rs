@@ -12,8 +12,8 @@ pub(crate) fn permit<A: Marker, T>(request: &Request<T>, action: A) -> Result<Pe
     let principal = request.extensions().get::<Principal>().ok_or_else(|| {
         Refusal::new(
             ErrorCode::Unauthenticated,
-            "the call carries no identity",
-            "set AIEX_TOKEN; an administrator makes one with: aiex create token",
+            "the request has no token",
+            "set AIEX_TOKEN; an administrator creates one with: aiex create token",
         )
     })?;
     Ok(authorize(principal, action)?)

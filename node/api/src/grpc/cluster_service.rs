@@ -118,7 +118,7 @@ impl Cluster for ClusterService {
         let drained = self.services.coordinator.drain(node, !wanted.off).await;
         drained.map_err(Refusal::from)?;
         let user = &permit.principal().user;
-        tracing::info!(%node, off = wanted.off, user, "an operator drains a node");
+        tracing::info!(%node, off = wanted.off, user, "an operator is draining a node");
         Ok(Response::new(v1::DrainNodeReply {}))
     }
 
@@ -132,7 +132,7 @@ impl Cluster for ClusterService {
         let leaving = self.services.coordinator.decommission(node).await;
         leaving.map_err(Refusal::from)?;
         let user = &permit.principal().user;
-        tracing::info!(%node, user, "an operator decommissions a node");
+        tracing::info!(%node, user, "an operator is decommissioning a node");
         Ok(Response::new(v1::DecommissionNodeReply {}))
     }
 
@@ -154,7 +154,12 @@ impl Cluster for ClusterService {
             set.map_err(Refusal::from)?;
         }
         let user = &permit.principal().user;
-        tracing::info!(?paused, ?level, user, "an operator changes the cluster");
+        tracing::info!(
+            ?paused,
+            ?level,
+            user,
+            "an operator is changing cluster settings"
+        );
         Ok(Response::new(v1::SetClusterReply {}))
     }
 

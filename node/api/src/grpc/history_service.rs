@@ -130,7 +130,7 @@ fn place(cursor: &str) -> Result<Option<ListPlace>, Refusal> {
     place.map(Some).ok_or_else(|| {
         Refusal::invalid(
             format!("{cursor:.80?} is not a cursor"),
-            "use the one that the page before gave",
+            "use the cursor from the previous page",
         )
     })
 }

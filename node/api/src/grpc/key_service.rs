@@ -63,7 +63,7 @@ impl Keys for KeyService {
         let keys = self.services.journal.cluster_keys();
         let known = keys.refresh().await.map_err(Refusal::from)?;
         if known.without_secret(&name).is_none() {
-            let message = format!("the cluster keeps no key named {name:?}");
+            let message = format!("the cluster has no key named {name:?}");
             return Err(Refusal::new(ErrorCode::NotFound, message, "see: aiex list keys").into());
         }
         let removed = keys.change(|ring| Ok(ring.without_secret(&name)));
@@ -87,7 +87,7 @@ impl Keys for KeyService {
         tracing::info!(
             version,
             user = permit.principal().user,
-            "the cluster's key is rotated"
+            "rotating the cluster key"
         );
         Ok(Response::new(v1::RotateClusterKeyReply { version }))
     }

@@ -213,7 +213,7 @@ fn need_level_for_terms(table: &PlacementTable) -> Result<(), Refusal> {
         ErrorCode::Conflict,
         format!("rules with `risk`, `from` or `within_ms` need feature level {TERMS_LEVEL}"),
         format!(
-            "when all nodes are upgraded for good: aiex set cluster --feature-level {TERMS_LEVEL}"
+            "once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {TERMS_LEVEL}"
         ),
     ))
 }
@@ -233,7 +233,7 @@ fn need_nodes_with_grants(table: &PlacementTable) -> Result<(), Refusal> {
         Err(Refusal::new(
             ErrorCode::Conflict,
             format!(
-                "node {} runs {}, which knows no rules about grants",
+                "node {} runs {}, which does not support grant rules",
                 node.id, node.facts.version
             ),
             "upgrade every node first; see: aiex list nodes",

@@ -442,7 +442,7 @@ fn json(value: &impl serde::Serialize) -> Result<String, Refusal> {
         Refusal::new(
             aiex_proto::code::ErrorCode::Internal,
             "the session cannot be shown",
-            "see the log of the node",
+            "see the node's log",
         )
     })
 }

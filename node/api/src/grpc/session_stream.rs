@@ -153,7 +153,7 @@ async fn read_open(frames: &mut Streaming<v1::ClientFrame>) -> Result<v1::Open, 
     let first = tokio::time::timeout(OPEN_WITHIN, frames.message()).await;
     let first = first.map_err(|_| {
         Refusal::invalid(
-            format!("nothing came within {} s", OPEN_WITHIN.as_secs()),
+            format!("no frame arrived within {} s", OPEN_WITHIN.as_secs()),
             "send Open with the session's id first",
         )
     })??;
@@ -233,7 +233,7 @@ fn outgoing(
 fn let_go() -> Refusal {
     Refusal::new(
         ErrorCode::Unavailable,
-        "the session let go of this client",
+        "the session disconnected this client",
         "attach again with the last event seen",
     )
 }

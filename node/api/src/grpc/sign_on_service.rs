@@ -45,7 +45,7 @@ impl SignOn for SignOnService {
             Ok(port) => provider.begin_in_browser(port).await,
             Err(_) => {
                 return Err(Refusal::invalid(
-                    "callback_port is no port",
+                    "callback_port is not a valid port",
                     "0 chooses the device flow",
                 )
                 .into());
@@ -151,14 +151,14 @@ impl SignOn for SignOnService {
                     .await?;
                 let login = self.admit(provider, identity, minted, version).await;
                 return Ok(Response::new(login.unwrap_or_else(|refusal| {
-                    tracing::warn!(reason = refusal.message, "a renewed token was not stored");
+                    tracing::warn!(reason = refusal.message, "could not store a renewed token");
                     v1::Login {
                         renewal,
                         ..v1::Login::default()
                     }
                 })));
             }
-            Ok(_) => sign_on_again("the identity provider names another user now"),
+            Ok(_) => sign_on_again("the identity provider now returns a different user"),
             Err(error @ aiex_identity::Error::Refused(_)) => refused(error),
             Err(error) => return Err(refused(error).into()),
         };
@@ -198,7 +198,7 @@ impl SignOnService {
             places.try_acquire().map_err(|_| {
                 Refusal::new(
                     ErrorCode::Unavailable,
-                    "too many sign-ons are under way",
+                    "too many sign-ons are in progress",
                     "try again",
                 )
             })?,
@@ -300,7 +300,7 @@ impl SignOnService {
         let opened =
             || serde_json::from_slice(&keys.open_ticket(purpose, &ticket, since).ok()?).ok();
         opened()
-            .ok_or_else(|| sign_on_again("this sign-on has ended, or is not one of this cluster"))
+            .ok_or_else(|| sign_on_again("this sign-on has expired, or belongs to another cluster"))
     }
 }
 
@@ -323,6 +323,6 @@ fn sign_on_again(reason: impl ToString) -> Refusal {
     Refusal::new(
         ErrorCode::Unauthenticated,
         reason.to_string(),
-        "sign on again: aiex login",
+        "sign in again: aiex login",
     )
 }

@@ -79,7 +79,7 @@ impl Templates for TemplateService {
         let kept = versions.get(&name).and_then(|kept| kept.get(&version));
         let kept = kept.ok_or_else(|| {
             let message = format!("version {version} of template {name:?} is not kept");
-            Refusal::new(ErrorCode::NotFound, message, "the last five are")
+            Refusal::new(ErrorCode::NotFound, message, "only the last five are kept")
         })?;
         Ok(Response::new(shown(&name, version, Some(kept))))
     }

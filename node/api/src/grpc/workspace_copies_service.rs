@@ -33,8 +33,9 @@ impl WorkspaceCopies for WorkspaceCopiesService {
         let workspace_id = request.into_inner().workspace_id;
         let workspaces = Arc::clone(&self.services.workspaces);
         let found = blocking(move || workspaces.files(&workspace_id)).await??;
-        let found = found
-            .ok_or_else(|| Refusal::new(ErrorCode::NotFound, "the workspace is not here", ""))?;
+        let found = found.ok_or_else(|| {
+            Refusal::new(ErrorCode::NotFound, "the workspace is not on this node", "")
+        })?;
         Ok(Response::new(list_to_wire(found)))
     }
 
@@ -44,7 +45,9 @@ impl WorkspaceCopies for WorkspaceCopiesService {
     ) -> Result<Response<Self::ReadContentsStream>, Status> {
         let wanted = request.into_inner().hashes;
         if wanted.len() > FILES_MAX {
-            return Err(Refusal::invalid("more contents than a project has", "").into());
+            return Err(
+                Refusal::invalid("more hashes than the file limit of a project", "").into(),
+            );
         }
         let workspaces = Arc::clone(&self.services.workspaces);
         let read = move |bytes: Bytes| {

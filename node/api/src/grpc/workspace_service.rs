@@ -169,7 +169,7 @@ impl WorkspaceService {
             return Err(Refusal::new(
                 ErrorCode::LimitReached,
                 message,
-                "leave generated files out with .gitignore",
+                "exclude generated files with .gitignore",
             )
             .into());
         }
@@ -272,11 +272,11 @@ pub(crate) async fn blocking<T: Send + 'static>(
     let span = tracing::Span::current();
     let work = tokio::task::spawn_blocking(move || span.in_scope(work));
     let done = work.await.map_err(|error| {
-        tracing::error!(%error, "workspace work ended early");
+        tracing::error!(%error, "a workspace task was aborted");
         Refusal::new(
             ErrorCode::Internal,
-            "the work ended early",
-            "see the log of the node",
+            "the task was aborted",
+            "see the node's log",
         )
     })?;
     Ok(done.map_err(Refusal::from))

@@ -90,7 +90,7 @@ pub(super) fn routes() -> Vec<HttpRoute<Arc<GatewayEndpoint>>> {
         speaking("/v1/messages", "Anthropic's messages", Dialect::Anthropic),
         HttpRoute::post(
             "/v1/messages/count_tokens",
-            "Anthropic's count of tokens",
+            "Anthropic's token counting",
             count_tokens,
         ),
         HttpRoute::post("/v1/embeddings", "OpenAI's embeddings", embed),
@@ -101,7 +101,7 @@ pub(super) fn routes() -> Vec<HttpRoute<Arc<GatewayEndpoint>>> {
         ("/v1beta/models", "/v1beta/models/{*model}"),
     ] {
         routes.extend([
-            HttpRoute::get(all, "The models that can be asked for", list_models),
+            HttpRoute::get(all, "The available models", list_models),
             HttpRoute::get(one, "One of the models", show_model),
             HttpRoute::post(one, of_google, google::call).answering(&streamed),
         ]);

@@ -33,7 +33,7 @@ pub(super) fn router(services: Arc<Services>) -> Router {
 pub(super) fn routes() -> Vec<HttpRoute<Arc<Services>>> {
     vec![HttpRoute::post(
         "/mcp",
-        "The Model Context Protocol, with tools that read",
+        "The Model Context Protocol, with read-only tools",
         serve,
     )]
 }

@@ -61,11 +61,15 @@ pub(crate) fn router(operations: Operations) -> Router {
 
 pub(super) fn routes() -> Vec<HttpRoute<Operations>> {
     let routes = [
-        HttpRoute::get("/livez", "The process answers", async || "live\n"),
+        HttpRoute::get(
+            "/livez",
+            "Liveness: the process responds",
+            async || "live\n",
+        ),
         HttpRoute::get("/startupz", "The node has started; else 503", started),
         HttpRoute::get(
             "/readyz",
-            "The node has its data and stays; else 503",
+            "The node has its data and is not stopping; else 503",
             ready,
         ),
         HttpRoute::get("/metrics", "Metrics for Prometheus", scrape),

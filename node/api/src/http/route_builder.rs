@@ -58,7 +58,7 @@ impl<S: Clone + Send + Sync + 'static> HttpRoute<S> {
         let content: Value = kinds.iter().map(|kind| (*kind, json!({}))).collect();
         self.operation["responses"] = json!({
             "200": {"description": "The answer", "content": content},
-            "default": {"description": "Why there is none"},
+            "default": {"description": "An error"},
         });
         self
     }

@@ -121,7 +121,7 @@ async fn begin(
     if !matches!(question.task, Task::Ask { .. } | Task::Explain { .. }) {
         return Err(Refusal::invalid(
             "only `ask` and `explain` work without a working tree",
-            "use the terminal program aiex for what changes files",
+            "use the aiex CLI for tasks that change files",
         ));
     }
     let contract = Contract::new(endpoint.contract.clone(), &parts.headers)?;
@@ -140,7 +140,7 @@ fn unread(refusal: aiex_dialect::Refusal) -> Refusal {
     Refusal::new(
         code,
         refusal.message,
-        "the terminal program sends only what changed",
+        "the aiex CLI sends only what changed",
     )
 }
 

@@ -68,7 +68,7 @@ async fn admit(
     let action = action.ok_or_else(|| {
         Refusal::new(
             ErrorCode::NotFound,
-            format!("there is no call {path}"),
+            format!("there is no method {path}"),
             "the client may be newer than the node; upgrade the node",
         )
     })?;
@@ -94,7 +94,7 @@ const fn changes_metadata(action: Action) -> bool {
 pub(crate) fn bearer(headers: &HeaderMap) -> Result<&str, Refusal> {
     let header = headers
         .get(http::header::AUTHORIZATION)
-        .ok_or_else(|| missing("the call carries no token"))?;
+        .ok_or_else(|| missing("the request has no token"))?;
     let text = header
         .to_str()
         .map_err(|_| missing("the authorization header is not text"))?;
@@ -107,6 +107,6 @@ fn missing(message: &str) -> Refusal {
     Refusal::new(
         ErrorCode::Unauthenticated,
         message,
-        "set AIEX_TOKEN; an administrator makes one with: aiex create token",
+        "set AIEX_TOKEN; an administrator creates one with: aiex create token",
     )
 }

@@ -135,7 +135,7 @@ pub(super) async fn feed_sink(services: Arc<Services>, number: usize) {
             tracing::warn!(
                 sink = number,
                 reason = refusal.message,
-                "audit checkpoints do not reach a sink"
+                "could not send audit checkpoints to a sink"
             );
         }
         was_failing = fed.is_err();

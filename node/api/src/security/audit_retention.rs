@@ -28,7 +28,7 @@ pub(super) async fn expire_old_records(services: Arc<Services>) {
         {
             tracing::warn!(
                 reason = refusal.message,
-                "old audit records stay until the next try"
+                "could not remove expired audit records; will retry"
             );
         }
     }

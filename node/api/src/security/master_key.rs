@@ -20,8 +20,8 @@ const STATUS_EVERY: Duration = Duration::from_secs(10);
 pub(crate) fn from_wire(bytes: &[u8]) -> Result<Arc<MasterKey>, Refusal> {
     let bytes = bytes.try_into().map_err(|_| {
         Refusal::invalid(
-            "a master key has 32 bytes",
-            "this makes one: openssl rand -hex 32",
+            "a master key must be 32 bytes",
+            "generate one with: openssl rand -hex 32",
         )
     })?;
     MasterKey::from_bytes(bytes)
@@ -55,8 +55,9 @@ pub(crate) async fn replace(
             Ok(Err(status)) => status.message(),
             Err(_) => "it does not answer",
         };
-        let message =
-            format!("the master key stays, because node {node} did not take the new one: {reason}");
+        let message = format!(
+            "the master key was not changed, because node {node} did not accept the new one: {reason}"
+        );
         return Err(Refusal::new(
             ErrorCode::Conflict,
             message,
@@ -83,8 +84,8 @@ pub(crate) async fn stage(services: &Services, key: Arc<MasterKey>) -> Result<()
     });
     if !is_kept.await? {
         return Err(Refusal::invalid(
-            "this master key was replaced before",
-            "this makes a new one: openssl rand -hex 32",
+            "this master key was already retired",
+            "generate a new one: openssl rand -hex 32",
         ));
     }
     services.journal.cluster_keys().accept_master(key);
@@ -143,7 +144,7 @@ pub(super) async fn follow_key_service(services: Arc<Services>) {
                 .note(AuditRecord::new("master_key.wrapped", now_unix_ms())),
             Err(refusal) if !was_failing => tracing::warn!(
                 reason = refusal.message,
-                "this node serves, but could not start again now"
+                "key service failed; still serving, but a restart would fail"
             ),
             _ => {}
         }

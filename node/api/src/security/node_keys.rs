@@ -126,7 +126,7 @@ pub(super) async fn follow(services: Arc<Services>) {
             if let Err(refusal) = done.map_err(Refusal::internal).and_then(|done| done) {
                 tracing::error!(
                     reason = refusal.message,
-                    "this node's files cannot follow the cluster's keys"
+                    "could not re-encrypt local files after a key rotation"
                 );
                 tokio::time::sleep(RETRY_AFTER).await;
                 continue;

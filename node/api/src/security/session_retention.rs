@@ -41,7 +41,7 @@ pub(super) async fn retire_old_sessions(services: Arc<Services>) {
             if let Err(refusal) = outcome {
                 tracing::warn!(
                     reason = refusal.message,
-                    "old sessions stay until the next try"
+                    "could not apply session retention; will retry"
                 );
             }
         }
@@ -56,7 +56,7 @@ async fn archive(services: &Services, days: f64) -> Result<(), Refusal> {
     {
         // one that cannot be read must not keep the others open
         if let Err(error) = services.agent.archive_as(Actor::Node, session).await {
-            tracing::warn!(%session, %error, "an old session was not archived");
+            tracing::warn!(%session, %error, "could not archive an old session");
         }
     }
     Ok(())
@@ -69,7 +69,7 @@ async fn erase(services: &Services, days: f64) -> Result<(), Refusal> {
     for session in own_older_than(services, days, "archived").await? {
         // one that cannot be read must not keep the others
         if let Err(refusal) = erase_one(services, session, days).await {
-            tracing::warn!(%session, reason = refusal.message, "an old session was not erased");
+            tracing::warn!(%session, reason = refusal.message, "could not erase an old session");
         }
     }
     Ok(())

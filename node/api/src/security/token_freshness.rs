@@ -46,7 +46,7 @@ impl TokenFreshness {
         }
         Err(Refusal::new(
             ErrorCode::Unavailable,
-            "this node reaches no quorum, so it cannot tell whether the token was revoked",
+            "this node cannot reach a quorum, so it cannot check whether the token was revoked",
             "use another node; see: aiex show cluster",
         ))
     }

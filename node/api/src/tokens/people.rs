@@ -68,7 +68,7 @@ impl TokenDirectory {
             return Err(Refusal::new(
                 ErrorCode::PermissionDenied,
                 message,
-                "an administrator frees the name by revoking each of its logins, also those that have ended",
+                "an administrator can free the name by revoking all of its logins, including expired ones",
             ));
         }
         logins.sort_by_key(|token| (token.revoked, -token.expires_unix_ms));

@@ -93,7 +93,7 @@ impl SessionStore {
                 reply => return answer(append, &reply),
             }
         }
-        let why = "other writers were always faster".to_owned();
+        let why = "too many concurrent writers".to_owned();
         Err(StoreError::Unavailable(why))
     }
 

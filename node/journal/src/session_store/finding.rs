@@ -94,7 +94,7 @@ impl SessionStore {
                 .propose(shard, to_bytes(&Entry::BeginChangeFeed).into())
                 .await
         {
-            tracing::debug!(%error, "the shard's change feed was not begun");
+            tracing::debug!(%error, "could not start the shard's change feed");
         }
     }
 

@@ -57,7 +57,7 @@ impl SessionStore {
     ) -> (Option<SessionSummary>, bool) {
         let before = self.summary_at(append.session, keys, expected).await;
         let Ok(Some(mut summary)) = before.inspect_err(|error| {
-            tracing::warn!(%error, "a session's summary cannot be brought up to date");
+            tracing::warn!(%error, "could not update a session's summary");
         }) else {
             return (None, false);
         };

@@ -151,7 +151,7 @@ impl SessionStore {
                     Ok(Some(after)) => anew.push((session, record, after)),
                     Ok(None) => {}
                     // its old key stays in the ring, and the count says so
-                    Err(error) => tracing::error!(%error, "a session's key cannot be wrapped anew"),
+                    Err(error) => tracing::error!(%error, "could not re-wrap a session's key"),
                 }
             }
             let wrapped = anew.iter().map(|(session, before, after)| Wrapped {

@@ -37,7 +37,7 @@ pub(super) fn check(base_url: &str) -> Result<(), (String, String)> {
     if !more.is_empty() {
         // what stands there may be a key
         let sign = &more[..1];
-        let message = format!("the URL has a {sign:?}, behind which no path can follow");
+        let message = format!("the URL has a {sign:?}, so no path can be appended");
         return Err((message, instead(plain)));
     }
     let path = url.path().trim_end_matches('/');

@@ -183,8 +183,10 @@ fn next(
                 retry_after_ms: wait_ms,
             },
             match last.or(reason.as_ref()) {
-                Some(last) => format!("every target of this model is resting; last: {last}"),
-                None => "every target of this model is resting after failures".to_owned(),
+                Some(last) => {
+                    format!("every target of this model is in cooldown; last error: {last}")
+                }
+                None => "every target of this model is in cooldown after failures".to_owned(),
             },
         ),
     })
@@ -197,7 +199,7 @@ fn is_quarantined(reason: &Error) -> bool {
 fn no_target() -> Error {
     Error::new(
         ErrorKind::Unavailable { retry_after_ms: 0 },
-        "this model has no target left to ask",
+        "this model has no target left to try",
     )
 }
 
@@ -238,7 +240,11 @@ async fn commit<Q: CallKind>(
         match steps.next().await {
             Some(Ok(step)) => Ok((step, steps)),
             Some(Err(error)) => Err(error),
-            None => Err(Error::new(ErrorKind::Cut, "the answer ended before it began").billed()),
+            None => Err(Error::new(
+                ErrorKind::Cut,
+                "the provider's response ended before any output",
+            )
+            .billed()),
         }
     };
     let outcome = match timeout_at(inner.clock.instant(until_ms), first).await {

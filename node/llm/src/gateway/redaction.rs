@@ -289,6 +289,6 @@ fn replace(text: &mut String, change: &mut dyn FnMut(&str) -> Option<String>) {
 fn not_redacted(reason: impl std::fmt::Display) -> Error {
     Error::new(
         ErrorKind::BadRequest,
-        format!("nothing was sent, because secrets could not be taken out: {reason}"),
+        format!("nothing was sent, because secrets could not be redacted: {reason}"),
     )
 }

@@ -12,7 +12,7 @@ const CAUSES: [(ConnectFailure, &str, &str); 5] = [
     (
         ConnectFailure::Refused,
         "connection refused",
-        "check host and port of base_url, and that the provider's server runs",
+        "check host and port of base_url, and that the provider's server is running",
     ),
     (
         ConnectFailure::Name,
@@ -22,16 +22,16 @@ const CAUSES: [(ConnectFailure, &str, &str); 5] = [
     (
         ConnectFailure::Issuer,
         "certificate: unknown issuer",
-        "start the node with SSL_CERT_FILE=FILE, a PEM file with the certificate of your authority; see docs/configuration.md",
+        "start the node with SSL_CERT_FILE=FILE, a PEM file with your CA certificate; see docs/configuration.md",
     ),
     (
         ConnectFailure::OwnIssuer,
-        "certificate: unknown issuer, the server signed it itself",
-        "make it with basicConstraints=CA:FALSE, or sign it with an authority of yours, and start the node with SSL_CERT_FILE=FILE, a PEM file with the issuer's certificate; see docs/configuration.md",
+        "certificate: unknown issuer, self-signed",
+        "create it with basicConstraints=CA:FALSE, or sign it with your own CA, and start the node with SSL_CERT_FILE=FILE, a PEM file with the issuer's certificate; see docs/configuration.md",
     ),
     (
         ConnectFailure::Plain,
-        "no TLS is spoken there",
+        "the server does not use TLS",
         "check the port in base_url, or whether it begins with http://",
     ),
 ];
@@ -156,7 +156,7 @@ pub(super) fn misdirected(
                 _ => "needs no path",
             };
             let name = dialect.name();
-            format!("check base_url (for {name} it {form}), and whether a proxy stands between")
+            format!("check base_url (for {name} it {form}), and whether a proxy is in between")
         }
     };
     Error::new(ErrorKind::Misdirected, message).with_hint(hint)

@@ -97,7 +97,7 @@ async fn a_wrong_address_is_not_the_fault_of_the_request() {
                 response("200 OK", "content-type: text/html", page)
             },
             "answers 200 with a web page, \"Sign in to the network\"",
-            "whether a proxy stands between",
+            "whether a proxy is in between",
         ),
     ];
     for (answer, what, hint) in cases {

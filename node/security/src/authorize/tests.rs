@@ -147,7 +147,7 @@ fn a_refusal_names_the_roles_that_would_do() {
         denied.to_string(),
         "your roles (admin) do not allow session.write"
     );
-    assert_eq!(denied.hint, "roles that do: developer, lead");
+    assert_eq!(denied.hint, "roles that allow it: developer, lead");
 }
 
 #[test]

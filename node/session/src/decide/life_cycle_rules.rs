@@ -8,7 +8,7 @@ pub(super) fn unarchive(state: &State, person: &Participant) -> Result<Vec<Event
     if person.user != state.owner {
         return Err(Rejection::new(
             ErrorCode::PermissionDenied,
-            "only its owner unarchives a session",
+            "only its owner can unarchive a session",
             format!("ask {}, or fork it", state.owner),
         ));
     }
@@ -25,8 +25,8 @@ pub(super) fn compact(
 ) -> Result<Vec<Event>, Rejection> {
     if let Some(turn) = &state.turn {
         return Err(Rejection::conflict(
-            format!("turn {} still runs", turn.number),
-            "compact when it has ended; a turn compacts by itself when it must",
+            format!("turn {} is still running", turn.number),
+            "compact after it has ended; a turn compacts automatically when needed",
         ));
     }
     Ok(vec![Event::ConversationCompacted(Compaction {

@@ -33,13 +33,13 @@ pub(super) fn add_note(
                 "the note has {} bytes, over the limit of {NOTE_BYTES_MAX}",
                 text.len()
             ),
-            "shorten it, or name a place where the rest is",
+            "shorten it, or link to the rest",
         ));
     }
     if let Some(known) = state.notes.of_request(&request_id) {
         return Err(Rejection::conflict(
             format!(
-                "request {request_id} left another note, event {}",
+                "request {request_id} already added another note, event {}",
                 known.seq
             ),
             "use a new request id for a new note",

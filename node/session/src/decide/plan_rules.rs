@@ -59,7 +59,7 @@ pub(super) fn check_named(
         return Ok(());
     }
     Err(Rejection::conflict(
-        format!("the plan of {call_id} has changed, and this yes does not name the new one"),
+        format!("the plan of {call_id} has changed, and this approval is not for the new plan"),
         "read it with aiex list approvals (0.3.0 or later), and approve it with --plan",
     ))
 }

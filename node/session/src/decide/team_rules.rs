@@ -125,13 +125,13 @@ fn share(
     let hands_over = role == Some(SessionRole::Drive);
     if hands_over && !with.starts_with("user:") {
         return Err(Rejection::invalid(
-            "one person drives, not a role",
+            "the driver must be a user, not a role",
             "name a user",
         ));
     }
     if is_owner && !hands_over {
         return Err(Rejection::invalid(
-            "the owner always may watch and approve",
+            "the owner can always watch and approve",
             "name somebody else",
         ));
     }
@@ -151,8 +151,8 @@ fn share(
         && open.any(|call| call.approval.is_some())
     {
         return Err(Rejection::conflict(
-            "an approved call runs on the driver's machine",
-            "wait for its end, or end it with: aiex cancel turn",
+            "an approved call is running on the driver's machine",
+            "wait for it to finish, or cancel it with: aiex cancel turn",
         ));
     }
     check_count("members", after.members.len(), MEMBERS_MAX)?;
@@ -166,7 +166,7 @@ fn need_owner(state: &State, person: &Participant) -> Result<(), Rejection> {
     let hint = format!("ask {}", state.owner);
     Err(Rejection::new(
         ErrorCode::PermissionDenied,
-        "only its owner lets others into a session",
+        "only its owner can share a session",
         hint,
     ))
 }
@@ -219,7 +219,7 @@ fn request_approval(
     let mut calls = turn.open_tool_calls.iter();
     if !calls.any(|call| call.call_id == call_id && call.approval.is_none()) {
         return Err(Rejection::conflict(
-            format!("{call_id} waits for no approval"),
+            format!("{call_id} is not waiting for approval"),
             "see: aiex list approvals",
         ));
     }
@@ -231,7 +231,7 @@ fn request_approval(
         }]),
         Some(open) if open.terms.from == terms.from => Ok(Vec::new()),
         Some(open) => Err(Rejection::conflict(
-            format!("who must approve is settled already: {}", open.terms.reason),
+            format!("the approvers are already fixed: {}", open.terms.reason),
             "let more people answer with: aiex share session --with USER --role approve",
         )),
     }
@@ -284,7 +284,7 @@ fn offer_tools(state: &State, tools: Vec<ExternalTool>) -> Result<Vec<Event>, Re
     {
         let hint = format!("it must begin with {EXTERNAL_TOOL_PREFIX}");
         return Err(Rejection::invalid(
-            format!("{:?} is no name for an external tool", tool.name),
+            format!("{:?} is not a valid external tool name", tool.name),
             hint,
         ));
     }
@@ -298,7 +298,7 @@ fn check_subject(subject: &str) -> Result<(), Rejection> {
     match subject.split_once(':') {
         Some(("user" | "role", name)) if !name.is_empty() => check_name("name", name),
         _ => Err(Rejection::invalid(
-            format!("{subject:?} names nobody"),
+            format!("{subject:?} is not a user or a role"),
             "write user:NAME or role:NAME",
         )),
     }

@@ -30,15 +30,15 @@ pub(super) fn start_turn(
     }
     if let Some(turn) = &state.turn {
         return Err(Rejection::conflict(
-            format!("turn {} still runs", turn.number),
+            format!("turn {} is still running", turn.number),
             "follow it with: aiex resume session; Ctrl-C there ends it",
         ));
     }
     let Some(turn) = state.turns.checked_add(1) else {
         return Err(Rejection::new(
             ErrorCode::LimitReached,
-            "the session has no turn number left",
-            "fork it to go on",
+            "the session has reached its turn limit",
+            "fork it to continue",
         ));
     };
     Ok(vec![Event::TurnStarted {
@@ -113,7 +113,7 @@ pub(super) fn decide_for_node(
         Command::IntendToolCalls { calls } => intend_tool_calls(state, turn, calls),
         _ => Err(Rejection::invalid(
             "not a step of a turn",
-            "this is a defect of the caller",
+            "this is a bug in the caller",
         )),
     }
 }
@@ -150,8 +150,8 @@ fn intend_tool_calls(
                 .any(|open| open.call_id == call.call_id);
         if known || !ids.insert(&call.call_id) {
             return Err(Rejection::conflict(
-                format!("tool call {} was intended before", call.call_id),
-                "give every call its own id; an open call is repeated under its id, not intended again",
+                format!("tool call {} was already recorded", call.call_id),
+                "give every call its own id; retry an open call under its id without recording it again",
             ));
         }
     }
@@ -212,8 +212,8 @@ pub(super) fn decide_approval(
     match &call.approval {
         Some(known) if known.granted == granted => Ok(Vec::new()),
         Some(known) => Err(Rejection::conflict(
-            format!("{} decided tool call {call_id} before", known.by),
-            "the first answer stands",
+            format!("{} already decided tool call {call_id}", known.by),
+            "the first decision is final",
         )),
         None => Ok(vec![Event::ApprovalDecided {
             turn: turn.number,
@@ -233,7 +233,7 @@ pub(super) fn finish_tool_call(
 ) -> Result<Vec<Event>, Rejection> {
     if !matches!(outcome.status.as_str(), "ok" | "failed" | "denied") {
         return Err(Rejection::invalid(
-            format!("{:?} is no status of a tool call", outcome.status),
+            format!("{:?} is not a tool call status", outcome.status),
             "use ok, failed or denied",
         ));
     }
@@ -254,8 +254,8 @@ pub(super) fn finish_tool_call(
         None => Ok(vec![event]),
         Some((_, digest)) if *digest == outcome_digest(&event) => Ok(Vec::new()),
         Some(_) => Err(Rejection::conflict(
-            format!("tool call {call_id} ended before with another outcome"),
-            "the first outcome stands; an executor must answer a repeat from its ledger",
+            format!("tool call {call_id} already ended with another outcome"),
+            "the first outcome is final; an executor must answer a retry from its ledger",
         )),
     }
 }
@@ -297,11 +297,11 @@ fn need_open_model_call(turn: &Turn, call_id: &str) -> Result<(), Rejection> {
         Some(open) if open.call_id == call_id => Ok(()),
         Some(open) => Err(Rejection::conflict(
             format!("the open model call is {}, not {call_id}", open.call_id),
-            "record the outcome of the call that was intended last",
+            "record the outcome of the latest call",
         )),
         None => Err(Rejection::conflict(
             format!("model call {call_id} is not open"),
-            "intend the call first",
+            "record the call's intent first",
         )),
     }
 }
@@ -309,7 +309,7 @@ fn need_open_model_call(turn: &Turn, call_id: &str) -> Result<(), Rejection> {
 fn unknown_call(call_id: &str) -> Rejection {
     Rejection::new(
         ErrorCode::NotFound,
-        format!("tool call {call_id} was not intended or is not open"),
-        "intend the call before its outcome",
+        format!("tool call {call_id} is unknown or not open"),
+        "record the call's intent before its outcome",
     )
 }

@@ -89,7 +89,7 @@ fn a_changed_line_is_named() {
     let (line, message) = refused(|text| text.replacen("shop", "shoq", 1));
     assert_eq!(
         (line, message.as_str()),
-        (2, "the line does not match its check")
+        (2, "the line does not match its checksum")
     );
     let (line, _) = refused(|text| text.replacen("line\\n", "line ", 1));
     assert_eq!(line, 3);
@@ -113,7 +113,7 @@ fn missing_doubled_and_swapped_lines_are_found() {
         all.remove(2);
         all.concat()
     });
-    assert_eq!((line, message.as_str()), (3, "event 3 where 2 belongs"));
+    assert_eq!((line, message.as_str()), (3, "found event 3, expected 2"));
     let (line, _) = refused(|text| {
         let mut all = lines(text);
         all.swap(2, 3);

@@ -55,7 +55,7 @@ fn archiving_is_for_good_and_not_while_a_turn_runs() {
     let running = Given::events([created(), started(1, "p1", ask("?"))]);
     running
         .when(&ana(), Command::Archive)
-        .refused(ErrorCode::Conflict, "turn 1 still runs");
+        .refused(ErrorCode::Conflict, "turn 1 is still running");
     let archived = running
         .and(&ana(), end(cancelled()))
         .and(&ana(), Command::Archive);
@@ -88,7 +88,7 @@ fn a_turn_starts_when_none_runs_and_only_by_a_person() {
     let running = idle.and(&ana(), start("p1", ask("?")));
     running
         .when(&ana(), start("p2", ask("?")))
-        .refused(ErrorCode::Conflict, "turn 1 still runs");
+        .refused(ErrorCode::Conflict, "turn 1 is still running");
     let turn = running.state.turn.as_ref().unwrap();
     assert_eq!((turn.number, turn.started_at_unix_ms), (1, 10));
     let next = running.and(&ana(), end(cancelled()));
@@ -127,7 +127,7 @@ fn the_steps_of_a_turn_are_the_nodes_to_write() {
         end(TurnEnd::Completed),
     ] {
         idle.when(&Actor::Node, command)
-            .refused(ErrorCode::Conflict, "no turn runs");
+            .refused(ErrorCode::Conflict, "no turn is running");
     }
 }
 

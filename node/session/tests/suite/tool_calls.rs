@@ -92,7 +92,7 @@ fn call_ids_are_never_used_again() {
     let given = asked();
     given
         .when(&node, intend_tools(&["a", "a"]))
-        .refused(ErrorCode::Conflict, "a was intended before");
+        .refused(ErrorCode::Conflict, "a was already recorded");
     given
         .when(&node, intend_tools(&[]))
         .refused(ErrorCode::LimitReached, "0 tool calls");
@@ -106,7 +106,7 @@ fn call_ids_are_never_used_again() {
     let given = given.and(&node, intend_tools(&["a", "b"]));
     given
         .when(&node, intend_tools(&["b"]))
-        .refused(ErrorCode::Conflict, "b was intended before");
+        .refused(ErrorCode::Conflict, "b was already recorded");
     let given = given
         .and(&node, finish("a", "x"))
         .and(&node, end(cancelled()));
@@ -114,7 +114,7 @@ fn call_ids_are_never_used_again() {
     for id in ["a", "b"] {
         given
             .when(&node, intend_tools(&[id]))
-            .refused(ErrorCode::Conflict, "was intended before");
+            .refused(ErrorCode::Conflict, "was already recorded");
     }
 }
 

@@ -42,7 +42,7 @@ impl v1::bulk_server::Bulk for SnapshotService {
         &self,
         request: Request<Streaming<v1::Parcel>>,
     ) -> Result<Response<Self::ShipStream>, Status> {
-        let unproved = || Status::unauthenticated("a peer must say who it is");
+        let unproved = || Status::unauthenticated("a peer must identify itself");
         let hello = read_hello(request.metadata()).ok_or_else(unproved)?;
         if let Some(problem) = hello_problem(&hello, &self.cluster, self.node, None) {
             return Err(Status::permission_denied(problem));

@@ -147,7 +147,7 @@ impl SnapshotStream {
             sent = timeout(STALL, self.parcels.send(parcel)) => return match sent {
                 Ok(Ok(())) => Ok(()),
                 Ok(Err(_)) => Err("the connection is closed".to_owned()),
-                Err(_) => Err(format!("no chunk was taken for {STALL:?}")),
+                Err(_) => Err(format!("no chunk was accepted for {STALL:?}")),
             },
         };
         outcome(body(early)?)?;

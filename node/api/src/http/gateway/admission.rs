@@ -38,7 +38,7 @@ pub(super) async fn permit<A: Marker>(
 /// A place among the calls under way, or a refusal at once: a queue would only hide that the node is full.
 pub(super) fn place(calls: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Refusal> {
     let place = Arc::clone(calls).try_acquire_owned();
-    place.map_err(|_| busy("this node has as many calls under way as it takes"))
+    place.map_err(|_| busy("too many concurrent requests on this node"))
 }
 
 /// A refusal for want of room, which another node or a moment may have.
@@ -66,7 +66,7 @@ pub(super) fn ended(
                 let retry_after_ms = BUSY_FOR_MS;
                 let kind = aiex_llm::ErrorKind::Unavailable { retry_after_ms };
                 aiex_llm::Error::new(kind, "this node is stopping")
-                    .with_hint("ask again: another node answers, or this one when it is back")
+                    .with_hint("try again: another node will answer, or this one after its restart")
             }
         }
     }

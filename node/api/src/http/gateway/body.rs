@@ -43,7 +43,7 @@ pub(in crate::http) async fn read(
 ) -> Result<Held, Refusal> {
     let encoding = headers.get(CONTENT_ENCODING);
     if encoding.is_some_and(|encoding| encoding != "identity") {
-        let message = "content-encoding: a compressed body is not read; send it plain";
+        let message = "content-encoding: compressed bodies are not supported; send it uncompressed";
         return Err(Refusal::new(RefusalKind::Invalid, message));
     }
     let length = headers
@@ -78,12 +78,12 @@ async fn next(body: &mut Body, silence: Duration) -> Result<Option<Bytes>, Refus
         let frame = poll_fn(|context| Pin::new(&mut *body).poll_frame(context));
         let frame = timeout(silence, frame).await.map_err(|_| {
             let seconds = silence.as_secs();
-            let message = format!("the request stopped for {seconds} s before its end");
+            let message = format!("the request body stalled for {seconds} s");
             Refusal::new(RefusalKind::Timeout, message)
         })?;
         match frame {
             None => return Ok(None),
-            Some(Err(_)) => return Err(broken("the request broke off")),
+            Some(Err(_)) => return Err(broken("the request body was cut off")),
             // trailers mean nothing here
             Some(Ok(frame)) => match frame.into_data() {
                 Ok(bytes) => return Ok(Some(bytes)),
@@ -120,7 +120,7 @@ fn too_large() -> Refusal {
 fn take(memory: &Arc<Semaphore>, bytes: usize) -> Result<OwnedSemaphorePermit, Refusal> {
     let kib = u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX);
     let share = Arc::clone(memory).try_acquire_many_owned(kib);
-    share.map_err(|_| busy("this node holds as many requests as its memory allows"))
+    share.map_err(|_| busy("this node has reached its memory limit for requests"))
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ pub(super) async fn call(
             }
             // without it Google sends one long list, which none of its clients asks for
             GeminiMethod::Generate { stream: true } if !has_events(uri.query()) => {
-                let message = "a stream comes as events alone: add ?alt=sse to the address";
+                let message = "streaming needs server-sent events: add ?alt=sse to the URL";
                 Err(Refusal::new(RefusalKind::Invalid, message))
             }
             GeminiMethod::Generate { stream } => {

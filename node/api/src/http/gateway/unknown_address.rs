@@ -60,7 +60,7 @@ pub(in crate::http) async fn other_method(request: Request) -> Response {
     refuse(request, |method, path| {
         let served = SERVED.iter().find(|(_, address, _)| *address == path);
         let wanted = served.map_or(Method::GET, |(_, _, method)| method.clone());
-        let message = format!("{path} takes no {method}; send it a {wanted}");
+        let message = format!("{path} does not accept {method}; use {wanted}");
         Refusal {
             code: Some(OTHER_METHOD.to_owned()),
             ..Refusal::new(RefusalKind::Invalid, message)
@@ -96,18 +96,18 @@ fn no_such_address(path: &str) -> String {
     let last = segments.last().copied().unwrap_or_default();
     if last.is_empty() || PROBES.iter().any(|probe| probe.eq_ignore_ascii_case(last)) {
         return format!(
-            "there is no {path} here: this port is for clients; ask for a node's health at its operations port (node.operations_address), GET /livez or /readyz"
+            "there is no {path} here: this port is for clients; health checks are on the operations port (node.operations_address), GET /livez or /readyz"
         );
     }
     // the services of gRPC have a package and a name: `aiex.v1.Sessions`
     if segments.len() == 2 && segments[0].matches('.').count() > 1 {
-        return format!("{path} is a call of gRPC: send it with content-type: application/grpc");
+        return format!("{path} is a gRPC method: send it with content-type: application/grpc");
     }
     match meant(&segments) {
         Some(meant) => format!(
             "there is no {path} here; the address is probably {meant}: check the base URL of your client, see docs/gateway.md"
         ),
-        None => format!("there is no {path} here; docs/gateway.md lists what there is"),
+        None => format!("there is no {path} here; docs/gateway.md lists the endpoints"),
     }
 }
 

@@ -39,7 +39,7 @@ impl Contract {
     pub(super) fn new(router: Router, headers: &HeaderMap) -> Result<Self, Refusal> {
         let token = headers.get(AUTHORIZATION).and_then(|it| it.to_str().ok());
         let authorization = token.and_then(|it| it.parse().ok());
-        let missing = || Refusal::new(ErrorCode::Unauthenticated, "the call carries no token", "");
+        let missing = || Refusal::new(ErrorCode::Unauthenticated, "the request has no token", "");
         Ok(Self {
             router,
             authorization: authorization.ok_or_else(missing)?,
@@ -49,8 +49,8 @@ impl Contract {
     /// Sends the sources, opens a session and asks.
     pub(super) async fn ask(&self, question: TurnRequest) -> Result<RunningTurn, Refusal> {
         let task_json = serde_json::to_string(&question.task).map_err(|error| {
-            tracing::error!(%error, "a task cannot be written");
-            Refusal::new(ErrorCode::Internal, "the task cannot be written", "")
+            tracing::error!(%error, "could not encode a task");
+            Refusal::new(ErrorCode::Internal, "could not encode the task", "")
         })?;
         let created = CreateSessionRequest {
             request_id: new_id(),
@@ -149,7 +149,11 @@ fn new_id() -> String {
 fn told(status: Status) -> Refusal {
     Refusal::of_status(&status).unwrap_or_else(|| {
         tracing::warn!(%status, "an internal gRPC call failed");
-        Refusal::new(ErrorCode::Unavailable, "the session broke off", "try again")
+        Refusal::new(
+            ErrorCode::Unavailable,
+            "the session was interrupted",
+            "try again",
+        )
     })
 }
 
@@ -195,7 +199,7 @@ impl RunningTurn {
     }
 
     async fn cancel(&mut self) {
-        let reason = "the client went away".to_owned();
+        let reason = "the client disconnected".to_owned();
         let cancel = Frame::CancelTurn(CancelTurn { reason });
         let ended = async {
             let frame = Some(cancel);

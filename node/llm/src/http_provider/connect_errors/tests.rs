@@ -80,7 +80,7 @@ async fn a_lack_of_file_descriptors_is_not_blamed_on_the_provider() {
 #[tokio::test]
 async fn a_certificate_that_nobody_trusts_has_signed() {
     let by_itself = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
-    let own = "certificate: unknown issuer, the server signed it itself (";
+    let own = "certificate: unknown issuer, self-signed (";
     for (is_ca, why) in [
         (rcgen::IsCa::ExplicitNoCa, "certificate: unknown issuer ("),
         (by_itself, own),
@@ -130,6 +130,6 @@ async fn a_port_without_tls() {
     });
     let error = failure(&client(), &url).await;
     served.join().unwrap();
-    let expected = "provider \"p\" cannot be reached: no TLS is spoken there (";
+    let expected = "provider \"p\" cannot be reached: the server does not use TLS (";
     assert!(error.message.starts_with(expected), "{error}");
 }
