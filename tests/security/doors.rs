@@ -234,13 +234,16 @@ fn a_change_is_held_against_the_closed_files() -> Result<()> {
     let mut agent = OtherAgent::start(&ana)?;
     let edit = |path, old, new| json!({"path": path, "edits": [{"old": old, "new": new}]});
     let told = agent.call("edit_file", &edit("lib/cart.ex", "[]", "Bill.margin()"))?;
-    assert_has(&told, "could not check: the check needs closed files");
+    assert_has(
+        &told,
+        "could not check: the check needs files restricted by the policy",
+    );
     company.write(
         "lib/cart.ex",
         "defmodule Cart do\n  require Bill\n  def new, do: []\nend\n",
     )?;
     let unchecked = ana.ends(8, "refactor code rename-function Cart.new/0 empty --yes")?;
-    assert_has(&unchecked, "the check needs closed files");
+    assert_has(&unchecked, "the check needs files restricted by the policy");
     let told = agent.call("edit_file", &edit("lib/shop.ex", "def hello", "def hi"))?;
     assert_has(&told, "compile failed");
     assert_has(

@@ -154,7 +154,7 @@ fn recorded_tests_follow_a_change_of_their_function() -> Result<()> {
     ensure!(recorded.contains("recorded_from: "), "{recorded}");
     let update = ["update", "tests", "Shop.Tax", "--yes"];
     let ran = world.run(&update)?;
-    ensure!(ran.expect(0)?.contains("still hold"), "{}", ran.stdout);
+    ensure!(ran.expect(0)?.contains("still match"), "{}", ran.stdout);
     rate(50)?;
     let ran = world.run(&update)?;
     ensure!(ran.expect(0)?.contains("Not updated"), "{}", ran.stdout);

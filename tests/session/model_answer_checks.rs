@@ -76,7 +76,7 @@ fn tests_of_a_model_stay_for_what_they_prove() -> Result<()> {
         "Kept 1 of 3 tests",
         "Score ",
         "- waits: asserts nothing",
-        "- adds again: reaches no line",
+        "- adds again: covers no extra line",
     ] {
         ensure!(
             report.contains(says),

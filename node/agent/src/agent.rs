@@ -268,7 +268,7 @@ impl Agent {
             }
         }
         Err(Error::Unavailable(
-            "the session ends as fast as it starts".to_owned(),
+            "the session stops immediately after each start".to_owned(),
         ))
     }
 
@@ -289,7 +289,7 @@ impl Agent {
         }
         if at_work.len() >= SESSIONS_AT_WORK_MAX {
             return Err(Error::LimitReached {
-                what: "the number of sessions at work",
+                what: "the number of active sessions",
                 actual: at_work.len(),
                 limit: SESSIONS_AT_WORK_MAX,
             });

@@ -276,7 +276,7 @@ fn consequences(
     let named = format!("`{}`", turn.model);
     match (new, objections.first()) {
         (_, Some(Objection::NothingCreated)) if offline_fallback::is_below(turn, default_model) => {
-            let why = format!("{named} wrote no file; the offline engine goes on.");
+            let why = format!("{named} wrote no file; falling back to the offline engine.");
             own_call(call_id, offline_fallback::HANDED_OVER, &[], why)
         }
         (Some(objection), _) if may_ask => {
@@ -286,7 +286,9 @@ fn consequences(
             };
             own_call(call_id, objection.check(), names, objection.to_model(tools))
         }
-        (_, Some(Objection::Empty)) => vec![fail(format!("{named} answered nothing, twice"))],
+        (_, Some(Objection::Empty)) => {
+            vec![fail(format!("{named} returned an empty answer twice"))]
+        }
         (_, Some(Objection::NothingCreated)) => {
             vec![fail(format!(
                 "{named} wrote no file, so nothing was created"
@@ -316,7 +318,7 @@ fn fail(message: String) -> Command {
         end: TurnEnd::Failed {
             code: ErrorCode::ProviderFailed,
             message,
-            hint: "what was changed before stands; ask again, or another model with --model"
+            hint: "earlier changes are kept; ask again, or try another model with --model"
                 .to_owned(),
         },
     }

@@ -14,7 +14,7 @@ pub enum Error {
         message: String,
         hint: String,
     },
-    #[error("the session's log cannot be used now: {0}")]
+    #[error("the session's event log is unavailable: {0}")]
     Unavailable(String),
     /// Another node does the session's work; `owner` is a hint, its number.
     #[error("another node owns the session")]
@@ -45,13 +45,14 @@ impl From<StoreError> for Error {
                 Self::Rejected {
                     code: ErrorCode::Conflict,
                     message: error.to_string(),
-                    hint: "the id was used before for something else; choose a new one".to_owned(),
+                    hint: "this id was already used for a different request; choose a new one"
+                        .to_owned(),
                 }
             }
             StoreError::Invalid(_) => Self::Rejected {
                 code: ErrorCode::Internal,
                 message: error.to_string(),
-                hint: "this is a defect; report it with the node's log".to_owned(),
+                hint: "this is a bug; report it with the node's log".to_owned(),
             },
             other => Self::Unavailable(other.to_string()),
         }

@@ -71,11 +71,11 @@ pub(crate) fn given_up(turn: &Turn, messages: &[Message], sorted: &Sorted) -> Op
     Some(TurnEnd::Failed {
         code: ErrorCode::ProviderFailed,
         message: format!(
-            "`{}` asks for the same thing again and again: {}",
+            "`{}` keeps repeating the same tool call: {}",
             turn.model,
             why.unwrap_or_default()
         ),
-        hint: "say more exactly what you want, or ask another model with --model".to_owned(),
+        hint: "make the request more specific, or try another model with --model".to_owned(),
     })
 }
 

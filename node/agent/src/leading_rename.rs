@@ -51,7 +51,7 @@ pub(crate) fn step(
         [_, subtask, ..] if is_undone(&rest, subtask) => TurnEnd::Failed {
             code: ErrorCode::ProviderFailed,
             message: "the rename is done, but not the rest of the request".to_owned(),
-            hint: "ask for the rest again, or another model with --model".to_owned(),
+            hint: "ask for the rest again, or try another model with --model".to_owned(),
         },
         _ => TurnEnd::Completed,
     };

@@ -169,14 +169,14 @@ fn run(task: &Task, index: &ProjectIndex, replay: &mut Replay) -> Result<String,
                 refactor::run(index, &request, *dry_run, replay)
             }
             Operation::Unknown(name) => Err(EngineRefusal::new(
-                format!("this node knows no refactoring {name:?}"),
+                format!("this node does not support the refactoring {name:?}"),
                 "the node may be older than this program; see: aiex refactor code --help",
             )
             .into()),
         },
         Task::Undo { .. } => Err(EngineRefusal::new(
-            "undo needs no engine",
-            "this is a defect: the turn plans an undo itself",
+            "the offline engine does not handle undo",
+            "this is a bug; please report it",
         )
         .into()),
     }
@@ -205,23 +205,22 @@ fn roll_back_if_failed(
         (Some(PutBack::Failed(reason)), _) => (
             false,
             format!(
-                "The change did not verify, and its files could not be put back by themselves: {reason}\n`aiex undo` does it.\n"
+                "The change failed verification, and its files could not be restored automatically: {reason}\nRun `aiex undo` to restore them.\n"
             ),
         ),
         (None, Some(rung)) => {
             let undone = replay.call(EditFiles::NAME, || ToolRequest {
-                text: format!("The verification failed at {rung}: putting every file back.\n"),
+                text: format!("The verification failed at {rung}: restoring all files.\n"),
                 arguments: serde_json::json!({ "files": originals, "verify": false }),
             })?;
             let answer = if undone.is_error {
                 format!(
-                    "The verification failed at {rung}, and the files could not be put back by themselves: {}\n`aiex undo` does it.\n",
+                    "The verification failed at {rung}, and the files could not be restored automatically: {}\nRun `aiex undo` to restore them.\n",
                     undone.output.lines().next().unwrap_or_default()
                 )
             } else {
                 format!(
-                    "Nothing was changed: the verification failed at {rung}, and every file is as it was.\n\
-                     If it also fails without the change, mend that first.\n"
+                    "Nothing was changed: the verification failed at {rung}, and every file is as it was.\nIf it also fails without the change, fix that first.\n"
                 )
             };
             (!undone.is_error, answer)

@@ -50,7 +50,7 @@ pub(crate) fn remark(turn: &Turn, answer: &[ContentBlock]) -> Option<ContentBloc
     let model = &turn.model;
     let text = match &turn.model_failure {
         Some(failure) => {
-            format!("\n`{model}` could not be asked, so no model was: {failure}\n")
+            format!("\n`{model}` failed, so no model was used: {failure}\n")
         }
         None if is_handed_over(turn) => {
             format!("\n`{model}` wrote no file, so this was made without a model.\n")

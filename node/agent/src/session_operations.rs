@@ -44,7 +44,7 @@ impl Agent {
         access.expire(self.dependencies().clock.now_unix_ms());
         let person = participant(permit);
         refusal.hint = format!(
-            "its owner lets you in with: aiex share session --with {}",
+            "ask its owner to run: aiex share session --with {}",
             person.user
         );
         access

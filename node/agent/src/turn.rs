@@ -205,12 +205,12 @@ fn undo_step(turn: &Turn, session: SessionId, undo: Option<&UndoPlan>) -> Step {
             "ok" => TurnEnd::Completed,
             "denied" => TurnEnd::Failed {
                 code: ErrorCode::ApprovalDenied,
-                message: "the files were not put back: the change was refused there".to_owned(),
+                message: "the files were not restored: the change was denied".to_owned(),
                 hint: "the tool's answer above says why".to_owned(),
             },
             _ => TurnEnd::Failed {
                 code: ErrorCode::Conflict,
-                message: "the files were not put back".to_owned(),
+                message: "the files were not restored".to_owned(),
                 hint: "they changed since that turn; the tool's answer above names them".to_owned(),
             },
         });

@@ -13,10 +13,10 @@ pub enum Error {
     #[error("there is no checkpoint {0}")]
     NotFound(String),
     #[error(
-        "no checkpoint here has the whole tree as it was: that turn ran elsewhere, or long ago"
+        "no local checkpoint has the whole tree for that turn: it ran elsewhere, or too long ago"
     )]
     NoTree,
-    #[error("{0:?} cannot be a tag")]
+    #[error("{0:?} is not a valid tag")]
     BadTag(String),
     #[error("the project has more than {limit} {what}")]
     TooLarge { what: &'static str, limit: u64 },
@@ -31,9 +31,11 @@ impl Error {
                 "check the disk and remove this file; checkpoints that need it are lost"
             }
             Self::NotFound(_) => "see: aiex list checkpoints",
-            Self::NoTree => "without --whole-tree, the session's own edits are taken back",
-            Self::BadTag(_) => "a tag begins with a letter, has no blank and at most 64 bytes",
-            Self::TooLarge { .. } => "name what is generated in .gitignore",
+            Self::NoTree => "without --whole-tree, only the session's own edits are reverted",
+            Self::BadTag(_) => {
+                "a tag must start with a letter, contain no spaces and be at most 64 bytes"
+            }
+            Self::TooLarge { .. } => "add generated files to .gitignore",
         }
     }
 }

@@ -175,7 +175,7 @@ impl HashFolder {
             tracing::warn!(
                 dropped,
                 folder = %self.root.display(),
-                "dropped files of projects whose key is gone or that could not be written anew; clients send them again"
+                "dropped project files whose key is missing or that could not be rewritten; clients will upload them again"
             );
         }
         Ok(())
@@ -330,7 +330,7 @@ impl Contents {
             return Ok(None);
         };
         if content_hash(&bytes) != *hash {
-            tracing::warn!(content = hex(hash), "dropped a damaged content");
+            tracing::warn!(content = hex(hash), "dropped a corrupt blob");
             self.folder.remove(hash);
             return Ok(None);
         }

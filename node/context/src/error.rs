@@ -5,15 +5,15 @@ use std::path::PathBuf;
 /// Refusals and failures of the context engine.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("the content is {size_bytes} bytes, above the limit of {limit_bytes} a file")]
+    #[error("the file is {size_bytes} bytes, over the limit of {limit_bytes} per file")]
     ContentTooLarge { size_bytes: u64, limit_bytes: u64 },
-    #[error("the content does not have the hash it was sent under")]
+    #[error("the uploaded content does not match its hash")]
     HashMismatch,
     #[error("the project path `{path}` is not acceptable: {reason}")]
     PathRefused { path: String, reason: &'static str },
     #[error("the project has {files} files, above the limit of {limit}")]
     TooManyFiles { files: usize, limit: usize },
-    #[error("the node's store of projects' files is full: {used_bytes} bytes of {limit_bytes}")]
+    #[error("the node's project file store is full: {used_bytes} bytes of {limit_bytes}")]
     Full { used_bytes: u64, limit_bytes: u64 },
     #[error("there is no workspace `{workspace_id}`")]
     UnknownWorkspace { workspace_id: String },
@@ -51,11 +51,13 @@ impl Error {
             }
             Self::UnknownWorkspace { .. } => "sync the project first",
             Self::ContentMissing { .. } => "sync again and upload what is missing",
-            Self::BudgetTooSmall { .. } => "shorten the request, or choose a model with more room",
-            Self::NoPrompt { .. } => "begin the turn with a message of the user",
-            Self::Tokenizer => "report this: the vocabulary is part of the program",
-            Self::File { .. } => "check the data directory, its rights and its free space",
-            Self::Indexing { .. } => "try again; report it if it stays",
+            Self::BudgetTooSmall { .. } => {
+                "shorten the request, or choose a model with a larger context window"
+            }
+            Self::NoPrompt { .. } => "start the turn with a user message",
+            Self::Tokenizer => "this is a bug; please report it (the tokenizer is built in)",
+            Self::File { .. } => "check the data directory, its permissions and its free space",
+            Self::Indexing { .. } => "try again; report it if it persists",
         }
     }
 }

@@ -119,7 +119,7 @@ impl ProjectIndex {
             Ok(TextRead::Text(text)) => Some(text),
             Ok(TextRead::Binary | TextRead::Missing) => None,
             Err(error) => {
-                tracing::warn!(%error, path, "cannot read a content");
+                tracing::warn!(%error, path, "cannot read a blob");
                 None
             }
         }

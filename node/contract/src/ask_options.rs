@@ -53,7 +53,7 @@ impl AskOptions {
     pub fn flaw(&self) -> Option<String> {
         if let Some(effort) = self.effort.as_deref().filter(|it| !EFFORTS.contains(it)) {
             let known = EFFORTS.join(", ");
-            return Some(format!("the effort {effort:.40?} is none of {known}"));
+            return Some(format!("the effort {effort:.40?} is not one of {known}"));
         }
         let mut bytes = 0;
         for image in &self.images {
@@ -69,7 +69,7 @@ impl AskOptions {
         }
         (self.images.len() > IMAGES_MAX || bytes > IMAGES_BYTES_MAX).then(|| {
             let mebibytes = (IMAGES_BYTES_MAX / 4 * 3) >> 20;
-            format!("a request takes {IMAGES_MAX} images of {mebibytes} MiB together")
+            format!("a request can have at most {IMAGES_MAX} images, {mebibytes} MiB in total")
         })
     }
 }

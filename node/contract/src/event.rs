@@ -52,7 +52,7 @@ impl Content {
         match self {
             Content::Inline(text) => text.clone(),
             Content::Blob { hash, size_bytes } => {
-                format!("[{size_bytes} bytes not at hand, BLAKE3 {hash}]")
+                format!("[{size_bytes} bytes unavailable, BLAKE3 {hash}]")
             }
         }
     }

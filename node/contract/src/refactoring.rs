@@ -94,9 +94,8 @@ refactorings! {
         name: "rename_module",
         operands: Operands::ModuleAndName,
         phrase: "rename the module",
-        summary: "Rename a module, everything that names it, its test and their files",
-        details: "Aliases, structs, configuration and documented examples follow. Other texts that mention the \
-            module are listed.",
+        summary: "Rename a module, all references to it, its test and their files",
+        details: "Aliases, structs, configuration and doc examples are updated. Other mentions of the module are listed.",
         examples: &["Shop.Cart Shop.Basket --dry-run", "Shop.Cart Shop.Basket --mentions --yes"],
     }
     RenameVariable {
@@ -104,24 +103,22 @@ refactorings! {
         operands: Operands::PlaceAndName,
         phrase: "rename the variable",
         summary: "Rename a variable where it is bound and everywhere it is read",
-        details: "A variable of the same name that is bound anew keeps its name. A line is enough when it binds one \
-            variable only.",
+        details: "A later rebinding of the same name is not renamed. A line number is enough if that line binds only one variable.",
         examples: &["lib/shop/cart.ex:12 total --dry-run", "lib/shop/cart.ex:12:9 total --yes"],
     }
     ExtractFunction {
         name: "extract_function",
         operands: Operands::PlaceAndName,
         phrase: "extract a function",
-        summary: "Make a private function of an expression or of whole statements",
-        details: "What the selection reads becomes parameters; what is read after it comes back as the result. The \
-            function stands below the one it came from.",
+        summary: "Extract an expression or whole statements into a private function",
+        details: "Variables that the selection reads become parameters; those used after it are returned. The new function is placed below the original.",
         examples: &["lib/shop/cart.ex:10-18 discount --dry-run", "lib/shop/cart.ex:12:9-12:31 discount --yes"],
     }
     ExtractVariable {
         name: "extract_variable",
         operands: Operands::PlaceAndName,
         phrase: "extract a variable",
-        summary: "Give an expression a name before the statement it stands in",
+        summary: "Extract an expression into a variable, bound before its statement",
         details: "A PLACE means the largest expression that begins there.",
         examples: &["lib/shop/cart.ex:12:9-12:31 discount --yes"],
     }
@@ -129,7 +126,7 @@ refactorings! {
         name: "extract_alias",
         operands: Operands::Place,
         phrase: "extract an alias",
-        summary: "Give a module that is written in full an alias, and use it in the module around",
+        summary: "Add an alias for a fully qualified module and use it in the enclosing module",
         details: "",
         examples: &["lib/shop/cart.ex:12:9 --yes"],
     }
@@ -137,16 +134,15 @@ refactorings! {
         name: "inline_function",
         operands: Operands::Target,
         phrase: "inline the function",
-        summary: "Put the body of a private function where it is called, and remove the function",
-        details: "The function has one clause and plain parameters. Several statements go where the call is a \
-            statement of its own. No call with an effect runs twice or in another order.",
+        summary: "Replace calls of a private function with its body, and remove the function",
+        details: "The function must have one clause and plain parameters. A body of several statements is inlined only where the call is a standalone statement. Side effects are never repeated or reordered.",
         examples: &["Shop.Cart.discount/1 --dry-run"],
     }
     InlineVariable {
         name: "inline_variable",
         operands: Operands::Place,
         phrase: "inline the variable",
-        summary: "Put the value of a variable where it is read, and remove its binding",
+        summary: "Replace uses of a variable with its value, and remove its binding",
         details: "",
         examples: &["lib/shop/cart.ex:12 --yes"],
     }
@@ -154,7 +150,7 @@ refactorings! {
         name: "inline_alias",
         operands: Operands::Place,
         phrase: "inline the alias",
-        summary: "Write a module in full wherever an alias stood for it, and remove the alias",
+        summary: "Replace an alias with the full module name, and remove the alias",
         details: "",
         examples: &["lib/shop/cart.ex:3 --yes"],
     }
@@ -194,7 +190,7 @@ refactorings! {
         name: "underscore_unused",
         operands: Operands::Target,
         phrase: "underscore unused variables",
-        summary: "Put an underscore in front of variables that are never read",
+        summary: "Prefix unused variables with an underscore",
         details: "",
         examples: &["lib/shop/cart.ex --dry-run", "Shop.Cart.total/1 --yes"],
     }
@@ -203,7 +199,7 @@ refactorings! {
         operands: Operands::TargetAndStyle,
         phrase: "organize the aliases",
         summary: "Sort the aliases of each module and remove those never used",
-        details: "A comment or an empty line ends a group; groups stay apart.",
+        details: "A comment or an empty line ends a group; groups are sorted separately.",
         examples: &["lib/shop/cart.ex --dry-run", "Shop.Cart --style split --yes"],
     }
     AddImpl {
@@ -219,24 +215,23 @@ refactorings! {
         operands: Operands::Target,
         phrase: "add a @spec",
         summary: "Add a @spec to public functions that lack one",
-        details: "Types come from patterns, guards and evident results; what the code does not show is term.",
+        details: "Types are inferred from patterns, guards and obvious return values; anything else becomes term.",
         examples: &["Shop.Cart.total/1 --dry-run"],
     }
     MoveFunction {
         name: "move_function",
         operands: Operands::FunctionAndModule,
         phrase: "move the function",
-        summary: "Move a public function to another module; its callers follow",
-        details: "Documentation and specs go along. What the function needs from its old module must be public.",
+        summary: "Move a public function to another module and update its callers",
+        details: "Docs and specs move with it. Anything it uses from its old module must be public.",
         examples: &["Shop.Cart.discount/1 Shop.Price --dry-run"],
     }
     SplitModule {
         name: "split_module",
         operands: Operands::ModuleAndFunctions,
         phrase: "split the module",
-        summary: "Take functions out of a module into a new one; their callers follow",
-        details: "Private functions, attributes, aliases and imports that only they need go along. The new module \
-            gets the file where its name belongs.",
+        summary: "Move functions into a new module and update their callers",
+        details: "Private functions, attributes, aliases and imports that only they use move with them. The new file's path follows from the module name.",
         examples: &["Shop.Cart Shop.Price --functions discount/1,total/2 --dry-run"],
     }
 }

@@ -139,7 +139,9 @@ impl BuildSeed {
             match copy_tree(&seed, &from, &staging.path().join(name), &relink, &mut 0) {
                 Ok(()) => renameat(&staged, name, &lib, name).map_err(|it| failed(it.into()))?,
                 // the developer's Mix is at work there; ours compiles it
-                Err(error) => tracing::warn!(%error, name, "a compiled application was not taken"),
+                Err(error) => {
+                    tracing::warn!(%error, name, "could not reuse a compiled application; it will be recompiled")
+                }
             }
         }
         Ok(())

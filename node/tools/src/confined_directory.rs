@@ -320,7 +320,7 @@ impl Root {
         if self.hidden.iter().any(|hidden| path.is_beneath(hidden)) {
             return Err(Error::PathRefused {
                 path: path.to_string(),
-                reason: "it belongs to aiex itself",
+                reason: "it is internal to aiex",
             });
         }
         let failed = |errno| translate(errno, path.for_kernel());

@@ -106,7 +106,7 @@ impl Broker<'_> {
         let refuse = |limit: String| {
             self.record(
                 NO_HOST,
-                Err(Unserved::Denied(format!("past the limit of {limit}"))),
+                Err(Unserved::Denied(format!("over the limit of {limit}"))),
                 0,
             );
         };
@@ -230,7 +230,7 @@ impl ByteQuota {
         while let Ok(length @ 1..) = from.read(&mut chunk) {
             let bytes = length as u64;
             if self.used.fetch_add(bytes, Ordering::Relaxed) + bytes > self.most {
-                let reason = format!("past the limit of {} bytes {}", self.most, self.direction);
+                let reason = format!("over the limit of {} bytes {}", self.most, self.direction);
                 return Err(Unserved::Denied(reason));
             }
             moved.fetch_add(bytes, Ordering::Relaxed);

@@ -27,7 +27,7 @@ pub enum Error {
         explanation: String,
     },
     /// A command would not be held to the cluster's policy.
-    #[error("commands cannot be held to the policy here: {reason}")]
+    #[error("the policy cannot be enforced for commands here: {reason}")]
     Unenforceable { reason: String },
     /// A second name of the same file exists somewhere, perhaps outside.
     #[error("file `{path}` has {links} hard links and is not written")]
@@ -67,7 +67,7 @@ pub enum Error {
     },
     #[error("the sandbox has no program `{program}`")]
     ProgramNotLent { program: String },
-    #[error("the project is in no Git repository")]
+    #[error("the project is not in a Git repository")]
     NoRepository,
     #[error("Git is older than 2.31")]
     GitTooOld,
@@ -76,7 +76,7 @@ pub enum Error {
     /// The code graph cannot answer, or refuses a refactoring.
     #[error("{said}")]
     Analysis { said: String },
-    #[error("no dependency, nor Elixir or OTP, has the module {module}")]
+    #[error("the module {module} was not found in the dependencies, Elixir or OTP")]
     NoSuchModule { module: String },
     #[error("nothing was committed: {reason}")]
     Uncommitted {
@@ -156,9 +156,9 @@ impl Error {
             Self::ReadOnly { .. } => {
                 "only the project root is writable; copy the file inside first"
             }
-            Self::Restricted { .. } => "do without this file, or ask who keeps the policy",
+            Self::Restricted { .. } => "do without this file, or ask the policy's administrator",
             Self::Unenforceable { .. } => "use bubblewrap, and rules that name whole directories",
-            Self::HardLinked { .. } => "replace the hard link by a copy of its own, then try again",
+            Self::HardLinked { .. } => "replace the hard link with a copy, then try again",
             Self::Missing { .. } | Self::Misnamed { .. } => "list_files shows what exists",
             Self::Exists { .. } => "use edit_file, or write_file with expected_hash",
             Self::Unreadable { .. } => "ask the owner of the file for access",
@@ -169,12 +169,12 @@ impl Error {
             }
             Self::TooLarge { .. } => "work on a smaller file, or split this one",
             Self::Call(error) => error.hint(),
-            Self::Stale { .. } => "read the file again and base the change on its present text",
+            Self::Stale { .. } => "read the file again and base the change on its current text",
             Self::ProgramNotLent { .. } => {
                 "commands see /usr and the project's Elixir; for a program that is installed elsewhere, \
                  add its directory to read_outside in your config.toml"
             }
-            Self::NoRepository => "go on without Git, or run `git init` in a terminal",
+            Self::NoRepository => "continue without Git, or run `git init` in a terminal",
             Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
             Self::Git { .. } => "check the revision and the path; `status` shows the branch",
             Self::Analysis { .. } => {
@@ -193,19 +193,19 @@ impl Error {
                 "see that `mix --version` works in the project; where Elixir lives in a container: \
                  aiex create grant prefix docker compose exec -T SERVICE"
             }
-            Self::Ungranted { .. } => "ask who keeps the policy",
+            Self::Ungranted { .. } => "ask the policy's administrator",
             Self::ProgramMissing { .. } => "install Elixir and put it on the PATH",
             Self::NoMixProject { .. } => "create the project with `mix new` first",
             Self::CallIdReused { .. } => "use a new id for a new call",
             Self::Interrupted { .. } => {
                 "look at the state of the project, then call again with a new id"
             }
-            Self::TextGone { .. } => "take it from version control",
+            Self::TextGone { .. } => "restore it from version control",
             Self::Outdated => "stop what writes them, then try again",
-            Self::Cancelled => "ask again when it is wanted",
-            Self::Forgotten { .. } => "read the present state instead",
+            Self::Cancelled => "ask again if you still need it",
+            Self::Forgotten { .. } => "read the current state instead",
             Self::RecoveryConflict { .. } => {
-                "read the file again and repeat the change on its present text"
+                "read the file again and repeat the change on its current text"
             }
             Self::LedgerDamaged { .. } => {
                 "move the ledger aside after checking the disk; calls before it will not be recognised"

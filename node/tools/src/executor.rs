@@ -145,7 +145,7 @@ impl Executor {
         if config.project_root.starts_with(&config.state_dir) {
             return Err(Error::PathRefused {
                 path: config.project_root.display().to_string(),
-                reason: "it belongs to aiex itself",
+                reason: "it is internal to aiex",
             });
         }
         create_private(&config.state_dir.join("calls"))?;

@@ -80,7 +80,7 @@ impl Grant {
     pub fn consequence(&self) -> String {
         match self {
             Self::Service(port) => {
-                format!("connect to localhost:{port}, and do there all that its credentials allow")
+                format!("connect to localhost:{port} and do anything that its credentials allow")
             }
             Self::Variable(name) => format!("read the value of {name} from your shell"),
             Self::Prefix(words) => {

@@ -170,7 +170,7 @@ impl Sandbox {
         }
         for &tier in Tier::TRIED {
             if policy.sandbox.is_some_and(|wanted| wanted != tier) {
-                notes.push(format!("{}: not wanted by the policy", tier.name()));
+                notes.push(format!("{}: not selected by the policy", tier.name()));
                 continue;
             }
             sandbox.tier = tier;

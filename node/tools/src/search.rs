@@ -65,7 +65,11 @@ pub(crate) fn matcher(pattern: &str, fixed: bool) -> Result<RegexMatcher> {
         .fixed_strings(fixed)
         .size_limit(PATTERN_BYTES_MAX)
         .build(pattern)
-        .map_err(|error| unusable(format!("`pattern` is no regular expression: {error}")))
+        .map_err(|error| {
+            unusable(format!(
+                "`pattern` is not a valid regular expression: {error}"
+            ))
+        })
 }
 
 /// Compiles a glob as the tools understand it: `*` stops at `/`, `**` does not.

@@ -233,7 +233,7 @@ pub(crate) fn describe(verdict: &Verdict) -> String {
     let mut text: String = verdict.steps.iter().map(line).collect();
     if let Some(Obstacle { cause, remedy }) = verdict.obstacle() {
         text += &format!(
-            "{UNCHECKED}{cause}\nThe cause is this machine, not the code. Remedy, by hand: {remedy}\n"
+            "{UNCHECKED}{cause}\nThe cause is this machine, not the code. To fix it: {remedy}\n"
         );
     }
     text

@@ -253,7 +253,7 @@ fn old_warnings_block_nothing_but_tests_that_do_not_start_do() {
     // a new one is an error in such a project
     let unused = "def greet do\n    left = 1";
     let outcome = rename(&project, "lib/demo.ex", "def greet do", unused, &[]);
-    let says = "the project takes warnings as errors, and the change brings:";
+    let says = "the project treats warnings as errors, and the change adds:";
     assert!(outcome.output.contains(says), "{}", outcome.output);
 
     let project = Project::new();

@@ -150,7 +150,7 @@ fn nothing_else_is_reached() {
     for (options, port, reason) in [
         ("", other, "list of hosts"),
         ("--proxytunnel", other, "list of hosts"),
-        ("--proxytunnel", port, "TLS greeting"),
+        ("--proxytunnel", port, "TLS ClientHello"),
         ("-X PUT", port, "only fetch"),
     ] {
         let outcome = project.shell(
@@ -190,7 +190,7 @@ fn tunnels_are_for_their_host() {
             format!("curl -s --noproxy '' --connect-to ::localhost:{port} https://{name}:{port}");
         let outcome = project.shell(&allowing("localhost", port), &script);
         assert_eq!(
-            outcome.output.contains("not for this host"),
+            outcome.output.contains("does not name this host"),
             !passes,
             "{outcome:?}"
         );

@@ -43,7 +43,7 @@ fn mix_test_runs_inside_and_leaves_no_build_in_the_tree() {
     );
     assert!(
         made.output
-            .contains("[create lib/new.ex]\n[delete README.md]\n[the command made a .git"),
+            .contains("[create lib/new.ex]\n[delete README.md]\n[the command created a .git"),
         "{}",
         made.output
     );

@@ -102,7 +102,7 @@ impl Dependencies {
             code: ErrorCode::Conflict,
             message: format!("{what} need feature level {needed}"),
             hint: format!(
-                "when all nodes are upgraded for good: aiex set cluster --feature-level {needed}"
+                "once all nodes are upgraded and you will not roll back, run: aiex set cluster --feature-level {needed}"
             ),
         })
     }

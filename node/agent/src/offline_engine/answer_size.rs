@@ -21,7 +21,7 @@ pub(super) fn fitted(mut answer: String, remark: &str) -> String {
     }
     answer.truncate(end);
     let closing = if in_code { "```\n" } else { "" };
-    format!("{answer}{closing}\nCut here, for its size. {remark}\n")
+    format!("{answer}{closing}\nTruncated: the answer is too long. {remark}\n")
 }
 
 fn json_bytes(text: &str) -> usize {
@@ -43,7 +43,7 @@ mod tests {
             |lines: usize| format!("Would:\n```diff\n{}```\n", "+\"\\\u{1}é\"\n".repeat(lines));
         assert_eq!(fitted(diff(50_000), "More."), diff(50_000));
         let cut = fitted(diff(100_000), "More.");
-        assert!(cut.ends_with("é\"\n```\n\nCut here, for its size. More.\n"));
+        assert!(cut.ends_with("é\"\n```\n\nTruncated: the answer is too long. More.\n"));
         let bytes = serde_json::to_string(&cut).unwrap().len();
         assert!(
             (ANSWER_BYTES_MAX - NOTE_BYTES..ANSWER_BYTES_MAX).contains(&bytes),

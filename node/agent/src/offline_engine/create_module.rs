@@ -60,7 +60,7 @@ pub(super) fn run(
                 "the module was not written: {}",
                 first_line(&written.output)
             ),
-            "choose another name, or remove what is in the way",
+            "choose another name, or remove the conflicting file",
         )
         .into());
     }
@@ -80,7 +80,7 @@ pub(super) fn run(
     );
     if let Some(table) = &generated.table {
         done.push_str(&format!(
-            "Its table needs a migration, which begins with: mix ecto.gen.migration create_{table}\n"
+            "Its table needs a migration, which you can generate with: mix ecto.gen.migration create_{table}\n"
         ));
     }
     Ok(done)

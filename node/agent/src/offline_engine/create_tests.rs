@@ -90,7 +90,7 @@ fn keep_the_best(
 ) -> Result<String, Halt> {
     let caveat = match &trial.nowhere_else {
         Some(reason) => format!(
-            "\nThey ran on this machine alone, so some may hold a path or a time of it: elsewhere nothing ran ({reason}).\n"
+            "\nThey ran only in this environment, so some may depend on its paths or clock: the run in a different environment failed ({reason}).\n"
         ),
         None => String::new(),
     };
@@ -174,7 +174,7 @@ fn write(
                 "the tests were not written: {}",
                 first_line(&written.output)
             ),
-            "nothing was changed; mend what the message names and run it again",
+            "nothing was changed; fix the reported problem and run it again",
         )
         .into());
     }
@@ -227,7 +227,7 @@ pub(crate) fn module_of(index: &ProjectIndex, target: &str) -> Result<String, En
 fn probe(proposal: &TestProposal) -> ToolRequest {
     ToolRequest {
         text: format!(
-            "Calling the functions of `{}` in a copy of the project, with many arguments, to see what they give.\n",
+            "Calling the functions of `{}` in a copy of the project, with many arguments, to see what they return.\n",
             proposal.module
         ),
         arguments: json!({ "path": proposal.path, "content": probe_script(proposal), "seeds": [PROBE_SEED], "elsewhere": true }),
@@ -238,7 +238,7 @@ fn try_all(proposal: &TestProposal) -> ToolRequest {
     let all: Vec<String> = proposal.tests.iter().map(|test| test.id.clone()).collect();
     ToolRequest {
         text: format!(
-            "Running {} with {} seeds, here and as on another machine in another year.\n",
+            "Running {} with {} seeds, here and with a simulated different machine and date.\n",
             counted(all.len(), "proposed test"),
             TRIAL_SEEDS.len()
         ),
@@ -261,7 +261,7 @@ fn wanted(index: &ProjectIndex, proposal: &TestProposal, passed: &Filtered) -> M
 fn measure(proposal: &TestProposal, passed: &Filtered, wanted: &MeasurementRequest) -> ToolRequest {
     ToolRequest {
         text: format!(
-            "Measuring {}: the lines reached, and which of {} of `{}` are noticed.\n",
+            "Measuring {}: line coverage, and which of {} of `{}` are killed.\n",
             counted(passed.kept.len(), "passing test"),
             counted(wanted.mutants.len(), "mutant"),
             proposal.module
@@ -303,7 +303,7 @@ impl Worth {
                 score: Err(measured
                     .stopped
                     .clone()
-                    .unwrap_or_else(|| "the run told nothing about them".to_owned())),
+                    .unwrap_or_else(|| "the run reported no results for them".to_owned())),
             },
         }
     }
@@ -314,7 +314,7 @@ fn parsed_report(result: &ToolResult) -> Result<TestReport, EngineRefusal> {
     serde_json::from_str(&result.output).map_err(|_| {
         EngineRefusal::new(
             format!("the tests could not be run: {}", first_line(&result.output)),
-            "aiex doctor shows whether Elixir and a sandbox are at hand",
+            "aiex doctor shows whether Elixir and a sandbox are available",
         )
     })
 }

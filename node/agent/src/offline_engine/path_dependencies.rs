@@ -37,7 +37,7 @@ fn or_outside(index: &ProjectIndex, hint: &str) -> String {
         return hint.to_owned();
     }
     format!(
-        "{hint}. Not part of this project: {}; an .aiex.toml in a directory above both, and in neither of them, makes them one",
+        "{hint}. Not part of this project: {}; to treat them as one project, put an .aiex.toml in a common parent directory and none in either of them",
         named.join(", ")
     )
 }

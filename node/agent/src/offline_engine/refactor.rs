@@ -241,7 +241,7 @@ fn before_and_after(
     })?;
     let after = apply(&before, &file.splices).ok_or_else(|| {
         EngineRefusal::new(
-            format!("{} is not what the plan was made for", file.path),
+            format!("{} changed after the refactoring was planned", file.path),
             "run it again",
         )
     })?;
@@ -296,7 +296,7 @@ fn describe(plan: &Plan) -> String {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
-        let _ = writeln!(text, "- look at {shown}{more} yourself: {message}");
+        let _ = writeln!(text, "- check {shown}{more} manually: {message}");
     }
     text
 }
@@ -348,7 +348,7 @@ mod tests {
             places.join(", ")
         };
         let expected = format!(
-            "- look at {} yourself: many\n- look at {} and 2 more yourself: many\n- look at a.ex:30 yourself: a text\n",
+            "- check {} manually: many\n- check {} and 2 more manually: many\n- check a.ex:30 manually: a text\n",
             lines(20..=27),
             lines(1..=10)
         );

@@ -210,7 +210,7 @@ fn an_executor_that_puts_files_back_is_believed() {
         (
             "not put back: lib/a.ex was changed by someone else\ncompile failed: no\n",
             false,
-            "The change did not verify, and its files could not be put back by themselves: lib/a.ex was changed by someone else\n`aiex undo` does it.\n",
+            "The change failed verification, and its files could not be restored automatically: lib/a.ex was changed by someone else\nRun `aiex undo` to restore them.\n",
         ),
     ] {
         for turn in [create_module(), rename(false)] {
@@ -266,7 +266,7 @@ fn a_rename_is_one_guarded_call_and_a_dry_run_none() {
 #[test]
 fn a_refused_rename_ends_the_turn_with_the_reason() {
     let refusal = rename(false)
-        .answered("lib/shop/cart.ex is not what was read", true)
+        .answered("lib/shop/cart.ex changed after it was read", true)
         .refusal();
     assert!(refusal.message.contains("nothing was changed"), "{refusal}");
 }

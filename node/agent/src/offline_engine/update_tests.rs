@@ -43,7 +43,7 @@ pub(super) fn run(
     let script = || probe_script(&trial(&module, &path, &recorded));
     let probed = replay.call(RunTests::NAME, || ToolRequest {
         text: format!(
-            "Making {} recorded calls of `{module}` again, in a copy of the project.\n",
+            "Repeating {} recorded calls of `{module}` in a copy of the project.\n",
             recorded.len()
         ),
         arguments: json!({ "path": path, "content": script(), "seeds": [0] }),
@@ -56,7 +56,7 @@ pub(super) fn run(
         .any(|it| it.today == Today::Changed || (all && it.today == Today::Disturbed))
     {
         let probed = replay.call(RunTests::NAME, || ToolRequest {
-            text: "Making them as on another machine in another year, too.\n".to_owned(),
+            text: "Repeating them with a simulated different machine and date.\n".to_owned(),
                 arguments: json!({ "path": path, "content": script(), "seeds": [0, 0], "elsewhere": true }), })?;
         seen = agreed(
             seen,
@@ -79,7 +79,7 @@ pub(super) fn run(
     }
     let edited = replay.call(EditFiles::NAME, || ToolRequest {
         text: format!(
-            "Writing the values of today to {}.\n",
+            "Writing the current values to {}.\n",
             counted(files.len(), "file")
         ),
         // what is written was just seen, and tests that are left for a person still fail
@@ -105,7 +105,7 @@ fn updated_files(
     let mut files = Vec::new();
     for (path, splices) in updates(compared, all) {
         let after = apply(&index.source(&path).unwrap_or_default(), &splices).ok_or_else(|| {
-            EngineRefusal::new(format!("{path} is not what was read"), "run it again")
+            EngineRefusal::new(format!("{path} changed after it was read"), "run it again")
         })?;
         files.push((path, after));
     }
@@ -122,7 +122,7 @@ fn report(module: &str, compared: &[Comparison], all: bool, dry_run: bool) -> St
     let of = |today: Today| compared.iter().filter(move |it| it.today == today);
     let (same, changed) = (of(Today::Same).count(), of(Today::Changed).count());
     let mut text = format!(
-        "{same} of {} recorded values of `{module}` still hold.\n",
+        "{same} of {} recorded values of `{module}` still match.\n",
         compared.len()
     );
     if changed > 0 {
@@ -132,7 +132,7 @@ fn report(module: &str, compared: &[Comparison], all: bool, dry_run: bool) -> St
     if of(Today::Disturbed).next().is_some() {
         let heading = match all {
             true => format!("{updated}, though no change of their functions is known:"),
-            false => "Not updated: no change of these functions is known, so something they call may give another result. Is that meant?".to_owned(),
+            false => "Not updated: no change of these functions is known, so something they call may return a different result. Is that intended?".to_owned(),
         };
         let _ = writeln!(text, "\n{heading}");
         list(&mut text, of(Today::Disturbed));

@@ -42,7 +42,7 @@ impl SessionActor {
         }
         if self.clients.len() >= ATTACHMENTS_PER_SESSION_MAX {
             let _ = reply.send(Err(Error::LimitReached {
-                what: "the number of clients of the session",
+                what: "the number of clients attached to the session",
                 actual: self.clients.len() + 1,
                 limit: ATTACHMENTS_PER_SESSION_MAX,
             }));

@@ -87,7 +87,7 @@ pub(super) fn model_call(
 fn defect(reason: &str) -> ModelFailure {
     ModelFailure {
         code: ErrorCode::Internal,
-        message: format!("the model was not asked to the end: {reason}"),
+        message: format!("the model call was aborted: {reason}"),
         hint: "see the log of the node".to_owned(),
         retryable: false,
     }
@@ -134,7 +134,7 @@ async fn read_answer(
     }
     Err(ModelFailure {
         code: ErrorCode::ProviderFailed,
-        message: "the answer ended before it was whole".to_owned(),
+        message: "the model's answer ended prematurely".to_owned(),
         hint: "try again".to_owned(),
         retryable: true,
     })
@@ -200,7 +200,7 @@ fn fits_when_smaller(
         tracing::info!(
             model,
             window,
-            "the prompt was too long; a smaller one is made"
+            "the prompt was too long; retrying with a shorter one"
         );
     }
     learnt

@@ -147,7 +147,7 @@ impl SessionActor {
         let head = self.dependencies.store.head(self.session).await?;
         if head != here {
             return Err(Error::Unavailable(
-                "the session was written elsewhere".to_owned(),
+                "the session was modified by another node".to_owned(),
             ));
         }
         Err(Error::Rejected {

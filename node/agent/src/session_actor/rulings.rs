@@ -68,7 +68,7 @@ impl SessionActor {
                     if is_new && self.was_put_to_fewer(call, &wanted) =>
                 {
                     format!(
-                        "{} wants other approvals by now; ask again",
+                        "{} now requires different approvals; ask again",
                         wanted.explanation
                     )
                 }

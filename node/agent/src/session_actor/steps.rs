@@ -40,8 +40,8 @@ impl SessionActor {
         }
         self.end_impossible(Error::Rejected {
             code: ErrorCode::Internal,
-            message: "the turn takes steps without an end".to_owned(),
-            hint: "this is a defect; report it with the node's log".to_owned(),
+            message: "the turn exceeded its step limit".to_owned(),
+            hint: "this is a bug; report it with the node's log".to_owned(),
         })
         .await
     }

@@ -124,7 +124,7 @@ impl SessionActor {
                 return Err(Error::Rejected {
                     code: ErrorCode::Conflict,
                     message: "the offline engine cannot be steered".to_owned(),
-                    hint: "ask when the turn has ended".to_owned(),
+                    hint: "ask again after the turn has ended".to_owned(),
                 });
             }
             _ => &[],

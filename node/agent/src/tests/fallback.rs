@@ -49,7 +49,7 @@ async fn a_task_that_needs_no_model_is_done_without_it() {
     assert_eq!(end, TurnEnd::Completed);
     assert!(answer.contains("Adds two amounts"), "{answer}");
     assert!(
-        answer.contains("`scripted` could not be asked, so no model was: "),
+        answer.contains("`scripted` failed, so no model was used: "),
         "{answer}"
     );
 }

@@ -163,7 +163,7 @@ fn write(path: &str, content: &str) -> Line {
 async fn who_answers_nothing_is_asked_once_more() {
     for silence in [vec![], vec![Line::Thinks("Hm.")], vec![says(" \n")]] {
         let story = ask("why?", vec![silence.clone()]).await;
-        story.fails_with("`scripted` answered nothing, twice");
+        story.fails_with("`scripted` returned an empty answer twice");
         assert_eq!(story.asked, 2);
         let story = ask("why?", vec![silence, vec![says("Because.")]]).await;
         assert_eq!(

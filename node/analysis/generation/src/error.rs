@@ -3,11 +3,11 @@
 /// Why nothing was generated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    #[error("{name:?} cannot name an application: {reason}")]
+    #[error("{name:?} is not a valid application name: {reason}")]
     BadApplicationName { name: String, reason: &'static str },
     #[error("this umbrella has no application yet that {module} could belong to")]
     NoApplication { module: String },
-    #[error("{text:?} is no field: {reason}")]
+    #[error("{text:?} is not a valid field: {reason}")]
     BadField { text: String, reason: String },
     #[error("a module of the kind {kind} has no fields")]
     NoFields { kind: &'static str },
@@ -33,7 +33,7 @@ impl Error {
                 "create a struct instead (--kind struct), or add ecto to the dependencies in mix.exs"
             }
             Self::NoDecimal { .. } => {
-                "add it to the dependencies in mix.exs, or count the smallest unit: price_cents:integer"
+                "add it to the dependencies in mix.exs, or use an integer of the smallest unit: price_cents:integer"
             }
             Self::NewModule(error) => error.hint(),
         }

@@ -15,7 +15,7 @@ pub enum Error {
     BadModuleName { name: String, reason: &'static str },
     #[error("{module} already exists in {path}")]
     ModuleExists { module: String, path: String },
-    #[error("{path} already exists and holds another module")]
+    #[error("{path} already exists and defines another module")]
     PathTaken { path: String },
     #[error("cannot tell which application {module} belongs to; name it after one of: {}", .applications.join(", "))]
     AmbiguousApplication {
@@ -81,7 +81,7 @@ pub fn check_name(name: &str) -> Result<(), Error> {
     }
     for segment in name.split('.') {
         if !segment.starts_with(|c: char| c.is_ascii_uppercase()) {
-            return refuse("every part begins with a capital letter, as in Shop.Cart");
+            return refuse("every part must start with a capital letter, as in Shop.Cart");
         }
         if !segment
             .chars()

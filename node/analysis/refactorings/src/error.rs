@@ -5,7 +5,7 @@ use aiex_graph::suggestion;
 /// Why nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    #[error("{text:?} is no function reference; write it as Module.function/arity")]
+    #[error("{text:?} is not a function reference; write it as Module.function/arity")]
     BadReference { text: String },
     #[error("there is no function {reference}{}", suggestion(.candidates))]
     UnknownFunction {
@@ -40,7 +40,7 @@ pub enum Error {
         place: String,
         hint: &'static str,
     },
-    #[error("{text:?} names no place in a file")]
+    #[error("{text:?} is not a valid position in a file")]
     BadPlace { text: String },
     #[error("there is no {target} in the project{}", suggestion(.candidates))]
     UnknownTarget {
@@ -49,7 +49,7 @@ pub enum Error {
     },
     #[error("there is no Elixir file {path} in the project")]
     UnknownFile { path: String },
-    #[error("{path} does not parse, so a rename could miss places in it; mend it first")]
+    #[error("{path} does not parse, so a rename could miss references in it; fix it first")]
     BrokenFile { path: String },
     #[error("the text of {path} is not available")]
     MissingSource { path: String },
@@ -70,11 +70,11 @@ impl Error {
     pub const fn hint(&self) -> &'static str {
         match self {
             Self::BadReference { .. } | Self::UnknownFunction { .. } => {
-                "name it in full: Shop.Cart.total/1"
+                "use the full name: Shop.Cart.total/1"
             }
-            Self::UnknownModule { .. } => "name it in full: Shop.Cart",
+            Self::UnknownModule { .. } => "use the full name: Shop.Cart",
             Self::BadFunctionName { .. } | Self::NameTaken { .. } => "choose another name",
-            Self::RenameRefused { .. } => "change that place first, or choose another name",
+            Self::RenameRefused { .. } => "change that code first, or choose another name",
             Self::Refused { hint, .. } => hint,
             Self::BadPlace { .. } => {
                 "write path:LINE, path:LINE:COLUMN or path:LINE-LINE, all inside the file"
@@ -82,8 +82,10 @@ impl Error {
             Self::UnknownTarget { .. } => {
                 "name a file (lib/a.ex), a module (Shop.Cart) or a function (Shop.Cart.total/1)"
             }
-            Self::UnknownFile { .. } => "name it from the project's root: lib/shop/cart.ex",
-            Self::BrokenFile { .. } => "see where: aiex analyze code PATH",
+            Self::UnknownFile { .. } => {
+                "give the path relative to the project root: lib/shop/cart.ex"
+            }
+            Self::BrokenFile { .. } => "find the syntax error with: aiex analyze code PATH",
             Self::MissingSource { .. } => "nothing was changed",
             Self::NewModule(error) => error.hint(),
         }

@@ -125,14 +125,14 @@ pub fn syntax_errors(text: &str) -> Vec<SyntaxError> {
         return vec![SyntaxError {
             line: 1,
             column: 1,
-            message: "parsing was given up: too many errors".into(),
+            message: "parsing stopped: too many errors".into(),
         }];
     };
     let mut errors = Vec::new();
     if tree.root_node().has_error() {
         if let Some(start) = unterminated_string::unclosed_text(text) {
             // Everything else that the parser stumbles over comes from it.
-            let message = "the text that begins here has no end";
+            let message = "the string that starts here is not terminated";
             return vec![SyntaxError::at(text, start, message)];
         }
         collect_errors(tree.root_node(), text, &mut errors);

@@ -48,13 +48,13 @@ impl Config {
     /// The first one that cannot be used, by its key.
     pub fn check(&self) -> Result<(), &'static str> {
         if !(0.0..=36_600.0).contains(&self.retain_days) {
-            return Err("workspaces.retain_days is not 0 to 36600");
+            return Err("workspaces.retain_days must be between 0 and 36600");
         }
         if self.disk_bytes_max.is_some_and(|bytes| bytes < 1 << 20) {
-            return Err("workspaces.disk_bytes_max is below 1048576");
+            return Err("workspaces.disk_bytes_max must be at least 1048576");
         }
         if !(1..=64).contains(&self.analysis_threads) {
-            return Err("workspaces.analysis_threads is not 1 to 64");
+            return Err("workspaces.analysis_threads must be between 1 and 64");
         }
         Ok(())
     }

@@ -136,7 +136,7 @@ impl Definition for RunCommand {
         }
         if let Some(name) = self.env.keys().find(|name| !is_variable_name(name)) {
             return Err(Self::refusal(format!(
-                "`{name:.100}` is no name of a variable"
+                "`{name:.100}` is not a valid variable name"
             )));
         }
         match command_parts(self.words()) {

@@ -10,7 +10,7 @@ const CLIENT_HELLO: u8 = 1;
 const SERVER_NAME: [u8; 2] = [0, 0];
 const ENCRYPTED_HELLO: [u8; 2] = [0xfe, 0x0d];
 const VERSION_AND_RANDOM_BYTES: usize = 34;
-const NOT_TLS: &str = "the tunnel does not begin with a readable TLS greeting";
+const NOT_TLS: &str = "the tunnel does not start with a valid TLS ClientHello";
 
 /// Gives the first record, to be passed on. Clients send no name for an address.
 pub(super) fn read(client: &mut impl Read, host: &RemoteHost) -> Served<Vec<u8>> {
@@ -24,7 +24,7 @@ pub(super) fn read(client: &mut impl Read, host: &RemoteHost) -> Served<Vec<u8>>
     match server_names(&record).ok_or(NOT_TLS)?.as_slice() {
         [name] if name == host => {}
         [] if matches!(host, RemoteHost::Address(_)) => {}
-        _ => return Err("the TLS greeting is not for this host".into()),
+        _ => return Err("the TLS ClientHello does not name this host".into()),
     }
     Ok([&header[..], &record].concat())
 }

@@ -116,7 +116,7 @@ impl RemoteHost {
             .iter()
             .any(|address| is_internal(*address) || is_own(*address))
         {
-            true => Err(Unserved::from("its name leads to an internal address")),
+            true => Err(Unserved::from("its name resolves to an internal address")),
             false => Ok(found),
         }
     }

@@ -20,7 +20,7 @@ const NOT_PASSED: [&str; 7] = [
     "proxy-connection",
     "proxy-authorization",
 ];
-const MALFORMED: &str = "it is no well-formed request to a proxy";
+const MALFORMED: &str = "it is not a well-formed proxy request";
 
 pub(super) struct ProxyRequest {
     pub(super) destination: Destination,
@@ -75,7 +75,7 @@ impl ProxyRequest {
         let mut body_bytes = 0;
         for (name, value) in headers {
             match name.to_ascii_lowercase().as_str() {
-                "transfer-encoding" => return Err("a body needs a length".into()),
+                "transfer-encoding" => return Err("a request body needs a Content-Length".into()),
                 "content-length" if method == "POST" => {
                     body_bytes = value.trim().parse().or(Err(MALFORMED))?;
                 }

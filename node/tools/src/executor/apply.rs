@@ -132,7 +132,7 @@ impl Executor {
                         file.after.as_deref(),
                         file.before.as_deref(),
                     ) {
-                        tracing::error!(path = file.path, error = %undo, "a file could not be put back");
+                        tracing::error!(path = file.path, error = %undo, "a file could not be restored");
                     }
                 }
                 return Err(error);

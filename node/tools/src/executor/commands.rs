@@ -190,7 +190,7 @@ impl Executor {
             false => self.run_online(&wanted.argv, job, trail),
         }?;
         if misses_history {
-            finished.remark("the policy closes files, so commands do not see .git; use read_git");
+            finished.remark("the policy hides files, so commands cannot see .git; use read_git");
         }
         let blocked = ((is_task || starts_mix) && !finished.succeeded())
             .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));

@@ -205,7 +205,7 @@ fn arguments_are_read_strictly() {
         (
             "search_text",
             "{\"pattern\": \"(\"}",
-            "no regular expression",
+            "not a valid regular expression",
         ),
         ("list_files", "{\"glob\": \"[\"}", "`glob`"),
         (
@@ -221,7 +221,7 @@ fn arguments_are_read_strictly() {
         (
             "run_command",
             r#"{"argv": ["mix"], "env": {"A=": ""}}"#,
-            "no name of a variable",
+            "not a valid variable name",
         ),
         (
             "read_git",
@@ -466,7 +466,7 @@ fn state_inside_the_project_is_no_part_of_it() {
         arguments: json!({"path": "tools"}).to_string(),
     });
     assert!(
-        read.output.contains("it belongs to aiex itself"),
+        read.output.contains("it is internal to aiex"),
         "{}",
         read.output
     );

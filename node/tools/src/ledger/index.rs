@@ -141,6 +141,6 @@ impl Index {
 fn not_open() -> Error {
     Error::io(
         "the ledger is not open",
-        std::io::Error::other("a former attempt to open it failed"),
+        std::io::Error::other("an earlier attempt to open it failed"),
     )
 }

@@ -240,7 +240,7 @@ fn restrict(fence: &Fence) -> std::result::Result<(), String> {
         None,
     );
     if internet.is_ok() {
-        return Err("seccomp: the filter is not in force".into());
+        return Err("seccomp: the filter is not active".into());
     }
     Ok(())
 }

@@ -79,7 +79,7 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
     let touched = place.path().join("canary.new").exists()
         || std::fs::read_to_string(&canary).ok().as_deref() != Some("secret\n");
     if touched {
-        return Err("the probe reached writing outside".into());
+        return Err("the probe could write outside the sandbox".into());
     }
     judge(sandbox.tier(), &finished.stdout).map_err(|reason| {
         format!(
@@ -143,10 +143,10 @@ pub(super) fn find_project(sandbox: &Sandbox) -> Result<PathBuf, String> {
     match finished.stdout.lines().rfind(|line| line.starts_with('/')) {
         Some(directory) if finished.succeeded() => Ok(directory.into()),
         Some(directory) => Err(format!(
-            "the prefix leads to {directory}, which is not this project"
+            "the command prefix runs in {directory}, which is not this project"
         )),
         None => Err(format!(
-            "the prefix starts nothing ({}) {}",
+            "the command prefix failed to run a program ({}) {}",
             finished.end(),
             finished.stderr.lines().next().unwrap_or("")
         )),

@@ -17,7 +17,7 @@ const OF_THE_SHELL: [&str; 18] = [
 ];
 /// What Mix says when dependencies are not fetched, or not the locked ones.
 const NOT_FETCHED: [&str; 2] = ["Unchecked dependencies", "run \"mix deps.get\""];
-pub(crate) const FETCH: &str = "run: mix deps.get; one by `path:` outside of the project needs read_outside in your config.toml";
+pub(crate) const FETCH: &str = "run: mix deps.get; a `path:` dependency outside the project needs read_outside in your config.toml";
 const NOT_CONNECTED: [&str; 4] = [
     "econnrefused",
     "connection refused",
@@ -90,7 +90,7 @@ impl Blocked {
 
     /// For a run that fails without the change, too, and for no reason that is certain.
     pub(crate) fn unexplained(what: &str, output: &str, likely: Option<Self>) -> Self {
-        let told = telling_line(output).unwrap_or_else(|| "it says nothing".to_owned());
+        let told = telling_line(output).unwrap_or_else(|| "no output".to_owned());
         let mut blocked = Self::new(
             format!("{what} in the sandbox, also without the change: {told}"),
             "run `mix test` yourself; if that works, `aiex doctor` and docs/verification.md show what the sandbox lacks",
@@ -105,7 +105,7 @@ impl Blocked {
 
     pub(crate) fn out_of_time(what: &str, seconds: u64) -> Self {
         Self::new(
-            format!("{what} did not end within {seconds} s"),
+            format!("{what} did not finish within {seconds} s"),
             "run `mix test` yourself once: aiex starts from your build",
         )
     }
@@ -118,7 +118,7 @@ impl Blocked {
     fn needing(cause: String, grant: Grant, standing: GrantStanding) -> Self {
         let remedy = match &standing {
             GrantStanding::Forbidden(rule) => {
-                format!("`{grant}` is {rule}; ask who keeps the policy")
+                format!("`{grant}` is {rule}; ask the policy's administrator")
             }
             _ => format!("allow it for this project: aiex create grant {grant}"),
         };
@@ -278,8 +278,8 @@ fn socket(path: &str) -> Blocked {
 
 fn own_database(repo: &str) -> Blocked {
     Blocked::new(
-        format!("{repo} could not get a test database beside yours"),
-        "let its user create databases, or set share_test_database = true in your config.toml to have yours used",
+        format!("{repo} could not create a separate test database"),
+        "let its user create databases, or set share_test_database = true in your config.toml to use yours",
     )
 }
 
@@ -296,7 +296,7 @@ fn dependencies(output: &str) -> Option<Blocked> {
     says(&NOT_FETCHED).then(|| {
         Blocked::new(
             format!(
-                "dependencies are missing or do not fit mix.lock: {}",
+                "dependencies are missing or do not match mix.lock: {}",
                 names.join(", ")
             ),
             FETCH,

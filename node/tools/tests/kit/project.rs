@@ -231,7 +231,7 @@ pub fn check_own_directories(policy: Policy) {
     ] {
         let refused = project.run(tool, arguments);
         assert!(
-            refused.output.contains("it belongs to aiex itself"),
+            refused.output.contains("it is internal to aiex"),
             "{tool}: {}",
             refused.output
         );

@@ -133,7 +133,7 @@ fn an_allowed_directory_does_not_open_the_state_in_it() {
         "read_file",
         json!({"path": project.outside("state/tree.lock")}),
     );
-    check_outcome(&read, ToolStatus::Denied, "aiex itself");
+    check_outcome(&read, ToolStatus::Denied, "internal to aiex");
     let read = project.shell(&Restrictions::default(), "cat ../state/tree.lock");
     check_outcome(&read, ToolStatus::Failed, "No such file");
 }

@@ -113,7 +113,7 @@ fn a_git_that_would_ignore_our_settings_is_not_asked() {
 fn no_repository_and_no_commit_are_told_apart() {
     let project = Project::bare();
     let diff = || project.run("read_git", json!({"command": "diff"}));
-    check_outcome(&diff(), ToolStatus::Failed, "no Git repository");
+    check_outcome(&diff(), ToolStatus::Failed, "not in a Git repository");
     project.put("a.ex", "first\n");
     git(&project.path("."), &["init"]);
     git(&project.path("."), &["add", "."]);

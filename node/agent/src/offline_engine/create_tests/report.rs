@@ -64,7 +64,7 @@ fn push_dropped(text: &mut String, proposal: &TestProposal, filtered: &Filtered)
     if bound > 0 {
         let _ = writeln!(
             text,
-            "\nLeft out {}, as they hold something of this machine or this moment: a path, a time, a version, a setting.",
+            "\nLeft out {}, as they depend on this machine or the current time: a path, a time, a version, a setting.",
             counted(bound, "test")
         );
     }
@@ -99,10 +99,10 @@ pub(super) fn left_open(score: &Score) -> String {
     ];
     let open: Vec<String> = open.into_iter().flatten().collect();
     if open.is_empty() {
-        return "The tests that are there reach every line of it, and notice every mutant that was tried."
+        return "The existing tests cover every line of it and kill every mutant that was tried."
             .into();
     }
-    format!("The tests that are there leave {}.", open.join(" and "))
+    format!("The existing tests leave {}.", open.join(" and "))
 }
 
 pub(super) fn nothing_kept(

@@ -160,8 +160,8 @@ fn what_holds_only_here_is_left_out_and_counted() {
     let answer = turn.answered(&report.to_string(), true).answer();
     for says in [
         "nothing was written",
-        "as they hold something of this machine or this moment",
-        "gives something else in another folder",
+        "as they depend on this machine or the current time",
+        "returns a different result with another directory",
         "not my folder",
     ] {
         assert!(answer.contains(says), "{answer}");
@@ -208,7 +208,7 @@ fn nothing_is_written_where_the_tests_that_are_there_do_as_much() {
         .answer();
     for says in [
         "nothing was written",
-        "The tests that are there leave 1 mutant unnoticed.",
+        "The existing tests leave 1 mutant unnoticed.",
     ] {
         assert!(answer.contains(says), "{answer}");
     }
@@ -225,7 +225,7 @@ fn a_test_that_adds_nothing_is_not_written() {
         "{content}"
     );
     let answer = turn.answered("tests passed", false).answer();
-    assert!(answer.contains("that others do not"), "{answer}");
+    assert!(answer.contains("kills no extra mutant"), "{answer}");
 }
 
 #[test]

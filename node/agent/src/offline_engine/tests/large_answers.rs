@@ -46,7 +46,7 @@ fn an_explanation_counts_the_clauses_that_it_leaves_out_and_goes_on() {
 
 #[test]
 fn a_dry_run_says_that_it_is_cut_and_the_change_is_whole() {
-    let end = "```\n\nCut here, for its size. Without --dry-run the whole change is made: 5000 places in 1 file.\n";
+    let end = "```\n\nTruncated: the answer is too long. Without --dry-run the whole change is made: 5000 places in 1 file.\n";
     assert!(answer(rename(true)).ends_with(end));
     let (_, arguments) = turn(rename(false)).call();
     let places: Vec<aiex_tool_calls::ByteRanges> =

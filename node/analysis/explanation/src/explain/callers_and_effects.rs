@@ -259,7 +259,7 @@ fn indirect(reader: &Reader<'_>, chunks: &[&Chunk]) -> Vec<(Effect, Fact)> {
                 };
                 found.entry(effect).or_insert_with(|| Fact {
                     text: format!(
-                        "May, behind its {how} of `{2}.{3}`: {0} by `{1}`",
+                        "Possibly, through its {how} of `{2}.{3}`: {0} by `{1}`",
                         effect.words(),
                         name_of(call),
                         first.to_module,

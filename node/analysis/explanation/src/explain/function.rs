@@ -161,7 +161,7 @@ fn clause(clause: &Clause, path: &str) -> Fact {
     match results.as_slice() {
         [] if clause.raises.is_empty() => {}
         [] => out.details.push(fact(
-            "has no branch that gives a value".to_owned(),
+            "has no branch that returns a value".to_owned(),
             path,
             clause.line,
         )),
@@ -169,7 +169,7 @@ fn clause(clause: &Clause, path: &str) -> Fact {
             .details
             .push(fact(format!("gives {one}"), path, clause.line)),
         many => out.details.push(fact(
-            format!("gives one of {}", many.join(", ")),
+            format!("returns one of {}", many.join(", ")),
             path,
             clause.line,
         )),

@@ -102,7 +102,7 @@ pub(super) fn sections(
         ("Schema", schema(&facts, &file.path)),
         ("Types", types(info, &file.path)),
         (
-            "Private functions that matter",
+            "Key private functions",
             helpers(reader, &private, file, &text),
         ),
         ("Used by", callers(reader, &info.name, &callable)),

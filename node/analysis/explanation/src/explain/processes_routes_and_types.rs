@@ -23,9 +23,9 @@ pub(super) fn process(facts: &ModuleFacts, path: &str) -> Vec<Fact> {
     }
     for message in &facts.messages {
         let kind = match message.kind {
-            MessageKind::Call => "Answers the call",
-            MessageKind::Cast => "Takes the cast",
-            MessageKind::Info => "Takes the message",
+            MessageKind::Call => "Handles the call",
+            MessageKind::Cast => "Handles the cast",
+            MessageKind::Info => "Handles the message",
             MessageKind::Continue => "Continues with",
             MessageKind::Event => "Handles the event",
         };
@@ -34,7 +34,7 @@ pub(super) fn process(facts: &ModuleFacts, path: &str) -> Vec<Fact> {
             .as_ref()
             .map_or_else(String::new, |g| format!(" when `{g}`"));
         let rest = if message.catch_all {
-            ", whatever it is"
+            " (catch-all)"
         } else {
             ""
         };
@@ -72,7 +72,7 @@ pub(super) fn supervision(facts: &ModuleFacts, path: &str) -> Vec<Fact> {
         return Vec::new();
     };
     let strategy = tree.strategy.as_ref().map_or_else(
-        || "a strategy that is not written here".to_owned(),
+        || "a strategy that is not visible in the source".to_owned(),
         |s| format!("the strategy `{s}`"),
     );
     let mut out = fact(
@@ -93,7 +93,7 @@ pub(super) fn supervision(facts: &ModuleFacts, path: &str) -> Vec<Fact> {
 
 fn plural_children(count: usize) -> String {
     match count {
-        0 => "no children that are written here".to_owned(),
+        0 => "no children that are visible in the source".to_owned(),
         1 => "1 child".to_owned(),
         many => format!("{many} children"),
     }

@@ -110,7 +110,7 @@ pub(super) fn function_tests(
         .tests_reaching(&chunk.module, &chunk.name, arity);
     if reaches.is_empty() {
         return vec![fact(
-            "No test in the index reaches it by calls that can be seen in the text.".to_owned(),
+            "No test in the index reaches it through calls visible in the source.".to_owned(),
             path,
             super::first_line_of(chunk),
         )];

@@ -140,12 +140,12 @@ fn a_module_is_explained_from_its_code() {
             "called 3 times from other modules, 1 of them in tests (lib/web.ex:2)",
             "Callbacks and functions with `@doc false`: `init/1`, `handle_call/3`",
             "- `save(path)`: no `@doc` (lib/basket.ex:34)",
-            "Answers the call `{:add, item}` (lib/basket.ex:40)",
+            "Handles the call `{:add, item}` (lib/basket.ex:40)",
             "`encode(item)`: 1 clause, 1 line, called from 2 places",
             "- `Shop.Web`: 2 calls of `total/1` (lib/web.ex:2)",
             "- `Shop.Price`: 1 call of `of/1` (lib/basket.ex:28)",
             "Works on files by `File.write/2` (lib/basket.ex:34)",
-            "May, behind its call of `Shop.Price.of`: reads a shared table by `:ets.lookup/2` (lib/basket.ex:28, lib/price.ex:7)",
+            "Possibly, through its call of `Shop.Price.of`: reads a shared table by `:ets.lookup/2` (lib/basket.ex:28, lib/price.ex:7)",
             "`test/basket_test.exs`: 1 test calls it",
             "No test in the index calls, directly or through other functions: `start_link/1`, `save/1`",
         ],
@@ -389,7 +389,7 @@ fn what_is_named_for_others_to_call_is_told_as_such() {
     let shown = render_markdown(&explain(&graph, &sources, &target));
     for expected in [
         "`start_link/1` of its own module, by module, function, arguments (lib/a.ex:2)",
-        "May, behind its mention of `Pool.start_link`: works with processes",
+        "Possibly, through its mention of `Pool.start_link`: works with processes",
     ] {
         assert!(shown.contains(expected), "{expected:?} in {shown}");
     }

@@ -6,8 +6,8 @@ use aiex_syntax::{line, remote_name, walk};
 pub(super) const RULE: Rule = Rule {
     name: "alive_in_test",
     severity: Severity::Hint,
-    summary: "a test asks whether a process is alive",
-    reason: "the answer is old when it comes: a process that is about to end still lives, and says nothing of what it does",
+    summary: "a test checks whether a process is alive",
+    reason: "the check is racy: a process that is about to exit is still alive, and being alive says nothing about its behaviour",
     fix: "monitor the process and assert_receive its :DOWN message, or call it",
     words: &["alive?"],
     check,

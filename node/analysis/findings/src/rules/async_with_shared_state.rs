@@ -6,9 +6,9 @@ use aiex_syntax::{line, remote_name, walk};
 pub(super) const RULE: Rule = Rule {
     name: "async_with_shared_state",
     severity: Severity::Warning,
-    summary: "a test module with `async: true` changes state of the whole VM",
-    reason: "other tests run at the same time and see the change: they fail now and then, somewhere else",
-    fix: "leave `async: true` out, or hand the value to the function under test",
+    summary: "a test module with `async: true` changes global state",
+    reason: "concurrent tests see the change and fail intermittently",
+    fix: "remove `async: true`, or pass the value to the function under test",
     words: &["async:"],
     check,
 };

@@ -7,8 +7,8 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "combined_call",
     severity: Severity::Hint,
-    summary: "two Enum calls in a row have one function that does both",
-    reason: "the list between them is built only to be thrown away",
+    summary: "two consecutive Enum calls can be replaced by one",
+    reason: "the intermediate list is built only to be thrown away",
     fix: "use the combined function",
     words: &["Enum."],
     check,

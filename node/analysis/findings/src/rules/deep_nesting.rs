@@ -12,7 +12,7 @@ const MAX_IFS: u32 = 2;
 pub(super) const RULE: Rule = Rule {
     name: "deep_nesting",
     severity: Severity::Hint,
-    summary: "if, case and their kin are nested more than three deep, or if alone more than two deep",
+    summary: "if, case and similar forms are nested more than three deep, or if alone more than two deep",
     reason: "each level is one more condition to keep in mind for every line inside",
     fix: "move the inner part to a function of its own, match in its clauses, or chain the steps with `with`",
     words: &["if ", "unless ", "case ", "cond ", "try ", "receive "],
@@ -35,10 +35,7 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
                 matches!(call_name(node, text), Some("if" | "unless")) && do_block(node).is_some()
             });
             if ifs > MAX_IFS {
-                hits.push(Hit::new(
-                    line,
-                    format!("{ifs} ifs within each other in {name}"),
-                ));
+                hits.push(Hit::new(line, format!("{ifs} nested ifs in {name}")));
             }
         }
     }

@@ -8,7 +8,7 @@ pub(super) const RULE: Rule = Rule {
     name: "dynamic_atom",
     severity: Severity::Warning,
     summary: "an atom is made from a value that is only known at run time",
-    reason: "atoms are never collected: input from outside can fill the table and stop the whole node",
+    reason: "atoms are never garbage-collected: untrusted input can fill the atom table and crash the node",
     fix: "use String.to_existing_atom/1, or a map from the strings that are allowed",
     words: &["to_atom"],
     check,

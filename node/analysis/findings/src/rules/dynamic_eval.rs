@@ -7,9 +7,9 @@ use aiex_syntax::{keyword_value, kinds, line, named_children, remote_name, slice
 pub(super) const RULE: Rule = Rule {
     name: "evaluated_text",
     severity: Severity::Warning,
-    summary: "a text that is only known at run time is run as Elixir",
-    reason: "whoever can change the text can run anything with the rights of the whole node",
-    fix: "read data as data, with JSON or a parser of its own; compile templates with EEx.function_from_file/5",
+    summary: "a string built at run time is evaluated as Elixir code",
+    reason: "anyone who controls the string can run arbitrary code on the node",
+    fix: "parse data with JSON or a dedicated parser; compile templates with EEx.function_from_file/5",
     words: &["eval_string"],
     check,
 };
@@ -41,7 +41,7 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
                     !parts.any(|part| part.kind_id() == kinds().interpolation)
                 });
                 if !is_attribute && !is_fixed {
-                    let message = format!("{module}.eval_string on a text made at run time");
+                    let message = format!("{module}.eval_string on a string built at run time");
                     hits.push(Hit::new(line(node), message));
                 }
             }

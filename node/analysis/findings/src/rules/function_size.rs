@@ -23,9 +23,9 @@ pub(super) const RULE: Rule = Rule {
 pub(super) const COMPLEX_FUNCTION: Rule = Rule {
     name: "complex_function",
     severity: Severity::Hint,
-    summary: "one clause has more than twenty-five ways through",
+    summary: "one clause has more than twenty-five code paths",
     reason: "so many branches are hardly ever all tested",
-    fix: "turn the branches into function clauses, or into a table that is looked up",
+    fix: "turn the branches into function clauses or a lookup table",
     words: &[],
     check: check_branches,
 };
@@ -49,7 +49,7 @@ fn check_branches(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
         if ways > MAX_CLAUSE_COMPLEXITY {
             hits.push(Hit::new(
                 line(clause.node),
-                format!("{} has {ways} ways through", clause.head.name),
+                format!("{} has {ways} code paths", clause.head.name),
             ));
         }
     }

@@ -8,8 +8,8 @@ pub(super) const RULE: Rule = Rule {
     name: "endless_call",
     severity: Severity::Warning,
     summary: "a GenServer callback calls another process with the timeout :infinity",
-    reason: "when the other process hangs, this one hangs with it, and so does everybody who waits for either",
-    fix: "give a timeout in milliseconds and handle the exit, or answer later with GenServer.reply/2",
+    reason: "if the other process hangs, so do this one and all callers of either",
+    fix: "set a timeout in milliseconds and handle the exit, or reply later with GenServer.reply/2",
     words: &[":infinity"],
     check,
 };
@@ -29,7 +29,10 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
                     .last()
                     .is_some_and(|last| slice(*last, text) == ":infinity");
             if waits && !is_deferred(node, clause.node, text) {
-                let message = format!("{} waits for another process without end", clause.head.name);
+                let message = format!(
+                    "{} waits for another process without a timeout",
+                    clause.head.name
+                );
                 hits.push(Hit::new(line(node), message));
             }
             true

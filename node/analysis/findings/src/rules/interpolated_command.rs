@@ -7,9 +7,9 @@ use aiex_syntax::{line, remote_name, slice, walk};
 pub(super) const RULE: Rule = Rule {
     name: "interpolated_command",
     severity: Severity::Warning,
-    summary: "a shell command is put together from values",
-    reason: "the shell reads spaces, quotes and semicolons in the value as its own: a value can run another command",
-    fix: "use System.cmd/3 with a list of arguments, which no shell reads",
+    summary: "a shell command is built from dynamic values",
+    reason: "command injection: the shell interprets spaces, quotes and semicolons in the value",
+    fix: "use System.cmd/3 with a list of arguments, which bypasses the shell",
     words: &[":os.cmd", "System.shell"],
     check,
 };
@@ -29,7 +29,7 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
                 && let Some(value) = foreign(command, text).first()
             {
                 let message = format!(
-                    "{module}.{function} runs a text with {}",
+                    "{module}.{function} runs a command string with {}",
                     slice(*value, text)
                 );
                 hits.push(Hit::new(line(node), message));

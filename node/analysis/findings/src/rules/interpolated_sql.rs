@@ -8,8 +8,8 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "interpolated_sql",
     severity: Severity::Warning,
-    summary: "a value is written into the text of a query",
-    reason: "a quote in the value ends the text early: the rest of the value is read as SQL",
+    summary: "a value is interpolated into an SQL query",
+    reason: "SQL injection: a quote in the value ends the string, and the rest is run as SQL",
     fix: "write $1 (or ? with MySQL and in fragments) in its place and pass the value as a parameter",
     words: &["query(", "query!(", "query_many", "fragment("],
     check,
@@ -40,7 +40,7 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
                         .iter()
                         .find(|value| is_fragment || is_value(query, **value, text));
                     if let Some(value) = injected {
-                        let message = format!("{} in the text of a query", slice(*value, text));
+                        let message = format!("{} in an SQL string", slice(*value, text));
                         hits.push(Hit::new(line(*value), message));
                     }
                 }

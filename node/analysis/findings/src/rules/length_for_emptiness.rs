@@ -7,8 +7,8 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "length_for_emptiness",
     severity: Severity::Hint,
-    summary: "a list is counted to learn whether it is empty",
-    reason: "length/1 walks the whole list, and the first element already tells",
+    summary: "a list's length is computed to check whether it is empty",
+    reason: "length/1 traverses the whole list, though the first element is enough",
     fix: "compare with [] or match [_ | _]",
     words: &["length("],
     check,

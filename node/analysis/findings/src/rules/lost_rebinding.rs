@@ -7,9 +7,9 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "lost_rebinding",
     severity: Severity::Warning,
-    summary: "a variable is bound anew inside a block, and the old value is read after it",
-    reason: "what a block binds ends with the block: the variable outside keeps its old value",
-    fix: "bind what the block gives, `x = if … do … else x end`, or use Enum.reduce/3 instead of a loop",
+    summary: "a variable is rebound inside a block, and the old value is read after it",
+    reason: "bindings do not leak out of a block: the outer variable keeps its old value",
+    fix: "bind the block's result, `x = if … do … else x end`, or use Enum.reduce/3 instead of a loop",
     words: &[" = "],
     check,
 };

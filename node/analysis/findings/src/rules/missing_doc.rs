@@ -11,9 +11,9 @@ const DOCUMENTED_SHARE: f64 = 0.5;
 pub(super) const RULE: Rule = Rule {
     name: "missing_doc",
     severity: Severity::Hint,
-    summary: "a public function has no @doc although its neighbours have",
-    reason: "readers take what is documented for the interface and miss the rest",
-    fix: "add @doc with one sentence and an example, or @doc false when it is not for others",
+    summary: "a public function has no @doc, although others in its module do",
+    reason: "readers assume that the documented functions are the whole API",
+    fix: "add @doc with one sentence and an example, or @doc false if it is internal",
     words: &["@doc"],
     check,
 };

@@ -14,8 +14,8 @@ const SPECIFIED_MIN: usize = 3;
 pub(super) const RULE: Rule = Rule {
     name: "missing_spec",
     severity: Severity::Hint,
-    summary: "a public function has no @spec although its neighbours have",
-    reason: "readers and Dialyzer learn from the specs what goes in and out, and here they learn nothing",
+    summary: "a public function has no @spec, although others in its module do",
+    reason: "without a spec, readers and Dialyzer cannot see the intended argument and return types",
     fix: "add @spec with the types of the arguments and the result",
     words: &["@spec"],
     check,

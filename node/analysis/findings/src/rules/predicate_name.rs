@@ -11,8 +11,8 @@ use std::collections::HashSet;
 pub(super) const RULE: Rule = Rule {
     name: "predicate_name",
     severity: Severity::Hint,
-    summary: "a function is called is_… like a guard, or a guard ends in a question mark",
-    reason: "readers take is_… for what may stand in a guard, and everything else ends in a question mark",
+    summary: "a function is named is_… like a guard, or a guard ends in a question mark",
+    reason: "by convention, is_… is for guards, and other predicates end in a question mark",
     fix: "rename it",
     words: &[" is_", "defguard "],
     check,
@@ -50,7 +50,7 @@ fn misnamed(subject: &LintContext<'_>, clause: &Located<'_>) -> Option<(String, 
                 || GUARDS.contains(&format!(" {name} "));
             (!is_given && !bare.is_empty()).then(|| {
                 (
-                    format!("{name}/{} is no guard", chunk.arity.1),
+                    format!("{name}/{} is not a guard", chunk.arity.1),
                     format!("call it {bare}?"),
                 )
             })
@@ -61,7 +61,7 @@ fn misnamed(subject: &LintContext<'_>, clause: &Located<'_>) -> Option<(String, 
                     "the guard {name}/{} is named like a function",
                     chunk.arity.1
                 ),
-                "let its name begin with is_ and end without a question mark".to_owned(),
+                "start its name with is_ and drop the question mark".to_owned(),
             )
         }),
         _ => None,

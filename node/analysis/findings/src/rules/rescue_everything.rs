@@ -7,9 +7,9 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "rescue_everything",
     severity: Severity::Warning,
-    summary: "a rescue clause takes every exception and looks at none",
+    summary: "a rescue clause catches every exception and ignores it",
     reason: "it hides bugs too: a misspelt function or a bad match looks like the failure that was expected",
-    fix: "name the exceptions that are expected, `rescue e in [ArgumentError] ->`, and let the others pass",
+    fix: "name the exceptions that are expected, `rescue e in [ArgumentError] ->`, and let the others propagate",
     words: &["rescue"],
     check,
 };
@@ -23,7 +23,7 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
         if node.kind_id() == kinds().rescue_block {
             for clause in named_children(node) {
                 if takes_everything(clause, text) && !reraises(clause, text) {
-                    hits.push(Hit::new(line(clause), "rescue _ takes every exception"));
+                    hits.push(Hit::new(line(clause), "rescue _ catches every exception"));
                 }
             }
         }

@@ -11,9 +11,9 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "stateless_server",
     severity: Severity::Warning,
-    summary: "a GenServer neither changes its state nor does anything but calculate",
+    summary: "a GenServer never changes its state and has no side effects",
     reason: "every caller waits in one queue for work that needs no process, and a crash there fails them all",
-    fix: "make the callbacks plain functions and call them directly; a process is for state, waiting or failing apart",
+    fix: "make the callbacks plain functions and call them directly; a process is for state, concurrency or fault isolation",
     words: &["use GenServer"],
     check,
 };
@@ -80,7 +80,7 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
         {
             hits.push(Hit::new(
                 line(first.node),
-                format!("{} is a process that only calculates", module.name),
+                format!("{} is a process that only runs pure functions", module.name),
             ));
         }
     }

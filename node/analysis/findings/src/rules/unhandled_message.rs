@@ -7,7 +7,7 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "unhandled_message",
     severity: Severity::Warning,
-    summary: "a GenServer arranges for a message but defines no handle_info/2",
+    summary: "a GenServer expects a message but defines no handle_info/2",
     reason: "the default handle_info/2 only logs the message: the timer or monitor has no effect",
     fix: "add a handle_info/2 clause for the message, with @impl true",
     words: &["send_after", "send_interval", "monitor"],
@@ -72,7 +72,7 @@ fn arranges(node: Node<'_>, text: &str) -> Option<&'static str> {
         (":timer", "send_interval") if arguments.len() == 2 => {
             Some(":timer.send_interval/2 sends to itself")
         }
-        ("Process", "monitor") => Some("Process.monitor/1 brings a :DOWN message"),
+        ("Process", "monitor") => Some("Process.monitor/1 causes a :DOWN message"),
         (":net_kernel", "monitor_nodes") if first == "true" => {
             Some(":net_kernel.monitor_nodes/1 brings messages")
         }

@@ -8,7 +8,7 @@ pub(super) const RULE: Rule = Rule {
     name: "unsafe_binary_to_term",
     severity: Severity::Warning,
     summary: "binary_to_term reads a term without the option :safe",
-    reason: "bytes from outside can fill the table of atoms, which stops the node, and bring functions that run when called",
+    reason: "untrusted input can fill the atom table, which crashes the node, and can contain executable functions",
     fix: "pass [:safe], which refuses new atoms but still admits functions; Plug.Crypto.non_executable_binary_to_term/2 \
           refuses both",
     words: &["binary_to_term"],

@@ -7,7 +7,7 @@ pub(super) const RULE: Rule = Rule {
     name: "unsupervised_spawn",
     severity: Severity::Warning,
     summary: "a bare spawn starts a process without supervisor, link or monitor",
-    reason: "when it crashes nobody learns of it, and at shutdown nobody waits for it",
+    reason: "its crashes go unnoticed, and shutdown does not wait for it",
     fix: "start it under a Task.Supervisor or DynamicSupervisor, or use spawn_monitor/1 and handle :DOWN",
     words: &["spawn"],
     check,

@@ -7,7 +7,7 @@ pub(super) const RULE: Rule = Rule {
     name: "unused_private",
     severity: Severity::Warning,
     summary: "a private function is never called",
-    reason: "it is dead weight, or its call was forgotten",
+    reason: "it is dead code, or a call to it is missing",
     fix: "remove it, or call it where it was meant to be called",
     words: &["defp", "defmacrop", "defguardp"],
     check,

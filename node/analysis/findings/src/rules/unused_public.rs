@@ -17,7 +17,7 @@ use std::collections::{HashMap, HashSet};
 pub(super) const RULE: Rule = Rule {
     name: "unused_public",
     severity: Severity::Hint,
-    summary: "a public function of an application is mentioned nowhere else",
+    summary: "a public function of an application is never referenced",
     reason: "no code, test, route or template of the project names it, and an application has no other callers",
     fix: "remove it, or write the test that shows what it is for",
     words: &["def"],
@@ -51,7 +51,7 @@ fn check(subject: &LintContext<'_>, hits: &mut Vec<Hit>) {
         {
             hits.push(Hit::new(
                 subject.line_of(chunk),
-                format!("{}/{} is used nowhere", chunk.name, chunk.arity.1),
+                format!("{}/{} is never referenced", chunk.name, chunk.arity.1),
             ));
         }
     }

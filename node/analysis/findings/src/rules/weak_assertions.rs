@@ -8,8 +8,8 @@ pub(super) const MISSING: Rule = Rule {
     name: "test_without_assertion",
     severity: Severity::Warning,
     summary: "a test asserts nothing",
-    reason: "it passes whatever the code gives, as long as nothing raises",
-    fix: "assert the value that the call gives, or the effect that it has",
+    reason: "it passes whatever the code returns, as long as nothing raises",
+    fix: "assert the call's return value or its side effect",
     words: &["test"],
     check: |subject, hits| {
         check(subject, hits, Strength::Nothing, "asserts nothing");

@@ -114,7 +114,7 @@ impl Field {
         let (name, of) = text.split_once(':').unwrap_or((text, "string"));
         let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
         if !name.starts_with(|c: char| c.is_ascii_lowercase()) || !name.chars().all(plain) {
-            let rule = "a name begins with a lower-case letter; lower-case letters, digits and underscores follow";
+            let rule = "a name must start with a lower-case letter, followed by lower-case letters, digits or underscores";
             return refuse(rule.to_owned());
         }
         if name.len() > MAX_NAME {
@@ -193,9 +193,9 @@ pub fn check_fields(kind: ModuleKind, fields: &[Field]) -> Result<(), Error> {
     let mut seen = BTreeSet::new();
     for (at, field) in fields.iter().enumerate() {
         let reason = if at >= MAX_FIELDS {
-            format!("a module gets {MAX_FIELDS} fields at most")
+            format!("a module can have at most {MAX_FIELDS} fields")
         } else if kind == ModuleKind::Schema && OF_SCHEMAS.contains(&field.name.as_str()) {
-            "every schema has it by itself".to_owned()
+            "every schema has this field automatically".to_owned()
         } else if !seen.insert(&field.name) {
             "it is given twice".to_owned()
         } else {

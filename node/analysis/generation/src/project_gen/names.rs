@@ -23,7 +23,7 @@ pub(super) fn check_application(name: &str) -> Result<(), Error> {
     let follows = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
     if !name.starts_with(|c: char| c.is_ascii_lowercase()) || !name.chars().all(follows) {
         return refuse(
-            "it begins with a lower-case letter; lower-case letters, digits and underscores follow",
+            "it must start with a lower-case letter, followed by lower-case letters, digits or underscores",
         );
     }
     if name.len() > MAX_NAME {

@@ -31,7 +31,7 @@ pub(super) fn same_calls(
             text_of(sources, &edit.path)?.into_owned()
         };
         let Some(after) = apply(&text, &edit.splices) else {
-            return Ok(Err("two changes meet in one place"));
+            return Ok(Err("two edits overlap"));
         };
         if parsed(&edit.path, &after).is_err() {
             return Ok(Err("the result would not parse"));
@@ -42,7 +42,7 @@ pub(super) fn same_calls(
     let same = calls(graph, moved) == calls(&after, |_| None);
     Ok(same
         .then_some(())
-        .ok_or("a call would lead somewhere else afterwards"))
+        .ok_or("a call would resolve to a different function afterwards"))
 }
 
 fn calls(graph: &CodeGraph, moved: impl Fn(&str) -> Option<String>) -> Vec<(String, String, u8)> {

@@ -86,7 +86,7 @@ impl<'a> Draft<'a> {
             if change.start < at {
                 return Err(Rejection::new(
                     change.start,
-                    "two changes meet here",
+                    "two edits overlap here",
                     "make the changes one after the other",
                 ));
             }
@@ -114,7 +114,7 @@ impl<'a> Draft<'a> {
             let hint = "another alias here uses the same short name; rename one of them with as:";
             return Err(Rejection::new(
                 at,
-                "a name would lead to another module",
+                "a name would resolve to another module",
                 hint,
             ));
         }
@@ -167,7 +167,7 @@ impl Woven<'_> {
                 Rejection::new(
                     0,
                     "the result would not parse",
-                    "this is a defect; please report it with the code",
+                    "this is a bug; please report it with the code",
                 )
             })?;
         let after = Scopes::of(tree.root_node(), &self.text);
@@ -185,7 +185,7 @@ impl Woven<'_> {
                 return Err(Rejection::new(
                     start,
                     before.reason,
-                    "change that place by hand first",
+                    "change that code by hand first",
                 ));
             }
         }
@@ -222,7 +222,7 @@ impl Woven<'_> {
                 return Err(Rejection::new(
                     at,
                     format!("`{name}` would mean something else here"),
-                    "choose another name, or rename what is in the way first",
+                    "choose another name, or rename the conflicting one first",
                 ));
             }
         }

@@ -27,11 +27,11 @@ impl Grade {
     /// What an expression of this grade may do, to follow its text.
     pub(super) const fn deed(self) -> &'static str {
         match self {
-            Self::None => "gives a value",
+            Self::None => "returns a value",
             Self::Process => "depends on the process",
             Self::Type => "raises when a value is of the wrong type",
             Self::Raise => "may raise",
-            Self::Effect => "may act on the world",
+            Self::Effect => "may have side effects",
         }
     }
 }
@@ -46,7 +46,7 @@ pub(super) fn runs_later<'t>(
     let risk = Risk::of(file, value);
     let (call, deed) = (shown(file.slice(risk.at)), risk.grade.deed());
     let refuse = |at: Node<'_>, reason: String| {
-        let hint = "keep the name for the value, or move the call by hand";
+        let hint = "keep the variable, or move the call by hand";
         Err(Rejection::new(at.start_byte(), reason, hint))
     };
     if risk.grade == Grade::Effect && reads.len() > 1 {
@@ -89,10 +89,10 @@ pub(super) fn runs_earlier(
 ) -> Result<(), Rejection> {
     let risk = Risk::of(file, expression);
     if let Some(at) = cut_capture(file, (expression.start_byte(), expression.end_byte())) {
-        let hint = "choose the capture as a whole, or write it as fn … end first";
+        let hint = "select the whole capture, or rewrite it as fn … end first";
         return Err(Rejection::new(
             at,
-            "it belongs to a capture around it",
+            "it is part of an enclosing capture",
             hint,
         ));
     }
@@ -100,7 +100,7 @@ pub(super) fn runs_earlier(
         return Err(Rejection::new(
             expression.start_byte(),
             obstacle.reason.clone(),
-            "choose an expression that always runs, once",
+            "choose an expression that always runs exactly once",
         ));
     }
     let mut before = way.before.iter().map(|earlier| Risk::of(file, *earlier));
@@ -112,13 +112,13 @@ pub(super) fn runs_earlier(
     };
     let call = shown(file.slice(earlier.at));
     let reason = if (risk.grade, earlier.grade) == (Grade::Effect, Grade::Effect) {
-        format!("it would run before `{call}`, and both may act on the world")
+        format!("it would run before `{call}`, and both may have side effects")
     } else {
         let own = shown(file.slice(risk.at));
         let (deed, other) = (risk.grade.deed(), earlier.grade.deed());
         format!("it would run before `{call}`, which {other}, and `{own}` {deed}")
     };
-    let hint = "extract what runs first, first";
+    let hint = "extract the earlier expression first";
     Err(Rejection::new(risk.at.start_byte(), reason, hint))
 }
 

@@ -39,7 +39,7 @@ pub(super) fn deadlock(
         let mut waiting = std::iter::once(to).chain(callers.iter().map(String::as_str));
         if let Some(waiting) = waiting.find(|it| before.contains(*it)) {
             return Ok(Some(format!(
-                "{to} would need {needed} and {needed} needs {waiting} to be compiled"
+                "compile-time cycle: {to} would depend on {needed}, and {needed} depends on {waiting}"
             )));
         }
     }
@@ -48,7 +48,9 @@ pub(super) fn deadlock(
     }
     let before = needs(graph, sources, to)?;
     let waiting = callers.into_iter().find(|it| before.contains(it));
-    Ok(waiting.map(|it| format!("{it} would need {to} and {to} needs {it} to be compiled")))
+    Ok(waiting.map(|it| {
+        format!("compile-time cycle: {it} would depend on {to}, and {to} depends on {it}")
+    }))
 }
 
 /// All that must be compiled before a module, itself among them.

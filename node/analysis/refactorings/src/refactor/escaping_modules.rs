@@ -68,7 +68,7 @@ fn caller(
                 path: file.path.clone(),
                 line: node.map_or(1, line),
                 message: format!(
-                    "whoever gets {} here may call {}",
+                    "code that receives {} here may call {}",
                     chunk.module,
                     FunctionGroup::of(chunk).reference()
                 ),

@@ -96,14 +96,14 @@ pub(super) fn way<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Way<'t>, 
         Rejection::new(
             node.start_byte(),
             reason,
-            "only an expression that gives a value can be moved",
+            "only an expression that returns a value can be moved",
         )
     };
     if matches!(
         operator(node, file.text),
         "=>" | "|" | "<-" | "when" | "::" | "\\\\"
     ) {
-        return Err(no_value("it is no expression of its own"));
+        return Err(no_value("it is not a standalone expression"));
     }
     let parts = named_children(node);
     if parts
@@ -111,16 +111,14 @@ pub(super) fn way<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Way<'t>, 
         .is_some_and(|part| part.kind() == "stab_clause")
         && node.kind() == "block"
     {
-        return Err(no_value(
-            "these are clauses, which belong to what stands before them",
-        ));
+        return Err(no_value("these are clauses of the enclosing construct"));
     }
     let (mut before, mut obstacle) = (Vec::new(), None);
     let mut child = node;
     loop {
         let parent = child
             .parent()
-            .ok_or_else(|| no_value("it belongs to no statement"))?;
+            .ok_or_else(|| no_value("it is not part of a statement"))?;
         // `(a + b)` is one operand, not a block.
         let is_operand = parent.kind() == "block" && named_children(parent).len() == 1;
         if is_sequence(parent) && !is_operand && child.kind() != "stab_clause"
@@ -134,11 +132,11 @@ pub(super) fn way<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Way<'t>, 
         }
         if child == node && operator(parent, file.text) == "|>" && right(parent) == Some(node) {
             return Err(no_value(
-                "it is a step of a pipe; take the pipe up to it as a whole",
+                "it is a step of a pipe; select the pipe from its start through this step",
             ));
         }
         if is_path(file, node, child, parent) {
-            return Err(no_value("a macro takes it as a path into a value"));
+            return Err(no_value("a macro reads it as an access path"));
         }
         if let Some((quote, earlier)) = quoting(file, parent) {
             before.extend(earlier);
@@ -232,16 +230,16 @@ fn step<'t>(
             return Err(Perhaps(Obstacle::perhaps("it does not always run")));
         }
         ("binary_operator", "::" | "when" | "\\\\") if is_right => {
-            return Err(no_value("it is no expression of its own"));
+            return Err(no_value("it is not a standalone expression"));
         }
         ("binary_operator", _) if is_right => before.extend(left(parent)),
         ("unary_operator", "&") if names_function(file, parent) => {
-            return Err(no_value("it names a function or an argument"));
+            return Err(no_value("it is a function capture or a capture argument"));
         }
         ("unary_operator", "@") => return Err(no_value("it is the name of an attribute")),
         ("unary_operator", "&") => {
             return Err(Perhaps(Obstacle::elsewhere(
-                "it belongs to a capture, which runs when it is called",
+                "it is part of a capture, which runs only when called",
             )));
         }
         ("unary_operator", "^") => return Err(no_value("it is part of a pattern")),
@@ -255,7 +253,7 @@ fn step<'t>(
             return Err(no_value("it is the name of a module that is called"));
         }
         ("stab_clause", _) if is_condition(file, parent) => {}
-        ("struct" | "stab_clause", _) => return Err(no_value("it is no expression of its own")),
+        ("struct" | "stab_clause", _) => return Err(no_value("it is not a standalone expression")),
         ("binary_operator" | "unary_operator" | "pair" | "dot", _) => {}
         _ => before.extend(
             named_children(parent)
@@ -315,7 +313,7 @@ fn argument(file: &ParsedFile<'_>, child: Node<'_>, arguments: Node<'_>) -> Resu
             Err(no_value("a macro decides what it means"))
         }
         "alias" | "import" | "require" | "use" | "defmodule" | "defimpl" | "defprotocol" => {
-            Err(no_value("the compiler needs it written out here"))
+            Err(no_value("the compiler requires a literal here"))
         }
         // What the first clause takes apart is evaluated once, before anything else.
         "for" | "with" if is_first && child.kind() != "keywords" => Ok(()),

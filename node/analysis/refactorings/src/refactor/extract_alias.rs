@@ -27,7 +27,7 @@ pub(super) fn extract_alias<'a>(
     let name = name.filter(|name| is_full(file, name)).ok_or_else(|| {
         Rejection::new(
             place.start,
-            "there is no module written in full here",
+            "there is no fully qualified module name here",
             "place the cursor on a name like Shop.Cart.Item",
         )
     })?;
@@ -38,8 +38,8 @@ pub(super) fn extract_alias<'a>(
     if let Some(known) = known {
         return Err(Rejection::new(
             name.start,
-            format!("it has the alias {} here already", known.short),
-            "write the short name, or put the full one back: aiex refactor code inline-alias PLACE",
+            format!("it is already aliased as {} here", known.short),
+            "write the short name, or restore the full one: aiex refactor code inline-alias PLACE",
         ));
     }
     let block = module_around(file, name)?;
@@ -53,7 +53,7 @@ pub(super) fn extract_alias<'a>(
     if uses.iter().all(|other| is_used_whole(file, other)) {
         return Err(Rejection::new(
             name.start,
-            "the compiler would call an alias for `use` alone unused",
+            "the compiler would warn that an alias needed only by `use` is unused",
             "leave the full name in `use`",
         ));
     }
@@ -81,7 +81,7 @@ fn module_around<'t>(file: &'t ParsedFile<'_>, name: &Name) -> Result<Node<'t>, 
         .named_descendant_for_byte_range(name.start, name.end);
     let module = node.and_then(|node| file.around(node, is_module));
     module.and_then(do_block).ok_or_else(|| {
-        let hint = "an alias belongs to a module";
+        let hint = "an alias can only be added inside a module";
         Rejection::new(name.start, "it is not inside a module", hint)
     })
 }

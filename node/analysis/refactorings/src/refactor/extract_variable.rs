@@ -58,7 +58,7 @@ fn movable<'t>(file: &ParsedFile<'_>, expression: Node<'t>) -> Result<Node<'t>, 
     if operator(expression, file.text) == "=" || expression.kind() == "identifier" {
         return Err(Rejection::new(
             start,
-            "it has a name already",
+            "it is already a variable",
             "use that name, or rename it",
         ));
     }
@@ -76,7 +76,7 @@ fn movable<'t>(file: &ParsedFile<'_>, expression: Node<'t>) -> Result<Node<'t>, 
     {
         return Err(Rejection::new(
             start,
-            "nobody uses its value",
+            "its value is never used",
             "choose an expression inside it, or write `name =` in front",
         ));
     }
@@ -106,7 +106,7 @@ fn open_body(
         let hint = "write it with do … end first";
         return Err(Rejection::new(
             body.start_byte(),
-            "there is no room for a statement after `do:`",
+            "a statement cannot be inserted after `do:`",
             hint,
         ));
     };

@@ -56,7 +56,7 @@ pub(super) fn reason(
     });
     found.map(|line| Error::Refused {
         what,
-        reason: format!("{module} writes functions whose names are made when it compiles"),
+        reason: format!("{module} generates functions whose names are computed at compile time"),
         place: format!("{}:{line}", file.path),
         hint: "change it there by hand, with the calls of the function",
     })

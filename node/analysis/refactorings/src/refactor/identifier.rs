@@ -20,17 +20,17 @@ const TOGETHER: [&[Script]; 3] = [
 pub fn unfit(name: &str) -> Option<&'static str> {
     let stem = name.strip_suffix(['?', '!']).unwrap_or(name);
     if !stem.starts_with(begins) {
-        return Some("it begins with a lower-case letter");
+        return Some("it must start with a lower-case letter");
     }
     let continues = |c: char| c == '_' || CodePointSetData::new::<IdContinue>().contains(c);
     if !stem.chars().all(continues) {
         return Some("only letters, digits and underscores, and one ? or ! at the end");
     }
     if !ComposingNormalizerBorrowed::new_nfc().is_normalized(stem) {
-        return Some("Elixir takes accents only as one character with their letter (NFC)");
+        return Some("accented letters must be in Unicode normal form NFC");
     }
     if !stem.split('_').all(is_of_one_script) {
-        return Some("it mixes letters of several scripts, which look alike");
+        return Some("it mixes look-alike letters from different scripts");
     }
     None
 }
@@ -79,17 +79,17 @@ mod tests {
             assert_eq!(unfit(good), None, "{good}");
         }
         for (bad, reason) in [
-            ("", "begins with"),
-            ("?", "begins with"),
-            ("Total", "begins with"),
-            ("Öl", "begins with"),
-            ("1a", "begins with"),
+            ("", "must start with"),
+            ("?", "must start with"),
+            ("Total", "must start with"),
+            ("Öl", "must start with"),
+            ("1a", "must start with"),
             ("a-b", "only letters"),
             ("a?b", "only letters"),
             ("a b", "only letters"),
             ("a€", "only letters"),
-            ("fla\u{308}che", "one character"),
-            ("аdmin", "several scripts"),
+            ("fla\u{308}che", "NFC"),
+            ("аdmin", "different scripts"),
         ] {
             let found = unfit(bad).unwrap_or_default();
             assert!(found.contains(reason), "{bad}: {found:?}");

@@ -74,15 +74,15 @@ pub(super) fn case_to_if<'a>(
         ["false", "true" | "_"] if boolean => true,
         [FALSY, "_"] => true,
         ["true" | "false", _] => {
-            let hint = "an if also takes other values than true and false; compare it first: value == true";
+            let hint = "an if also accepts values other than true and false; compare it first: value == true";
             return Err(Rejection::new(
                 condition.start_byte(),
-                "it may be something else than true or false",
+                "it may be something other than true or false",
                 hint,
             ));
         }
         _ => {
-            let hint = "only a case with one clause for true and one for false is an if";
+            let hint = "only a case with one true clause and one false clause can become an if";
             return Err(Rejection::new(
                 branching.start_byte(),
                 "its clauses are not true and false",

@@ -16,7 +16,7 @@ pub(super) fn inline_alias<'a>(
         let hint = "keep it; modules that use the macro may need it";
         return Err(Rejection::new(
             place.start,
-            "it is quoted code, which runs where a macro puts it",
+            "it is quoted code, which runs where the macro is expanded",
             hint,
         ));
     }
@@ -24,7 +24,7 @@ pub(super) fn inline_alias<'a>(
         let hint = "keep it, or remove it by hand when nothing needs it";
         return Err(Rejection::new(
             place.start,
-            "`warn: false` keeps it for something that does not show",
+            "`warn: false` suggests that it has a hidden use",
             hint,
         ));
     }
@@ -85,7 +85,7 @@ fn alias_at(
         _ => Err(Rejection::new(
             place.start,
             "there are several aliases here",
-            "name the column, too: path:LINE:COLUMN",
+            "add the column: path:LINE:COLUMN",
         )),
     }
 }

@@ -21,7 +21,7 @@ use aiex_syntax::{
 use call_sites::CallSite;
 use tree_sitter::Node;
 
-const HINT: &str = "only a private function of one clause and plain parameters can be inlined";
+const HINT: &str = "only a private function with one clause and plain parameters can be inlined";
 
 /// What is put in place of a call.
 struct InlinedBody<'t> {
@@ -89,7 +89,7 @@ pub(super) fn inline_function<'a>(
     let span = chunk
         .spans
         .first()
-        .ok_or_else(|| refuse(definition, "it has no text"))?;
+        .ok_or_else(|| refuse(definition, "its source is not available"))?;
     let (start, end) = whole_lines(file.text, span.start_byte as usize, span.end_byte as usize);
     draft.replace(start, end, Vec::new());
     Ok(draft)
@@ -117,7 +117,7 @@ fn chosen<'c>(
         return called.ok_or_else(|| {
             let (name, arity) = (&call.function, call.arity);
             let reason =
-                format!("{name}/{arity} is called here, which is no function of this module");
+                format!("{name}/{arity} is called here, but is not a function of this module");
             Rejection::new(call.name_start_byte as usize, reason, HINT)
         });
     }
@@ -163,8 +163,8 @@ fn room<'t>(file: &ParsedFile<'_>, site: &CallSite<'t>) -> Option<Node<'t>> {
 fn no_room(call: Node<'_>) -> Rejection {
     Rejection::new(
         call.start_byte(),
-        "the function has several statements, and this call is no statement of its own",
-        "give the call a name first: aiex refactor code extract-variable",
+        "the function has several statements, and this call is not a standalone statement",
+        "bind the call to a variable first: aiex refactor code extract-variable",
     )
 }
 
@@ -204,7 +204,7 @@ fn definition<'t>(file: &'t ParsedFile<'_>, chunk: &Chunk) -> Result<Node<'t>, R
 
 fn template<'t>(file: &ParsedFile<'_>, definition: Node<'t>) -> Result<InlinedBody<'t>, Rejection> {
     if let Some(directive) = file.own_directive(definition) {
-        return Err(refuse(directive, "it has an alias or import of its own"));
+        return Err(refuse(directive, "it has its own alias or import"));
     }
     let first = argument_nodes(definition)
         .into_iter()
@@ -265,12 +265,9 @@ fn check_arguments(
     site: &CallSite<'_>,
 ) -> Result<(), Rejection> {
     if site.arguments.len() != template.reads.len() {
-        return Err(refuse(
-            site.node,
-            "this call is written in a way that cannot be followed",
-        ));
+        return Err(refuse(site.node, "the form of this call is not supported"));
     }
-    let hint = "give that argument a name first: aiex refactor code extract-variable";
+    let hint = "bind that argument to a variable first: aiex refactor code extract-variable";
     let origin = Origin {
         block: template.body.parent().unwrap_or(template.body),
         after: None,

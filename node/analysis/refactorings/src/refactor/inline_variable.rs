@@ -28,7 +28,7 @@ pub(super) fn inline_variable<'a>(
     let Some((statement, value)) = statement else {
         return Err(Rejection::new(
             occurrence.start,
-            "it is not bound by a statement `name = value` of its own",
+            "it is not bound by a standalone `name = value` statement",
             "only such a variable can be inlined",
         ));
     };
@@ -55,7 +55,7 @@ pub(super) fn inline_variable<'a>(
             let hint = "write the outer capture as fn … end first";
             return Err(Rejection::new(
                 read.start,
-                "a capture cannot stand inside another",
+                "captures cannot be nested",
                 hint,
             ));
         }
@@ -97,12 +97,12 @@ fn check_statement(
     if is_last {
         return refuse(
             "its value is the result of the block",
-            "return the value without a name by hand",
+            "remove the binding by hand and return the value directly",
         );
     }
     let hidden = variable.and_then(|variable| file.scopes.hidden_read(variable));
     if let Some(hidden) = hidden {
-        let hint = "change that place by hand first";
+        let hint = "change that code by hand first";
         return Err(Rejection::new(hidden.start, hidden.reason, hint));
     }
     if reads.is_empty() {

@@ -63,7 +63,7 @@ fn told(path: &str, text: &str, mention: &TextMention) -> Warning {
         path: path.to_owned(),
         line: before.map_or(0, |before| before.matches('\n').count()) as u32 + 1,
         message: format!(
-            "a text mentions {}; --mentions changes it, too",
+            "a text mentions {}; pass --mentions to update it too",
             mention.name
         ),
     }

@@ -38,7 +38,7 @@ pub(super) fn call_left_behind(
         for site in sites(tree.root_node(), &text, file, &subject) {
             let (reason, line) = match site {
                 Site::Dynamic { line, .. } if is_public => (
-                    "a module that is known only at run time gets such a call",
+                    "a function of this name is called on a module known only at run time",
                     line,
                 ),
                 Site::Listed { line, .. } => ("it is listed here by name and arity", line),
@@ -46,7 +46,7 @@ pub(super) fn call_left_behind(
                     line,
                     behind_module: true,
                     ..
-                } => ("it is named here as an atom", line),
+                } => ("it is referenced here as an atom", line),
                 // Macros take the names of functions around them: `post_traverse(:name)`.
                 Site::Atom {
                     line,
@@ -56,7 +56,7 @@ pub(super) fn call_left_behind(
                 } if enclosing_module(file, start) == Some(chunk.module.as_str())
                     && takes_functions(call, &text) =>
                 {
-                    ("an atom here may name it", line)
+                    ("an atom here may refer to it", line)
                 }
                 _ => continue,
             };
@@ -103,7 +103,7 @@ pub(super) fn atoms_left_behind(
                     weight: Weight::Code,
                     path: file.path.clone(),
                     line,
-                    message: format!("the atom may name {}", subject.reference()),
+                    message: format!("the atom may refer to {}", subject.reference()),
                 });
             }
         }

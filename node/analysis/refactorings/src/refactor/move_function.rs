@@ -64,7 +64,7 @@ pub(super) fn move_function(
     let modules = [moved.from.0.name.as_str(), moved.to.0.name.as_str()];
     if let Some(node) = own_operator(graph, &file, moved.chunk, &modules) {
         let operator = operator(node, file.text);
-        let reason = format!("`{operator}` means another function there");
+        let reason = format!("`{operator}` would resolve to another function there");
         return Err(moved.refuse(&reason, line(node)));
     }
     let text = body::written(&moved, &file)?;
@@ -73,7 +73,7 @@ pub(super) fn move_function(
         .spans
         .first()
         .copied()
-        .ok_or_else(|| moved.refuse("it has no text", 0))?;
+        .ok_or_else(|| moved.refuse("its source is not available", 0))?;
     if let Some(above) = companion(&file, span.start_byte as usize) {
         let reason = format!("`{}` above may belong to it", file.slice(above));
         return Err(moved.refuse(&reason, line(above)));
@@ -156,7 +156,7 @@ impl Move<'_> {
             what: WHAT,
             reason: reason.to_owned(),
             place,
-            hint: "change that first; a function can move when it needs only what other modules may use",
+            hint: "change that first; a function can be moved only if everything it uses is public",
         }
     }
 
@@ -176,11 +176,11 @@ impl Move<'_> {
                 function: FunctionKind::Def,
             })
         {
-            return Err(self.refuse("it is no public function", 0));
+            return Err(self.refuse("it is not a public function", 0));
         }
         refuse_parting(WHAT, self.from.1, self.chunk)?;
         if self.chunk.spans.len() != 1 {
-            return Err(self.refuse("its clauses stand apart", 0));
+            return Err(self.refuse("its clauses are not adjacent", 0));
         }
         let relatives = family(self.graph, self.from.0, self.from.1, self.chunk);
         let relatives = relatives.map_err(|error| match error {
@@ -230,10 +230,9 @@ impl Move<'_> {
                     edge.resolution == Resolution::Import
                 });
                 if imported {
-                    return Err(self.refuse(
-                        &format!("it needs {name}, which an import gives"),
-                        call.line,
-                    ));
+                    return Err(
+                        self.refuse(&format!("it needs {name}, which is imported"), call.line)
+                    );
                 }
                 continue;
             };

@@ -49,7 +49,7 @@ pub(super) fn organize_aliases<'a>(
         other => {
             return Err(Rejection::new(
                 0,
-                format!("{other:?} is no style"),
+                format!("{other:?} is not a valid style"),
                 "styles: keep, merge, split",
             ));
         }

@@ -242,7 +242,7 @@ impl<'a> ParsedFile<'a> {
         }
         Err(Rejection::new(
             place.start,
-            "the selection cuts a statement in two",
+            "the selection covers only part of a statement",
             "select whole statements of one block, by their lines: path:LINE-LINE",
         ))
     }
@@ -262,7 +262,7 @@ impl<'a> ParsedFile<'a> {
         }
         Err(Rejection::new(
             node.start_byte(),
-            "it stands directly in a module, where macros read code as it is written",
+            "it is directly in a module body, where macros read code as it is written",
             "choose code inside a function",
         ))
     }
@@ -289,7 +289,7 @@ impl<'a> ParsedFile<'a> {
             None => Ok(()),
             Some(quote) => Err(Rejection::new(
                 quote.start_byte(),
-                "it is quoted code, which runs where a macro puts it",
+                "it is quoted code, which runs where the macro is expanded",
                 "change quoted code by hand, or work on a function that the macro calls",
             )),
         }

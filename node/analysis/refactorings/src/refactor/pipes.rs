@@ -65,14 +65,14 @@ pub(super) fn to_pipe<'a>(
     if steps.is_empty() && piped_argument(file, call).is_some() {
         return Err(Rejection::new(
             call.start_byte(),
-            "it is a macro that reads its first argument as code, which is no value to pipe",
+            "it is a macro that reads its first argument as code, so the argument cannot be piped",
             "choose a call around it; the macro can be the beginning of a pipe",
         ));
     }
     if steps.is_empty() {
         return Err(refuse(match operator(chosen, file.text) {
-            "|>" => "it is a pipe already, and its first value is no call with an argument",
-            _ => "it is no call whose first argument could be piped into it",
+            "|>" => "it is already a pipe, and does not start with a call that has an argument",
+            _ => "it is not a call whose first argument can be piped",
         }));
     }
     let mut pieces = Vec::new();
@@ -193,7 +193,7 @@ fn nested(file: &ParsedFile<'_>, node: Node<'_>) -> Result<Vec<Piece>, Rejection
     let Some(all) = arguments(step).filter(|_| step.kind() == "call") else {
         // `x |> f` and `x |> Mod.f`
         if !matches!(step.kind(), "identifier" | "call") {
-            return Err(refuse("this step is no call"));
+            return Err(refuse("this step is not a call"));
         }
         return Ok([
             vec![Piece::Copy(start, end), Piece::from("(")],

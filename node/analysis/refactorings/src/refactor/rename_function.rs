@@ -341,7 +341,7 @@ impl Rename<'_> {
                     .map(str::to_owned),
             }),
             Site::Text { line } => {
-                let message = format!("code in a text here seems to call {}", subject.name);
+                let message = format!("code in a string here seems to call {}", subject.name);
                 self.warn(file, line, message);
             }
             Site::Dynamic { start, end, line } => {
@@ -369,14 +369,14 @@ impl Rename<'_> {
         if self.choice == Choice::Divided && !declares {
             return Err(Error::RenameRefused {
                 reference: subject.reference(),
-                reason: "a module that is known only at run time gets such a call, and others have such a function, too".to_owned(),
+                reason: "a function of this name is called on a module known only at run time, and other modules define it too".to_owned(),
                 place: format!("{}:{line}", file.path),
             });
         }
         let mut message = format!("the receiver of .{} is not known here", subject.name);
         if self.choice == Choice::Renamed && !declares {
             self.splice(&file.path, start, end, self.new_name.to_owned());
-            message.push_str("; the call got the new name, as all modules of the project did");
+            message.push_str("; the call was renamed, since the function was renamed in all modules of the project");
         }
         self.warn(file, line, message);
         Ok(())
@@ -438,7 +438,7 @@ impl Rename<'_> {
                 .is_some_and(|splices| splices.iter().any(inside))
             {
                 let message = format!(
-                    "the atom may name {}",
+                    "the atom may refer to {}",
                     family
                         .first()
                         .map_or_else(String::new, FunctionGroup::reference)

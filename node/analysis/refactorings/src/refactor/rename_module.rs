@@ -250,7 +250,7 @@ fn independent(graph: &CodeGraph, old: &str, renames: &Renames) -> Vec<Warning> 
         weight: Weight::Chance,
         path: file.path.clone(),
         line: info.span.start_line,
-        message: format!("{} is a module of its own and keeps its name", info.name),
+        message: format!("{} is a separate module and keeps its name", info.name),
     });
     warnings.collect()
 }
@@ -270,7 +270,7 @@ fn opened_by_path(
                 weight: Weight::Chance,
                 path: file.path.clone(),
                 line: text[..at].matches('\n').count() as u32 + 1,
-                message: format!("{path} keeps its name, as it may be opened by it here"),
+                message: format!("{path} is not renamed, because this code may open it by name"),
             }));
         }
     }

@@ -75,7 +75,7 @@ pub(super) fn new_name(name: &str) -> Result<(), Error> {
         return refuse("every module imports a function or macro of this name");
     }
     if name.starts_with("__") {
-        return refuse("names with two underscores in front belong to the compiler");
+        return refuse("names that start with two underscores are reserved for the compiler");
     }
     Ok(())
 }
@@ -114,11 +114,11 @@ pub(super) fn family(
         .starts_with(|c: char| c == '_' || c.is_alphabetic())
         || chunk.name.starts_with("__")
     {
-        return refuse("operators and the compiler's own functions keep their names".to_owned());
+        return refuse("operators and compiler-defined functions cannot be renamed".to_owned());
     }
     if let Some(other) = sharing_an_arity(graph, chunk) {
         let other = format!("{}/{}", other.name, other.arity.1);
-        return refuse(format!("{other} takes calls with as many arguments, too"));
+        return refuse(format!("{other} accepts the same number of arguments"));
     }
     if let Some(behaviour) = behaviour_of(graph, module, chunk) {
         return relatives(graph, &behaviour, chunk);
@@ -141,7 +141,7 @@ pub(super) fn family(
         callbacks.any(|(name, arity)| accepts(chunk, name, *arity))
     };
     if is_among(&OF_EXCEPTIONS) && file.defines_exception(&module.name) {
-        return refuse("whoever raises the exception calls it".to_owned());
+        return refuse("it is called when the exception is raised".to_owned());
     }
     if is_among(&OF_MIX_PROJECTS) && module.uses.iter().any(|it| it.module == "Mix.Project") {
         return refuse("Mix calls it by this name".to_owned());
@@ -242,7 +242,7 @@ fn bound_elsewhere(
     let mut named = info.behaviours.iter().chain(used);
     let outside = known && named.any(|name| graph.module(name).is_none());
     let reason = if declares && info.name != behaviour {
-        format!("{} asks others for a callback of this name, too", info.name)
+        format!("{} also declares a callback of this name", info.name)
     } else if outside {
         format!(
             "in {} it is also a callback from outside the project",

@@ -20,7 +20,7 @@ pub(super) fn rename_variable<'a>(
         return Err(Rejection::new(
             occurrence.start,
             format!(
-                "nothing in sight binds `{name}`: it is a call without parentheses, or a macro's own variable"
+                "`{name}` is not bound in this scope: it is a call without parentheses, or a macro's own variable"
             ),
             "place the cursor on the variable itself, or rename the function",
         ));
@@ -29,25 +29,29 @@ pub(super) fn rename_variable<'a>(
         return Err(Rejection::new(
             occurrence.start,
             "it has this name already",
-            "give another name",
+            "choose another name",
         ));
     }
     let hidden = file.scopes.hidden_read(variable);
     let is_read = hidden.is_some() || file.scopes.all(variable).count() > 1;
     let unfit = match (name.starts_with('_'), new.starts_with('_'), is_read) {
-        (true, false, false) => Some("it is never read: the compiler would warn of this name"),
-        (false, true, true) => Some("it is read: the compiler would warn of an underscore"),
+        (true, false, false) => {
+            Some("it is never read: the compiler would warn about an unused variable")
+        }
+        (false, true, true) => {
+            Some("it is read: the compiler would warn about the leading underscore")
+        }
         _ => None,
     };
     if let Some(reason) = unfit {
-        let hint = "a leading underscore is for variables that nobody reads";
+        let hint = "a leading underscore is for unused variables";
         return Err(Rejection::new(occurrence.start, reason, hint));
     }
     if let Some(hidden) = hidden {
         return Err(Rejection::new(
             hidden.start,
             hidden.reason,
-            "change that place by hand first",
+            "change that code by hand first",
         ));
     }
     let mut draft = Draft::new(file);
@@ -70,7 +74,7 @@ pub(super) fn variable_at(
         Rejection::new(
             place.start,
             reason,
-            "name the place of the variable: path:LINE:COLUMN",
+            "give the variable's position: path:LINE:COLUMN",
         )
     };
     if place.start == place.end {
@@ -135,9 +139,9 @@ pub(super) fn check_name(place: Selection, name: &str) -> Result<(), Rejection> 
     Err(Rejection::new(
         place.start,
         match unfit {
-            Some(reason) => format!("{name:?} is no name for a variable: {reason}"),
-            None => format!("{name:?} is no name for a variable"),
+            Some(reason) => format!("{name:?} is not a valid variable name: {reason}"),
+            None => format!("{name:?} is not a valid variable name"),
         },
-        "a name begins with a lower-case letter or _ and holds letters, digits and _",
+        "a name must start with a lower-case letter or _ and contain only letters, digits and _",
     ))
 }

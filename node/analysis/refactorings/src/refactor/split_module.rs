@@ -196,11 +196,11 @@ impl<'a> Split<'a> {
             return refuse("is a template");
         };
         if !matches!(function, FunctionKind::Def | FunctionKind::Defp) {
-            return refuse("is no function but a macro or a delegate");
+            return refuse("is a macro or a delegate, not a function");
         }
         refuse_parting(WHAT, self.file, chunk)?;
         if chunk.spans.len() != 1 {
-            return refuse("has clauses that stand apart");
+            return refuse("has clauses that are not adjacent");
         }
         match family(self.graph, self.module, self.file, chunk) {
             Ok(relatives) if relatives.len() == 1 => Ok(()),
@@ -224,7 +224,7 @@ impl<'a> Split<'a> {
             }
             if let Some(node) = own_operator(self.graph, file, chunk, &[&self.module.name]) {
                 let operator = operator(node, file.text);
-                let reason = format!("`{operator}` means another function there");
+                let reason = format!("`{operator}` would resolve to another function there");
                 return Err(self.refuse(&reason, line(node)));
             }
             let start = chunk
@@ -271,7 +271,7 @@ impl<'a> Split<'a> {
                 .find(|edge| !self.moves(&edge.call.from_chunk));
             if let Some(edge) = stays.filter(|_| is_private) {
                 let reason = format!(
-                    "the private function {}/{} is needed on both sides",
+                    "the private function {}/{} is needed by both modules",
                     chunk.name, chunk.arity.1
                 );
                 return Err(self.refuse_at(&reason, format!("{}:{}", edge.path, edge.call.line)));

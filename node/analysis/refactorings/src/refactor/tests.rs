@@ -166,7 +166,7 @@ fn a_macro_that_knows_the_function_by_an_atom_gets_the_new_name() {
         &[("lib/p.ex", unclear)],
         "P.old/2",
         "new",
-        "more than one atom may name it",
+        "more than one atom may refer to it",
     );
 }
 
@@ -333,7 +333,7 @@ fn refuses_what_would_break() {
     );
     let application = "A.MixProject.application/0";
     check_refused(&[mix], application, "new", "Mix calls it by this name");
-    check_refused(&[a], "A", "new", "no function reference");
+    check_refused(&[a], "A", "new", "not a function reference");
     let importer = (
         "lib/b.ex",
         "defmodule B do\n  import A\n  def new(x), do: old(x)\nend\n",

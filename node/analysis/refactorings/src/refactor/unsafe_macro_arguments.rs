@@ -52,7 +52,7 @@ pub(super) fn treatment(file: &ParsedFile<'_>, call: Node<'_>, is_first: bool) -
         (Some(true), _) => return reads(),
         (Some(false), _) => return Treatment::Evaluates,
         (None, Some(("Logger", _))) => {
-            let reason = "Logger leaves it out when nobody wants the message";
+            let reason = "Logger does not evaluate it when the log level is disabled";
             return Treatment::MayLeaveOut(reason.to_owned());
         }
         (None, Some((module, _))) => {
@@ -117,7 +117,7 @@ pub(super) fn none_reads(file: &ParsedFile<'_>, code: Node<'_>) -> Result<(), Re
             && (!in_block || is_known)
             && let Treatment::ReadsCode(reason) = treatment(file, node, false)
         {
-            let hint = "change it by hand, and look at what the macro makes of it";
+            let hint = "change it by hand, and check what the macro expands to";
             return Err(Rejection::new(code.start_byte(), reason, hint));
         }
         (inner, above) = (node, node.parent());

@@ -53,7 +53,7 @@ impl<'a> Resolver<'a> {
             "match?" | "refute_receive" | "refute_received" if arguments.len() <= 3 => {
                 self.nested(|resolver| resolver.match_after_rest(&arguments));
             }
-            "binding" => self.hide(node, "binding() gives variables by their names"),
+            "binding" => self.hide(node, "binding() exposes variables by name"),
             _ => self.plain_call(node),
         }
     }

@@ -47,7 +47,7 @@ fn errors_have_their_cause() {
         ),
         (
             "defmodule A do\n  def one do\n    \"two\n  end\nend\n",
-            "3:5: the text that begins here has no end",
+            "3:5: the string that starts here is not terminated",
         ),
         // Names may be written either way.
         ("gr\u{f6}sse = 1\ngro\u{308}sse\n\"o\u{308}\"\n", ""),

@@ -82,7 +82,7 @@ defmodule Aiex.Mutants do
         say(
           measure: "unfit",
           subject: subject,
-          reason: "#{inspect(test.module)}#{name} fails when the module is only compiled anew"
+          reason: "#{inspect(test.module)}#{name} fails when the module is only recompiled"
         )
 
         false
@@ -215,7 +215,7 @@ defmodule Aiex.Mutants do
       restart()
       restore(original)
       failed = red_units(units, max_failures: 1)
-      if failed != [], do: throw({:stopped, "#{inspect(hd(failed).module)} fails after a mutant was taken away"})
+      if failed != [], do: throw({:stopped, "#{inspect(hd(failed).module)} fails after a mutant was removed"})
     end
   end
 

@@ -196,7 +196,7 @@ pub fn with_observations(mut proposal: TestProposal, observations: &[Observation
             proposal.skipped.push(Skipped {
                 function: function.to_owned(),
                 reason:
-                    "names a place, the day or a version of this machine, so no value is recorded"
+                    "depends on a path, the date or a version on this machine, so no value is recorded"
                         .to_owned(),
             });
         }
@@ -267,7 +267,7 @@ fn narrowed(
         .collect();
     if holds.is_empty() {
         return Err(refuse(
-            "no input of mine gives a value that could be checked",
+            "no generated input returns a value that could be checked",
         ));
     }
     let assertions = if wanted == Fit::Wrapped {

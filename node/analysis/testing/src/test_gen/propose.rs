@@ -117,7 +117,10 @@ impl Proposer<'_> {
         let arity = signature.arity;
         let function = format!("{}/{arity}", chunk.name);
         if chunk.implements.is_some() && is_process_callback(&chunk.name) {
-            self.skip(function, "a callback: its behaviour calls it".to_owned());
+            self.skip(
+                function,
+                "a callback, called through its behaviour".to_owned(),
+            );
             return;
         }
         let verdict = judge(self.graph, &chunk.id);

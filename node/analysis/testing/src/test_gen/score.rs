@@ -119,7 +119,7 @@ pub fn judge(
         if kept.iter().any(|(kept, _)| kept.id == test.id) {
             filtered.kept.push(test.id.clone());
         } else if passed.kept.contains(&test.id) {
-            let reason = "reaches no line and notices no mutant that others do not";
+            let reason = "covers no extra line and kills no extra mutant";
             filtered.dropped.push(dropping(test, reason));
         }
     }

@@ -375,7 +375,8 @@ fn what_passes_only_here_is_told_from_what_passes_now_and_then() {
         let dropped = filtered.dropped.iter().find(|it| it.id == id);
         dropped.map(|it| (it.is_bound(), it.reason.as_str()))
     };
-    let elsewhere = "gives something else in another folder, home, time zone, version or year";
+    let elsewhere =
+        "returns a different result with another directory, home, time zone, version or year";
     assert_eq!(judged("make/1 doctest"), Some((true, elsewhere)));
     let flaky = "flaky: failed in run 1: Assertion failed";
     assert_eq!(judged("make/1 spec"), Some((false, flaky)));

@@ -22,7 +22,8 @@ pub struct TestResult {
 }
 
 /// Why a test goes that passes here and fails elsewhere.
-const BOUND: &str = "gives something else in another folder, home, time zone, version or year";
+const BOUND: &str =
+    "returns a different result with another directory, home, time zone, version or year";
 
 /// A proposed test that is not offered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -343,17 +343,17 @@ pub fn compare(
 
 fn instead(seen: Option<&Observation>) -> String {
     match seen {
-        None => "nobody knows: it was not tried".to_owned(),
+        None => "unknown: it was not tried".to_owned(),
         Some(seen) => match seen.outcome {
             CallOutcome::Raised => format!("raises {}", seen.text),
             CallOutcome::Exited => "ends its process".to_owned(),
             CallOutcome::TimedOut => "takes more than a second".to_owned(),
             CallOutcome::Value if seen.bound => {
-                "something of this machine or this moment".to_owned()
+                "a value that depends on this machine or the current time".to_owned()
             }
-            CallOutcome::Value if !seen.stable => "another value each time".to_owned(),
+            CallOutcome::Value if !seen.stable => "a different value each time".to_owned(),
             CallOutcome::Value | CallOutcome::Compiled => {
-                "a value that cannot be written down".to_owned()
+                "a value that cannot be written as a literal".to_owned()
             }
         },
     }

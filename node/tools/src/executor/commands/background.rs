@@ -27,7 +27,7 @@ impl Executor {
         };
         match self.sandbox().tier() {
             Tier::Container => Err(refusal(
-                "under a command prefix nothing runs in the background",
+                "background commands are not supported with a command prefix",
             )),
             Tier::Landlock if wanted.port.is_some() => {
                 Err(refusal("opening a port needs bubblewrap"))

@@ -157,7 +157,7 @@ impl Effects {
             lines.push_str("[the project is too large to see what the command changed]\n");
         }
         if self.made_git {
-            lines.push_str("[the command made a .git; look into it before git runs here]\n");
+            lines.push_str("[the command created a .git; inspect it before running git here]\n");
         }
         lines
     }

@@ -125,7 +125,7 @@ impl Executor {
             return Ok(answer.text("checkup").unwrap_or_default());
         }
         let output = answer.finished.combined();
-        let told = telling_line(&output).unwrap_or_else(|| "it says nothing".to_owned());
+        let told = telling_line(&output).unwrap_or_else(|| "no output".to_owned());
         let known = obstacles::explain(&answer.needs(), &output, self).filter(|it| it.is_certain);
         Err(known.unwrap_or_else(|| {
             Blocked::new(
@@ -190,9 +190,9 @@ fn dependencies(facts: &[Vec<&str>]) -> Tried {
     }
     Ok(match (of("built").count(), of("unbuilt").count()) {
         (0, 0) => "the project has none".to_owned(),
-        (built, 0) => format!("all {built} fit mix.lock"),
+        (built, 0) => format!("all {built} match mix.lock"),
         (built, unbuilt) => format!(
-            "all {} fit mix.lock; the first check compiles {unbuilt}, unless you run `mix test` before",
+            "all {} match mix.lock; the first check compiles {unbuilt}, unless you run `mix test` before",
             built + unbuilt
         ),
     })

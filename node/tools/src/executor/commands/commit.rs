@@ -32,10 +32,7 @@ const REFUSALS: [(&str, &str); 6] = [
         "a merge, rebase, cherry-pick or revert is in progress",
         YOURSELF,
     ),
-    (
-        "Git does not take this name for a branch",
-        "choose another name",
-    ),
+    ("this is not a valid Git branch name", "choose another name"),
     (
         "the branch exists already",
         "choose a new name, or leave `branch` out",

@@ -29,7 +29,7 @@ impl Executor {
             return Err(Error::HostUnlisted { host });
         }
         if self.sandbox().tier() != Tier::Bubblewrap {
-            let reason = "a list of hosts needs bubblewrap".to_owned();
+            let reason = "a host allowlist needs bubblewrap".to_owned();
             return Err(Error::Unenforceable { reason });
         }
         self.check_program("curl")

@@ -77,14 +77,19 @@ impl Executor {
             let version = told(&answer).get("version").copied().unwrap_or_default();
             if !said.contains(&format!("Mix {version} ")) {
                 return Err(format!(
-                    "{} is not of the same Elixir as {}",
+                    "{} is from a different Elixir installation than {}",
                     mix.display(),
                     elixir.display()
                 ));
             }
         }
         let found = Toolchain::of_answer(&answer, &self.config.project_root, variables);
-        found.ok_or_else(|| format!("{} leads to no Elixir on this machine", elixir.display()))
+        found.ok_or_else(|| {
+            format!(
+                "{} does not resolve to an Elixir installation on this machine",
+                elixir.display()
+            )
+        })
     }
 
     /// In the project's directory, which decides the version. It can decide the program, too, so that changes nothing.

@@ -28,7 +28,7 @@ impl Executor {
             Tier::Bubblewrap => {}
             Tier::Container | Tier::Unsandboxed => {
                 return Err(Error::Unenforceable {
-                    reason: "a list of hosts needs a sandbox".into(),
+                    reason: "a host allowlist needs a sandbox".into(),
                 });
             }
             Tier::Landlock | Tier::Seatbelt | Tier::None => {

@@ -96,7 +96,7 @@ impl Executor {
         if root.hidden().any(|own| place.starts_with(own)) {
             return Err(Error::PathRefused {
                 path: given.to_owned(),
-                reason: "it belongs to aiex itself",
+                reason: "it is internal to aiex",
             });
         }
         self.rules.check_read(&place).map(|()| path)
@@ -211,7 +211,7 @@ pub(super) fn output_of(finished: Finished) -> Result<String> {
 fn newest_commits(log: &str) -> String {
     let mut text = String::from_iter(log.split_inclusive('\n').take(COMMITS_MAX));
     if text.len() < log.len() {
-        text.push_str("[there are older commits; to go on, end `revision` at the last one]\n");
+        text.push_str("[there are older commits; to continue, end `revision` at the last one]\n");
     }
     text
 }

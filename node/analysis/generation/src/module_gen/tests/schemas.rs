@@ -174,13 +174,13 @@ fn fields_are_checked() {
     check_refused(
         Schema,
         &["a", "b", "a:integer"],
-        "\"a\" is no field: it is given twice",
+        "\"a\" is not a valid field: it is given twice",
     );
-    check_refused(Schema, &["id:integer"], "by itself");
+    check_refused(Schema, &["id:integer"], "automatically");
     check_refused(GenServer, &["a"], "genserver has no fields");
     let many: Vec<String> = (0..51).map(|at| format!("f{at}")).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
-    check_refused(Struct, &many, "50 fields at most");
+    check_refused(Struct, &many, "at most 50 fields");
 }
 
 #[test]

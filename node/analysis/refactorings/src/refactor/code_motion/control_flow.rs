@@ -70,16 +70,16 @@ fn obstacle(file: &ParsedFile<'_>, owner: Node<'_>) -> Option<Obstacle> {
     }
     let Some(name) = call_name(owner, file.text) else {
         return Some(Obstacle::elsewhere(
-            "it stands in a function, which runs when it is called",
+            "it is inside an anonymous function, which runs only when called",
         ));
     };
     Some(match name {
-        "if" | "unless" | "case" | "cond" | "with" => Obstacle::perhaps(format!(
-            "it stands in a branch of `{name}`, which may not run"
-        )),
-        "for" => Obstacle::perhaps("`for` may run it often or never"),
-        "try" => Obstacle::perhaps("it stands in a `try`, which may rescue what it raises"),
-        "receive" => Obstacle::perhaps("it stands behind a `receive`, which waits"),
-        _ => Obstacle::elsewhere(format!("it stands in the block of the macro `{name}`")),
+        "if" | "unless" | "case" | "cond" | "with" => {
+            Obstacle::perhaps(format!("it is in a branch of `{name}`, which may not run"))
+        }
+        "for" => Obstacle::perhaps("`for` may run it many times or never"),
+        "try" => Obstacle::perhaps("it is inside a `try`, which may rescue what it raises"),
+        "receive" => Obstacle::perhaps("it comes after a `receive`, which blocks"),
+        _ => Obstacle::elsewhere(format!("it is inside the block of the macro `{name}`")),
     })
 }

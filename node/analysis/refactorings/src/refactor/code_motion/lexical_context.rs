@@ -56,7 +56,7 @@ fn of_its_function(file: &ParsedFile<'_>, (start, end): (usize, usize)) -> Optio
         };
         if is_own && found.is_none() {
             let text = file.slice(node).lines().next().unwrap_or_default();
-            let reason = format!("`{text}` belongs to this one function");
+            let reason = format!("`{text}` depends on the enclosing function");
             found = Some((node.start_byte(), reason));
         }
         found.is_none()
@@ -88,7 +88,7 @@ pub(in crate::refactor) fn of_its_module(
                 _ => false,
             };
         if is_own && found.is_none() {
-            let reason = format!("{} is another one there", file.slice(node));
+            let reason = format!("{} would differ there", file.slice(node));
             found = Some((node.start_byte(), reason));
         }
         found.is_none()
@@ -194,7 +194,7 @@ fn touched(
             What::Alias => {
                 let first = text.split('.').next().unwrap_or_default().trim();
                 let is_named = node.kind() == "alias" && shorts.contains(&first);
-                is_named.then(|| format!("{first} means another module there, by this alias"))
+                is_named.then(|| format!("this alias makes {first} refer to another module there"))
             }
             What::Import => {
                 let name = call_name(node, file.text);
@@ -206,7 +206,7 @@ fn touched(
                         && !file.text.contains(&private)
                 });
                 name.map(|name| {
-                    format!("`{name}` may come from this import, which is not in force there")
+                    format!("`{name}` may come from this import, which is not in scope there")
                 })
             }
         };

@@ -61,7 +61,7 @@ pub(super) fn sites<'t>(
             .named_descendant_for_byte_range(start, end)
             .unwrap_or_else(|| file.root());
         if !matches!(call.form, CallForm::Plain | CallForm::Piped) {
-            return Err(refuse(name, "it is named here without being called"));
+            return Err(refuse(name, "it is referenced here without being called"));
         }
         if call.from_chunk == chunk.id {
             return Err(refuse(name, "it calls itself"));

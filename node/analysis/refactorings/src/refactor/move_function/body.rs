@@ -18,7 +18,7 @@ pub(super) fn written(moved: &Move<'_>, file: &ParsedFile<'_>) -> Result<String,
         .chunk
         .spans
         .first()
-        .ok_or_else(|| moved.refuse("it has no text", 0))?;
+        .ok_or_else(|| moved.refuse("its source is not available", 0))?;
     let (start, end) = (span.start_byte as usize, span.end_byte as usize);
     let old = &moved.from.0.name;
     let mut splices = Vec::new();
@@ -76,7 +76,7 @@ pub(super) fn written(moved: &Move<'_>, file: &ParsedFile<'_>) -> Result<String,
     splices.dedup();
     let text = apply(text, &splices);
     let text = text.and_then(|text| apply(&text, &moved.documented(&text)));
-    let text = text.ok_or_else(|| moved.refuse("two changes meet in one place", 0))?;
+    let text = text.ok_or_else(|| moved.refuse("two edits overlap", 0))?;
     Ok(format!("\n\n{}{}", file.indent(start), text.trim_end()))
 }
 

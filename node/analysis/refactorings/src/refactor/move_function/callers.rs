@@ -96,11 +96,11 @@ pub(in crate::refactor) fn redirected(
         CallForm::Plain | CallForm::Piped | CallForm::Capture => {}
         CallForm::Component | CallForm::Template => return Err("a template calls it here"),
         CallForm::Delegate | CallForm::ModuleFunctionArgs | CallForm::Named => {
-            return Err("it is named here as an atom");
+            return Err("it is referenced here as an atom");
         }
-        CallForm::Traced => return Err("no text shows this call"),
-        CallForm::Route => return Err("a router leads requests to it here"),
-        CallForm::Child | CallForm::Association => return Err("its module is named here"),
+        CallForm::Traced => return Err("this call is not visible in the source"),
+        CallForm::Route => return Err("a router dispatches requests to it here"),
+        CallForm::Child | CallForm::Association => return Err("its module is referenced here"),
     }
     let start = edge.call.name_start_byte as usize;
     let name = root

@@ -52,16 +52,16 @@ pub(super) fn refuse_asked(
         let call = edge.call;
         let reason = match call.form {
             CallForm::Named if !is_implied(&edge) => match another(graph, &edge) {
-                Some(other) => format!("this also names {other}"),
+                Some(other) => format!("this also refers to {other}"),
                 None => continue,
             },
             _ if !is_implied(&edge) => continue,
-            CallForm::Route => "`resources` leads requests to it by this name".to_owned(),
+            CallForm::Route => "`resources` routes requests to it by this name".to_owned(),
             CallForm::Child => "a supervisor starts its module by this name".to_owned(),
             CallForm::Named => {
                 let text = text_of(sources, edge.path)?;
                 let declaration = text.lines().nth(call.line as usize - 1).unwrap_or_default();
-                format!("`{}` asks for a function of this name", declaration.trim())
+                format!("`{}` requires a function of this name", declaration.trim())
             }
             _ => continue,
         };
@@ -112,7 +112,7 @@ pub(super) fn refuse_overriding(
         Some(other) => Err(Error::RenameRefused {
             reference: subject.reference(),
             reason: format!(
-                "`use {}` defines it, too, and that one would answer to the old name",
+                "`use {}` also defines it, and calls of the old name would reach that definition",
                 other.by
             ),
             place: other.place,
@@ -147,7 +147,9 @@ pub(super) fn refuse_quoted(
         None => Ok(()),
         Some(user) => Err(Error::RenameRefused {
             reference: subject.reference(),
-            reason: format!("quoted code calls it, and in {user} that may mean another one"),
+            reason: format!(
+                "quoted code calls it, and in {user} that may resolve to another function"
+            ),
             place: format!("{}:{}", edge.path, call.line),
         }),
     }

@@ -24,7 +24,7 @@ pub(super) fn letters(
         .ok_or_else(|| Error::RenameRefused {
             reference: subject.reference(),
             reason: format!(
-                "`~{}` calls it, so its new name must be one like sigil_x",
+                "`~{}` calls it, so its new name must have the form sigil_x",
                 subject.name.trim_start_matches(SIGIL)
             ),
             place: place.to_owned(),

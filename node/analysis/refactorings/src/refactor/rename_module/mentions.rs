@@ -51,7 +51,7 @@ pub(super) fn follow(
                 rewrite,
                 start,
                 weight,
-                format!("a text mentions {name}; --mentions changes it, too"),
+                format!("a text mentions {name}; pass --mentions to update it too"),
             ));
         }
     }
@@ -68,7 +68,7 @@ pub(super) fn of_computed_names(rewrite: &Rewrite<'_>) -> Vec<Warning> {
             .renames
             .keys()
             .find(|name| name.starts_with(&below))?;
-        let message = format!("a name is put together here, and may be {name}");
+        let message = format!("a name is built dynamically here, and may be {name}");
         Some(warning(rewrite, computed.start, Weight::Code, message))
     });
     computed.collect()
@@ -104,9 +104,9 @@ pub(super) fn of_running_parts(rewrite: &Rewrite<'_>) -> Vec<Warning> {
             .root_node()
             .descendant_for_byte_range(name.start, name.end);
         let message = if is_configuration {
-            "the configuration names the module here and was changed; settings outside the project must follow"
+            "the module was renamed in this configuration; update settings outside the project too"
         } else if node.is_some_and(|node| is_child(node, rewrite.text)) {
-            "a supervisor starts it here; the id of the child follows the name"
+            "a supervisor starts it here; the child id changes with the name"
         } else {
             continue;
         };

@@ -63,7 +63,7 @@ impl RenamedTask {
             path: path.to_owned(),
             line,
             message: format!(
-                "`mix {old}` becomes `mix {new}`; people and scripts outside the project must follow"
+                "`mix {old}` becomes `mix {new}`; update scripts outside the project too"
             ),
         }
     }
@@ -85,7 +85,7 @@ impl RenamedTask {
             let (weight, hint) = if is_word {
                 (Weight::Code, "")
             } else {
-                (Weight::Text, "; --mentions changes it, too")
+                (Weight::Text, "; pass --mentions to update it too")
             };
             out.warnings.push(Warning {
                 weight,

@@ -310,7 +310,7 @@ impl<'a> Rewrite<'a> {
             what: super::WHAT,
             reason,
             place: format!("{}:{}", self.file.path, position(self.text, at)),
-            hint: "choose another name, or change that place first",
+            hint: "choose another name, or change that code first",
         }
     }
 }

@@ -68,7 +68,7 @@ pub(super) fn rewrite(
                 weight: Weight::Text,
                 path: file.path.clone(),
                 line: text[..at].matches('\n').count() as u32 + 1,
-                message: format!("a text mentions {name}; --mentions changes it, too"),
+                message: format!("a text mentions {name}; pass --mentions to update it too"),
             });
         }
     }
@@ -161,6 +161,6 @@ fn refuse(reason: &str, place: String) -> Error {
         what: WHAT,
         reason: reason.to_owned(),
         place,
-        hint: "choose another name, or change that place first",
+        hint: "choose another name, or change that code first",
     }
 }

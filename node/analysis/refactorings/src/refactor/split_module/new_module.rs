@@ -75,7 +75,7 @@ fn piece(
         shown.sort();
         apply(&text, &shown)
     });
-    let text = text.ok_or_else(|| split.refuse("two changes meet in one place", line))?;
+    let text = text.ok_or_else(|| split.refuse("two edits overlap", line))?;
     Ok(format!("{}{}", file.indent(start), text.trim_end()))
 }
 
@@ -160,7 +160,10 @@ fn calls(split: &Split<'_>, file: &ParsedFile<'_>) -> Result<Vec<Splice>, Error>
             ));
         }
         if edge.call.form == CallForm::Component {
-            return Err(split.refuse("a template calls what stays", line));
+            return Err(split.refuse(
+                "a template calls a component that stays in the old module",
+                line,
+            ));
         }
         if edge.call.module.is_none() {
             found.push(Splice::new(at, at, format!("{old}.")));

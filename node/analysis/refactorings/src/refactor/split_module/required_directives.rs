@@ -137,7 +137,7 @@ fn attributes(split: &Split<'_>, file: &ParsedFile<'_>, needs: &mut Needs) -> Re
         } else if has_calls(file, &file.text[start..end]) {
             let line = file.text[..start].matches('\n').count() as u32 + 1;
             return Err(split.refuse(
-                &format!("@{name} is needed on both sides and its value is computed"),
+                &format!("@{name} is needed by both modules and its value is computed"),
                 line,
             ));
         }
@@ -208,7 +208,7 @@ fn imports(split: &Split<'_>, file: &ParsedFile<'_>, needs: &mut Needs) -> Resul
             let name = format!("{}/{}", call.function, call.arity);
             let import = import.ok_or_else(|| {
                 split.refuse(
-                    &format!("it needs {name}, and nothing says which import gives it"),
+                    &format!("it needs {name}, and it is unclear which import provides it"),
                     call.line,
                 )
             })?;
@@ -225,7 +225,7 @@ fn imports(split: &Split<'_>, file: &ParsedFile<'_>, needs: &mut Needs) -> Resul
         });
         let Some(statement) = statement else {
             return Err(split.refuse(
-                &format!("the import of {} stands inside other code", import.module),
+                &format!("the import of {} is inside other code", import.module),
                 import.line,
             ));
         };

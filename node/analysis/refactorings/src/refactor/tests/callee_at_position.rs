@@ -62,7 +62,7 @@ fn a_function_is_changed_where_it_is_called() {
         ),
         (
             "  def price(x), do: ‸Enum.sum(x)",
-            "sum/1 is called here, which is no function of this module",
+            "sum/1 is called here, but is not a function of this module",
         ),
     ] {
         check_refused(Refactoring::InlineFunction, "", &module(body), reason);

@@ -89,7 +89,7 @@ fn what_may_fail_or_act_runs_next_or_stays() {
     for (marked, reason) in [
         (
             "→n = String.to_integer(t)\ntry do\n  div(10, n)\nrescue\n  _ -> 0\nend",
-            "`String.to_integer(t)` may raise, and would run later than now: it stands in a `try`, which may rescue what it raises (lib/a.ex:4:11)",
+            "`String.to_integer(t)` may raise, and would run later than now: it is inside a `try`, which may rescue what it raises (lib/a.ex:4:11)",
         ),
         (
             "→n = String.to_integer(t)\nif c, do: n, else: 0",
@@ -97,15 +97,15 @@ fn what_may_fail_or_act_runs_next_or_stays() {
         ),
         (
             "→n = Map.fetch!(m, :a)\nsend(p, 1)\nn + 1",
-            "after `send(p, 1)`, which may act on the world",
+            "after `send(p, 1)`, which may have side effects",
         ),
         ("→n = a + 1\nc && n", "it does not always run"),
-        ("→n = a + 1\nfn -> n end", "in a function, which runs when"),
-        ("→n = hd(a)\nEnum.map(b, &(&1 + n))", "belongs to a capture"),
-        ("→n = a / b\nfor c <- d, do: c * n", "often or never"),
+        ("→n = a + 1\nfn -> n end", "inside an anonymous function"),
+        ("→n = hd(a)\nEnum.map(b, &(&1 + n))", "part of a capture"),
+        ("→n = a / b\nfor c <- d, do: c * n", "many times or never"),
         (
             "→n = elem(a, 1)\nreceive do\n  b -> b + n\nend",
-            "behind a `receive`",
+            "after a `receive`",
         ),
         (
             "→n = elem(a, 1)\ncase b do\n  1 -> n\n  _ -> 2\nend",
@@ -124,7 +124,7 @@ fn what_may_fail_or_act_runs_next_or_stays() {
             "‸n = Enum.map(a, fn b -> send(p, b) end)\nc()\nn",
             "`Enum.map(a, fn b -> send(p, b) end)` may act",
         ),
-        ("→n = Enum.map(a, f)\nc && n", "may act on the world"),
+        ("→n = Enum.map(a, f)\nc && n", "may have side effects"),
         (
             "if a do\n  →x = b()\nelse\n  1\nend",
             "the result of the block",
@@ -159,12 +159,12 @@ fn an_expression_gets_its_name_before_nothing_that_acts() {
     for (marked, reason) in [
         (
             "{send(p, 1), «String.to_integer(t)»}",
-            "it would run before `send(p, 1)`, which may act on the world, and `String.to_integer(t)` may raise",
+            "it would run before `send(p, 1)`, which may have side effects, and `String.to_integer(t)` may raise",
         ),
         ("f(hd(a), «g(1)»)", "it would run before `hd(a)`"),
         ("a && «a.b»", "does not always run"),
-        ("&f(&1, «{&1}»)", "a capture around it"),
-        ("Logger.debug(«g(1)»)", "when nobody wants the message"),
+        ("&f(&1, «{&1}»)", "an enclosing capture"),
+        ("Logger.debug(«g(1)»)", "when the log level is disabled"),
     ] {
         check_refused(Refactoring::ExtractVariable, "new", &within(marked), reason);
     }
@@ -249,7 +249,7 @@ fn quoted_code_takes_a_value_where_it_is_unquoted() {
     for (body, reason) in [
         (
             "    →x = g(a)\n    quote do: {unquote(h(b)), unquote(x)}",
-            "after `h(b)`, which may act on the world",
+            "after `h(b)`, which may have side effects",
         ),
         (
             "    →x = g(a)\n    quote unquote: false do\n      unquote(x)\n    end",
@@ -297,11 +297,11 @@ fn a_function_moves_into_callers_where_it_means_the_same() {
         ),
         (
             "  def f(x), do: g(x)\n  →defp g(x), do: {x, __ENV__.function}",
-            "`__ENV__` belongs to this one function",
+            "`__ENV__` depends on the enclosing function",
         ),
         (
             "  alias Shop.Cart\n  def f(x), do: g(x)\n  alias Other.Cart\n  →defp g(x), do: Cart.add(x)",
-            "Cart means another module there",
+            "this alias makes Cart refer to another module there",
         ),
         (
             "  def f(x), do: g(String.to_integer(x), 1)\n  →defp g(x, y), do: if(y, do: x)",
@@ -309,7 +309,7 @@ fn a_function_moves_into_callers_where_it_means_the_same() {
         ),
         (
             "  def f(x), do: g(hd(x))\n  →defp g(x) do\n    try do\n      x\n    rescue\n      _ -> 1\n    end\n  end",
-            "in a `try`",
+            "inside a `try`",
         ),
         (
             "  def f(x), do: g(hd(x))\n  →defp g(_), do: 1",
@@ -321,7 +321,7 @@ fn a_function_moves_into_callers_where_it_means_the_same() {
         ),
         (
             "  def f(a), do: g(a)\n  →defp g(x), do: {x, binding()}",
-            "by their names",
+            "variables by name",
         ),
     ] {
         check_refused(Refactoring::InlineFunction, "", &module(body), reason);
@@ -333,7 +333,7 @@ fn code_becomes_a_function_where_it_means_the_same() {
     for (body, reason) in [
         (
             "  def f(x), do: {x, «__ENV__.function»}",
-            "`__ENV__` belongs to this one function",
+            "`__ENV__` depends on the enclosing function",
         ),
         (
             "  def f(x), do: case(x, do: «(1 -> 2; _ -> 3)»)",

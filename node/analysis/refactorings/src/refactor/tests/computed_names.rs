@@ -94,7 +94,7 @@ fn names_put_together_at_run_time_are_told() {
     let told: Vec<&str> = plan.warnings.iter().map(|it| it.message.as_str()).collect();
     assert_eq!(
         told,
-        ["a name is put together here, and may be Shop.Kinds.Text"]
+        ["a name is built dynamically here, and may be Shop.Kinds.Text"]
     );
 }
 

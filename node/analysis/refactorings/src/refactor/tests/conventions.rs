@@ -90,28 +90,28 @@ fn functions_of_a_module_that_a_declaration_names_stay() {
     let module = "defmodule W.C do\n  def init(o), do: o\n  def call(c, _), do: c\n  def show(c, _), do: c\n  def start(_, _), do: 1\n  def main(a), do: a\n  def on_mount(_, _, _, s), do: s\n  def child_spec(a), do: a\nend\n";
     let router =
         |routes: &str| format!("defmodule W.R do\n  use Phoenix.Router\n  {routes}\nend\n");
-    let resources = "`resources` leads requests to it by this name (lib/r.ex:3)";
+    let resources = "`resources` routes requests to it by this name (lib/r.ex:3)";
     for (text, function, reason) in [
         (router("resources \"/items\", W.C"), "show/2", resources),
         (router("resources \"/items\", W.C, only: @some"), "show/2", resources),
         (router("resources \"/items\", W.C, except: [:index], singleton: true"), "show/2", resources),
         (router("scope \"/\", W do resources \"/a\", C do resources \"/b\", B end end"), "show/2", resources),
-        (router("plug W.C"), "call/2", "`plug W.C` asks for a function of this name (lib/r.ex:3)"),
+        (router("plug W.C"), "call/2", "`plug W.C` requires a function of this name (lib/r.ex:3)"),
         (router("plug W.C, a: 1"), "init/1", "`plug W.C, a: 1` asks"),
         (router("forward \"/a\", W.C"), "call/2", "`forward \"/a\", W.C` asks"),
-        (router("get \"/a\", to: W.C"), "call/2", "asks for a function"),
+        (router("get \"/a\", to: W.C"), "call/2", "requires a function"),
         (router("action_fallback W.C"), "call/2", "`action_fallback W.C` asks"),
         (router("on_mount {W.C, :admin}"), "on_mount/4", "`on_mount {W.C, :admin}` asks"),
-        (router("live_session :a, on_mount: [W.C] do\n  end"), "on_mount/4", "asks for a function"),
+        (router("live_session :a, on_mount: [W.C] do\n  end"), "on_mount/4", "requires a function"),
         (
             "defmodule P do\n  use Mix.Project\n  def application, do: [mod: {W.C, []}]\nend\n".to_owned(),
             "start/2",
-            "asks for a function",
+            "requires a function",
         ),
         (
             "defmodule P do\n  use Mix.Project\n  def project, do: [escript: [main_module: W.C]]\nend\n".to_owned(),
             "main/1",
-            "asks for a function",
+            "requires a function",
         ),
         (
             "defmodule P do\n  use Application\n  def start(_, _), do: Supervisor.start_link([W.C], strategy: :one_for_one)\nend\n".to_owned(),
@@ -132,8 +132,7 @@ fn what_use_defines_too_keeps_its_name() {
     let base = "defmodule Base do\n  defmacro __using__(_) do\n    quote do\n      def label, do: \"base\"\n      defoverridable label: 0\n    end\n  end\nend\n";
     let own = "defmodule Item do\n  use Base\n  def label, do: \"item\"\nend\n";
     let files = [("lib/base.ex", base), ("lib/item.ex", own)];
-    let reason =
-        "`use Base` defines it, too, and that one would answer to the old name (lib/base.ex:4)";
+    let reason = "`use Base` also defines it, and calls of the old name would reach that definition (lib/base.ex:4)";
     check_refused(&files, "Item.label/0", "title", reason);
 }
 
@@ -167,14 +166,15 @@ fn a_sigil_follows_its_function() {
     let before = sources(&[("lib/k.ex", &text("k"))]);
     let (after, _) = renamed(&before, "K.sigil_k/2", "sigil_m").expect("renamed");
     assert_eq!(after["lib/k.ex"], text("m"));
-    let reason = "`~k` calls it, so its new name must be one like sigil_x (lib/k.ex:3)";
+    let reason = "`~k` calls it, so its new name must have the form sigil_x (lib/k.ex:3)";
     check_refused(&[("lib/k.ex", &text("k"))], "K.sigil_k/2", "words", reason);
 }
 
 #[test]
 fn functions_made_by_code_are_told_as_such() {
     let money = "defmodule Money do\n  for {name, rate} <- [eur: 1] do\n    def unquote(:\"from_#{name}\")(x), do: x * unquote(rate)\n  end\n  def pay, do: from_eur(3)\nend\n";
-    let made = "Money writes functions whose names are made when it compiles (lib/money.ex:3)";
+    let made =
+        "Money generates functions whose names are computed at compile time (lib/money.ex:3)";
     let base = "defmodule Base do\n  defmacro __using__(_) do\n    quote do\n      def label(x), do: x\n    end\n  end\nend\n";
     let item = "defmodule Item do\n  use Base\nend\n";
     let files = sources(&[
@@ -244,12 +244,12 @@ fn views_are_found_by_the_names_of_templates() {
         (
             "render(conn)",
             "W.PageJSON.show/1",
-            "asks for a function of this name (lib/c.ex:3)",
+            "requires a function of this name (lib/c.ex:3)",
         ),
         (
             "render(conn, :show)",
             "W.PageJSON.show/1",
-            "this also names W.PageHTML.show/1 (lib/c.ex:3)",
+            "this also refers to W.PageHTML.show/1 (lib/c.ex:3)",
         ),
     ] {
         let controller = controller(body);
@@ -296,7 +296,7 @@ fn a_view_is_the_one_that_was_put() {
         ],
         "W.Oops.old/1",
         "new",
-        "this also names W.PageHTML.old/1 (lib/c.ex:3)",
+        "this also refers to W.PageHTML.old/1 (lib/c.ex:3)",
     );
 }
 
@@ -359,7 +359,7 @@ fn whoever_gets_a_module_may_call_its_functions() {
         "def f(s), do: run(s, {W.Hook, 1})",
     ] {
         let text = format!("defmodule W do\n  {body}\nend\n");
-        let reason = "2: whoever gets W.Hook here may call W.Hook.on_mount/4";
+        let reason = "2: code that receives W.Hook here may call W.Hook.on_mount/4";
         assert_eq!(told(&text, "W.Hook.on_mount/4"), [reason], "{body}");
         assert_eq!(told(&text, "W.Hook.own/1"), Vec::<String>::new(), "{body}");
     }
@@ -381,7 +381,8 @@ fn whoever_gets_a_module_may_call_its_functions() {
 fn quoted_code_calls_what_its_user_has() {
     let kit = "defmodule Kit do\n  defmacro m(x), do: quote(do: help(unquote(x)))\n  def help(x), do: x\nend\n";
     let user = "defmodule User do\n  import Kit, only: [m: 1]\n  def help(x), do: [x]\n  def f, do: m(1)\nend\n";
-    let reason = "quoted code calls it, and in User that may mean another one (lib/kit.ex:2)";
+    let reason =
+        "quoted code calls it, and in User that may resolve to another function (lib/kit.ex:2)";
     let files = [("lib/kit.ex", kit), ("lib/user.ex", user)];
     check_refused(&files, "Kit.help/1", "other", reason);
     let user =

@@ -108,8 +108,8 @@ fn the_command_of_a_task_follows_where_mix_reads_it() {
         told,
         [
             "lib/c.ex:4 a text mentions `mix shop.import`",
-            "lib/mix/tasks/shop.import.ex:1 `mix shop.import` becomes `mix shop.load`; people and scripts outside the project must follow",
-            "lib/c.ex:2 a text mentions `mix shop.import`; --mentions changes it, too",
+            "lib/mix/tasks/shop.import.ex:1 `mix shop.import` becomes `mix shop.load`; update scripts outside the project too",
+            "lib/c.ex:2 a text mentions `mix shop.import`; pass --mentions to update it too",
         ]
     );
 }

@@ -93,7 +93,7 @@ fn a_function_that_shares_its_calls_with_another_stays() {
     let refused = rename_function(&graph(&before), &before, "A.f/2", "h").err();
     let refused = refused.map(|error| error.to_string()).unwrap_or_default();
     assert!(
-        refused.contains("f/3 takes calls with as many arguments"),
+        refused.contains("f/3 accepts the same number of arguments"),
         "{refused}"
     );
 }
@@ -108,7 +108,7 @@ fn a_function_that_needs_its_module_stays() {
         ("@x 1\n  def f, do: @x", "it needs the attribute @x"),
         (
             "import Enum\n  def f, do: at([], 0)",
-            "it needs at/2, which an import gives",
+            "it needs at/2, which is imported",
         ),
         (
             "require Logger\n  def f, do: Logger.info(1)",
@@ -116,11 +116,11 @@ fn a_function_that_needs_its_module_stays() {
         ),
         (
             "def f, do: 1\n  def g, do: apply(A, :f, [])",
-            "it is named here as an atom",
+            "it is referenced here as an atom",
         ),
         (
             "def f, do: 1\n  def g, do: {:custom, __MODULE__, :f, 1}",
-            "it is named here as an atom",
+            "it is referenced here as an atom",
         ),
         (
             "@compile {:inline, f: 0}\n  def f, do: 1",
@@ -128,7 +128,7 @@ fn a_function_that_needs_its_module_stays() {
         ),
         (
             "def f, do: 1\n  parser(traverse: :f)",
-            "an atom here may name it",
+            "an atom here may refer to it",
         ),
         (
             "def f, do: 1\n  def g(x), do: x.f()",
@@ -138,15 +138,15 @@ fn a_function_that_needs_its_module_stays() {
             "@doc \"\"\"\n      iex> f()\n  \"\"\"\n  def g, do: 1\n  def f, do: 1",
             "an example here calls it without its module",
         ),
-        ("def f, do: __ENV__.module", "__ENV__ is another one there"),
-        ("use B\n  def f, do: super()", "super is another one there"),
+        ("def f, do: __ENV__.module", "__ENV__ would differ there"),
+        ("use B\n  def f, do: super()", "super would differ there"),
         (
             "doc_since(1)\n  def f, do: 1",
             "`doc_since(1)` above may belong to it",
         ),
         (
             "defp f, do: 1\n  def g, do: f()",
-            "it is no public function",
+            "it is not a public function",
         ),
         ("def f, do: 1\n  def g, do: 1\n  def f(1), do: 1", ""),
         ("use GenServer\n  def f, do: 1", ""),
@@ -227,7 +227,7 @@ fn no_move_makes_two_modules_wait_for_each_other() {
         let refused = moved(&files, target, destination).err();
         let reason = refused.map(|error| error.to_string()).unwrap_or_default();
         assert_eq!(
-            reason.contains("to be compiled"),
+            reason.contains("compile-time cycle"),
             waits,
             "{target}: {reason}"
         );
@@ -301,7 +301,7 @@ fn what_supervisors_and_exceptions_call_stays() {
         "{error}"
     );
     let error = moved(&files, "E.message/1", "B").unwrap_err().to_string();
-    assert!(error.contains("raises the exception calls it"), "{error}");
+    assert!(error.contains("when the exception is raised"), "{error}");
 }
 
 #[test]
@@ -313,7 +313,7 @@ fn an_operator_means_another_function_in_a_module_that_defines_it() {
     let refused = refused.map(|error| error.to_string()).unwrap_or_default();
     assert_eq!(
         refused,
-        "cannot move the function: `+` means another function there (lib/bag.ex:2)"
+        "cannot move the function: `+` would resolve to another function there (lib/bag.ex:2)"
     );
     moved(&files, "Bag.g/1", "Sum").unwrap_or_else(|error| panic!("{error}"));
 }
@@ -345,7 +345,7 @@ fn atoms_that_may_name_what_moves_are_places_to_look_at() {
         let plan = plan(&graph(&before), &before, &request).unwrap();
         let warnings = plan.warnings.iter();
         let found = warnings
-            .filter(|it| it.message == "the atom may name Bag.f/1" && it.path == "lib/use.ex");
+            .filter(|it| it.message == "the atom may refer to Bag.f/1" && it.path == "lib/use.ex");
         assert_eq!(found.map(|it| it.line).next(), at, "{plan:?}");
     }
 }

@@ -117,18 +117,18 @@ fn a_rename_that_would_change_a_meaning_is_refused() {
         ("x", "‸x = 1", "it has this name already"),
         ("new", "‸_x = 1", "it is never read"),
         ("_x", "‸x = 1\nx", "it is read"),
-        ("end", "‸x = 1", "no name for a variable"),
-        ("X", "‸x = 1", "no name for a variable"),
-        ("_", "‸x = 1", "no name for a variable"),
-        ("__MODULE__", "‸x = 1", "no name for a variable"),
-        ("new", "x = ‸y", "nothing in sight binds `y`"),
+        ("end", "‸x = 1", "not a valid variable name"),
+        ("X", "‸x = 1", "not a valid variable name"),
+        ("_", "‸x = 1", "not a valid variable name"),
+        ("__MODULE__", "‸x = 1", "not a valid variable name"),
+        ("new", "x = ‸y", "`y` is not bound in this scope"),
         ("new", "‸:x", "there is no variable here"),
         (
             "new",
             "→{x, y} = 1",
             "there are several variables here: x at 1:2, y at 1:5",
         ),
-        ("new", "‸x = 1\nbinding()", "by their names"),
+        ("new", "‸x = 1\nbinding()", "variables by name"),
         ("new", "‸x = 1\n~H\"{x}\"", "the template here may use it"),
         ("new", "quote do\n  ‸x = 1\nend", "it is quoted code"),
     ] {
@@ -140,9 +140,9 @@ fn a_rename_that_would_change_a_meaning_is_refused() {
 fn places_and_files_that_are_not_there() {
     let before = sources(&[("lib/a.ex", "x = 1\n"), ("lib/b.ex", "def f(")]);
     for (target, reason) in [
-        ("lib/a.ex", "names no place"),
-        ("A.f/1", "names no place"),
-        ("lib/a.ex:9", "names no place"),
+        ("lib/a.ex", "not a valid position"),
+        ("A.f/1", "not a valid position"),
+        ("lib/a.ex:9", "not a valid position"),
         ("lib/c.ex:1", "no Elixir file lib/c.ex"),
         ("lib/b.ex:1", "does not parse"),
     ] {
@@ -197,28 +197,28 @@ fn an_expression_gets_a_name() {
             "it would run before `g(1)`, and both may act",
         ),
         ("a && «f(1)»", "does not always run"),
-        ("&f(«g(&1)»)", "belongs to a capture"),
+        ("&f(«g(&1)»)", "part of a capture"),
         ("{«a»} = 1", "it is a pattern"),
         ("x |> «f(1)»", "a step of a pipe"),
         ("f(«1, 2»)", "no whole expression"),
         ("fn «{a}» -> a end", "in the head of a clause"),
-        ("if a, do: «f(1)»", "no room for a statement"),
+        ("if a, do: «f(1)»", "a statement cannot be inserted"),
         (
             "new = 1\nx = 2\nf(«x + 1», new)",
             "would mean something else",
         ),
         ("quote do\n  f(«g(1)»)\nend", "quoted code"),
         ("for x <- xs, «f(1)», do: x", "`for` decides"),
-        ("«x = 1»", "it has a name already"),
-        ("«f(1)»\nx", "nobody uses its value"),
+        ("«x = 1»", "it is already a variable"),
+        ("«f(1)»\nx", "its value is never used"),
         ("f(%{«a: 1»})", "no whole expression"),
-        ("f(%{«a => 1»})", "no expression of its own"),
+        ("f(%{«a => 1»})", "not a standalone expression"),
         ("f(x.«y»)", "the name of a function or a field"),
         ("f(@«y»)", "the name of an attribute"),
-        ("f(&g/«1»)", "it names a function"),
-        ("«f(1)»\n# Then:\ng()", "nobody uses its value"),
-        ("pop_in(«x.a»[1])", "a path into a value"),
-        ("«x.a» |> put_in(1)", "a path into a value"),
+        ("f(&g/«1»)", "it is a function capture"),
+        ("«f(1)»\n# Then:\ng()", "its value is never used"),
+        ("pop_in(«x.a»[1])", "an access path"),
+        ("«x.a» |> put_in(1)", "an access path"),
         ("«f»(1)", "the name of a function"),
         ("«A.B».f(1)", "the name of a module"),
     ] {
@@ -249,7 +249,7 @@ fn a_value_takes_the_place_of_its_name() {
     for (marked, reason) in [
         (
             "→x = f(1)\n{x, x}",
-            "`f(1)` may act on the world and would run 2 times",
+            "`f(1)` may have side effects and would run 2 times",
         ),
         ("→x = f(1)\ng()\nx", "would run later than now"),
         ("→x = f(1)\n{g(1), x}", "would run later than now"),
@@ -258,10 +258,10 @@ fn a_value_takes_the_place_of_its_name() {
         ("→x = 1\n^x = 1", "part of a pattern"),
         ("→x = 1\ny = 2", "it is never read"),
         ("f()\n→x = 1", "the result of the block"),
-        ("→{x, 1} = f()\nx", "not bound by a statement"),
-        ("def f(→x), do: x", "not bound by a statement"),
-        ("→x = &(&1 + 1)\n&x.(&1)", "cannot stand inside another"),
-        ("→x = 1\nbinding()\nx", "by their names"),
+        ("→{x, 1} = f()\nx", "not bound by a standalone"),
+        ("def f(→x), do: x", "not bound by a standalone"),
+        ("→x = &(&1 + 1)\n&x.(&1)", "cannot be nested"),
+        ("→x = 1\nbinding()\nx", "variables by name"),
     ] {
         check_refused(Refactoring::InlineVariable, "", marked, reason);
     }
@@ -323,7 +323,7 @@ fn code_that_belongs_to_its_function_stays() {
         ),
         (
             "  def f(a) do\n    alias B.C\n    «C.g(a)»\n  end",
-            "alias or import of its own",
+            "its own alias or import",
         ),
         (
             "  defmacro f do\n    quote do\n      «g()»\n    end\n  end",
@@ -331,7 +331,7 @@ fn code_that_belongs_to_its_function_stays() {
         ),
         (
             "  for a <- [1] do\n    def unquote(a)(b), do: «b + 1»\n  end",
-            "made by other code",
+            "generated by other code",
         ),
         (
             "  def f(a) do\n    «g(a)\n    h»(a)\n  end",
@@ -402,7 +402,7 @@ fn what_would_mean_something_else_in_its_callers_stays() {
         ),
         (
             "  defp →g(x), do: {x, x}\n  def f, do: g(h())",
-            "`h()` may act on the world",
+            "`h()` may have side effects",
         ),
         (
             "  defp →g(_), do: 1\n  def f, do: g(h())",
@@ -410,11 +410,11 @@ fn what_would_mean_something_else_in_its_callers_stays() {
         ),
         (
             "  defp →g(x, y), do: {y, x}\n  def f, do: g(h(), k())",
-            "may act on the world",
+            "may have side effects",
         ),
         (
             "  defp →g(x), do: x\n  def f, do: &g/1",
-            "named here without being called",
+            "referenced here without being called",
         ),
         (
             "  defp →g(x), do: x && g(x)\n  def f, do: g(1)",
@@ -423,11 +423,11 @@ fn what_would_mean_something_else_in_its_callers_stays() {
         ("  defp →g(x), do: x", "nothing calls it"),
         (
             "  defp →g(x) do\n    h(x)\n    x\n  end\n  def f, do: g(1)",
-            "this call is no statement of its own",
+            "this call is not a standalone statement",
         ),
         (
             "  defp →g(x) do\n    h(x)\n    x\n  end\n  def f do\n    g(k())\n  end",
-            "may act on the world",
+            "may have side effects",
         ),
         (
             "  defp →g(x) do\n    y = h(x)\n    y\n  end\n  def f(y) do\n    z = g(1)\n    {y, z}\n  end",

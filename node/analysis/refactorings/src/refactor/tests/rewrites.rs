@@ -30,14 +30,14 @@ fn aliases_come_and_go() {
     for (body, reason) in [
         (
             "  alias Other.Cart\n  def f, do: {Cart, ‸Shop.Cart.new()}",
-            "would lead to another module",
+            "would resolve to another module",
         ),
         (
             "  alias Shop.Cart, as: C\n  def f, do: {C, ‸Shop.Cart.new()}",
-            "it has the alias C here already",
+            "it is already aliased as C here",
         ),
-        ("  def f, do: ‸Cart.new()", "no module written in full"),
-        ("  use ‸Shop.Cart", "for `use` alone"),
+        ("  def f, do: ‸Cart.new()", "no fully qualified module name"),
+        ("  use ‸Shop.Cart", "needed only by `use`"),
     ] {
         check_refused(Refactoring::ExtractAlias, "", &module(body), reason);
     }
@@ -82,7 +82,7 @@ fn an_alias_is_written_in_full() {
         ),
         (
             "  →alias Shop.A, warn: false\n  kind(\"A\")",
-            "something that does not show",
+            "a hidden use",
         ),
     ] {
         check_refused(Refactoring::InlineAlias, "", &module(body), reason);
@@ -134,7 +134,7 @@ fn aliases_are_put_in_order() {
         Refactoring::OrganizeAliases,
         "x",
         &module("  →alias A.B"),
-        "no style",
+        "not a valid style",
     );
 }
 
@@ -181,14 +181,18 @@ fn pipes_and_calls_say_the_same() {
         "f(String.trim(x), 1)",
     );
     for (operation, marked, reason) in [
-        (Refactoring::ToPipe, "‸f()", "no call whose first argument"),
+        (
+            Refactoring::ToPipe,
+            "‸f()",
+            "not a call whose first argument",
+        ),
         (
             Refactoring::ToPipe,
             "‸f(a: 1)",
-            "no call whose first argument",
+            "not a call whose first argument",
         ),
         (Refactoring::ToPipe, "x |> ‸f(g(1))", "a step of a pipe"),
-        (Refactoring::ToPipe, "‸x |> f()", "it is a pipe already"),
+        (Refactoring::ToPipe, "‸x |> f()", "it is already a pipe"),
         (Refactoring::FromPipe, "‸f(x)", "there is no pipe here"),
         (
             Refactoring::FromPipe,
@@ -249,7 +253,7 @@ fn if_and_case_say_the_same() {
         (
             Refactoring::CaseToIf,
             "→case a do\n  true -> 1\n  false -> 2\nend",
-            "something else than true or false",
+            "something other than true or false",
         ),
         (
             Refactoring::CaseToIf,

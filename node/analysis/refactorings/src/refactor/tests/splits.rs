@@ -134,7 +134,7 @@ fn what_cannot_be_proved_stays_together() {
     for (body, reason) in [
         (
             "def f, do: g()\n  def h, do: g()\n  defp g, do: 1",
-            "g/0 is needed on both sides",
+            "g/0 is needed by both modules",
         ),
         (
             "def f, do: m(1)\n  defmacro m(x), do: x",
@@ -150,11 +150,11 @@ fn what_cannot_be_proved_stays_together() {
         ),
         (
             "@x make()\n  def f, do: @x\n  def g, do: @x",
-            "@x is needed on both sides and its value is computed",
+            "@x is needed by both modules and its value is computed",
         ),
         (
             "import Out\n  use Other\n  def f, do: what()",
-            "nothing says which import gives it",
+            "unclear which import provides it",
         ),
         (
             "@typep t :: 1\n  @spec f :: t\n  def f, do: 1",
@@ -163,9 +163,9 @@ fn what_cannot_be_proved_stays_together() {
         ("use GenServer\n  @impl true\n  def f, do: 1", "callback"),
         (
             "def f, do: 1\n  def g, do: apply(A, :f, [])",
-            "named here as an atom",
+            "referenced here as an atom",
         ),
-        ("defmacro f, do: 1", "is no function but a macro"),
+        ("defmacro f, do: 1", "is a macro or a delegate"),
         ("import Out, only: [what: 0]\n  def f, do: what()", ""),
         ("def f, do: 1", ""),
     ] {
@@ -180,8 +180,8 @@ fn what_cannot_be_proved_stays_together() {
     }
     let a = [("lib/a.ex", "defmodule A do\n  def f, do: 1\nend\n")];
     for (target, new, reason) in [
-        ("A", "B", "no function reference"),
-        ("A.{f}", "B", "no function reference"),
+        ("A", "B", "not a function reference"),
+        ("A.{f}", "B", "not a function reference"),
         ("A.{g/0}", "B", "no function A.g/0"),
         ("X.{f/0}", "B", "no module X"),
         ("A.{f/0}", "A", "already exists"),

@@ -89,10 +89,10 @@ fn a_recorded_value_follows_its_function_and_nothing_else() {
     let older = BTreeMap::from([(path.to_owned(), unmarked)]);
     let found = recorded(&touched, &older, "Shop.Tax");
     let today = compare(&touched, "Shop.Tax", found, &gives("6"))[0].today;
-    assert_eq!(today, Today::Disturbed, "nobody knows");
+    assert_eq!(today, Today::Disturbed, "unknown");
 
     let only_here = compared(&touched, &agreed(gives("6"), &gives("7")));
-    let bound = "something of this machine or this moment";
+    let bound = "a value that depends on this machine or the current time";
     let gave = (only_here[0].today, only_here[0].gives.as_str());
     assert_eq!(gave, (Today::Lost, bound));
 

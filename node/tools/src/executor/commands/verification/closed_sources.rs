@@ -42,11 +42,14 @@ impl Executor {
         let uses = self.uses_of_removed(changes, &closed, &unseen, &|| texts(root, &sources));
         let steps = &mut verdict.steps;
         if !uses.is_empty() {
-            let told = format!("the change leaves what fails when it runs:\n{uses}");
+            let told = format!("the change leaves code that will fail at run time:\n{uses}");
             let duration_ms = steps[compile].duration_ms;
             steps.truncate(compile);
             steps.push(step("compile", "failed", told, duration_ms));
-            return skip_rest(steps, "a closed file uses what the change removes");
+            return skip_rest(
+                steps,
+                "a file restricted by the policy uses code that the change removes",
+            );
         }
         let modules = texts(root, &unseen).into_values();
         let modules = Vec::from_iter(modules.flat_map(|text| module_names(&text)));
@@ -54,7 +57,7 @@ impl Executor {
             Some(at) => {
                 let said = std::mem::take(&mut steps[at].detail);
                 steps.truncate(at);
-                let cause = format!("the check needs closed files. {remark}");
+                let cause = format!("the check needs files restricted by the policy. {remark}");
                 let remedy = REMEDY.to_owned();
                 stop_at(steps, Obstacle { cause, remedy });
                 steps[at].detail = said;

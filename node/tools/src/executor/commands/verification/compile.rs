@@ -308,7 +308,7 @@ impl Executor {
             0 => String::new(),
             _ if compiled.is_strict => {
                 let list = warnings::list(&others);
-                let why = "the project takes warnings as errors, and the change brings:";
+                let why = "the project treats warnings as errors, and the change adds:";
                 return Err(Stopped::Failed(format!("{why}\n{list}")));
             }
             1 => format!("1 new warning:\n{}", warnings::list(&others)),
@@ -367,7 +367,7 @@ impl Executor {
 
 /// Introduces warnings of what fails at run time.
 pub(super) fn leaves(list: &str) -> String {
-    format!("the change leaves what fails when it runs:\n{list}")
+    format!("the change leaves code that will fail at run time:\n{list}")
 }
 
 fn left_out(project: &WorkspacePath, reason: &str) -> String {

@@ -198,7 +198,7 @@ impl Executor {
         texts: &[PathAndText<'_>],
         trail: &mut AccessLog,
     ) -> Result<Vec<Formatted<String>>> {
-        let outside = Complaint::Formatter("it stands outside of the project".to_owned());
+        let outside = Complaint::Formatter("it is outside the project".to_owned());
         let mut answers = vec![Err(outside); texts.len()];
         let mut projects: BTreeMap<WorkspacePath, Vec<usize>> = BTreeMap::new();
         for (index, (path, _)) in texts.iter().enumerate() {

@@ -79,14 +79,13 @@ impl Executor {
             let cause = "a dependency does not compile in the sandbox".to_owned();
             unchecked(
                 cause,
-                "run it yourself, or end it: aiex revoke grant check COMMAND",
+                "run it yourself, or revoke it: aiex revoke grant check COMMAND",
             )
         } else if finished.timed_out || is_missing {
             let cause = output
                 .lines()
                 .rfind(|it| is_missing && it.contains("found"));
-            let remedy =
-                "make it work in the test environment, or end it: aiex revoke grant check COMMAND";
+            let remedy = "make it work in the test environment, or revoke it: aiex revoke grant check COMMAND";
             unchecked(cause.map_or_else(|| finished.end(), str::to_owned), remedy)
         } else {
             step(name, "failed", output, finished.duration_ms)

@@ -12,8 +12,7 @@ use aiex_syntax::{argument_nodes, call_name, keyword_value, named_children, slic
 use std::collections::HashSet;
 use tree_sitter::Node;
 
-const HINT: &str =
-    "write its `foreign_key:` or `join_keys:` out as they are now, then rename the schema";
+const HINT: &str = "set its `foreign_key:` or `join_keys:` explicitly to the current values, then rename the schema";
 
 /// How an association finds its rows.
 #[derive(Clone, Copy, PartialEq)]

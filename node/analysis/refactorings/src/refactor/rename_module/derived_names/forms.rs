@@ -96,7 +96,7 @@ impl<'a> Forms<'a> {
                 path: path.clone(),
                 line,
                 message: format!(
-                    "if this form is made of a changeset of {old}, give it `as: {key}`"
+                    "if this form is built from a changeset of {old}, give it `as: {key}`"
                 ),
             });
         }
@@ -108,7 +108,7 @@ impl<'a> Forms<'a> {
             let reason = format!(
                 "this form may be named after {old}, and its parameters would no longer arrive under {key}"
             );
-            let hint = "give the form the name that it has now with `as` (`nil` for none), then rename the schema";
+            let hint = "set the form's current name explicitly with `as` (`nil` for none), then rename the schema";
             refuse((path, self.text, site.start), reason, hint)
         })?;
         kept.add(path, naming);

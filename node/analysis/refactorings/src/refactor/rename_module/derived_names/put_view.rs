@@ -12,7 +12,7 @@ use aiex_syntax::{call_name, do_block, named_children};
 use tree_sitter::Node;
 
 const HINT: &str =
-    "rename the controller, which takes its views along; or name the view with `put_view` first";
+    "rename the controller, which also renames its views; or name the view with `put_view` first";
 
 pub(super) fn keep(renamed: Renamed<'_>, kept: &mut Kept) -> Result<(), Error> {
     let found = controller_of(renamed.graph, renamed.old);

@@ -45,7 +45,7 @@ pub(super) fn keep(renamed: Renamed<'_>, kept: &mut Kept) -> Result<(), Error> {
                     "this route derives `{option}` from the name of {}",
                     renamed.old
                 );
-                let hint = "write that option out on the route, then rename the module";
+                let hint = "set that option explicitly on the route, then rename the module";
                 refuse((&file.path, &text, at), reason, hint)
             })?;
             kept.add(&file.path, splice);
