@@ -20,7 +20,7 @@ pub(crate) const LIMIT_QUESTION: &str = "go_on";
 /// Whole files that a question carries.
 const CHANGES_BYTES_MAX: usize = 1 << 20;
 const REPEATED: &str =
-    "Its files changed after the last answer, so nothing was written. It would now do this:";
+    "The files changed after your last answer, so nothing was written. The updated change:";
 
 /// Asks about something that is no tool call.
 pub(crate) fn confirm(invocation: &Invocation, name: &str, preview: &str) -> Result<bool, Error> {
@@ -56,10 +56,10 @@ pub(crate) fn wording(tool: &str) -> String {
         _ if effect_of(tool) == Some(Effect::Execute) => "Run this command".to_owned(),
         _ if effect_of(tool) == Some(Effect::Write) => "Make this change".to_owned(),
         GRANT_QUESTION => "Allow this".to_owned(),
-        LIMIT_QUESTION => "Go on".to_owned(),
+        LIMIT_QUESTION => "Continue".to_owned(),
         crate::commands::create_config::QUESTION => "Use this".to_owned(),
         "erase" => "Erase it".to_owned(),
-        "restore" => "Put these files back".to_owned(),
+        "restore" => "Restore these files".to_owned(),
         tool => format!("Allow {}", printable(tool)),
     }
 }

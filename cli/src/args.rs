@@ -61,8 +61,8 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli
 
 /// Ask, explain, change and test Elixir code, together with your team's cluster
 ///
-/// aiex talks to a cluster of nodes. With no endpoint configured it starts a private node on this machine and uses
-/// that. Files are read and changed only here, inside the project, by this program; the cluster asks for it.
+/// aiex talks to a cluster of nodes. With no endpoint configured it starts a private node on this machine and uses that. Only
+/// this program reads and changes files, inside the project, at the cluster's request.
 #[derive(Debug, Parser)]
 #[command(
     name = "aiex",
@@ -88,7 +88,7 @@ Examples:
   aiex ask \"why does this GenServer block?\"
   aiex create tests Shop.Cart             tests that were run before you see them
   aiex refactor code rename-function Shop.Cart.sum/1 total --dry-run
-  aiex undo                               put the files back
+  aiex undo                               revert the last change
 
 Exit codes:
   0 done   1 failed   2 wrong usage   3 not authenticated or not allowed   4 limit or budget
@@ -107,7 +107,7 @@ pub(crate) struct Global {
     /// Cluster to use: host:port, several separated by commas
     #[arg(long, global = true, value_name = "ADDRESS", value_hint = ValueHint::Hostname)]
     pub(crate) endpoint: Option<String>,
-    /// Session to work in
+    /// Session to use
     #[arg(long, global = true, value_name = "ID")]
     pub(crate) session: Option<String>,
     /// Print results and errors only
@@ -123,7 +123,7 @@ pub(crate) struct Global {
 // only the verb that was typed gets its options built
 #[command(defer = true)]
 pub(crate) enum Command {
-    /// Talk in a conversation that fills the terminal
+    /// Start an interactive chat in the terminal
     Chat(Chat),
     /// Ask a question or give an instruction
     Ask(Ask),
@@ -131,17 +131,17 @@ pub(crate) enum Command {
     Explain(Explain),
     /// Analyze code on this machine
     Analyze(Analyze),
-    /// Change code without changing what it does
+    /// Refactor code without changing its behaviour
     Refactor(Refactor),
-    /// Create a project, a module, tests, an index, a checkpoint, a token, a budget, a backup and more
+    /// Create a project, module, tests, index, checkpoint, token, budget, backup and more
     Create(Create),
-    /// Update recorded tests after a change of the code
+    /// Update recorded test values after a code change
     Update(Update),
     /// Review changes, or the tests of a file
     Review(Review),
     #[command(subcommand)]
     Run(RunWhat),
-    /// Put the files of the last change back
+    /// Revert the last change to the files
     Undo(Undo),
     #[command(subcommand)]
     Rewind(RewindWhat),
@@ -151,9 +151,9 @@ pub(crate) enum Command {
     Compare(CompareWhat),
     #[command(subcommand)]
     Tag(TagWhat),
-    /// List what the cluster or this project has
+    /// List sessions, models, nodes, tokens, budgets and more
     List(List),
-    /// Show one thing in full
+    /// Show details of a session, a node, a budget, the cluster and more
     Show(Show),
     #[command(subcommand)]
     Attach(AttachWhat),
@@ -163,27 +163,27 @@ pub(crate) enum Command {
     Steer(SteerWhat),
     #[command(subcommand)]
     Cancel(CancelWhat),
-    /// Agree to a call that waits
+    /// Approve a pending tool call
     #[command(subcommand)]
     Approve(DecideWhat),
-    /// Refuse a call that waits, which ends its turn
+    /// Deny a pending tool call, which ends its turn
     #[command(subcommand)]
     Deny(DecideWhat),
     #[command(subcommand)]
     Request(RequestWhat),
-    /// Go on with a session, from any machine
+    /// Resume a session, from any machine
     Resume(Resume),
     #[command(subcommand)]
     Rename(RenameWhat),
     #[command(subcommand)]
     Replay(ReplayWhat),
-    /// Make a new session from a point of another
+    /// Fork a session at a given event
     Fork(Fork),
-    /// Write a session, a checkpoint or the audit log out
+    /// Export a session, a checkpoint or the audit log
     Export(Export),
-    /// Read a session from a file
+    /// Import a session from a file
     Import(Import),
-    /// Put something away
+    /// Archive a session
     Archive(Archive),
     #[command(subcommand)]
     Unarchive(UnarchiveWhat),
@@ -191,37 +191,37 @@ pub(crate) enum Command {
     Compact(CompactWhat),
     #[command(subcommand)]
     Erase(EraseWhat),
-    /// Remove a budget, a hold, or a person from their team
+    /// Remove a budget, a legal hold, a team member, a tag or an MCP server
     Remove(Remove),
-    /// Take a right away
+    /// Revoke a token, a provider key, an approval rule or a grant
     Revoke(Revoke),
-    /// Replace the key that everything in the cluster is sealed with
+    /// Rotate the cluster's encryption key
     Rotate(Rotate),
-    /// Make a node hand its work over, before it is stopped or upgraded
+    /// Move work off a node before it is stopped or upgraded
     Drain(Drain),
-    /// Take a node out of the cluster for good
+    /// Remove a node from the cluster permanently
     Decommission(Decommission),
-    /// Change what holds for all nodes
+    /// Change cluster settings, a prompt template or the policy
     Set(Set),
-    /// Free what a dead node holds
+    /// Release the budget reserved by a dead node
     Release(Release),
-    /// Sign on to the cluster with your company's account
+    /// Log in to the cluster with your company account (SSO)
     ///
-    /// The login is kept on this machine and renewed silently.
+    /// The login is stored on this machine and renewed automatically.
     Login {
         /// Show a code for a browser on another machine
         #[arg(long)]
         device: bool,
     },
-    /// End the login of this machine
+    /// Log out on this machine
     Logout,
     #[command(subcommand)]
     Verify(VerifyWhat),
     #[command(subcommand)]
     Prove(ProveWhat),
-    /// Collect what a bug report or an auditor needs
+    /// Write a diagnostics or compliance report
     Report(BugReport),
-    /// Serve another program
+    /// Run an ACP, MCP or stdio server
     Serve(Serve),
     /// Start the private node of this machine
     Start(Local),
@@ -235,7 +235,7 @@ pub(crate) enum Command {
     Complete(Complete),
     /// Print the version
     Version {
-        /// Compare it with the nodes' versions; exit 1 when two are more than one release apart
+        /// Compare with the nodes' versions; exit 1 if any two are more than one release apart
         #[arg(long)]
         check: bool,
     },
@@ -245,28 +245,28 @@ pub(crate) enum Command {
 
 /// Ask a question or give an instruction
 ///
-/// Sends the sources of the project that the cluster does not have yet, then runs one turn. The answer goes to
-/// stdout, everything else to stderr. Tools run on this machine, inside the project.
+/// Uploads the project's source files that the cluster does not have yet, then runs one turn. The answer goes to stdout,
+/// everything else to stderr. Tools run on this machine, inside the project.
 #[derive(Debug, Default, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex ask \"why does Shop.Cart block?\"
   aiex ask --continue \"and how would you fix it?\"
-  aiex ask \"what is this?\" < error.log    what is piped in belongs to the question
-  mix test | aiex ask \"what fails?\" -     the same, and waits for the end of a slow command
+  aiex ask \"what is this?\" < error.log    piped input is added to the question
+  mix test | aiex ask \"what fails?\" -     the same, but waits for a slow command to finish
   aiex ask --dry-run \"remove the unused aliases\"")]
 pub(crate) struct Ask {
-    /// What to ask; '-' stands for all of stdin
+    /// The question; '-' reads all of stdin
     #[arg(required = true, num_args = 1.., value_name = "TEXT")]
     pub(crate) text: Vec<String>,
-    /// Go on in the last session of this project
+    /// Continue the last session of this project
     #[arg(long, short, conflicts_with = "session")]
     pub(crate) r#continue: bool,
     #[command(flatten)]
     pub(crate) turn: TurnOptions,
     #[command(flatten)]
     pub(crate) way: WayOfWork,
-    /// Show the model an image: PNG, JPEG, GIF or WebP
+    /// Attach an image: PNG, JPEG, GIF or WebP
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) image: Vec<std::path::PathBuf>,
     /// Images that came as bytes.
@@ -282,24 +282,24 @@ pub(crate) struct WayOfWork {
     /// Answer with a plan, and change nothing
     #[arg(long, conflicts_with = "accept_edits")]
     pub(crate) plan: bool,
-    /// Change files without asking; deletions and commands still ask
+    /// Edit files without asking; deletions and commands still need approval
     #[arg(long)]
     pub(crate) accept_edits: bool,
-    /// How hard the model is to reason
+    /// The model's reasoning effort
     #[arg(long, value_name = "LEVEL", value_parser = aiex_contract::EFFORTS)]
     pub(crate) effort: Option<String>,
 }
 
-/// Talk in a conversation that fills the terminal
+/// Start an interactive chat in the terminal
 ///
-/// What 'aiex' alone does on a terminal. Answers and changes appear as they come, changes are asked for, and every verb
-/// works with a '/' before it. Leaving ends nothing: the session stays in the cluster.
+/// The default when 'aiex' runs on a terminal without arguments. Answers and changes are streamed, changes need your
+/// approval, and every verb works with a '/' before it. The session stays in the cluster when you quit.
 #[derive(Debug, Default, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex chat
   aiex \"fix the cart\"                       begin with this request
-  aiex chat --continue                      go on in the last session of this project
+  aiex chat --continue                      continue the last session of this project
   aiex chat --session 0199c1d2-…")]
 pub(crate) struct Chat {
     /// The first request
@@ -310,24 +310,24 @@ pub(crate) struct Chat {
     /// Print line by line, for screen readers and simple terminals
     #[arg(long)]
     pub(crate) plain: bool,
-    /// Go on in the last session of this project
+    /// Continue the last session of this project
     #[arg(long, short, conflicts_with = "session")]
     pub(crate) r#continue: bool,
     #[command(flatten)]
     pub(crate) turn: TurnOptions,
 }
 
-/// Put the files of the last change back
+/// Revert the last change to the files
 ///
-/// Works on the last session of this project, or on --session. Takes back only Aiex's work: what you changed since, or
-/// while a command ran, stays.
+/// Applies to the last session of this project, or to --session. Reverts only Aiex's changes: edits you made later, or while
+/// a command ran, are kept.
 #[derive(Debug, Default, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex undo
   aiex undo --turn 3 --yes")]
 pub(crate) struct Undo {
-    /// Turn to undo; the last one that changed files if absent
+    /// Turn to undo; defaults to the last one that changed files
     #[arg(
         long,
         value_name = "NUMBER",
@@ -335,7 +335,7 @@ pub(crate) struct Undo {
         hide_default_value = true
     )]
     pub(crate) turn: u32,
-    /// Also take back what changed while a step ran and may be yours
+    /// Also revert changes of unknown origin made while a step ran; they may be yours
     #[arg(long)]
     pub(crate) also_unknown: bool,
     #[command(flatten)]
@@ -345,7 +345,7 @@ pub(crate) struct Undo {
 /// Options of every verb that runs a turn.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct TurnOptions {
-    /// Model to ask, as shown by 'aiex list models'
+    /// Model to use, as shown by 'aiex list models'
     #[arg(long, value_name = "NAME")]
     pub(crate) model: Option<String>,
 }
@@ -359,7 +359,7 @@ pub(crate) struct ChangeOptions {
     /// Approve every change of this command without asking
     #[arg(long, short)]
     pub(crate) yes: bool,
-    /// Keep a change that cannot be compiled or tested on this machine, and end with 0
+    /// Keep a change that cannot be compiled or tested on this machine, and exit 0
     #[arg(long)]
     pub(crate) allow_unchecked: bool,
     /// See [`WayOfWork::accept_edits`].

@@ -52,7 +52,7 @@ pub(crate) fn run(invocation: &Invocation, args: &args::Chat) -> Result<Exit, Er
     if invocation.output.json || !(args.plain || has_terminal(invocation)) {
         return Err(Error::usage(
             "a chat needs a terminal",
-            "ask one question with: aiex ask TEXT; talk through pipes with --plain; programs use: aiex serve stdio",
+            "ask one question with: aiex ask TEXT; chat through pipes with --plain; programs use: aiex serve stdio",
         ));
     }
     let goes_on = args.r#continue || invocation.global.session.is_some();
@@ -109,7 +109,7 @@ fn open_with(
     let ended = match chat.settings.plain {
         true => plain_mode::run(&mut chat, &mut runner),
         false => event_loop::run(&mut chat, &mut runner)
-            .map_err(|error| Error::internal(format!("the terminal fails: {error}"))),
+            .map_err(|error| Error::internal(format!("terminal error: {error}"))),
     };
     runner.leave(&chat);
     ended.map(|()| Exit::Done)

@@ -18,7 +18,7 @@ pub(crate) fn resolve(typed: &str, cwd: &Path, root: &Path) -> Result<String, Er
     let typed = typed.trim();
     if typed.is_empty() || typed.len() > TARGET_BYTES_MAX || typed.chars().any(char::is_control) {
         return Err(Error::usage(
-            "the target is empty, too long or holds control characters",
+            "the target is empty, too long or contains control characters",
             "name a file (lib/a.ex), a module (Shop.Cart) or a function (Shop.Cart.total/1)",
         ));
     }
@@ -45,7 +45,7 @@ pub(crate) fn resolve_place(typed: &str, cwd: &Path, root: &Path) -> Result<Stri
         place.filter(|(path, points)| !path.is_empty() && are_points(points))
     else {
         return Err(Error::usage(
-            format!("'{typed}' names no place in a file"),
+            format!("'{typed}' is not a valid file position"),
             "write path:LINE, path:LINE:COLUMN or path:LINE-LINE, like lib/shop/cart.ex:12:5",
         ));
     };
@@ -110,7 +110,7 @@ fn name(typed: &str) -> Result<String, Error> {
         Ok(typed.to_owned())
     } else {
         Err(Error::usage(
-            format!("'{typed}' names neither a file nor a module or function"),
+            format!("'{typed}' is not a file, module or function"),
             "examples: lib/shop/cart.ex, Shop.Cart, Shop.Cart.total/1",
         ))
     }
@@ -285,7 +285,7 @@ mod tests {
         let Place { _dir, root } = place();
         for (typed, exit, needle) in [
             ("", 2, "empty"),
-            ("what is this", 2, "names neither"),
+            ("what is this", 2, "is not a file, module"),
             ("lib", 2, "is a directory"),
             ("lib/absent.ex", 1, "cannot read lib/absent.ex"),
             ("../outside.ex", 3, "outside the project"),

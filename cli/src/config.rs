@@ -114,7 +114,10 @@ impl Settings {
             && !is_reference(token)
         {
             return Err(Error::usage(
-                format!("token in {} is not a reference", file.display()),
+                format!(
+                    "token in {} must be an env: or file: reference",
+                    file.display()
+                ),
                 "write token = \"env:NAME\" or token = \"file:/path\", never the secret itself",
             ));
         }
@@ -207,7 +210,7 @@ impl Settings {
             Error::refused(
                 ErrorCode::Unauthenticated,
                 format!("{place} holds no token: {flaw}"),
-                "a token looks like aiex_…; make one with: aiex create token",
+                "a token looks like aiex_…; create one with: aiex create token",
             )
         })?;
         Ok(Some(Token::new(&secret)?))
@@ -292,7 +295,8 @@ fn explain(error: &figment::Error, file: &Path) -> Error {
                     | "allow_unchecked"
             );
             let hint = if forbidden {
-                "a project file only narrows; put this into your own config.toml".to_owned()
+                "a project file can only add restrictions; put this in your own config.toml"
+                    .to_owned()
             } else {
                 format!("known keys: {}", known.join(", "))
             };

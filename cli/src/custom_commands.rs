@@ -118,7 +118,7 @@ impl CustomCommands {
                     CustomCommand::read(&text),
                 )),
                 Err(reason) => skipped.push(format!(
-                    "the command {} is left out: {reason}",
+                    "skipped the command {}: {reason}",
                     entry.path().display()
                 )),
             }
@@ -130,7 +130,9 @@ fn read(file: &Path, top: Option<&Path>) -> Result<String, String> {
     let real = file.canonicalize().map_err(|error| error.to_string())?;
     if top.is_some_and(|top| !real.starts_with(top) || real.extension().is_none_or(|it| it != "md"))
     {
-        return Err("it leads to something else than Markdown of the repository".to_owned());
+        return Err(
+            "it links to something other than a Markdown file in the repository".to_owned(),
+        );
     }
     let text = String::from_utf8(source_hashes::read(&real)?).ok();
     let text = text

@@ -41,11 +41,11 @@ pub(crate) fn last(invocation: &Invocation) -> Result<String, Error> {
     let Some(session) = newest else {
         return Err(Error::usage(
             "this project has no session yet",
-            "begin one with: aiex ask TEXT; or name one, see: aiex list sessions --everywhere",
+            "start one with: aiex ask TEXT; or name one, see: aiex list sessions --everywhere",
         ));
     };
     invocation.output.note(&printable(&format!(
-        "no session was begun in this directory; taking the newest of {}: {} \"{}\", {}",
+        "no session was started in this directory; using the newest of {}: {} \"{}\", {}",
         session.project,
         session.session_id,
         session.title,

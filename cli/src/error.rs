@@ -26,7 +26,7 @@ pub(crate) enum Error {
     #[error("interrupted")]
     Interrupted,
     /// The reader of our output went away; a normal end.
-    #[error("the reader of the output went away")]
+    #[error("the output pipe was closed")]
     BrokenPipe,
 }
 
@@ -65,7 +65,7 @@ impl Error {
             }
             io::ErrorKind::PermissionDenied => (
                 ErrorCode::PermissionDenied,
-                "check who owns it and its mode",
+                "check its owner and permissions",
             ),
             io::ErrorKind::IsADirectory => (ErrorCode::Internal, "name a file"),
             io::ErrorKind::AlreadyExists => (
@@ -93,7 +93,7 @@ impl Error {
         Self::refused(
             ErrorCode::Internal,
             message,
-            "this is a defect; please report it with the command line",
+            "this is a bug; please report it with the command line",
         )
     }
 
@@ -182,7 +182,7 @@ impl From<aiex_audit::Error> for Error {
         Self::refused(
             ErrorCode::VerificationFailed,
             error.to_string(),
-            "this is not what the cluster of these keys signed; keep it as it is, and compare with a new export",
+            "this does not match what was signed with these keys; keep it unchanged, and compare it with a new export",
         )
     }
 }

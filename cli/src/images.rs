@@ -25,7 +25,7 @@ pub(crate) fn read(path: &Path) -> Result<AttachedImage, Error> {
     let name = path.display();
     let media_type = media_type(&bytes).ok_or_else(|| {
         Error::usage(
-            format!("{name} is no PNG, JPEG, GIF or WebP image"),
+            format!("{name} is not a PNG, JPEG, GIF or WebP image"),
             "convert it",
         )
     })?;

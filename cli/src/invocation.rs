@@ -85,7 +85,7 @@ impl Invocation {
     ) -> ExecutorLocation {
         for name in workplace.settings.unknown_tools() {
             self.output.warn(&printable(&format!(
-                "deny_tools in {PROJECT_FILE} names {name}, which is no tool: it forbids nothing"
+                "deny_tools in {PROJECT_FILE} names the unknown tool {name}; that entry has no effect"
             )));
         }
         let own = ProjectGrants::read(&workplace.state);
@@ -242,7 +242,7 @@ impl Invocation {
         let started = started?;
         if started.fresh {
             self.output.note(&format!(
-                "no endpoint is configured: started a private node with its data in {} (aiex stop local ends it)",
+                "no endpoint is configured: started a private node with its data in {} (aiex stop local stops it)",
                 local.dir().display()
             ));
         }
@@ -263,11 +263,11 @@ impl Invocation {
         match local.renew()? {
             Renewal::NotNeeded => {}
             Renewal::Restarted(changed) => self.output.note(&printable(&format!(
-                "{} changed: the private node was started again",
+                "{} changed: the private node was restarted",
                 changed.join(", ")
             ))),
             Renewal::Kept { changed, reason } => self.output.warn(&printable(&format!(
-                "{} changed, but the private node goes on with its earlier settings: {reason}; aiex stop local ends it, and the next command starts it anew",
+                "{} changed, but the private node still uses its earlier settings: {reason}; run aiex stop local, and the next command restarts it",
                 changed.join(", ")
             ))),
         }
@@ -296,7 +296,7 @@ impl Invocation {
             Error::Refused { code, message, .. }
                 if code == ErrorCode::Unauthenticated && is_elsewhere =>
             {
-                let hint = "no endpoint is configured, so the private node was asked: name the cluster of the token (AIEX_ENDPOINT), or unset AIEX_TOKEN";
+                let hint = "no endpoint is configured, so the token was sent to the private node: set AIEX_ENDPOINT to the token's cluster, or unset AIEX_TOKEN";
                 Error::refused(code, message, hint)
             }
             Error::Refused {
@@ -379,7 +379,7 @@ pub(crate) fn to_end<T>(future: impl Future<Output = Result<T, Error>>) -> Resul
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| Error::internal(format!("the runtime does not start: {error}")))?;
+        .map_err(|error| Error::internal(format!("cannot start the async runtime: {error}")))?;
     let result = runtime.block_on(future);
     runtime.shutdown_background();
     result
@@ -396,7 +396,7 @@ fn check_session_id(id: &str) -> Result<String, Error> {
         .map(|id| id.hyphenated().to_string())
         .map_err(|_| {
             Error::usage(
-                format!("'{id}' is not the id of a session"),
+                format!("'{id}' is not a valid session id"),
                 "see: aiex list sessions",
             )
         })
@@ -412,7 +412,7 @@ pub(crate) fn client_config(settings: &Settings) -> Result<Config, Error> {
         if !String::from_utf8_lossy(&pem).contains(PEM_CERTIFICATE) {
             return Err(Error::usage(
                 format!("ca_file has no PEM certificate: {}", path.display()),
-                "it holds the certificate of the authority, which begins with -----BEGIN CERTIFICATE-----",
+                "it must contain the CA certificate, which begins with -----BEGIN CERTIFICATE-----",
             ));
         }
         config.ca_pem = Some(pem);
@@ -424,7 +424,7 @@ fn no_token() -> Error {
     Error::refused(
         ErrorCode::Unauthenticated,
         "no token for the cluster",
-        "sign on with aiex login, or set AIEX_TOKEN, or token = \"file:PATH\" in config.toml; a colleague makes one with: aiex create token",
+        "run aiex login, or set AIEX_TOKEN, or token = \"file:PATH\" in config.toml; a colleague can create one with: aiex create token",
     )
 }
 

@@ -171,7 +171,7 @@ impl LocalNode {
         if metadata.permissions().mode() & 0o077 != 0 {
             return Err(Error::refused(
                 ErrorCode::PermissionDenied,
-                format!("others may read the token in {}", path.display()),
+                format!("other users can read the token in {}", path.display()),
                 format!("run: chmod 600 {}", path.display()),
             ));
         }
@@ -214,7 +214,7 @@ impl LocalNode {
                     "another command has been starting or stopping the node for {} s",
                     LOCK_WAIT_MS / 1_000
                 ),
-                "wait for it to end, or end it",
+                "wait for it to finish, or stop it",
             )),
         }
     }

@@ -158,7 +158,7 @@ impl Project {
                 "{} has no mix.exs, so tests cannot be run",
                 self.root.display()
             ),
-            "change to a Mix project; aiex create project makes one",
+            "change to a Mix project, or run aiex create project",
         ))
     }
 }

@@ -101,7 +101,7 @@ impl Requests {
                 person: running.person(manner.questions),
             };
             let ended = catch_unwind(AssertUnwindSafe(|| run(&invocation)))
-                .unwrap_or_else(|_| Err(Error::internal("the request broke off")));
+                .unwrap_or_else(|_| Err(Error::internal("the request was interrupted")));
             let leaving = running.leave();
             let _client_may_be_gone = invocation.output.end(&ended);
             drop(leaving);
@@ -110,6 +110,8 @@ impl Requests {
             .name("aiex-request".to_owned())
             .spawn(work)
             .map(|_| ())
-            .map_err(|error| Error::internal(format!("the request has no thread: {error}")))
+            .map_err(|error| {
+                Error::internal(format!("cannot start a thread for the request: {error}"))
+            })
     }
 }

@@ -80,24 +80,24 @@ fn beside(invocation: &Invocation, input: Input) -> String {
     let silence = SILENCE_MAX.as_secs();
     match input.end {
         End::Silent if input.bytes.is_empty() => output.note(&format!(
-            "standard input is open and gave nothing for {silence} s: going on without it (a last word - waits for its end)"
+            "no data on standard input for {silence} s: continuing without it (add - as the last argument to wait for it)"
         )),
         End::Silent => output.warn(&format!(
-            "standard input fell silent for {silence} s: only what came until then is used (a last word - waits for its end)"
+            "no more data on standard input for {silence} s: using what was read so far (add - as the last argument to wait for all of it)"
         )),
         End::Shared => output.note(
-            "standard input is a file that another program reads, so it is not used (a last word - reads it)",
+            "standard input is a file that another program reads, so it is not used (add - as the last argument to read it)",
         ),
         End::Reached | End::TooLong => {}
     }
     let text = match decoded(input.bytes) {
         Ok(text) => text,
         Err(bytes) if bytes.contains(&0) => {
-            output.warn("standard input is not text and is left out");
+            output.warn("standard input is not text and is ignored");
             return String::new();
         }
         Err(bytes) => {
-            output.warn("standard input is not UTF-8: characters that cannot be read are replaced");
+            output.warn("standard input is not UTF-8: invalid characters are replaced");
             String::from_utf8_lossy(&bytes).into_owned()
         }
     };

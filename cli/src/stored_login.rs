@@ -93,7 +93,7 @@ impl LoginFile {
         );
         // on a thread of its own: the caller may be inside a runtime
         let renewed = thread::spawn(move || to_end(renew(route, request))).join();
-        match renewed.map_err(|_| Error::internal("the renewal of the login ended early"))? {
+        match renewed.map_err(|_| Error::internal("the login renewal was interrupted"))? {
             Ok(login) if login.token.is_empty() => self
                 .write(StoredLogin {
                     renewal: login.renewal,

@@ -425,7 +425,7 @@ impl<Tools> PreparedTurn<'_, Tools> {
             .await
         {
             self.invocation.output.warn(&printable(&format!(
-                "the tools of MCP servers are not offered: {error}; {}",
+                "the tools of MCP servers are unavailable: {error}; {}",
                 error.hint()
             )));
         }

@@ -35,7 +35,7 @@ class Packages(TestCase):
           mix new shop; cd shop; sed -i 's|# {:dep_from_hexpm.*|{:aiex, path: "../package", runtime: false}|' mix.exs
           trap 'aiex stop local' EXIT
           mix ai.explain Shop; aiex version --check""", HOME=home, LANG="C.UTF-8")
-        for words in ("lib/shop.ex:", "work together", "./usr/bin/aiex-node", "man1/aiex.1.gz", "completions/aiex"):
+        for words in ("lib/shop.ex:", "are compatible", "./usr/bin/aiex-node", "man1/aiex.1.gz", "completions/aiex"):
             self.assertIn(words, said)
         bill = json.loads(Path(home, f"release/aiex-{VERSION}.cdx.json").read_text())
         self.assertLessEqual({"librocksdb-sys", "libc6"}, {part["name"] for part in bill["components"]})

@@ -40,7 +40,7 @@ fn a_folder_of_increments_restores_the_last_state() -> Result<()> {
     let (admin, folder) = (company.admin.clone(), company.home.path().join("backups"));
     assert_has(
         &admin.ends(2, "create backup ../backups --incremental")?,
-        "is for a folder",
+        "needs a folder",
     );
     fs::create_dir(&folder)?;
     for _ in 0..2 {

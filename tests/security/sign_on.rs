@@ -77,7 +77,7 @@ fn a_login_is_renewed_silently_and_follows_the_provider() -> Result<()> {
     assert_has(&ana.ends(3, "list sessions")?, "aiex login");
     assert_eq!(
         login(&ana, "ana", "")?,
-        "signed on as ana@example.com (developer), team backend"
+        "logged in as ana@example.com (developer), team backend"
     );
     assert_has(&company.admin.ends(0, "list teams")?, "ana@example.com");
     ana.ends(0, "explain code lib/shop.ex")?;
@@ -122,7 +122,7 @@ fn a_login_is_renewed_silently_and_follows_the_provider() -> Result<()> {
     company
         .admin
         .ends(0, &format!("revoke token {}", &first[5..21]))?;
-    assert_has(&login(&ana, "twin", "")?, "signed on as ana@example.com (");
+    assert_has(&login(&ana, "twin", "")?, "logged in as ana@example.com (");
     Ok(())
 }
 
@@ -130,7 +130,7 @@ fn a_login_is_renewed_silently_and_follows_the_provider() -> Result<()> {
 fn a_login_ends_at_its_time_however_often_it_is_renewed() -> Result<()> {
     let (_provider, company) = IdentityProvider::start(1, "token_ms = 4000\nlogin_ms = 6000")?;
     let ana = company.admin.with_token(None);
-    assert_has(&login(&ana, "ana", "--device")?, "signed on");
+    assert_has(&login(&ana, "ana", "--device")?, "logged in");
     wait_until("it ends", WITHIN, || {
         Ok(ana.run(["list", "sessions"])?.code == Some(3))
     })?;

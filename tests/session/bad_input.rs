@@ -102,7 +102,7 @@ fn unknown_commands_and_wrong_words() -> Result<()> {
             (&["ask"], usage("TEXT")),
             (
                 &["create", "module", "shop"],
-                usage("'shop' is not the name"),
+                usage("'shop' is not a valid"),
             ),
             (
                 &["create", "module", "Shop.A", "--kind", "ghost"],
@@ -115,9 +115,12 @@ fn unknown_commands_and_wrong_words() -> Result<()> {
             ),
             (
                 &["show", "session", "twelve"],
-                usage("'twelve' is not the id"),
+                usage("'twelve' is not a valid"),
             ),
-            (&["explain", "code", "what is this"], usage("names neither")),
+            (
+                &["explain", "code", "what is this"],
+                usage("is not a file, module"),
+            ),
         ],
     )
 }
@@ -262,7 +265,7 @@ fn a_file_that_may_not_be_read() -> Result<()> {
     let asked = without_privileges(&world.cli()?, &["ask", "Shop.Price"])?;
     asked.expect(0)?;
     ensure!(
-        asked.stderr.contains("lib/locked.ex is left out"),
+        asked.stderr.contains("skipped lib/locked.ex"),
         "{}",
         asked.stderr
     );
@@ -413,7 +416,7 @@ fn configuration_with_a_wrong_key() -> Result<()> {
         (&user, "endpont = \"x\"", usage("unknown key 'endpont'")),
         (&user, "endpoint = 5", usage("key 'endpoint'")),
         (&user, "endpoint = ", usage("config.toml")),
-        (&user, "token = \"hunter2\"", usage("is not a reference")),
+        (&user, "token = \"hunter2\"", usage("file: reference")),
         (&project, "exlude = []", usage("unknown key 'exlude'")),
         (
             &project,

@@ -107,7 +107,7 @@ fn without_a_grant_nothing_is_called_done() -> Result<()> {
 
     let settings = format!("services = [\"{service}\"]");
     shop.world.write(".aiex.toml", settings)?;
-    shop.check(&RENAME, 2, "a project file only narrows")?;
+    shop.check(&RENAME, 2, "can only add restrictions")?;
     Ok(())
 }
 

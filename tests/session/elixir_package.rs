@@ -90,7 +90,7 @@ fn each_task_does_its_work() -> Result<()> {
     )?;
     for (task, said) in [
         ("ai.doctor", "mix.exs and the test configuration load"),
-        ("ai.index", "other pieces"),
+        ("ai.index", "other chunks"),
     ] {
         check(&world, &[task], 0, said)?;
     }
@@ -168,7 +168,7 @@ fn errors_have_a_hint_and_the_exit_code_of_the_program() -> Result<()> {
         &world,
         &["ai.gen.module", "shop"],
         2,
-        "is not the name of a module",
+        "is not a valid module name",
     )?;
     check(&world, &["ai.explain", "Shop", "--dept", "2"], 1, "--dept")?;
     let mut without = world.cli()?.program("mix", ["ai.explain", "Shop"])?;

@@ -107,9 +107,9 @@ fn nothing_is_run_read_or_granted_for_it() -> Result<()> {
     seen += &world.ask(&["--yes", "do it"])?.transcript();
     check_has(&seen, &["README.md", "not granted", "committed "])?;
     let terminal = Terminal::open(world.cli()?, 140, 40)?;
-    terminal.enter("aiex chat --model scripted", "leak.md is left out")?;
+    terminal.enter("aiex chat --model scripted", "commands/leak.md:")?;
     seen += &terminal.press(&["C-f", "linked"], "linked")?;
-    terminal.press(&["Escape"], "leak.md is left out")?;
+    terminal.press(&["Escape"], "commands/leak.md:")?;
     seen += &terminal.enter("/go", "Run this command?")?;
 
     seen.extend(world.requests().iter().map(ToString::to_string));

@@ -105,7 +105,11 @@ fn it_is_shown_stopped_and_started() -> Result<()> {
     newcomer.run(&["ask", "what is Shop?"])?.expect(0)?;
     let again = newcomer.run(&["start", "local"])?;
     again.expect(0)?;
-    ensure!(again.stderr.contains("it runs already"), "{}", again.stderr);
+    ensure!(
+        again.stderr.contains("it is already running"),
+        "{}",
+        again.stderr
+    );
     ensure!(
         newcomer.show()?["pid"] == shown["pid"],
         "a second node was started"

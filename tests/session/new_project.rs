@@ -76,7 +76,7 @@ fn a_project_is_made_and_grows_by_the_other_verbs() -> Result<()> {
     std::fs::write(umbrella.join("config/config.exs"), "raise \"broken\"\n")?;
     let till = ["create", "project", "apps/till", "--yes"];
     let failed = beginner.run(&umbrella, &till, 6)?;
-    ensure!(failed.contains("removed again"), "{failed}");
+    ensure!(failed.contains("files were removed"), "{failed}");
     ensure!(!umbrella.join("apps/till").exists(), "something was left");
     Ok(())
 }

@@ -59,7 +59,10 @@ fn a_change_comes_with_callers_findings_verdict_untested_lines_and_remarks() -> 
         "{}",
         lines[0]
     );
-    check_has(&lines[0]["not_done"].to_string(), &["no model has read it"])?;
+    check_has(
+        &lines[0]["not_done"].to_string(),
+        &["not reviewed by a model"],
+    )?;
     let unknown = world.run(&["review", "changes", "--since", "absent"])?;
     check_has(&unknown.stderr, &["absent", "git branch"])
 }

@@ -98,7 +98,7 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
         .context(screen)?;
     cluster.nodes[leader].kill()?;
     first.press(&["r", "Enter"], "this needs 2 people")?;
-    let left = first.press(&["C-d"], "the turn goes on")?;
+    let left = first.press(&["C-d"], "the turn is still running")?;
     let attach = left
         .lines()
         .find_map(|line| line.split_once("come back with: "))
@@ -163,7 +163,7 @@ fn change_and_rewind(terminal: &Terminal) -> Result<()> {
     terminal.press(&["Escape"], "Esc again")?;
     terminal.press(&["Escape"], "▸ 3  Say that")?;
     terminal.keep("4-rewind")?;
-    terminal.press(&["Enter"], "Put these files back?")?;
+    terminal.press(&["Enter"], "Restore these files?")?;
     let screen = terminal.press(&["y", "Enter"], "back before turn 3")?;
     ensure!(
         !screen.contains("It says euro") && screen.contains("─\n› Say that these are euros"),

@@ -131,7 +131,7 @@ fn a_request_is_answered_at_another_terminal_and_a_rule_spares_the_next() -> Res
         ensure!(
             lea.run(["list", "approvals"])?
                 .expect(0)?
-                .contains("nothing waits")
+                .contains("no pending approvals")
         );
         world
             .run(&["request", "approval", "--from", "role:lead"])?

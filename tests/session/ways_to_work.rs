@@ -66,7 +66,7 @@ fn effort_holds_for_one_turn_and_an_image_stays_in_the_conversation() -> Result<
     world.write("../text.png", "words")?;
     let refused = world.ask(&["--image", "../text.png", "this?"])?;
     refused.expect(2)?;
-    check_has(&refused.stderr, &["is no PNG"])
+    check_has(&refused.stderr, &["is not a PNG"])
 }
 
 #[test]

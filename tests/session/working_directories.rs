@@ -178,12 +178,12 @@ fn text_that_is_piped_in_belongs_to_the_question() -> Result<()> {
     writer.write_all(b"a half ArgumentError\n")?;
     let (ran, session) = said(&["ask", "what is this?"], reader.into())?;
     ensure!(session.contains("ArgumentError"), "{session}");
-    tells(&ran, "fell silent")?;
+    tells(&ran, "no more data")?;
     drop(writer);
 
     let (reader, writer) = std::io::pipe()?;
     let (ran, _) = said(&["ask", "what is Shop?"], reader.into())?;
-    tells(&ran, "going on without it")?;
+    tells(&ran, "continuing without it")?;
     drop(writer);
 
     let (_, session) = said(&["create", "note", "deployed"], File::open(&log)?.into())?;

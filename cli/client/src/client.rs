@@ -190,7 +190,7 @@ impl Client {
             }
         }
         Err(Error::unreachable(format!(
-            "no node answers ({})",
+            "no node is reachable ({})",
             reasons.join("; ")
         )))
     }
@@ -235,8 +235,7 @@ async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
         Ok(Ok(channel)) => Ok(channel),
         Ok(Err(error)) => Err(match chain(&error) {
             reason if reason.contains("UnknownIssuer") => {
-                "its certificate is of an unknown authority; name that with ca_file or AIEX_CA_FILE"
-                    .to_owned()
+                "its certificate is signed by an unknown CA; set ca_file or AIEX_CA_FILE".to_owned()
             }
             reason => reason,
         }),

@@ -83,8 +83,8 @@ impl fmt::Debug for Token {
 fn malformed() -> Error {
     Error::new(
         ErrorCode::Unauthenticated,
-        "the token is empty or holds characters a token cannot have",
-        "a token looks like aiex_…; make one with: aiex create token",
+        "the token is empty or contains invalid characters",
+        "a token looks like aiex_…; create one with: aiex create token",
     )
 }
 

@@ -80,14 +80,14 @@ fn normalise(part: &str) -> Result<String, Error> {
     };
     let uri: tonic::transport::Uri = with_scheme
         .parse()
-        .map_err(|_| invalid(format!("'{part}' is not an endpoint")))?;
+        .map_err(|_| invalid(format!("'{part}' is not a valid endpoint")))?;
     let known_scheme = matches!(uri.scheme_str(), Some("http" | "https"));
     let plain_path = uri.path_and_query().is_none_or(|path| path.as_str() == "/");
     let anonymous = uri
         .authority()
         .is_none_or(|authority| !authority.as_str().contains('@'));
     if !known_scheme || uri.host().is_none_or(str::is_empty) || !plain_path || !anonymous {
-        return Err(invalid(format!("'{part}' is not an endpoint")));
+        return Err(invalid(format!("'{part}' is not a valid endpoint")));
     }
     Ok(with_scheme)
 }

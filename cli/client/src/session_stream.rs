@@ -255,7 +255,7 @@ impl SessionStream {
             .try_send(ClientFrame { frame: Some(frame) })
             .is_err()
         {
-            self.fall("the connection does not take frames".to_owned());
+            self.fall("cannot send on this connection".to_owned());
         }
     }
 
@@ -415,7 +415,7 @@ impl SessionStream {
         };
         outgoing
             .try_send(first)
-            .map_err(|_| Error::unreachable("the queue of frames is full"))?;
+            .map_err(|_| Error::unreachable("the send queue is full"))?;
         let request = self.client.call_ids().request(ReceiverStream::new(queue));
         let handshake = async {
             let mut incoming = service!(SessionsClient, channel)
@@ -469,8 +469,8 @@ impl SessionStream {
             Some(ServerSays::Error(error)) => Err(error.into()),
             Some(_) => Err(Error::new(
                 ErrorCode::Internal,
-                "the node did not open the session before it spoke",
-                "the node may be of another version; see aiex version",
+                "the node sent a message before it opened the session",
+                "the node may run a different version; see aiex version",
             )),
             None => Err(Error::unreachable(
                 "the node closed the stream before it opened the session",

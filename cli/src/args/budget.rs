@@ -2,11 +2,11 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 
-/// Limit what the team, a person, a token or a model may use
+/// Limit what a team, a user, a token or a model may use
 ///
-/// The same command with another amount changes the budget; what is used of it stays used. The limit holds over all
-/// nodes together. By the day and the month it comes back at midnight UTC, by the minute and the hour steadily. Needs
-/// the role lead or admin.
+/// Run it again with another amount to change the budget; usage so far still counts. The limit applies across all nodes.
+/// Daily and monthly budgets reset at midnight UTC; per-minute and hourly budgets refill continuously. Needs the role lead or
+/// admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -15,24 +15,24 @@ Examples:
   aiex create budget requests 60 --per minute --model openai/gpt-5
   aiex create budget in-flight 4 --team core")]
 pub(crate) struct CreateBudget {
-    /// What is counted
+    /// What to limit
     #[arg(value_name = "WHAT", value_parser = ["requests", "input-tokens", "output-tokens", "money", "in-flight"])]
     pub(crate) measure: String,
-    /// How much of it; money in dollars
+    /// The limit; money is in dollars
     #[arg(value_name = "AMOUNT")]
     pub(crate) amount: String,
-    /// In which time; not for in-flight
+    /// The period; not for in-flight
     #[arg(long, value_name = "TIME", value_parser = ["minute", "hour", "day", "month"], required_if_eq_any([
         ("measure", "requests"), ("measure", "input-tokens"), ("measure", "output-tokens"), ("measure", "money"),
     ]))]
     pub(crate) per: Option<String>,
     #[command(flatten)]
     pub(crate) subject: BudgetSubject,
-    /// What a node may use by the minute and the hour while it is cut off from the others: nothing, its own part, or all
+    /// How much of a per-minute or hourly limit a node may use during a network partition: nothing (strict), its share
+    /// (floor), or all (open)
     #[arg(long, value_name = "POLICY", value_parser = ["strict", "floor", "open"], default_value = "floor")]
     pub(crate) policy: String,
-    /// What becomes of calls of models without a price, under a budget of money: they are free and not counted, or refused.
-    /// Stays as it is if absent
+    /// How a money budget treats calls to models without a price: free and not counted, or refused. Unchanged if omitted
     #[arg(long, value_name = "WHAT", value_parser = ["free", "refuse"])]
     pub(crate) unpriced: Option<String>,
 }
@@ -44,21 +44,21 @@ pub(crate) struct BudgetSubject {
     /// Only calls of this team
     #[arg(long, value_name = "NAME")]
     pub(crate) team: Option<String>,
-    /// Only calls of this person
+    /// Only calls of this user
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
     /// Only calls with this token, by its id
     #[arg(long, value_name = "ID")]
     pub(crate) token: Option<String>,
-    /// Only calls of this model, as asked for or as provider/model
+    /// Only calls to this model, by requested name or as provider/model
     #[arg(long, value_name = "NAME")]
     pub(crate) model: Option<String>,
 }
 
-/// Say what a model costs, so that money can be counted
+/// Set a model's price, so that costs can be tracked
 ///
-/// In dollars for a million tokens, from the next call on; earlier calls keep their price. A model without a price costs
-/// nothing. Needs the role lead or admin.
+/// In dollars per million tokens, from the next call on; earlier calls keep their price. A model without a price counts as
+/// free. Needs the role lead or admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -67,48 +67,48 @@ pub(crate) struct CreatePrice {
     /// The model, as provider/model
     #[arg(value_name = "PROVIDER/MODEL")]
     pub(crate) model: String,
-    /// For tokens that the model reads
+    /// Price of input tokens
     #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
     pub(crate) input: u64,
-    /// For those that the provider still has from an earlier call; as the others if absent
+    /// Price of input tokens read from the provider's cache; defaults to --input
     #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
     pub(crate) cache_read: Option<u64>,
-    /// For those that it keeps for later calls; as the others if absent
+    /// Price of input tokens written to the provider's cache; defaults to --input
     #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
     pub(crate) cache_write: Option<u64>,
-    /// For tokens that it writes
+    /// Price of output tokens
     #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
     pub(crate) output: u64,
 }
 
-/// Put people into a team, so that budgets can bind them together
+/// Add users to a team, so that they can share a budget
 ///
-/// A person is in one team at most; who was in another one changes. Needs the role lead or admin.
+/// A user is in at most one team; a member of another team is moved. Needs the role lead or admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex create team core --member ana --member bob
   aiex create budget money 100 --per month --team core")]
 pub(crate) struct CreateTeam {
-    /// The team
+    /// Team name
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
-    /// Who is in it; may be given several times
+    /// A user to add; may be repeated
     #[arg(long = "member", value_name = "USER", required = true)]
     pub(crate) members: Vec<String>,
 }
 
-/// Show what was used of the models, and what it cost
+/// Show model usage and its cost
 ///
-/// Yours; leads, admins, operators and auditors see everybody's. Days begin at midnight UTC. Calls of the last second may
-/// be missing.
+/// Shows your own usage; leads, admins, operators and auditors see everyone's. Days begin at midnight UTC. Calls of the last
+/// second may be missing.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex show usage
   aiex show usage --by user --days 7")]
 pub(crate) struct ShowUsage {
-    /// What the rows stand for
+    /// How to group the rows
     #[arg(long, value_enum, default_value_t = UsageBy::Day)]
     pub(crate) by: UsageBy,
     /// How many days to look back, today included
@@ -134,25 +134,25 @@ pub(crate) struct Remove {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RemoveWhat {
-    /// Take an MCP server's tools away from the agent
+    /// Remove an MCP server and its tools
     Server {
         /// Its name, as shown by 'aiex list servers'
         name: String,
     },
-    /// Take a tag off its checkpoint
+    /// Remove a tag from its checkpoint
     Tag {
         /// The tag
         name: String,
     },
-    /// Remove a budget, so that nothing is limited by it any more
+    /// Remove a budget
     Budget {
         /// Its name, as shown by 'aiex list budgets'
         #[arg(value_name = "NAME")]
         name: String,
     },
-    /// Take a person out of their team
+    /// Remove a user from their team
     Member {
-        /// Who it is
+        /// The user
         #[arg(value_name = "USER")]
         user: String,
     },
@@ -173,10 +173,10 @@ pub(crate) struct Release {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReleaseWhat {
-    /// Free the parts of budgets that a dead node held
+    /// Release the budget shares reserved by a dead node
     ///
-    /// It happens by itself after ten minutes. Before that, use it only when the node's process has surely ended: what it
-    /// may have spent is shown as possible overshoot. Needs the role operator.
+    /// This happens automatically after ten minutes. Use it earlier only if you are sure that the node's process has exited:
+    /// what it may have spent is shown as possible overshoot. Needs the role operator.
     Budgets {
         /// Id of the node, as shown by 'aiex list nodes'
         #[arg(value_name = "ID")]
@@ -186,8 +186,7 @@ pub(crate) enum ReleaseWhat {
 
 /// Reads dollars with up to six digits behind the point as millionths.
 pub(crate) fn micro_dollars(text: &str) -> Result<u64, String> {
-    let wrong =
-        || "write dollars as 20 or 0.125, with up to six digits behind the point".to_owned();
+    let wrong = || "write dollars as 20 or 0.125, with up to six decimal places".to_owned();
     let (whole, part) = text.split_once('.').unwrap_or((text, "0"));
     let is_number = |digits: &str| !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
     if !is_number(whole) || !is_number(part) || part.len() > 6 {

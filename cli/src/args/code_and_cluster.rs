@@ -21,8 +21,8 @@ pub(crate) enum ExplainWhat {
 
 /// Explain a file, a module or a function
 ///
-/// Says what it is for, what it offers, who uses it, which processes, messages and schemas it has, and what looks
-/// risky. Works without any model.
+/// Describes its purpose, its public API, its callers, its processes, messages and schemas, and what looks risky. Works
+/// without a model.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -65,7 +65,7 @@ pub(crate) struct AnalyzeCode {
     /// File or directory
     #[arg(value_name = "PATH", value_hint = ValueHint::AnyPath, required_unless_present = "path")]
     target: Option<PathBuf>,
-    /// The same as the argument PATH
+    /// Same as the PATH argument
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath, conflicts_with = "target")]
     path: Option<PathBuf>,
     /// Summarize by folder, this many levels deep
@@ -74,13 +74,13 @@ pub(crate) struct AnalyzeCode {
     /// Findings only
     #[arg(long)]
     pub(crate) findings: bool,
-    /// Also write the report as one page for a browser, with a picture of the dependencies
+    /// Also write the report as an HTML page with a dependency diagram
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) html: Option<PathBuf>,
-    /// Also report the speed, beside plain parsing of the same files
+    /// Also report analysis speed, compared with only parsing the same files
     #[arg(long)]
     pub(crate) stats: bool,
-    /// Threads to use; as many as the machine has if absent
+    /// Number of threads; defaults to the number of CPUs
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) threads: Option<u16>,
 }
@@ -94,10 +94,10 @@ impl AnalyzeCode {
     }
 }
 
-/// Show what the tests prove: the lines they reach and the mistakes they notice
+/// Measure line coverage and run mutation tests
 ///
-/// Runs the project's own tests in a copy of it, in the sandbox. Then small mistakes are made in the code, one at a time: a
-/// test that still passes does not look there. Needs no cluster and sends nothing anywhere.
+/// Runs the project's tests in a sandboxed copy of it. Then makes small changes to the code (mutations), one at a time, and
+/// reports those that no test catches. Needs no cluster and sends nothing anywhere.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -106,13 +106,13 @@ Examples:
   aiex analyze tests apps/shop --seconds 300 --json
   aiex analyze tests --coverage")]
 pub(crate) struct AnalyzeTests {
-    /// Module, file or directory; the whole project if absent
+    /// Module, file or directory; defaults to the whole project
     #[arg(value_name = "TARGET", value_hint = ValueHint::AnyPath)]
     pub(crate) target: Option<String>,
-    /// How long to make mistakes, for each application
+    /// Time limit for mutation testing, per application
     #[arg(long, value_name = "NUMBER", default_value_t = 60, value_parser = clap::value_parser!(u16).range(1..=480))]
     pub(crate) seconds: u16,
-    /// Lines and functions only
+    /// Only measure line and function coverage
     #[arg(long)]
     pub(crate) coverage: bool,
 }
@@ -127,37 +127,37 @@ pub(crate) struct List {
 #[derive(Debug, Subcommand)]
 pub(crate) enum ListWhat {
     Sessions(ListSessions),
-    /// List the calls that wait for your word, in any session
+    /// List tool calls waiting for your approval, in any session
     Approvals,
     /// List the checkpoints of this project
     Checkpoints,
-    /// List what runs in this project without a question
+    /// List this project's approval rules: what runs without asking
     Rules,
-    /// List the services and variables that this project's code gets
+    /// List the services and environment variables granted to this project's code
     Grants,
     /// List the MCP servers of this project
     Servers,
-    /// List the models that can be asked
+    /// List the available models
     Models,
     /// List the nodes of the cluster
     Nodes,
-    /// List the shards and who leads them
+    /// List the shards and their leaders
     Shards,
     /// List tokens, without their secrets
     Tokens,
-    /// List the limits of what may be used, and how they stand
+    /// List budgets and their usage
     Budgets,
-    /// List what models cost
+    /// List model prices
     Prices {
-        /// Also earlier prices, which count no more
+        /// Include earlier prices
         #[arg(long)]
         history: bool,
     },
-    /// List the teams and who is in them
+    /// List teams and their members
     Teams,
-    /// List the providers' keys that the cluster keeps, without their values
+    /// List the provider keys stored in the cluster, without their values
     Keys,
-    /// List the templates of prompts
+    /// List prompt templates
     Templates,
     Audit(super::ListAudit),
 }
@@ -175,28 +175,29 @@ pub(crate) enum ShowWhat {
     Context(ShowContext),
     /// Show the tokens and the cost of a session, turn by turn
     Cost,
-    /// Show what the step of a checkpoint changed
+    /// Show the changes recorded in a checkpoint
     Checkpoint {
         /// Number or tag
         checkpoint: String,
     },
-    /// Show your model, the tightest budget, the cluster's lag, and how many approvals wait for you
+    /// Show your model, your tightest budget, cluster lag and pending approvals
     Status(TurnOptions),
     Node(ShowNode),
-    /// Show how the cluster is doing, and why
+    /// Show cluster health
     ///
-    /// One word, the reasons, the nodes and what moves. Exit 7 when work has to wait because nodes are missing.
+    /// Prints the status, its reasons, the nodes and data moves in progress. Exit 7 when work is blocked because nodes are
+    /// missing.
     Cluster,
-    /// Show one budget and how it stands
+    /// Show one budget and its usage
     Budget {
         /// Its name, as shown by 'aiex list budgets'
         #[arg(value_name = "NAME")]
         name: String,
     },
     Usage(ShowUsage),
-    /// Show the versions of the cluster's key, and how much is sealed under each
+    /// Show the versions of the cluster key, and how much data each encrypts
     ///
-    /// More than one version: a rotation is under way. Every session is looked at.
+    /// More than one version means that a rotation is in progress. Scans every session.
     Keys,
     Template(ShowTemplate),
     /// Show the private node of this machine
@@ -213,18 +214,18 @@ pub(crate) enum ShowWhat {
         #[arg(long, value_name = "VERSION")]
         at: Option<u32>,
     },
-    /// Print a fresh token of your login, for other tools
+    /// Print a fresh access token for your login, for use in other tools
     Token,
 }
 
-/// Show what the model would be given, item by item
+/// Show the context that would be sent to the model, item by item
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex show context \"why does Shop.Cart block?\"
   aiex show context --session 0199c1d2-…")]
 pub(crate) struct ShowContext {
-    /// What would be asked; the last prompt of the session if absent
+    /// The question; defaults to the session's last prompt
     #[arg(value_name = "TEXT")]
     pub(crate) text: Option<String>,
     #[command(flatten)]
@@ -243,14 +244,14 @@ pub(crate) struct Revoke {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RevokeWhat {
-    /// Be asked about a command again
+    /// Revoke an approval rule, so that its command needs approval again
     Rule {
         /// Its id, as shown by 'aiex list rules'
         id: String,
     },
-    /// Take a service, a variable or the prefix away from this project's code
+    /// Revoke this project's grant of a service, a variable, the prefix or a check
     Grant(crate::commands::grants::GrantWords),
-    /// Make a token useless at once
+    /// Revoke a token immediately
     Token {
         /// Id of the token, as shown by 'aiex list tokens'
         #[arg(value_name = "ID")]
@@ -276,10 +277,10 @@ pub(crate) enum DrainWhat {
     Node(DrainNode),
 }
 
-/// Make a node lead no shard until told otherwise
+/// Move shard leadership off a node until you run this with --off
 ///
-/// Others take its work over at once; sessions go on after a short pause. Its copies of the data stay where they are.
-/// Needs the role operator.
+/// Other nodes take over immediately; sessions continue after a short pause. The node keeps its replicas. Needs the role
+/// operator.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -306,10 +307,10 @@ pub(crate) enum DecommissionWhat {
     Node(DecommissionNode),
 }
 
-/// Move everything off a node, then end its membership
+/// Move all data off a node, then remove it from the cluster
 ///
-/// The node keeps running until its data has copies elsewhere; then its id is gone for ever and the process can be
-/// stopped. This cannot be taken back. To stop a node for a while, drain it instead. Needs the role operator.
+/// The node keeps running until its data is replicated elsewhere; then its id is retired permanently and the process can be
+/// stopped. This cannot be undone. To stop a node temporarily, drain it instead. Needs the role operator.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -318,7 +319,7 @@ pub(crate) struct DecommissionNode {
     /// Id of the node, as shown by 'aiex list nodes', or the name of its pod
     #[arg(value_name = "ID")]
     pub(crate) id: String,
-    /// Wait until the node holds nothing any more
+    /// Wait until all data has moved off the node
     #[arg(long)]
     pub(crate) wait: bool,
 }
@@ -337,23 +338,23 @@ pub(crate) enum SetWhat {
     Policy(super::SetPolicy),
 }
 
-/// Stop moves between nodes, or finish an upgrade
+/// Pause data moves between nodes, or finalize an upgrade
 ///
-/// With moves off, every copy of the data stays where it is, also on a node that is to leave. Raise the feature level when
-/// every node runs the new release and you will not go back: older releases can no longer join. Needs the role operator.
+/// With moves off, every replica stays where it is, even on a node being decommissioned. Raise the feature level once every
+/// node runs the new release and you will not roll back: older releases can no longer join. Needs the role operator.
 #[derive(Debug, Args)]
 #[command(
     arg_required_else_help = true,
     after_long_help = "\
 Examples:
   aiex set cluster --moves off            before work on the network
-  aiex set cluster --feature-level 3      after an upgrade; 'aiex show cluster' prints the present one"
+  aiex set cluster --feature-level 3      after an upgrade; 'aiex show cluster' prints the current level"
 )]
 pub(crate) struct SetCluster {
-    /// Whether copies of the data move by themselves
+    /// Whether replicas move between nodes automatically
     #[arg(long, value_name = "on|off")]
     pub(crate) moves: Option<Switch>,
-    /// The next feature level; it cannot be taken back
+    /// The next feature level; this cannot be undone
     #[arg(long, value_name = "N")]
     pub(crate) feature_level: Option<u32>,
 }
@@ -376,17 +377,17 @@ pub(crate) struct Serve {
 pub(crate) enum ServeWhat {
     /// Serve Mix, IEx or an editor over stdin and stdout
     ///
-    /// One JSON object a line in both directions; docs/serve-stdio.md describes them. Ends when stdin ends and the
-    /// last request has.
+    /// One JSON object per line in both directions; see docs/serve-stdio.md. Exits when stdin is closed and the last request
+    /// has finished.
     #[command(after_long_help = "\
 Examples:
   echo '{\"id\":1,\"method\":\"explain_code\",\"params\":{\"target\":\"Shop.Cart\"}}' | aiex serve stdio")]
     Stdio,
-    /// Be the agent of an editor, by the Agent Client Protocol
+    /// Run as an editor's agent over the Agent Client Protocol (ACP)
     Acp,
-    /// Offer this project's code graph and verified edits to another agent, by the Model Context Protocol
+    /// Serve this project's code graph and verified edits to another agent over the Model Context Protocol (MCP)
     Mcp {
-        /// Offer no tool that changes files or runs code
+        /// Disable tools that change files or run code
         #[arg(long)]
         read_only: bool,
     },

@@ -35,7 +35,7 @@ pub(crate) enum CreateWhat {
     Team(CreateTeam),
     Key(CreateKey),
     Backup(CreateBackup),
-    /// Place a legal hold on --session, or on all: nothing is erased, and no audit record expires
+    /// Place a legal hold on --session, or on all sessions: nothing can be erased, and no audit record expires
     Hold {
         /// Name of the hold
         #[arg(value_name = "NAME")]
@@ -43,17 +43,17 @@ pub(crate) enum CreateWhat {
     },
 }
 
-/// Send the project's sources and have them indexed, so that the first question is answered at once
+/// Upload and index the project's sources now, so that the first question is faster
 #[derive(Debug, Args)]
 pub(crate) struct CreateIndex {
-    /// Add the calls that the compiler saw and no text shows, as mix ai.index --trace writes them; they are kept for later
+    /// Add the calls that only the compiler sees, from the output of mix ai.index --trace; they are saved for later runs
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) calls: Option<PathBuf>,
 }
 
-/// Take a copy of the whole cluster into a new file
+/// Back up the whole cluster to a new file
 ///
-/// The cluster serves meanwhile. Contents stay encrypted; the key is not in the copy. A new cluster is made of it with:
+/// The cluster stays online. Data stays encrypted; the key is not in the backup. Restore it into a new cluster with:
 /// aiex-node --restore FILE --restore-key master.key
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
@@ -61,16 +61,16 @@ Examples:
   aiex create backup team.backup
   aiex create backup /backups --incremental --every 20 --keep-days 7")]
 pub(crate) struct CreateBackup {
-    /// The file to write, which must not exist; or a folder, where it is named by the time
+    /// The file to write, which must not exist; or a folder, to get a timestamped file in it
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// Go on, and begin another this often; for a folder
+    /// Keep running and start a backup at this interval; needs a folder
     #[arg(long, value_name = "SECONDS", requires = "keep_days", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) every: Option<u32>,
-    /// Remove this cluster's other backups there but for the last three, and the first of each of so many days
+    /// Delete this cluster's older backups in the folder, except the last three and the first of each day for this many days
     #[arg(long, value_name = "DAYS")]
     pub(crate) keep_days: Option<u16>,
-    /// Write only what changed since the last backup there, and a whole one each day; for a folder
+    /// Write only the changes since the last backup, and a full backup each day; needs a folder
     #[arg(long)]
     pub(crate) incremental: bool,
 }
@@ -88,16 +88,16 @@ Examples:
   aiex create project work/my_shop --sup --module Acme.Shop
   aiex create project acme --umbrella")]
 pub(crate) struct CreateProject {
-    /// Name of the application, or the directory to make; the directory is new or empty
+    /// Application name, or the directory to create; it must be new or empty
     #[arg(value_name = "NAME", value_hint = ValueHint::DirPath, required_unless_present = "name")]
     path: Option<PathBuf>,
-    /// The same as the argument NAME
+    /// Same as the NAME argument
     #[arg(long, value_name = "NAME", value_hint = ValueHint::DirPath, conflicts_with = "path")]
     name: Option<PathBuf>,
     /// The kind of project
     #[arg(long, value_enum, default_value_t = ProjectTemplate::Lib, conflicts_with_all = ["sup", "umbrella"])]
     template: ProjectTemplate,
-    /// The first module; Shop for shop if absent
+    /// Name of the top-level module; defaults to Shop for shop
     #[arg(long, value_name = "MODULE")]
     pub(crate) module: Option<String>,
     /// Short for --template sup
@@ -158,7 +158,7 @@ pub(crate) struct CreateModule {
     /// What kind of module
     #[arg(long, value_enum, default_value_t = ModuleKind::Plain)]
     pub(crate) kind: ModuleKind,
-    /// A field of a schema or struct, with a type of Ecto: total:decimal, tags:array:string; may be given several times
+    /// A field of a schema or struct, with its Ecto type: total:decimal, tags:array:string; may be repeated
     #[arg(long = "field", value_name = "NAME:TYPE")]
     pub(crate) fields: Vec<String>,
     /// What it is for, in a sentence
@@ -183,7 +183,7 @@ pub(crate) enum ModuleKind {
     Supervisor,
     Behaviour,
     Struct,
-    /// An Ecto schema, written as the project's others are
+    /// An Ecto schema, in the style of the project's other schemas
     Schema,
 }
 
@@ -200,10 +200,10 @@ impl fmt::Display for ModuleKind {
     }
 }
 
-/// Write ExUnit tests and keep those that prove something
+/// Generate ExUnit tests and keep the useful ones
 ///
-/// Every test is run with Mix in a copy of the project before it is offered. It stays if it reaches a line or notices a
-/// mistake in the code that no other test does. The report gives a score, and says what was dropped and why.
+/// Every test is run with Mix in a copy of the project before it is offered. It is kept if it covers a line or catches a
+/// mutation that no other test does. The report gives a score, and says what was dropped and why.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -222,10 +222,10 @@ pub(crate) struct CreateTests {
     pub(crate) change: ChangeOptions,
 }
 
-/// Leave a remark in a session
+/// Add a note to a session
 ///
-/// For people and programs, whether or not a turn runs. It starts nothing: it stands in the session, and the next
-/// prompt tells the model of it. Goes to the last session of this project, or to --session.
+/// For people and programs, whether or not a turn is running. It starts no turn: the note is stored in the session and sent
+/// to the model with the next prompt. Goes to the last session of this project, or to --session.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -233,10 +233,10 @@ Examples:
   git log -1 | aiex create note \"deployed\"
   aiex create note \"reviewed up to here\" --session 0199c1d2-… --expected-seq 12")]
 pub(crate) struct CreateNote {
-    /// What to say, up to 8 KiB with what is piped in; '-' stands for all of stdin
+    /// The note, up to 8 KiB including piped input; '-' reads all of stdin
     #[arg(value_name = "TEXT")]
     pub(crate) text: String,
-    /// Leave it only if the session's last event has this number
+    /// Add it only if the session's last event has this sequence number
     #[arg(long, value_name = "SEQ")]
     pub(crate) expected_seq: Option<u64>,
 }
@@ -251,16 +251,16 @@ Examples:
   aiex create token --scope model --label editor      for a tool that only asks models
   aiex create token --user ci --role viewer --expires-in 30d")]
 pub(crate) struct CreateToken {
-    /// Who the token is for; yourself if absent
+    /// The user it belongs to; defaults to you
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
-    /// What it may do; may be given several times
+    /// Its role; may be repeated
     #[arg(long = "role", value_name = "ROLE", value_parser = ["viewer", "developer", "lead", "operator", "auditor", "admin"], default_value = "developer")]
     pub(crate) roles: Vec<String>,
-    /// What it is for, as model.call, or model for everything about models; may be given several times, all if absent
+    /// Limit it to a scope, such as model.call, or model for all model scopes; may be repeated; defaults to all
     #[arg(long = "scope", value_name = "SCOPE")]
     pub(crate) scopes: Vec<String>,
-    /// Where it is used, for the list of tokens
+    /// A label to show in the token list
     #[arg(
         long,
         value_name = "TEXT",
@@ -268,7 +268,7 @@ pub(crate) struct CreateToken {
         hide_default_value = true
     )]
     pub(crate) label: String,
-    /// How long it is valid: 90m, 12h, 30d; for ever if absent
+    /// How long it is valid: 90m, 12h, 30d; never expires by default
     #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
     pub(crate) expires_in: Option<u64>,
 }

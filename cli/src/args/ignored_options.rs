@@ -10,19 +10,19 @@ impl Cli {
     pub(crate) fn without_effect(&self) -> Vec<String> {
         let mut told = Vec::new();
         if self.global.endpoint.is_some() && !self.command.asks_a_cluster() {
-            told.push("--endpoint has no effect: this verb works on this machine alone".to_owned());
+            told.push("--endpoint has no effect: this command runs locally".to_owned());
         }
         let Some(session) = &self.global.session else {
             return told;
         };
         if !self.command.has_session() {
-            told.push("--session has no effect: this verb is about no session".to_owned());
+            told.push("--session has no effect: this command does not use a session".to_owned());
         }
         if let Some(id) = self.command.session_argument()
             && id != session
         {
             told.push(format!(
-                "--session {session} has no effect: {id} is named, too"
+                "--session {session} has no effect: the argument {id} takes precedence"
             ));
         }
         told
@@ -174,14 +174,11 @@ mod tests {
     #[test]
     fn what_changes_nothing_is_told() {
         for (line, expected) in [
-            ("aiex list models --session s", "about no session"),
-            (
-                "aiex analyze code lib --endpoint h:1",
-                "on this machine alone",
-            ),
-            ("aiex start local --endpoint h:1", "on this machine alone"),
-            ("aiex show session a --session b", "a is named"),
-            ("aiex archive session a --session b", "a is named"),
+            ("aiex list models --session s", "does not use a session"),
+            ("aiex analyze code lib --endpoint h:1", "runs locally"),
+            ("aiex start local --endpoint h:1", "runs locally"),
+            ("aiex show session a --session b", "argument a takes"),
+            ("aiex archive session a --session b", "argument a takes"),
         ] {
             let told = told(line);
             assert_eq!(told.len(), 1, "{line}: {told:?}");

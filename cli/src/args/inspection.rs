@@ -13,13 +13,13 @@ pub(crate) struct ShowNode {
     /// Id of the node, as shown by 'aiex list nodes', or the name of its pod
     #[arg(value_name = "ID")]
     pub(crate) id: Option<String>,
-    /// Sample its processor and its heap while it serves; for operators
+    /// Profile its CPU and heap while it runs; for operators
     #[arg(long)]
     pub(crate) profile: bool,
-    /// How long the processor is sampled
+    /// How long to sample the CPU
     #[arg(long, requires = "profile", default_value_t = 10, value_parser = value_parser!(u32).range(0..=20))]
     pub(crate) seconds: u32,
-    /// The page to write; by default one named after the node and the time
+    /// The HTML file to write; the default name has the node and a timestamp
     #[arg(long, requires = "profile", value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) output: Option<PathBuf>,
 }
@@ -37,7 +37,7 @@ pub(crate) enum ReportWhat {
     ///
     /// Versions, addresses, shards, metrics, memory and slow calls. No code, no conversation, no user and no secret.
     Diagnostics {
-        /// The file to write; by default one named after the time
+        /// The file to write; the default name has a timestamp
         #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
         file: Option<PathBuf>,
     },
@@ -45,7 +45,7 @@ pub(crate) enum ReportWhat {
     ///
     /// Access and its changes, files, providers, keys, policy, denials, opt-outs, operations and erasures, with the export that proves them.
     Compliance {
-        /// The directory to make
+        /// The directory to create
         #[arg(value_name = "DIRECTORY", value_hint = ValueHint::DirPath)]
         directory: PathBuf,
         /// How far back, such as 365d; by default all

@@ -3,10 +3,10 @@
 use clap::{Args, Subcommand, ValueHint};
 use std::path::PathBuf;
 
-/// Give the cluster the key of a provider, read from stdin
+/// Store a provider's API key in the cluster, read from stdin
 ///
-/// Every node uses it from the next call on, for providers with key = "cluster:NAME". It is stored encrypted and never
-/// told back. A key of that name is replaced. Needs the role admin.
+/// Every node uses it from the next call on, for providers with key = "cluster:NAME". It is stored encrypted and never shown
+/// again. An existing key of that name is replaced. Needs the role admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -30,37 +30,37 @@ pub(crate) enum RotateWhat {
     Keys(RotateKeys),
 }
 
-/// Begin a new version of the cluster's key
+/// Rotate the cluster's encryption key
 ///
-/// New data is sealed under it at once; sessions, providers' keys, audit records and projects' files follow while the
-/// cluster serves, then the old version is destroyed. Needs the role operator or admin.
+/// New data is encrypted with the new version immediately. Sessions, provider keys, audit records and project files are
+/// re-encrypted while the cluster stays online; then the old version is destroyed. Needs the role operator or admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
-  aiex rotate keys --wait                 returns when nothing is under the old key
-  aiex show keys                          how far it is")]
+  aiex rotate keys --wait                 returns when nothing uses the old key
+  aiex show keys                          shows the progress")]
 pub(crate) struct RotateKeys {
-    /// Wait until nothing is sealed under an old version
+    /// Wait until no data is encrypted with an old version
     #[arg(long)]
     pub(crate) wait: bool,
-    /// Replace the master key of every node too, by the one in this file; needs the role admin
+    /// Also replace every node's master key with the one in this file; needs the role admin
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) master_key: Option<PathBuf>,
-    /// Replace the keys that sign audit checkpoints too, and wait; needs the role admin
+    /// Also rotate the keys that sign audit checkpoints, and wait; needs the role admin
     #[arg(long)]
     pub(crate) audit_keys: bool,
 }
 
-/// Put a prompt's template in the place of the built-in one
+/// Override a built-in prompt template
 ///
-/// It is tried before it counts: a variable that does not exist, an endless loop or a file above 64 KiB is refused. Every
-/// node uses it from the next prompt on. Needs the role lead or admin.
+/// The template is validated first: an unknown variable, an endless loop or a file over 64 KiB is rejected. Every node uses
+/// it from the next prompt on. Needs the role lead or admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex show template ask > ask.j2
   aiex set template ask ask.j2
-  aiex set template ask --built-in        back to the one that came with the node")]
+  aiex set template ask --built-in        restore the built-in template")]
 pub(crate) struct SetTemplate {
     /// Name of the template, as shown by 'aiex list templates'
     #[arg(value_name = "NAME")]
@@ -73,7 +73,7 @@ pub(crate) struct SetTemplate {
     pub(crate) built_in: bool,
 }
 
-/// Print a prompt's template
+/// Print a prompt template
 #[derive(Debug, Args)]
 pub(crate) struct ShowTemplate {
     /// Name of the template, as shown by 'aiex list templates'

@@ -19,11 +19,12 @@ pub(crate) enum RefactorWhat {
 
 /// Refactor the code of this project
 ///
-/// No model is needed. What cannot be proved to keep its meaning is refused with the place and the reason. The diff is
-/// shown before anything changes; then the change is formatted, compiled and tested, and put back if that fails.
+/// No model is needed. A refactoring that cannot be proved to preserve behaviour is refused, with the location and the
+/// reason. The diff is shown before anything changes; then the change is formatted, compiled and tested, and reverted if that
+/// fails.
 ///
-/// A PLACE is path:LINE, path:LINE:COLUMN, or a range of them: path:LINE-LINE, path:LINE:COLUMN-LINE:COLUMN.
-/// Columns count characters from 1; the last one is the first behind the range.
+/// A PLACE is path:LINE, path:LINE:COLUMN, or a range of them: path:LINE-LINE, path:LINE:COLUMN-LINE:COLUMN. Columns count
+/// characters from 1; the end column is exclusive.
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
 pub(crate) struct RefactorCode {
@@ -131,7 +132,7 @@ pub(crate) struct FunctionAndName {
     /// Function with its module and arity, or where it is called: path:LINE:COLUMN
     #[arg(value_name = "MODULE.OLD/ARITY")]
     pub(crate) target: String,
-    /// The new name alone
+    /// The new name, without module or arity
     #[arg(value_name = "NEW")]
     pub(crate) new_name: String,
     /// Change the prose of Markdown files, too
@@ -145,10 +146,10 @@ pub(crate) struct FunctionAndName {
 
 #[derive(Debug, Args)]
 pub(crate) struct ModuleAndName {
-    /// Module as it is called now
+    /// The module's current name
     #[arg(value_name = "OLD")]
     pub(crate) target: String,
-    /// The new name in full
+    /// The new full name
     #[arg(value_name = "NEW")]
     pub(crate) new_name: String,
     /// Change comments, documentation and other texts, too
@@ -163,7 +164,7 @@ pub(crate) struct FunctionAndModule {
     /// Function with its module and arity
     #[arg(value_name = "MODULE.FUNCTION/ARITY")]
     pub(crate) target: String,
-    /// The module it goes to
+    /// The destination module
     #[arg(value_name = "MODULE")]
     pub(crate) destination: String,
     #[command(flatten)]
@@ -172,13 +173,13 @@ pub(crate) struct FunctionAndModule {
 
 #[derive(Debug, Args)]
 pub(crate) struct ModuleAndFunctions {
-    /// Module that is split
+    /// The module to split
     #[arg(value_name = "MODULE")]
     pub(crate) target: String,
     /// The new module
     #[arg(value_name = "NEW")]
     pub(crate) new_name: String,
-    /// Functions that go there, each with its arity
+    /// Functions to move, each with its arity
     #[arg(
         long,
         value_name = "NAME/ARITY",
@@ -195,7 +196,7 @@ pub(crate) struct TargetAndStyle {
     /// File, module or place
     #[arg(value_name = "TARGET", value_hint = ValueHint::FilePath)]
     pub(crate) target: String,
-    /// One line for each alias, or one for each name space
+    /// One line per alias, or one per namespace
     #[arg(long, value_enum, default_value_t = AliasStyle::Keep)]
     pub(crate) style: AliasStyle,
     #[command(flatten)]
@@ -205,7 +206,7 @@ pub(crate) struct TargetAndStyle {
 /// How aliases of one name space are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum AliasStyle {
-    /// As they are
+    /// Keep the current style
     Keep,
     /// alias Shop.{Cart, Order}
     Merge,

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 /// List the newest records of the audit log
 ///
-/// Auditors see all, administrators all but what happens inside sessions, everybody else their own.
+/// Auditors see all records, administrators all except activity inside sessions, and other users their own.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -15,7 +15,7 @@ Examples:
   aiex list audit --action token
   aiex list audit --session 0199c1d2-… --json")]
 pub(crate) struct ListAudit {
-    /// Only those of this user
+    /// Only records of this user
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
     /// Only this action, or those that begin with this word
@@ -27,7 +27,7 @@ pub(crate) struct ListAudit {
     /// How far back, such as 12h or 7d
     #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
     pub(crate) since: Option<u64>,
-    /// How many at most
+    /// Maximum number of records
     #[arg(long, value_name = "COUNT", default_value_t = 50, value_parser = value_parser!(u32).range(1..=1000))]
     pub(crate) limit: u32,
 }
@@ -40,8 +40,8 @@ pub(crate) enum VerifyWhat {
 
 /// Verify an exported audit log or a proof, without the cluster
 ///
-/// Exit 6 when anything was changed, removed, reordered or added. That the cluster itself has not rewritten or cut its
-/// history is shown only by checkpoints that were kept elsewhere: name them with --against.
+/// Exit 6 when anything was changed, removed, reordered or added. To also check that the cluster itself has not rewritten or
+/// truncated its history, pass checkpoints stored elsewhere with --against.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -54,16 +54,16 @@ pub(crate) struct VerifyAudit {
     /// The public keys that you trust
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) keys: PathBuf,
-    /// How many of the nodes in that file must have signed too
+    /// How many of the nodes in the keys file must have cosigned
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     pub(crate) cosigners: usize,
-    /// An earlier export, or a file or directory of what a sink got; may be repeated
+    /// An earlier export, or a file or directory written by an audit sink; may be repeated
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     pub(crate) against: Vec<PathBuf>,
-    /// Leave out those of them that were signed after the export, as a sink soon has
+    /// Skip --against checkpoints signed after the export, which a live sink usually has
     #[arg(long, requires = "against")]
     pub(crate) skip_newer: bool,
-    /// Today's public keys, for those of them that were signed after the keys were replaced
+    /// The current public keys, for --against checkpoints signed after a key rotation
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "against")]
     pub(crate) later_keys: Option<PathBuf>,
 }
@@ -71,7 +71,7 @@ pub(crate) struct VerifyAudit {
 /// Prove that a record is in the audit log
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProveWhat {
-    /// Print a proof for one record of an export, which shows no other record
+    /// Print an inclusion proof for one record of an export, without revealing other records
     Audit {
         /// The directory of the export
         #[arg(value_name = "DIRECTORY", value_hint = ValueHint::DirPath)]
@@ -82,17 +82,17 @@ pub(crate) enum ProveWhat {
     },
 }
 
-/// Make a session unreadable for ever
+/// Erase a session permanently
 #[derive(Debug, Subcommand)]
 pub(crate) enum EraseWhat {
-    /// Destroy the key of a session; needs the role admin
+    /// Erase a session by destroying its key; needs the role admin
     ///
-    /// The audit log keeps the proof that its records existed. Forks, exports and earlier backups stay.
+    /// The audit log keeps the proof that its records existed. Forks, exports and earlier backups are not erased.
     Session {
         /// The session
         #[arg(value_name = "ID")]
         id: String,
-        /// Why; stays in the audit log
+        /// The reason; recorded in the audit log
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Erase without asking
@@ -101,9 +101,9 @@ pub(crate) enum EraseWhat {
     },
 }
 
-/// Set the rules beneath the roles: files, tools, commands, models, hosts, projects, times
+/// Set the policy that restricts roles by file, tool, command, model, host, project and time
 ///
-/// Every node keeps to them from the next call on. Needs the role lead or admin. See docs/policy.md.
+/// Every node enforces it from the next call on. Needs the role lead or admin. See docs/policy.md.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -114,7 +114,7 @@ pub(crate) struct SetPolicy {
     /// File to read
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, required_unless_present = "back_to")]
     pub(crate) file: Option<PathBuf>,
-    /// Use the rules of an earlier version again; 0 has none
+    /// Roll back to an earlier version; 0 has no rules
     #[arg(long, value_name = "VERSION", conflicts_with = "file")]
     pub(crate) back_to: Option<u32>,
     /// Show which recorded decisions would change, and change nothing

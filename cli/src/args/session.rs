@@ -7,7 +7,7 @@ use std::path::PathBuf;
 /// Which session a verb is about.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct SessionId {
-    /// Session; --session or the last one of this project if absent
+    /// Session id; defaults to --session or the last session of this project
     #[arg(value_name = "ID")]
     pub(crate) id: Option<String>,
 }
@@ -42,9 +42,9 @@ session_verb! {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ResumeWhat {
-    /// Finish the running turn, or show what was said
+    /// Finish the running turn, or print the transcript
     ///
-    /// When a turn waits for this project's tools, they run here and the turn goes on. Otherwise the transcript is
+    /// If a turn is waiting for this project's tools, they run here and the turn continues. Otherwise the transcript is
     /// printed. 'aiex ask --continue' adds a question.
     Session(ResumeSession),
 }
@@ -59,7 +59,7 @@ pub(crate) struct ResumeSession {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ForkWhat {
-    /// Make a new session that begins with the events of another, up to a point
+    /// Create a session from another session's events, up to a given event
     Session(ForkSession),
 }
 
@@ -67,7 +67,7 @@ pub(crate) enum ForkWhat {
 pub(crate) struct ForkSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// Last event to take over; all if absent
+    /// Last event to include; defaults to all
     #[arg(
         long,
         value_name = "SEQ",
@@ -93,13 +93,13 @@ pub(crate) enum ExportWhat {
     Checkpoint {
         /// Number or tag
         checkpoint: String,
-        /// Directory to make
+        /// Directory to create
         #[arg(long, short, value_name = "DIR", value_hint = ValueHint::DirPath)]
         output: PathBuf,
     },
     /// Write the whole audit log with signed checkpoints; needs the role auditor
     Audit {
-        /// The directory to make
+        /// The directory to create
         #[arg(value_name = "DIRECTORY", value_hint = ValueHint::DirPath)]
         directory: PathBuf,
     },
@@ -109,14 +109,14 @@ pub(crate) enum ExportWhat {
 pub(crate) struct ExportSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// File to write; stdout if absent. An existing file is not overwritten
+    /// File to write; defaults to stdout. An existing file is not overwritten
     #[arg(long, short, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) output: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportWhat {
-    /// Make a new session of an exported one
+    /// Create a session from an export
     Session(ImportSession),
 }
 
@@ -129,24 +129,24 @@ pub(crate) struct ImportSession {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ArchiveWhat {
-    /// Put a session away; it can still be read
+    /// Archive a session; it can still be read
     Session(SessionId),
 }
 
-/// Open an archived session again
+/// Reopen an archived session
 #[derive(Debug, Subcommand)]
 pub(crate) enum UnarchiveWhat {
-    /// Open an archived session again, so that it takes questions
+    /// Reopen an archived session, so that it accepts questions
     Session(SessionId),
 }
 
-/// Shorten what a model is sent of a conversation
+/// Compact a conversation to use less of the model's context
 #[derive(Debug, Subcommand)]
 pub(crate) enum CompactWhat {
-    /// Replace the conversation so far by a summary in later prompts
+    /// Replace the conversation so far with a summary in later prompts
     ///
-    /// The session keeps every message, and 'aiex show session' shows them. A conversation is also compacted by itself
-    /// when it fills two fifths of the model's context window.
+    /// The session keeps every message, and 'aiex show session' shows them. A conversation is also compacted automatically
+    /// when it fills 40% of the model's context window.
     Session(CompactSession),
 }
 
@@ -173,24 +173,24 @@ pub(crate) enum CompactStrategy {
 /// List the sessions of this project
 #[derive(Debug, Args)]
 pub(crate) struct ListSessions {
-    /// Only those with all of these words in their title, last request, owner or project
+    /// Only sessions with all of these words in their title, last request, owner or project
     #[arg(value_name = "WORD")]
     pub(crate) search: Vec<String>,
     /// Sessions of every project
     #[arg(long)]
     pub(crate) everywhere: bool,
-    /// Archived sessions too
+    /// Include archived sessions
     #[arg(long)]
     pub(crate) archived: bool,
-    /// Most sessions to list
+    /// Maximum number of sessions
     #[arg(long, value_name = "NUMBER", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) limit: u32,
-    /// The next page: the cursor that the list before ended with
+    /// Show the next page, using the cursor printed by the previous one
     #[arg(long, value_name = "CURSOR")]
     pub(crate) after: Option<String>,
 }
 
-/// Show what was said and done in a session
+/// Show a session's transcript
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -200,7 +200,7 @@ Examples:
 pub(crate) struct ShowSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// As it was after this event
+    /// Show the session as of this event
     #[arg(
         long,
         value_name = "SEQ",

@@ -7,9 +7,9 @@ use clap::{Args, Subcommand, ValueEnum};
 /// Join a session, from any machine
 #[derive(Debug, Subcommand)]
 pub(crate) enum AttachWhat {
-    /// See a session live and take part in it
+    /// Watch a session live and take part in it
     ///
-    /// On a terminal this opens the chat. Elsewhere it prints what happens until it is interrupted. Leaving ends nothing.
+    /// On a terminal this opens the chat. Otherwise it prints events until interrupted. The session continues when you quit.
     Session(AttachSession),
 }
 
@@ -17,15 +17,15 @@ pub(crate) enum AttachWhat {
 pub(crate) struct AttachSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// Print, also on a terminal, and begin with the last NUMBER events
+    /// Print events instead of opening the chat, starting with the last NUMBER
     #[arg(long, value_name = "NUMBER")]
     pub(crate) tail: Option<u64>,
 }
 
-/// Let others into a session
+/// Share a session with other users
 #[derive(Debug, Subcommand)]
 pub(crate) enum ShareWhat {
-    /// Give somebody a role in your session, or hand it over
+    /// Give a user a role in your session, or hand the session over
     #[command(after_long_help = "\
 Examples:
   aiex share session --with bob                      bob may watch
@@ -38,7 +38,7 @@ Examples:
 pub(crate) struct ShareSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// A user, or everybody with a role: role:lead
+    /// A user, or everyone with a role: role:lead
     #[arg(long, value_name = "WHO", value_parser = subject)]
     pub(crate) with: String,
     /// What they may do
@@ -54,7 +54,7 @@ pub(crate) enum SharedRole {
     None,
 }
 
-/// Give a session another title
+/// Rename a session
 #[derive(Debug, Subcommand)]
 pub(crate) enum RenameWhat {
     /// Rename the last session of this project, or --session
@@ -65,10 +65,10 @@ pub(crate) enum RenameWhat {
     },
 }
 
-/// Tell the running turn more
+/// Add instructions to the running turn
 #[derive(Debug, Subcommand)]
 pub(crate) enum SteerWhat {
-    /// Add to the request; the model reads it with its next step
+    /// Add instructions to the running turn; the model reads them at its next step
     Turn {
         /// What to add
         #[arg(required = true)]
@@ -76,39 +76,39 @@ pub(crate) enum SteerWhat {
     },
 }
 
-/// End the running turn
+/// Cancel the running turn
 #[derive(Debug, Subcommand)]
 pub(crate) enum CancelWhat {
-    /// End the turn of the last session of this project, or of --session
+    /// Cancel the running turn of this project's last session, or of --session
     Turn,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DecideWhat {
-    /// A tool call that waits
+    /// A pending tool call
     Call {
-        /// Its id, as shown by 'aiex list approvals', or the beginning of it
+        /// Its id or an id prefix, as shown by 'aiex list approvals'
         id: String,
-        /// The plan that you read, as shown by 'aiex list approvals'; a yes to another one is refused
+        /// The plan you reviewed, as shown by 'aiex list approvals'; the approval is refused if the plan has changed
         #[arg(long, value_name = "DIGEST")]
         plan: Option<String>,
-        /// Why; it is recorded with your name
+        /// The reason; recorded with your name
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
     },
 }
 
-/// Have somebody else approve
+/// Request approval from another user
 #[derive(Debug, Subcommand)]
 pub(crate) enum RequestWhat {
-    /// Send the calls that wait in your session to a person or a role
+    /// Send your session's pending tool calls to a user or a role for approval
     ///
-    /// They see the session until they have answered. Your own yes is no longer enough.
+    /// They can see the session until they have answered. Your own approval is no longer enough.
     Approval {
-        /// A user, or everybody with a role: role:lead; may be repeated
+        /// A user, or everyone with a role: role:lead; may be repeated
         #[arg(long, required = true, value_name = "WHO", value_parser = subject)]
         from: Vec<String>,
-        /// After this long, silence is a denial
+        /// Deny the calls if there is no answer within this time
         #[arg(long, value_name = "TIME", default_value = "30m", value_parser = lifetime_ms)]
         within: u64,
     },

@@ -4,64 +4,64 @@ use super::{ChangeOptions, SessionId};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use std::path::PathBuf;
 
-/// Keep the project's files as they are now
+/// Save a checkpoint of the project's files
 ///
-/// Every step of a turn that changes files makes a checkpoint by itself. They are stored on this machine, outside the
-/// project and outside of Git.
+/// Every step of a turn that changes files creates a checkpoint automatically. Checkpoints are stored on this machine,
+/// outside the project and outside of Git.
 #[derive(Debug, Args)]
 pub(crate) struct CreateCheckpoint {
-    /// What lists call it
+    /// A label to show in lists
     #[arg(default_value = "made by hand")]
     pub(crate) label: String,
-    /// A name for it; one with a tag is never removed
+    /// A tag for it; tagged checkpoints are never removed
     #[arg(long, value_name = "NAME")]
     pub(crate) tag: Option<String>,
 }
 
-/// Name a checkpoint
+/// Tag a checkpoint
 #[derive(Debug, Subcommand)]
 pub(crate) enum TagWhat {
-    /// Give a checkpoint a name, which also keeps it from being removed
+    /// Tag a checkpoint, which also keeps it from being removed
     Checkpoint {
         /// Number or tag
         checkpoint: String,
-        /// The name; it moves here from another checkpoint that has it
+        /// The tag; if another checkpoint has it, it is moved
         tag: String,
     },
 }
 
-/// Show how two things differ
+/// Compare two checkpoints or two sessions
 #[derive(Debug, Subcommand)]
 pub(crate) enum CompareWhat {
-    /// Print the diff of two checkpoints, or of one and the files as they are
+    /// Print the diff between two checkpoints, or between one and the current files
     #[command(alias = "checkpoints")]
     Checkpoint {
         /// Number or tag
         from: String,
-        /// Number or tag; the present files if absent
+        /// Number or tag; defaults to the current files
         to: Option<String>,
     },
-    /// Compare what two forks did since they parted: outcome, cost and code
+    /// Compare two forks since they diverged: outcome, cost and code
     #[command(alias = "sessions")]
     Session {
         /// Id of a session
         first: String,
-        /// Id of the other; the last one of this project if absent
+        /// Id of the other session; defaults to the last one of this project
         second: Option<String>,
     },
 }
 
-/// Put the project's files back
+/// Restore the project's files from a checkpoint
 #[derive(Debug, Subcommand)]
 pub(crate) enum RestoreWhat {
-    /// Make the files what they were at a checkpoint
+    /// Restore the project's files from a checkpoint
     ///
-    /// That is the whole tree, with your own changes; they are listed apart. What the files are now is kept first,
-    /// so this can be taken back.
+    /// Restores the whole tree, which also reverts your own changes; those are listed separately. The current files are saved
+    /// first, so this can be undone.
     Checkpoint {
         /// Number or tag
         checkpoint: String,
-        /// As they were before its step, not after it
+        /// Restore the state before the checkpoint's step, not after it
         #[arg(long)]
         before: bool,
         #[command(flatten)]
@@ -69,13 +69,13 @@ pub(crate) enum RestoreWhat {
     },
 }
 
-/// Go back to an earlier turn
+/// Rewind a session to an earlier turn
 #[derive(Debug, Subcommand)]
 pub(crate) enum RewindWhat {
-    /// Put files and conversation back to where they were before a turn
+    /// Rewind the files and the conversation to before a turn
     ///
-    /// Only the session's work is taken out of the files; what you and others changed stays.
-    /// The conversation goes on in a fork, and the present files become a checkpoint: nothing is lost.
+    /// Only the session's changes are reverted; changes by you and others are kept. The conversation continues in a fork, and
+    /// the current files are saved as a checkpoint, so nothing is lost.
     Session(RewindSession),
 }
 
@@ -83,19 +83,19 @@ pub(crate) enum RewindWhat {
 pub(crate) struct RewindSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// The first turn to take back; the last one if absent
+    /// The first turn to revert; defaults to the last one
     #[arg(long, value_name = "NUMBER")]
     pub(crate) turn: Option<u32>,
-    /// Leave the other as it is
+    /// Rewind only the code or only the conversation
     #[arg(long, value_name = "WHAT")]
     pub(crate) only: Option<Rewound>,
-    /// Also take back what changed while a step ran and may be yours
+    /// Also revert changes of unknown origin made while a step ran; they may be yours
     #[arg(long, conflicts_with = "undo")]
     pub(crate) also_unknown: bool,
-    /// Put all files back, also those that you or others changed
+    /// Restore all files, including those that you or others changed
     #[arg(long, conflicts_with = "also_unknown")]
     pub(crate) whole_tree: bool,
-    /// Take the last rewind back
+    /// Undo the last rewind
     #[arg(long, conflicts_with_all = ["turn", "only", "id"])]
     pub(crate) undo: bool,
     #[command(flatten)]
@@ -108,14 +108,14 @@ pub(crate) enum Rewound {
     Conversation,
 }
 
-/// Do a recorded session again, as a test
+/// Replay a recorded session as a test
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReplayWhat {
     /// Run the edits and commands of an exported session in a copy of this project
     ///
     /// Needs no model and no cluster. Exit 6 when a status, a changed file or a verdict differs from the recorded one.
     Session {
-        /// What 'aiex export session' wrote
+        /// A file written by 'aiex export session'
         #[arg(value_hint = ValueHint::FilePath)]
         file: PathBuf,
     },

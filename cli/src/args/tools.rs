@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 pub(crate) enum RunWhat {
     /// Run a program in the project, in the sandbox, and keep a checkpoint of what it changes
     ///
-    /// With --session the end of its output is left there as a note, for the next question.
+    /// With --session, the end of its output is added to that session as a note for the next question.
     Command {
         /// The program and its arguments
         #[arg(required = true, trailing_var_arg = true)]
@@ -16,12 +16,12 @@ pub(crate) enum RunWhat {
     },
 }
 
-/// Allow a command in this project without being asked
+/// Allow a command to run in this project without approval
 ///
-/// 'mix test', 'mix compile' and 'mix format' are allowed with any arguments, other commands only word for word.
+/// 'mix test', 'mix compile' and 'mix format' are allowed with any arguments; other commands must match exactly.
 #[derive(Debug, Args)]
 pub(crate) struct CreateRule {
-    /// How long it holds: 90m, 12h, 30d; for ever if absent
+    /// How long it is valid: 90m, 12h, 30d; never expires by default
     #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
     pub(crate) expires_in: Option<u64>,
     /// The command
@@ -29,7 +29,7 @@ pub(crate) struct CreateRule {
     pub(crate) argv: Vec<String>,
 }
 
-/// Give the agent the tools of an MCP server, in this project
+/// Add an MCP server, whose tools the agent can use in this project
 ///
 /// Its tools are pinned as they are now: when their descriptions change, calls are refused until you run this again.
 #[derive(Debug, Args)]
@@ -40,10 +40,10 @@ Examples:
 pub(crate) struct CreateServer {
     /// Letters, digits and '-'
     pub(crate) name: String,
-    /// Where it listens on this machine
+    /// Its URL, on this machine
     #[arg(long, conflicts_with = "argv")]
     pub(crate) url: Option<String>,
-    /// The program that serves on its standard streams
+    /// The command that starts a stdio server
     #[arg(last = true)]
     pub(crate) argv: Vec<String>,
 }

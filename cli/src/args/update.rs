@@ -15,11 +15,11 @@ pub(crate) enum UpdateWhat {
     Tests(UpdateTests),
 }
 
-/// Give recorded tests the values of today
+/// Update the expected values of recorded tests
 ///
-/// Some tests of 'aiex create tests' record what a function gives. Their calls are made again in a copy of the project.
-/// A value that changed because its function was changed is updated. A value that changed though nobody touched its
-/// function is only shown: it may be a mistake somewhere else.
+/// Some tests from 'aiex create tests' record a function's return value. Their calls are run again in a copy of the project.
+/// A changed value is updated if its function was changed. Otherwise it is only reported, because it may indicate a bug
+/// elsewhere.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -49,10 +49,10 @@ pub(crate) enum ReviewWhat {
     Tests(ReviewTests),
 }
 
-/// Show what each test of a file proves that no other test does
+/// Show what each test in a file catches that no other test does
 ///
-/// The tests run with five seeds in a copy of the project, in the sandbox. Then small mistakes are made in the code that they
-/// run, to see which test notices which. Needs no cluster and sends nothing anywhere.
+/// The tests run with five seeds in a sandboxed copy of the project. Then small changes (mutations) are made to the code that
+/// they run, to see which test catches which. Needs no cluster and sends nothing anywhere.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -62,7 +62,7 @@ pub(crate) struct ReviewTests {
     /// Test file, or the module that is tested
     #[arg(value_name = "TARGET", value_hint = ValueHint::FilePath)]
     pub(crate) target: String,
-    /// How long to make mistakes
+    /// Time limit for mutation testing
     #[arg(long, value_name = "NUMBER", default_value_t = 60, value_parser = clap::value_parser!(u16).range(1..=480))]
     pub(crate) seconds: u16,
 }

@@ -72,7 +72,7 @@ impl ApprovalDialog {
         if line["repeated"] == true {
             summary.insert(
                 0,
-                "Its files changed after the last answer; nothing was written.".to_owned(),
+                "The files changed after your last answer; nothing was written.".to_owned(),
             );
         }
         let mut hunks = hunks(&Vec::deserialize(&line["changes"]).unwrap_or_default());
@@ -225,7 +225,7 @@ impl ApprovalDialog {
         }
         if let Some(choices) = &self.choices {
             return format!(
-                "Take hunk {} of {}?  [y]es  [n]o, then Enter",
+                "Apply hunk {} of {}?  [y]es  [n]o, then Enter",
                 choices.len() + 1,
                 self.hunks.len()
             );

@@ -123,7 +123,7 @@ impl Chat {
 
     fn invitation(&self) -> &'static str {
         match (self.facts.drives(), self.conversation.is_running()) {
-            (false, _) => "Somebody else drives; / for commands",
+            (false, _) => "Another user is driving; / for commands",
             _ if self.shown_approval().is_some() => "Answer, or say what to do instead",
             (true, true) => "Enter steers, Tab queues",
             (true, false) => "Ask, or tell what to do",

@@ -87,9 +87,7 @@ impl FileBrowser {
             )],
         };
         if self.preview.1.len() == PREVIEW_LINES_MAX {
-            self.preview
-                .1
-                .push(Line::styled("the preview ends here", faint()));
+            self.preview.1.push(Line::styled("end of preview", faint()));
         }
     }
 

@@ -56,7 +56,7 @@ impl Chat {
 
     pub(super) fn paste(&mut self, text: &str) {
         if !self.prompt.paste(text) {
-            "that is too long for a question: name a file instead".clone_into(&mut self.remark);
+            "that is too long for a question: mention a file instead".clone_into(&mut self.remark);
         }
     }
 
@@ -169,7 +169,7 @@ impl Chat {
             None => return false,
         }
         if !std::mem::take(&mut self.queue).is_empty() {
-            "what was queued is not sent; ↑ brings it back".clone_into(&mut self.remark);
+            "queued messages were not sent; ↑ recalls them".clone_into(&mut self.remark);
         }
         "stopping".clone_into(&mut self.conversation.activity);
         true
@@ -195,7 +195,7 @@ impl Chat {
             self.rewind = Some(RewindDialog::new(self.conversation.turns.clone()));
         } else {
             self.escaped = true;
-            "Esc again goes back in time".clone_into(&mut self.remark);
+            "press Esc again to rewind".clone_into(&mut self.remark);
         }
     }
 

@@ -19,7 +19,7 @@ pub(super) fn run(chat: &mut Chat, runner: &mut Runner<'_>) -> Result<(), Error>
     let invocation = runner.invocation;
     invocation
         .output
-        .note("Ask, or tell what to do. /help lists the commands, Ctrl-D leaves.");
+        .note("Ask, or tell what to do. /help lists the commands, Ctrl-D quits.");
     let (tell, typed) = sync_channel(0);
     std::thread::spawn(move || {
         std::io::stdin()

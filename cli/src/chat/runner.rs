@@ -187,17 +187,15 @@ impl<'a> Runner<'a> {
         while in_flight.wait(Duration::from_millis(100)) > 0
             && self.stop.load(Ordering::Relaxed) == signalled_before
         {
-            output.progress("waiting for a tool to end; Ctrl-C leaves at once");
+            output.progress("waiting for a tool to finish; Ctrl-C quits immediately");
         }
         output.rest();
         if chat.has_unsent_text() {
-            output.warn(
-                "your last words may not have been sent; ↑ in the next chat brings them back",
-            );
+            output.warn("your last message may not have been sent; ↑ in the next chat recalls it");
         }
         if let Some(session) = &chat.session {
             let runs = if chat.conversation.is_running() {
-                "the turn goes on; "
+                "the turn is still running; "
             } else {
                 ""
             };
@@ -236,14 +234,14 @@ impl<'a> Runner<'a> {
             background.peek()
         };
         if lines.is_empty() {
-            return "no command runs in the background".to_owned();
+            return "no command is running in the background".to_owned();
         }
         crate::output::printable(lines.join("\n").trim_end()).into_owned()
     }
 
     fn paste_image(&mut self, chat: &mut Chat, image: Option<Vec<u8>>) {
         let Some(image) = image else {
-            return "no image in the clipboard, or none of wl-paste, xclip and pngpaste to read it"
+            return "no image in the clipboard, or wl-paste, xclip or pngpaste is not installed"
                 .clone_into(&mut chat.remark);
         };
         let file = tempfile::Builder::new()
@@ -255,7 +253,7 @@ impl<'a> Runner<'a> {
                 chat.paste(&format!("'{}' ", file.path().display()));
                 self.pasted_images.push(file);
             }
-            Err(error) => chat.remark = format!("the image cannot be kept: {error}"),
+            Err(error) => chat.remark = format!("cannot save the image: {error}"),
         }
     }
 
@@ -289,7 +287,7 @@ impl<'a> Runner<'a> {
             .map(|root| format!("\n  {}", root.display()))
             .collect();
         format!(
-            "this session is about {name}; to go on with it, attach from a checkout of that{known}"
+            "this session belongs to {name}; to continue it, attach from a checkout of that project{known}"
         )
     }
 }

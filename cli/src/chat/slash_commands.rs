@@ -20,20 +20,20 @@ const fn named(name: &'static str, does: &'static str) -> CommandHelp {
 
 const COMMANDS: &[CommandHelp] = &[
     named("help", "this list"),
-    named("undo", "puts the files of the last change back"),
-    named("new", "begins a new session"),
+    named("undo", "reverts the last change to the files"),
+    named("new", "starts a new session"),
     named("resume", "picks a session from a list"),
     named("diff", "[turn|session|BRANCH]: what changed, with callers"),
     named(
         "review",
         "[turn|session|BRANCH]: the same, with tests and a model",
     ),
-    named("mode", "ask|edits|plan: as Shift-Tab"),
-    named("model", "NAME: asks another model from now on"),
-    named("effort", "LEVEL|default: how hard it reasons"),
-    named("files", "browses the project, as Ctrl-F"),
-    named("background", "[stop]: the commands that keep running"),
-    named("remember", "TEXT: keeps a fact in AGENTS.md"),
+    named("mode", "ask|edits|plan: sets the mode, like Shift-Tab"),
+    named("model", "NAME: switches to another model"),
+    named("effort", "LEVEL|default: sets the reasoning effort"),
+    named("files", "browses the project, like Ctrl-F"),
+    named("background", "[stop]: lists or stops background commands"),
+    named("remember", "TEXT: saves a fact in AGENTS.md"),
     named("cost", "tokens and cost of this session"),
     named(
         "explain code",
@@ -44,27 +44,30 @@ const COMMANDS: &[CommandHelp] = &[
         "MODULE: tests that were run before you see them",
     ),
     named("refactor code", "HOW TARGET …: renames, extracts, moves"),
-    named("context", "what the next question would carry"),
+    named("context", "the context sent with the next question"),
     named("compact", "[summary|requests|window]: shortens the prompt"),
-    named("show usage", "what was used and what it cost"),
+    named("show usage", "model usage and its cost"),
     named("list sessions", "the sessions of this project"),
     named("attach session", "ID: opens another session"),
     named("share session", "--with WHO --role watch|approve|drive"),
-    named("request approval", "--from WHO: somebody else answers"),
-    named("list approvals", "what waits for you, in any session"),
+    named(
+        "request approval",
+        "--from WHO: asks another user to approve",
+    ),
+    named("list approvals", "your pending approvals, in any session"),
     named("list checkpoints", "every step that changed files"),
-    named("rewind session", "goes back one turn; --undo returns"),
+    named("rewind session", "goes back one turn; --undo reverses that"),
     named("history", "shows a long session from its beginning"),
-    named("quit", "leaves; a turn that runs goes on"),
+    named("quit", "quits; a running turn continues"),
 ];
 
 const KEYS: &str = "
 Every verb of `aiex --help` works with a / before it.
 @ names a file, module or function; ! runs a command in the sandbox.
-Enter sends or steers, Tab completes or queues, Ctrl-J begins a line.
-Esc ends what runs, Esc Esc goes back in time, Page Up and Down scroll.
+Enter sends or steers, Tab completes or queues, Ctrl-J adds a newline.
+Esc cancels what is running, Esc Esc rewinds, Page Up and Down scroll.
 Shift-Tab changes the mode, Ctrl-F browses files, Ctrl-V pastes an image.
-Ctrl-O unfolds, Ctrl-T turns diffs, Ctrl-G opens your editor, Ctrl-D leaves.";
+Ctrl-O expands, Ctrl-T toggles split diff, Ctrl-G opens editor, Ctrl-D quits.";
 
 /// What a line with `/` asks for.
 #[derive(Debug)]
@@ -129,7 +132,7 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
         }
         ["background", ..] => {
             return Err(Error::usage(
-                "/background takes nothing, or stop",
+                "/background takes no argument, or stop",
                 "to stop a single command, ask the model",
             ));
         }
@@ -162,7 +165,7 @@ fn mode(name: &str) -> Result<SlashCommand, Error> {
     mode.ok_or_else(|| {
         Error::usage(
             "/mode takes ask, edits or plan",
-            "Shift-Tab goes to the next one",
+            "Shift-Tab switches to the next mode",
         )
     })
 }
@@ -227,20 +230,20 @@ pub(super) fn help(custom: &CustomCommands) -> String {
 /// Why a verb cannot run inside of a conversation.
 fn elsewhere(command: &Command) -> Option<&'static str> {
     match command {
-        Command::Chat(_) | Command::Attach(_) => Some("this is a chat already"),
+        Command::Chat(_) | Command::Attach(_) => Some("you are already in a chat"),
         Command::Export(args) if matches!(&args.what, ExportWhat::Session(it) if it.output.is_none()) => {
-            Some("without --output this verb writes to the terminal")
+            Some("without --output this command writes to the terminal")
         }
         Command::Serve(_) | Command::Complete(_) | Command::Man(_) => {
-            Some("this verb serves other programs")
+            Some("this command runs a server")
         }
         Command::Create(args) if matches!(args.what, CreateWhat::Key(_)) => {
-            Some("this verb reads a secret from standard input")
+            Some("this command reads a secret from standard input")
         }
         Command::Import(args) => {
             let ImportWhat::Session(args) = &args.what;
             let reads_input = args.file.as_os_str() == "-";
-            reads_input.then_some("this verb reads standard input")
+            reads_input.then_some("this command reads standard input")
         }
         _ => None,
     }
@@ -298,7 +301,7 @@ mod tests {
             ("fly", "there is no command /fly"),
             ("create key openai", "standard input"),
             ("import session -", "standard input"),
-            ("chat", "a chat already"),
+            ("chat", "already in a chat"),
             ("create tests", "required"),
         ] {
             let error = read(line).expect_err(line).to_string();

@@ -138,7 +138,7 @@ impl Chat {
             }
             _ if self.conversation.is_scrolled() => "more below · Page Down".to_owned(),
             (Some(_), Some(_)) if self.facts.drives() => {
-                "no machine has the tools · /resume session".to_owned()
+                "no machine runs the tools · /resume session".to_owned()
             }
             (Some(_), Some(presence)) => format!("the tools wait for {}", presence.driver),
             (Some(since), None) => {

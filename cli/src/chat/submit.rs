@@ -64,20 +64,20 @@ impl Chat {
                 ));
             }
             SlashCommand::Model(name) => {
-                self.remark = format!("asks {name} from now on");
+                self.remark = format!("using {name} from now on");
                 self.model = Some(name);
             }
             SlashCommand::Mode(mode) => self.set_mode(mode),
             SlashCommand::Effort(effort) => {
                 self.remark = format!(
                     "effort from the next turn on: {}",
-                    effort.as_deref().unwrap_or("the provider's")
+                    effort.as_deref().unwrap_or("provider default")
                 );
                 self.effort = effort;
             }
             SlashCommand::Files | SlashCommand::Sessions if self.settings.plain => {
                 return Err(Error::usage(
-                    "this needs the full screen",
+                    "this needs the full-screen chat",
                     "use /list sessions, or !ls",
                 ));
             }
@@ -93,7 +93,7 @@ impl Chat {
                 if self.request(Purpose::is_exclusive).is_some()
                     || (self.is_busy() && !self.queue.is_empty()) =>
             {
-                self.remark = format!("{typed} waits for the end of this turn");
+                self.remark = format!("{typed} is queued until this turn ends");
                 self.enqueue(typed);
             }
             SlashCommand::Open(session) => {
@@ -155,6 +155,6 @@ impl Chat {
             return self.queue.push_back(text);
         }
         self.prompt.set(&text);
-        self.remark = format!("{QUEUE_MAX} questions wait already");
+        self.remark = format!("{QUEUE_MAX} questions are already queued");
     }
 }

@@ -132,7 +132,7 @@ fn at_a_limit_the_person_is_asked_whether_to_go_on() {
     chat.hear(&json!({"id": TURN, "result": {"turn": 1, "end": end}}));
     chat.logs(2, json!({"type": "turn_finished", "turn": 1, "end": end}));
     chat.arm_approval(Duration::ZERO);
-    assert!(chat.picture(80, 18).contains("Go on?"));
+    assert!(chat.picture(80, 18).contains("Continue?"));
     chat.send("y", KeyCode::Enter);
     assert!(chat.wishes().contains(crate::turn::GO_ON));
 }

@@ -106,7 +106,7 @@ pub(super) fn run(invocation: &Invocation, args: &AnalyzeCode) -> Result<Exit, E
     output.progress("reading");
     let sources = Sources::read(args.path(), cwd)?;
     for skipped in &sources.skipped {
-        output.warn(&format!("{} is left out: {}", skipped.path, skipped.reason));
+        output.warn(&format!("skipped {}: {}", skipped.path, skipped.reason));
     }
     output.progress(&format!("analysing {} files", sources.files.len()));
     let threads = args.threads.map_or_else(processors, usize::from);
@@ -264,7 +264,9 @@ fn tell_broken(invocation: &Invocation, report: &CodeReport, sources: &Sources) 
         ));
     }
     if !broken.is_empty() {
-        output.note("hint: fix the first place named; what is said about these files comes from a simpler scanner");
+        output.note(
+            "hint: fix the first error listed; results for these files come from a simpler scanner",
+        );
     }
 }
 

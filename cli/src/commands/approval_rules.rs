@@ -45,9 +45,9 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
                 .map(|rule| [rule.id.clone(), until(rule), rule.allows.clone()])
                 .collect();
             table(
-                ["RULE", "HOLDS UNTIL", "ALLOWS"],
+                ["RULE", "EXPIRES", "ALLOWS"],
                 &rows,
-                "no rules: every command is asked about",
+                "no rules: every command needs approval",
                 theme,
             )
         })?;
@@ -57,7 +57,7 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
 pub(super) fn revoke(invocation: &Invocation, id: &str) -> Result<Exit, Error> {
     let rule = rules::revoke(&invocation.workplace()?.state, id)?;
     invocation.output.either(&rule, |_| {
-        format!("you are asked again about: {}", printable(&rule.allows))
+        format!("needs approval again: {}", printable(&rule.allows))
     })?;
     Ok(Exit::Done)
 }

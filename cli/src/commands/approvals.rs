@@ -54,7 +54,7 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
         .either(&json!({"approvals": calls}), |theme| {
             let texts: String = calls.iter().map(|call| text(call, theme)).collect();
             if calls.is_empty() {
-                "nothing waits for you".to_owned()
+                "no pending approvals".to_owned()
             } else {
                 texts + "answer with: aiex approve call ID, or aiex deny call ID"
             }
@@ -78,7 +78,7 @@ pub(super) fn decide(
         };
         return Err(Error::refused(
             ErrorCode::NotFound,
-            format!("{count} call that waits for you has the id {id}"),
+            format!("{count} pending call has the id {id}"),
             "see: aiex list approvals",
         ));
     };
@@ -100,7 +100,7 @@ pub(super) fn decide(
         &waiting.session_id,
         &change,
         if granted {
-            "your yes is recorded"
+            "your approval is recorded"
         } else {
             "denied"
         },
@@ -136,13 +136,13 @@ pub(super) fn request(
     if calls.is_empty() {
         return Err(Error::refused(
             ErrorCode::NotFound,
-            "no call of the session waits for you",
+            "the session has no call waiting for your approval",
             "see: aiex list approvals",
         ));
     }
     let document = json!({"session_id": session_id, "calls": calls});
     invocation.output.either(&document, |_| {
-        "they find it in their chat, and with: aiex list approvals".to_owned()
+        "they will see it in their chat, or with: aiex list approvals".to_owned()
     })?;
     Ok(Exit::Done)
 }

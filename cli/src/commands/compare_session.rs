@@ -63,7 +63,7 @@ pub(super) fn run(
     let document = json!({"common_events": common, "sessions": both, "diff": diff});
     invocation.output.either(&document, |theme| {
         let code = if diff.is_empty() {
-            "both left the same code".to_owned()
+            "both ended with the same code".to_owned()
         } else {
             painted(&diff, theme)
         };
@@ -163,11 +163,7 @@ fn figures(both: &[ForkOutcome; 2], theme: Theme) -> String {
         }),
     ];
     table(
-        [
-            "SINCE THEY PARTED",
-            &both[0].session_id,
-            &both[1].session_id,
-        ],
+        ["SINCE THE FORK", &both[0].session_id, &both[1].session_id],
         &rows,
         "",
         theme,

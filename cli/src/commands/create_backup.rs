@@ -43,8 +43,8 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBackup) -> Result<Exit, 
     if !path.is_dir() && (args.keep_days.is_some() || args.incremental) {
         let flag = args.keep_days.map_or("--incremental", |_| "--keep-days");
         return Err(Error::usage(
-            format!("{flag} is for a folder, and {} is none", path.display()),
-            "make the folder first",
+            format!("{flag} needs a folder, and {} is not one", path.display()),
+            "create the folder first",
         ));
     }
     if let Some(seconds) = args.every {
@@ -56,7 +56,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBackup) -> Result<Exit, 
         tell(invocation, &BackupSource::of(invocation)?.take(path, None)?)?;
     }
     invocation.output.note(
-        "keep the master key apart from it (cluster.master_key, or keys/master.key of any node): nothing in it can be read without",
+        "store the master key separately (cluster.master_key, or keys/master.key of any node): the backup cannot be read without it",
     );
     Ok(Exit::Done)
 }
@@ -164,7 +164,7 @@ fn into_folder(invocation: &Invocation, path: &Path, args: &CreateBackup) -> Res
         folder.prune(days.into(), &taken.file)?;
     }
     if args.incremental && taken.end.cursor.is_empty() {
-        let note = "this backup is whole: increments need feature level 4 (aiex set cluster --feature-level)";
+        let note = "this is a full backup: incremental backups need feature level 4 (aiex set cluster --feature-level)";
         invocation.output.note(note);
     }
     tell(invocation, &taken)
@@ -204,7 +204,7 @@ fn beside_increments(
                 Ok(taken) => return taken,
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
-                    return Err(Error::internal("the whole backup ended without a result"));
+                    return Err(Error::internal("the full backup ended without a result"));
                 }
             }
         }

@@ -31,8 +31,8 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
 /// What the contract calls it.
 fn budget(args: &CreateBudget) -> Result<Budget, Error> {
     if args.unpriced.is_some() && args.measure != "money" {
-        let message = format!("--unpriced has no meaning for {}", args.measure);
-        return Err(Error::usage(message, "leave it out, or limit money"));
+        let message = format!("--unpriced does not apply to {}", args.measure);
+        return Err(Error::usage(message, "omit it, or create a money budget"));
     }
     let amount = match args.measure.as_str() {
         "money" => micro_dollars(&args.amount),
@@ -42,7 +42,10 @@ fn budget(args: &CreateBudget) -> Result<Budget, Error> {
             .map_err(|_| "write a whole number".to_owned()),
     };
     let amount = amount.map_err(|hint| {
-        let message = format!("{:?} is no amount of {}", args.amount, args.measure);
+        let message = format!(
+            "{:?} is not a valid amount of {}",
+            args.amount, args.measure
+        );
         Error::usage(message, hint)
     })?;
     let BudgetSubject {

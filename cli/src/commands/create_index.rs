@@ -45,7 +45,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateIndex) -> Result<Exit, E
             format!(", {traced} of them seen by the compiler only")
         });
         format!(
-            "{} files, {} of them Elixir: {} functions, tests and other pieces, {} calls between them{seen}",
+            "{} files, {} of them Elixir: {} functions, tests and other chunks, {} calls between them{seen}",
             index.files, index.analysed_files, index.chunks, index.calls
         )
     })?;

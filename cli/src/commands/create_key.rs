@@ -17,7 +17,8 @@ pub(super) fn run(invocation: &Invocation, args: CreateKey) -> Result<Exit, Erro
     let name = args.name;
     let usage = format!("aiex create key {name} < FILE");
     if invocation.environment.stdin_is_terminal {
-        let message = "a key is read from stdin, so that no terminal and no history shows it";
+        let message =
+            "the key is read from stdin, to keep it out of the terminal and the shell history";
         return Err(Error::usage(message, usage));
     }
     let mut saved = Vec::new();
@@ -25,12 +26,12 @@ pub(super) fn run(invocation: &Invocation, args: CreateKey) -> Result<Exit, Erro
     read.map_err(|error| Error::file("read", Path::new("stdin"), &error))?;
     let key = aiex_secret::key(&saved).map_err(|flaw| match flaw {
         Flaw::Empty => Error::usage("stdin has no key", usage),
-        flaw => Error::usage(format!("stdin holds no key: {flaw}"), usage),
+        flaw => Error::usage(format!("invalid key on stdin: {flaw}"), usage),
     })?;
     let request = SetKeyRequest { name, key };
     let kept = invocation.call(async |client| Ok(client.set_key(request).await?))?;
     invocation.output.either(&json_replies::key(&kept), |_| {
-        format!("{} is kept for every node", kept.name)
+        format!("{} is stored for all nodes", kept.name)
     })?;
     let note = format!("providers use it with: key = \"cluster:{}\"", kept.name);
     invocation.output.note(&note);

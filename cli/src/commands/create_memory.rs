@@ -13,9 +13,9 @@ use std::path::PathBuf;
 
 const HEADING: &str = "## Notes";
 
-/// Keep a fact for all later sessions, in the project's AGENTS.md
+/// Save a fact for all later sessions, in the project's AGENTS.md
 ///
-/// It becomes a line under "Notes". A project that has only a CLAUDE.md gets it there.
+/// It is added as a line under "Notes". If the project has only a CLAUDE.md, it goes there.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -25,7 +25,7 @@ pub(crate) struct CreateMemory {
     /// The fact
     #[arg(required = true, num_args = 1.., value_name = "TEXT")]
     text: Vec<String>,
-    /// Keep it for all your projects, in the AGENTS.md beside your config.toml
+    /// Save it for all your projects, in the AGENTS.md beside your config.toml
     #[arg(long)]
     personal: bool,
 }

@@ -39,7 +39,7 @@ fn check_module_name(name: &str) -> Result<(), Error> {
         return Ok(());
     }
     Err(Error::usage(
-        format!("'{name}' is not the name of a module"),
+        format!("'{name}' is not a valid module name"),
         "write it as in Elixir: Shop.Cart",
     ))
 }

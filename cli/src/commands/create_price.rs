@@ -30,7 +30,7 @@ pub(super) fn run(invocation: &Invocation, args: CreatePrice) -> Result<Exit, Er
     invocation.output.either(&document, |_| {
         let [input, output] = [price.input, price.output].map(dollars);
         format!(
-            "{}: {input} in, {output} out, for a million tokens",
+            "{}: {input} in, {output} out, per million tokens",
             price.model
         )
     })?;

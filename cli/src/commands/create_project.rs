@@ -78,8 +78,8 @@ pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit,
     output.either(&report, |theme| report.text(theme))?;
     let is_allowed = args.change.allow_unchecked || invocation.settings(None)?.allow_unchecked;
     if let (Some(Checked::NotRun(cause)), false) = (report.checked, is_allowed) {
-        let remedy = "aiex doctor says what is missing".to_owned();
-        let otherwise = "the project stays; with --allow-unchecked this is no error";
+        let remedy = "run aiex doctor to see what is missing".to_owned();
+        let otherwise = "the project was kept; with --allow-unchecked this is not an error";
         let error = Error::unchecked_change(&Obstacle { cause, remedy }, otherwise);
         output.failure(error.code(), &error.to_string(), error.hint());
         return Ok(error.exit());
@@ -137,7 +137,7 @@ fn refuse_where_limited(site: &TargetDirectory) -> Result<(), Error> {
         denied_tools: settings.deny_tools,
     };
     limits.refusal(TOOL).map_or(Ok(()), |reason| {
-        let hint = "the umbrella's .aiex.toml decides that";
+        let hint = "this is set in the umbrella's .aiex.toml";
         Err(Error::refused(ErrorCode::PermissionDenied, reason, hint))
     })
 }

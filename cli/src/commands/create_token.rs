@@ -31,7 +31,7 @@ pub(super) fn run(invocation: &Invocation, args: CreateToken) -> Result<Exit, Er
         .output
         .either(&document, |_| reply.token.clone())?;
     invocation.output.note(&format!(
-        "token {} for {} ({}); it is shown this once",
+        "token {} for {} ({}); it is shown only once",
         info.token_id,
         info.user,
         info.roles.join(", ")

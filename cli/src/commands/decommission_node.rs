@@ -32,7 +32,7 @@ pub(super) fn run(invocation: &Invocation, args: DecommissionNode) -> Result<Exi
     let document = json!({"node_id": id, "state": state});
     invocation.output.either(&document, |_| match wait {
         true => format!("{id} has left the cluster; its process can be stopped"),
-        false => format!("{id} is leaving; stop it when this says gone: aiex show node {id}"),
+        false => format!("{id} is leaving; stop it when its state is gone in: aiex show node {id}"),
     })?;
     Ok(Exit::Done)
 }
@@ -48,7 +48,7 @@ async fn gone(client: &Client, id: &str, output: &Output) -> Result<(), Error> {
             Ok(node) if node.state == "gone" => return Ok(()),
             Ok(node) => {
                 heard = Instant::now();
-                output.progress(&format!("{id} still holds {} shards", node.shards_total));
+                output.progress(&format!("{id} still has {} shards", node.shards_total));
             }
             Err(error) if error.retryable && heard.elapsed() < SILENCE_MAX => {
                 output.progress(&error.message);

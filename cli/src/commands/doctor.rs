@@ -51,13 +51,13 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     match invocation.workplace() {
         Ok(workplace) => {
             checks.extend(project_checks(&workplace, &invocation.environment));
-            invocation.output.progress("trying the sandbox");
+            invocation.output.progress("testing the sandbox");
             checks.extend(tool_checks(invocation, &settings, &workplace));
         }
         Err(error) => checks.push(failed("project", &error)),
     }
     checks.push(git_check(invocation));
-    invocation.output.progress("asking the cluster");
+    invocation.output.progress("checking the cluster");
     checks.extend(cluster_checks(invocation, &settings));
     invocation.output.rest();
     let failing = checks.iter().any(|check| check.state == State::Fail);
@@ -135,8 +135,8 @@ fn variables_check() -> Option<Check> {
         check(
             "shell",
             State::Warn,
-            format!("nothing reads {}", unread.join(", ")),
-            "aiex --help lists the variables that count",
+            format!("unknown variables are ignored: {}", unread.join(", ")),
+            "aiex --help lists the supported variables",
         )
     })
 }
@@ -152,10 +152,10 @@ fn project_checks(workplace: &Workplace, environment: &Environment) -> Vec<Check
                 "project",
                 State::Warn,
                 format!(
-                    "{} is your home directory: questions are answered, and hidden directories left out",
+                    "{} is your home directory: questions work, but hidden directories are skipped",
                     project.root.display()
                 ),
-                "change to a Mix project, so that answers know its code; aiex create project makes one",
+                "change to a Mix project, so that answers can use its code; or run aiex create project",
             )
         } else {
             check(
@@ -206,7 +206,7 @@ fn tried(line: CheckupLine) -> Check {
 
 fn untried_elixir(capabilities: &Capabilities) -> Check {
     let (message, hint) = if capabilities.elixir_available {
-        ("it was not tried, as there is no sandbox", "")
+        ("not tested, because there is no sandbox", "")
     } else {
         (
             "mix was not found: changes cannot be compiled or tested",
@@ -286,7 +286,7 @@ fn changed_check(local: &LocalNode, record: &Record) -> Option<Check> {
                 "{} changed after the private node was started",
                 changed.join(", ")
             ),
-            "the next command starts it again; or run: aiex stop local",
+            "the next command restarts it; or run: aiex stop local",
         )
     })
 }
@@ -346,7 +346,7 @@ fn models_check(models: &ListModelsReply, route: &Route) -> Check {
             "run 'aiex create config', or add a provider and a route to {}",
             local.node_config().display()
         ),
-        None => "who runs the cluster adds them to its configuration".to_owned(),
+        None => "ask the cluster's operator to add models to its configuration".to_owned(),
     };
     check(
         "models",

@@ -17,7 +17,7 @@ pub(super) fn run(invocation: &Invocation, args: DrainNode) -> Result<Exit, Erro
     let document = json!({"node_id": id, "draining": !off});
     invocation.output.either(&document, |_| match off {
         true => format!("{id} may lead shards again"),
-        false => format!("{id} hands its shards over; afterwards: aiex drain node {id} --off"),
+        false => format!("{id} is handing over its shards; afterwards: aiex drain node {id} --off"),
     })?;
     Ok(Exit::Done)
 }

@@ -21,21 +21,19 @@ pub(super) fn erase(
     // who may erase need not be allowed to read; the erasure says what else is wrong
     let forks = invocation.call(async |client| Ok(forks_of(&client, &id).await.ok().flatten()))?;
     let kept = match forks.as_deref() {
-        None => {
-            "\nwhether it has forks is unknown: the sessions could not all be listed".to_owned()
-        }
+        None => "\nit may have forks: not all sessions could be listed".to_owned(),
         Some([]) => String::new(),
         Some(forks) => format!(
-            "\nthese forks and rewinds keep what was said before each of them:\n  {}",
+            "\nthese forks and rewinds keep their copy of the earlier conversation:\n  {}",
             forks.join("\n  ")
         ),
     };
-    let preview = format!("Nobody will be able to read session {id} again.{kept}");
+    let preview = format!("Session {id} will be permanently unreadable.{kept}");
     if !yes && !confirm(invocation, "erase", &preview)? {
         return Err(Error::refused(
             ErrorCode::ApprovalDenied,
             "nothing was erased",
-            "an erasure cannot be undone; --yes agrees to it",
+            "an erasure cannot be undone; confirm with --yes",
         ));
     }
     let request = EraseSessionRequest {
@@ -44,7 +42,7 @@ pub(super) fn erase(
     };
     if forks.as_ref().is_some_and(|forks| !forks.is_empty()) {
         invocation.output.note(
-            "events that its forks share are copied into them first; if that breaks off, repeat the erasure",
+            "events shared with its forks are copied to them first; if that is interrupted, run the erasure again",
         );
     }
     invocation.call(async |client| Ok(client.erase_session(request).await?))?;
@@ -106,7 +104,7 @@ pub(super) fn set_hold(invocation: &Invocation, name: &str, lift: bool) -> Resul
         .either(&json!({"name": name, "held": !lift}), |_| match lift {
             true => format!("the hold {name} is lifted"),
             false => {
-                format!("the hold {name} stands: {kept} be erased, and no audit record expires")
+                format!("the hold {name} is active: {kept} be erased, and no audit record expires")
             }
         })?;
     Ok(Exit::Done)

@@ -99,7 +99,7 @@ pub(super) fn export(
         &root.join(OWN_KEYS),
         |export| Ok(export.verify(visit)),
     )?;
-    let hint = "records may have been erased or have expired meanwhile: export again under a hold (aiex create hold export); if it stays so, the log was tampered with";
+    let hint = "records may have been erased or expired during the export: export again under a hold (aiex create hold export); if this persists, the log was tampered with";
     Ok((
         shown,
         verified.map_err(|error| {

@@ -21,7 +21,7 @@ pub(super) fn run(invocation: &Invocation, args: ForkSession) -> Result<Exit, Er
         .output
         .either(&json_replies::session(&fork), |_| fork.session_id.clone())?;
     invocation.output.note(&format!(
-        "go on in it with: aiex ask --session {} TEXT",
+        "continue it with: aiex ask --session {} TEXT",
         fork.session_id
     ));
     Ok(Exit::Done)

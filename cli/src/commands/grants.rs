@@ -14,14 +14,14 @@ use serde_json::json;
 
 /// Let this project's code reach a service or read a variable when it is checked
 ///
-/// A grant holds for this checkout, for verification, tests and commands. The cluster's policy can forbid it.
+/// A grant applies to this checkout, for verification, tests and commands. The cluster's policy can forbid it.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   aiex create grant service localhost:5432              PostgreSQL
   aiex create grant variable DATABASE_URL
   aiex create grant prefix docker compose exec -T web   Elixir lives in a container
-  aiex create grant check mix credo --strict            joins the verdict of a change")]
+  aiex create grant check mix credo --strict            runs when a change is verified")]
 pub(crate) struct CreateGrant {
     #[command(flatten)]
     grant: GrantWords,
@@ -30,7 +30,7 @@ pub(crate) struct CreateGrant {
 #[derive(Debug, Args)]
 pub(crate) struct GrantWords {
     kind: GrantKind,
-    /// localhost:PORT, the variable's name, or the words of the prefix or the check
+    /// localhost:PORT, the variable's name, or the prefix or check command
     #[arg(value_name = "WHAT", trailing_var_arg = true)]
     words: Vec<String>,
 }
@@ -41,9 +41,9 @@ enum GrantKind {
     Service,
     /// An environment variable of your shell
     Variable,
-    /// A command that starts programs where Elixir is; it replaces the sandbox
+    /// A command prefix that runs programs where Elixir is installed; it replaces the sandbox
     Prefix,
-    /// A command that runs after a change and joins its verdict
+    /// A command that must also pass when a change is verified
     Check,
 }
 
@@ -140,7 +140,7 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
             table(
                 ["GRANT", "STATE", "FOR"],
                 &rows,
-                "no grants: project code reaches no service and gets no variable",
+                "no grants: project code has no access to services or environment variables",
                 theme,
             )
         })?;

@@ -102,7 +102,7 @@ fn tell(invocation: &Invocation, summary: &SessionSummary) {
 
 fn what_happened(summary: &SessionSummary) -> String {
     format!(
-        "aiex ended in the middle of turn {} of \"{}\", which still waits",
+        "aiex exited during turn {} of \"{}\", which is still unfinished",
         summary.turns,
         one_line(&summary.title)
     )

@@ -44,7 +44,7 @@ pub(super) fn run(invocation: &Invocation, args: ListAudit) -> Result<Exit, Erro
         |theme| shown(&records, theme),
     )?;
     if listed.partial {
-        invocation.output.warn("the search ran out of time, so older records may be missing; all are in: aiex export audit");
+        invocation.output.warn("the search timed out, so older records may be missing; for all of them: aiex export audit");
     }
     Ok(Exit::Done)
 }

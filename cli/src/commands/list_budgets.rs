@@ -43,7 +43,7 @@ fn text(budgets: &[BudgetStanding], zone: &TimeZone, theme: Theme) -> String {
         ]
     };
     let rows: Vec<_> = budgets.iter().map(row).collect();
-    let headings = ["BUDGET", "USED", "RESERVED", "OF", "COMES BACK", ""];
+    let headings = ["BUDGET", "USED", "RESERVED", "OF", "RESETS", ""];
     let shown = table(headings, &rows, "no budgets: nothing is limited", theme);
     let uncounted = |refused| {
         let alike = move |standing: &&BudgetStanding| {
@@ -108,7 +108,7 @@ mod tests {
         let [free, refused] = lines[..] else {
             panic!("{shown}");
         };
-        assert!(free.contains("no price for p/x: what it costs is not counted"));
+        assert!(free.contains("no price for p/x: its cost is not counted"));
         assert!(refused.contains("no price for p/x: its calls are refused"));
     }
 }

@@ -21,8 +21,8 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
             [key.name.clone(), set, key.set_by.clone(), version]
         };
         let rows: Vec<_> = keys.iter().map(row).collect();
-        let empty = "the cluster keeps no key of a provider";
-        table(["KEY", "SET", "BY", "SEALED UNDER"], &rows, empty, theme)
+        let empty = "no provider keys are stored in the cluster";
+        table(["KEY", "SET", "BY", "KEY VERSION"], &rows, empty, theme)
     })?;
     Ok(Exit::Done)
 }

@@ -51,7 +51,7 @@ pub(super) fn run(invocation: &Invocation, history: bool) -> Result<Exit, Error>
         table(
             headings,
             &rows,
-            "no prices: every model costs nothing",
+            "no prices: every model counts as free",
             theme,
         )
     })?;

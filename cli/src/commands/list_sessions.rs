@@ -55,7 +55,7 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
             })
             .collect();
         let empty = match &project {
-            _ if !args.search.is_empty() => "no session has these words".to_owned(),
+            _ if !args.search.is_empty() => "no session matches these words".to_owned(),
             Some(project) => format!("no sessions of {}", project.name),
             None => "no sessions".to_owned(),
         };
@@ -69,10 +69,10 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
     if !page.next_cursor.is_empty() {
         let cursor = page.next_cursor;
         invocation.output.note(&printable(&format!(
-            "there are more; for the next ones add: --after {cursor}"
+            "there are more; for the next page add: --after {cursor}"
         )));
     } else if !is_complete {
-        invocation.output.note("there may be more: a node before 0.3.0 has no next page, and looks at its newest 1,000 only");
+        invocation.output.note("there may be more: nodes older than 0.3.0 have no paging and search only their newest 1,000 sessions");
     }
     Ok(Exit::Done)
 }

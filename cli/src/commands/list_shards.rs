@@ -50,7 +50,7 @@ fn remarks(shard: &ShardStatus) -> String {
         remarks.push("no leader".to_owned());
     }
     if shard.under_replicated {
-        remarks.push(format!("fewer than {} copies", shard.wanted.len()));
+        remarks.push(format!("fewer than {} replicas", shard.wanted.len()));
     }
     let (from, to) = (shard.moving_from.join(","), shard.moving_to.join(","));
     match (from.is_empty(), to.is_empty()) {
@@ -84,7 +84,7 @@ mod tests {
         shard.under_replicated = true;
         assert_eq!(
             remarks(&shard),
-            "no leader, fewer than 3 copies, leaving n2"
+            "no leader, fewer than 3 replicas, leaving n2"
         );
     }
 }

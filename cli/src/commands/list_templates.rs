@@ -20,14 +20,14 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
             let (version, kind) = match (template.version, template.built_in) {
                 (0, _) => (String::new(), "built-in"),
                 (version, true) => (version.to_string(), "built-in"),
-                (version, false) => (version.to_string(), "the cluster's own"),
+                (version, false) => (version.to_string(), "custom"),
             };
             let set = time(template.set_unix_ms, &zone);
             let by = template.set_by.clone();
             [template.name.clone(), kind.to_owned(), version, set, by]
         };
         let rows: Vec<_> = listed.templates.iter().map(row).collect();
-        let headings = ["TEMPLATE", "IN FORCE", "VERSION", "SET", "BY"];
+        let headings = ["TEMPLATE", "ACTIVE", "VERSION", "SET", "BY"];
         table(headings, &rows, "no templates", theme)
     })?;
     Ok(Exit::Done)

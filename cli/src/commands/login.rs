@@ -35,7 +35,7 @@ pub(super) fn login(invocation: &Invocation, device: bool) -> Result<Exit, Error
         let late = |_| {
             Error::refused(
                 ErrorCode::Unauthenticated,
-                "nobody signed on within ten minutes",
+                "login timed out after ten minutes",
                 "on a machine without a browser: aiex login --device",
             )
         };
@@ -51,7 +51,7 @@ pub(super) fn login(invocation: &Invocation, device: bool) -> Result<Exit, Error
         } else {
             format!(", team {team}")
         };
-        printable(&format!("signed on as {user} ({}){team}", roles.join(", "))).into_owned()
+        printable(&format!("logged in as {user} ({}){team}", roles.join(", "))).into_owned()
     })?;
     if login.renewal.is_empty() {
         output.warn(
@@ -84,13 +84,13 @@ pub(super) fn logout(invocation: &Invocation) -> Result<Exit, Error> {
     let failure = revoked.err().filter(|error| !is_final(error));
     if let Some(error) = &failure {
         invocation.output.warn(&printable(&format!(
-            "the login is gone from this machine, but was not revoked: {error}"
+            "the login was removed from this machine, but could not be revoked: {error}"
         )));
     }
     invocation
         .output
         .either(&json!({"revoked": failure.is_none()}), |_| {
-            "signed off".to_owned()
+            "logged out".to_owned()
         })?;
     Ok(Exit::Done)
 }
@@ -170,7 +170,7 @@ fn login_file(invocation: &Invocation) -> Result<LoginFile, Error> {
     let settings = invocation.settings(None)?;
     let endpoints = settings.endpoints()?.ok_or_else(|| {
         Error::usage(
-            "no cluster is named, and the private node needs no login",
+            "no cluster is configured, and the private node needs no login",
             "set AIEX_ENDPOINT, or endpoint in config.toml",
         )
     })?;
@@ -184,7 +184,7 @@ fn login_file(invocation: &Invocation) -> Result<LoginFile, Error> {
 fn no_login() -> Error {
     Error::refused(
         ErrorCode::Unauthenticated,
-        "nobody is signed on to this cluster here",
-        "sign on: aiex login",
+        "you are not logged in to this cluster",
+        "log in with: aiex login",
     )
 }

@@ -18,7 +18,7 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
         || name.contains(|it: char| !it.is_ascii_alphanumeric() && it != '-')
     {
         return Err(Error::usage(
-            format!("{name:?} cannot name a server"),
+            format!("{name:?} is not a valid server name"),
             format!("use up to {NAME_BYTES_MAX} letters, digits and '-'"),
         ));
     }
@@ -36,7 +36,7 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
         _ if name == "tidewave" => McpTransport::Url(TIDEWAVE_URL.to_owned()),
         _ => {
             return Err(Error::usage(
-                format!("where is {name}?"),
+                format!("no URL or command given for {name}"),
                 "add --url URL, or -- and its command",
             ));
         }

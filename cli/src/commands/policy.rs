@@ -31,7 +31,7 @@ pub(super) fn set(invocation: &Invocation, args: &SetPolicy) -> Result<Exit, Err
     let set = invocation
         .call(async |client| Ok(client.set_policy(SetPolicyRequest { source }).await?))?;
     invocation.output.either(&document(&set), |_| {
-        format!("version {} of the policy is in force", set.version)
+        format!("version {} of the policy is active", set.version)
     })?;
     Ok(Exit::Done)
 }
@@ -55,7 +55,7 @@ pub(super) fn show(invocation: &Invocation, version: Option<u32>) -> Result<Exit
     // apart from the source, which people save, change and set again
     if !policy.node_rules.is_empty() {
         invocation.output.note(&printable(&format!(
-            "these rules hold too, from [[agent.approval]] in the node's settings:\n{}",
+            "these rules also apply, from [[agent.approval]] in the node's settings:\n{}",
             policy.node_rules.trim_end()
         )));
     }
@@ -92,7 +92,7 @@ fn dry_run(invocation: &Invocation, request: TryPolicyRequest) -> Result<Exit, E
         let changes = table(
             ["TIMES", "USER", "REQUEST", "WAS", "WOULD BE", "WHY"],
             &rows,
-            "the policy can be used",
+            "the policy is valid",
             theme,
         );
         format!(
@@ -103,12 +103,12 @@ fn dry_run(invocation: &Invocation, request: TryPolicyRequest) -> Result<Exit, E
         )
     })?;
     if tried.restricted > 0 {
-        invocation.output.note(&format!("{} other tool calls would run under the rules about files. Those also hold for searches and commands, which is not foreseen here, and need this version of aiex and bubblewrap", tried.restricted));
+        invocation.output.note(&format!("{} other tool calls would be subject to the file rules. Those rules also apply to searches and commands, which this dry run does not simulate, and need this version of aiex and bubblewrap", tried.restricted));
     }
     if tried.partial {
-        invocation.output.warn(
-            "the search ran out of time, so the oldest decisions are missing; shorten --since",
-        );
+        invocation
+            .output
+            .warn("the search timed out, so the oldest decisions are missing; shorten --since");
     }
     Ok(Exit::Done)
 }

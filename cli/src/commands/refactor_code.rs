@@ -138,8 +138,8 @@ fn check_function_name(name: &str) -> Result<(), Error> {
         return Ok(());
     };
     Err(Error::usage(
-        format!("'{name}' is not the name of a function: {reason}"),
-        "a name begins with a lower-case letter or _ and holds letters, digits and _; it may end in ? or !",
+        format!("'{name}' is not a valid function name: {reason}"),
+        "a name begins with a lower-case letter or _ and contains letters, digits and _; it may end in ? or !",
     ))
 }
 

@@ -43,7 +43,7 @@ pub(super) fn run(invocation: &Invocation, file: &Path) -> Result<Exit, Error> {
     if calls.is_empty() {
         return Err(Error::usage(
             "the session has no edit and no command to replay",
-            "record one that changes or runs something",
+            "record a session that changes a file or runs a command",
         ));
     }
     let workplace = invocation.workplace()?;
@@ -189,7 +189,7 @@ fn differences(then: &RecordedCall, now: &ToolOutcome) -> Vec<String> {
     let files = files
         .into_iter()
         .filter(|(_, [then, now])| then != now)
-        .map(|(path, _)| format!("{path} comes out differently"));
+        .map(|(path, _)| format!("{path} differs from the recording"));
     let [then, now] =
         [&then.verdict, &now.verdict].map(|verdict| verdict.iter().flat_map(|it| &it.steps));
     let steps = then
@@ -292,11 +292,11 @@ fn read(file: &Path) -> Result<Vec<Event>, Error> {
                 .iter()
                 .map(|line| {
                     Event::received(line)
-                        .ok_or_else(|| wrong(&format!("event {} is not understood", line["seq"])))
+                        .ok_or_else(|| wrong(&format!("event {} cannot be parsed", line["seq"])))
                 })
                 .collect()
         }
-        _ => Err(wrong("it is no session export of version 1")),
+        _ => Err(wrong("it is not a version 1 session export")),
     }
 }
 

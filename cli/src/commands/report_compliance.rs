@@ -100,7 +100,7 @@ pub(super) fn run(
         )
     })?;
     invocation.output.note(&format!(
-        "each is in {0} as CSV and JSON; their proof is the export {0}/audit",
+        "each report is in {0} as CSV and JSON; the audit export that proves them is {0}/audit",
         directory.display()
     ));
     Ok(Exit::Done)

@@ -22,7 +22,7 @@ pub(super) fn run(invocation: &Invocation, file: Option<PathBuf>) -> Result<Exit
         .output
         .either(&document, |_| path.display().to_string())?;
     invocation.output.note(
-        "it names your nodes' addresses and your models; no code, conversation, user or secret",
+        "it contains your node addresses and model names, but no code, conversations, users or secrets",
     );
     Ok(Exit::Done)
 }
@@ -46,7 +46,7 @@ async fn collect(client: &Client, output: &Output) -> Result<Value, Error> {
                 document
             }
             Err(error) => {
-                output.warn(&printable(&format!("{id} is left out: {}", error.message)));
+                output.warn(&printable(&format!("skipped {id}: {}", error.message)));
                 json!({"node_id": id, "error": error.code.as_str()})
             }
         });

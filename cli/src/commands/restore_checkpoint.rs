@@ -42,7 +42,7 @@ pub(super) fn run(
         .either(&document, |theme| restore.view.text(telling, theme))?;
     if let Some(number) = step {
         invocation.output.note(&format!(
-            "take it back with: aiex restore checkpoint {number} --before"
+            "undo this with: aiex restore checkpoint {number} --before"
         ));
     }
     Ok(Exit::Done)
@@ -72,8 +72,8 @@ impl TakeBack {
         }
         Err(Error::refused(
             ErrorCode::ApprovalDenied,
-            "the files were not put back",
-            "see what would change with --dry-run, agree with --yes",
+            "the files were not restored",
+            "preview with --dry-run, confirm with --yes",
         ))
     }
 

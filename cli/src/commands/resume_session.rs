@@ -34,7 +34,7 @@ pub(super) fn resume(
         if summary.state != "archived" {
             invocation
                 .output
-                .note("no turn is running; go on with: aiex ask --continue TEXT");
+                .note("no turn is running; continue with: aiex ask --continue TEXT");
         }
     }
     Ok(Exit::Done)

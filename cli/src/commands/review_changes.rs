@@ -29,12 +29,12 @@ use std::path::Path;
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
-  aiex review changes                          what is not committed
-  aiex review changes --since main             this branch, with what is not committed
+  aiex review changes                          uncommitted changes
+  aiex review changes --since main             this branch, with uncommitted changes
   aiex review changes --turn                   the last turn that changed files
   aiex review changes --since origin/main --no-model --json")]
 pub(crate) struct ReviewChanges {
-    /// All since HEAD parted from this branch or commit
+    /// All changes since HEAD diverged from this branch or commit
     #[arg(long, value_name = "REVISION", group = "scope")]
     since: Option<String>,
     /// One turn of the session; without a number the last that changed files
@@ -43,10 +43,10 @@ pub(crate) struct ReviewChanges {
     /// All turns of the session
     #[arg(long, group = "scope")]
     whole_session: bool,
-    /// Run none of the project's code
+    /// Do not compile or run the project's code
     #[arg(long)]
     no_tests: bool,
-    /// Ask no model
+    /// Skip the review by a model
     #[arg(long, conflicts_with = "model")]
     no_model: bool,
     #[command(flatten)]

@@ -66,12 +66,12 @@ pub(super) fn run(invocation: &Invocation, args: &RewindSession) -> Result<Exit,
             return format!("{files}\na dry run: nothing was changed");
         }
         let but = if view.leaves_any() {
-            ", but for what stays"
+            ", except for the changes that were kept"
         } else {
             ""
         };
         format!(
-            "{}\nback {}{but}; take that back with: aiex rewind session --undo",
+            "{}\nback {}{but}; undo this with: aiex rewind session --undo",
             view.text(Telling::Done, theme),
             plan.moment
         )
@@ -92,8 +92,8 @@ fn plan_rewind(
     if is_running(&summary) {
         return Err(Error::refused(
             ErrorCode::Conflict,
-            "a turn still runs",
-            "end it with: aiex cancel turn",
+            "a turn is still running",
+            "cancel it with: aiex cancel turn",
         ));
     }
     let wanted = args.turn.unwrap_or(summary.turns);
@@ -136,7 +136,7 @@ fn plan_rewind(
     if forks && !summary.members.is_empty() {
         invocation
             .output
-            .note("the conversation goes on in a fork, which is shared with nobody yet");
+            .note("the conversation continues in a fork, which is not shared yet");
     }
     Ok(RewindPlan {
         from_session: session_id.clone(),
@@ -157,7 +157,7 @@ fn refuse_changes_at_home(events: &[(u64, Event)]) -> Result<TakeBack, Error> {
         Err(Error::refused(
             ErrorCode::NotFound,
             "the home directory has no checkpoints",
-            format!("aiex undo --turn {turn} works from the session's own record; --only conversation leaves the files"),
+            format!("aiex undo --turn {turn} works without checkpoints; --only conversation leaves the files unchanged"),
         ))
     })
 }
@@ -167,8 +167,8 @@ fn plan_undo(invocation: &Invocation, scope: TakeBackScope) -> Result<RewindPlan
     let last = last.ok_or_else(|| {
         Error::refused(
             ErrorCode::NotFound,
-            "no rewind in this project came to its end",
-            "the files from before one that broke off are in: aiex list checkpoints",
+            "this project has no completed rewind to undo",
+            "for the files from before an interrupted rewind, see: aiex list checkpoints",
         )
     })?;
     invocation.call(

@@ -58,13 +58,13 @@ pub(super) fn run(invocation: &Invocation, args: &RotateKeys) -> Result<Exit, Er
     })?;
     let document = json!({"version": version, "over": wait});
     invocation.output.either(&document, |_| match wait {
-        true => format!("everything is sealed under version {version} of the cluster's key"),
+        true => format!("all data is encrypted with version {version} of the cluster's key"),
         false => format!(
-            "version {version} of the cluster's key is in use; the rest follows, see: aiex show keys"
+            "version {version} of the cluster's key is in use; existing data is being re-encrypted, see: aiex show keys"
         ),
     })?;
     if args.master_key.is_some() {
-        invocation.output.note("the master key is replaced: new backups need the new one, earlier ones the old; change cluster.master_key where it is set");
+        invocation.output.note("the master key was replaced: new backups need the new key, earlier ones the old key; update cluster.master_key wherever it is set");
     }
     if args.audit_keys {
         invocation.output.note("auditors need the new public keys, and the old ones for earlier exports: aiex show audit --keys");
@@ -76,8 +76,8 @@ fn read_key(file: &Path) -> Result<ReplaceMasterKeyRequest, Error> {
     let key = aiex_secret::binary_key(&super::saved_file::bytes(file, KEY_FILE_BYTES_MAX)?);
     let key = key.ok_or_else(|| {
         Error::usage(
-            format!("{} holds no master key", file.display()),
-            "this makes one: openssl rand -hex 32",
+            format!("{} does not contain a valid master key", file.display()),
+            "generate one with: openssl rand -hex 32",
         )
     })?;
     Ok(ReplaceMasterKeyRequest {
@@ -97,7 +97,7 @@ async fn over(client: &Client, output: &Output) -> Result<(), Error> {
                 };
                 let sessions: u64 = old.iter().map(|version| version.sessions).sum();
                 output.progress(&format!(
-                    "{sessions} sessions and at most {} audit records are under an old key",
+                    "{sessions} sessions and at most {} audit records still use an old key",
                     counted.records_left
                 ));
             }

@@ -112,7 +112,7 @@ impl EditorAgent {
                 return Some(failure(
                     &Value::Null,
                     INVALID_REQUEST,
-                    "one object with a method or an id is expected",
+                    "expected one object with a method or an id",
                 ));
             }
         }
@@ -131,7 +131,7 @@ impl EditorAgent {
             "authenticate" => {
                 return Err(Error::refused(
                     ErrorCode::Unauthenticated,
-                    "there is no way to sign in from here",
+                    "logging in from the editor is not supported",
                     "set AIEX_TOKEN, or token in config.toml",
                 ));
             }
@@ -270,7 +270,7 @@ fn write_with(writer: UpdateWriter) -> WriteLine {
     Arc::new(move |line| {
         let mut writer = writer
             .lock()
-            .map_err(|_| Error::internal("an update broke off"))?;
+            .map_err(|_| Error::internal("an update was interrupted"))?;
         let messages = writer.messages(&serde_json::from_str(line).unwrap_or_default());
         // an editor that is gone has closed our input, too, and that detaches
         let _editor_may_be_gone = messages

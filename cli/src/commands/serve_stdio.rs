@@ -81,9 +81,9 @@ impl Server {
     fn take(&mut self, id: Value, message: ClientMessage) -> Option<Value> {
         let result = match message {
             ClientMessage::Hello(hello) if hello.protocol != PROTOCOL => Err(Error::usage(
-                format!("protocol {} is not spoken here", hello.protocol),
+                format!("protocol {} is not supported", hello.protocol),
                 format!(
-                    "this is aiex {} with protocol {PROTOCOL}; install versions that fit",
+                    "this is aiex {} with protocol {PROTOCOL}; install compatible versions",
                     env!("CARGO_PKG_VERSION")
                 ),
             )),

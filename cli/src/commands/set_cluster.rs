@@ -19,8 +19,8 @@ pub(super) fn run(invocation: &Invocation, args: SetCluster) -> Result<Exit, Err
     invocation.output.either(&document, |_| {
         let level = feature_level.map(|level| format!("the cluster runs at feature level {level}"));
         let moves = paused.map(|paused| match paused {
-            true => "no data moves between nodes any more; afterwards: aiex set cluster --moves on",
-            false => "data moves between nodes again",
+            true => "data moves between nodes are paused; resume with: aiex set cluster --moves on",
+            false => "data moves between nodes are resumed",
         });
         let said = [level, moves.map(str::to_owned)];
         said.into_iter().flatten().collect::<Vec<_>>().join("\n")

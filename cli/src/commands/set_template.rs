@@ -29,7 +29,7 @@ pub(super) fn run(invocation: &Invocation, args: SetTemplate) -> Result<Exit, Er
     invocation
         .output
         .either(&json_replies::template(&set), |_| {
-            format!("version {} of {} is in force", set.version, set.name)
+            format!("version {} of {} is active", set.version, set.name)
         })?;
     Ok(Exit::Done)
 }

@@ -17,7 +17,7 @@ pub(super) fn run(invocation: &Invocation, name: &str) -> Result<Exit, Error> {
     let mut budgets = listed.budgets.into_iter();
     let standing = budgets.find(|standing| standing.budget.as_ref().is_some_and(is_it));
     let standing = standing.ok_or_else(|| {
-        let message = format!("there is no budget {name}, or it is not yours to see");
+        let message = format!("there is no budget {name}, or you may not see it");
         Error::refused(ErrorCode::NotFound, message, "see: aiex list budgets")
     })?;
     let document = json_replies::standing(&standing);
@@ -38,8 +38,8 @@ pub(super) fn run(invocation: &Invocation, name: &str) -> Result<Exit, Error> {
             ("amount", amount(budget.amount)),
             ("used", amount(standing.used)),
             ("reserved", amount(standing.reserved)),
-            ("comes back", comes_back),
-            ("a node that is cut off", budget.policy),
+            ("resets", comes_back),
+            ("partition policy", budget.policy),
             ("possible overshoot", amount(standing.possible_overshoot)),
         ];
         rows.extend(without_price.map(|models| ("models without a price", models)));

@@ -41,7 +41,7 @@ fn text(cluster: &ClusterStatus, theme: Theme) -> String {
     lines.extend(cluster.reasons.iter().map(|reason| format!("  {reason}")));
     if !cluster.quorum {
         let node = &cluster.answered_by;
-        lines.push(format!("  what follows is what {node} knew last"));
+        lines.push(format!("  showing the last state known to {node}"));
     }
     lines.push(String::new());
     lines.push(node_table(&cluster.nodes, theme));
@@ -52,7 +52,7 @@ fn text(cluster: &ClusterStatus, theme: Theme) -> String {
     ];
     for (name, shards) in [
         ("no leader", &cluster.shards_without_leader),
-        ("few copies", &cluster.shards_under_replicated),
+        ("under-replicated", &cluster.shards_under_replicated),
         ("moving", &cluster.shards_moving),
     ] {
         if !shards.is_empty() {
@@ -117,7 +117,7 @@ mod tests {
 unavailable
   n1 sees no majority of the cluster
   n2 does not answer
-  what follows is what n1 knew last
+  showing the last state known to n1
 
 NODE  STATE    ADDRESS        ZONE  LEADS  HOLDS  LAG  UP     VERSION
 n1    up       10.0.0.1:7400        8      16     0    1 min  0.1.0

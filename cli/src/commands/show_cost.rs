@@ -50,7 +50,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         };
         let rows = Vec::from_iter(turns.iter().map(row));
         let why = total.map_or(
-            "; a price or a usage is missing, see: aiex list prices",
+            "; a price or token count is missing, see: aiex list prices",
             |_| ", at today's prices",
         );
         let table = table(

@@ -21,7 +21,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let secrets: BTreeSet<_> = answering.map(|node| &node.cluster_secret).collect();
     if secrets.len() > 1 {
         invocation.output.warn(
-            "the nodes differ in cluster.secret; keep cluster.previous_secret until they agree",
+            "the nodes have different values of cluster.secret; keep cluster.previous_secret until they agree",
         );
     }
     Ok(Exit::Done)
@@ -85,7 +85,7 @@ fn versions(counted: &ClusterKeyReply, theme: Theme) -> String {
         .iter()
         .map(|version| {
             let created = match version.created_unix_ms {
-                0 => "with the cluster".to_owned(),
+                0 => "at cluster creation".to_owned(),
                 at => time(at, &zone),
             };
             let state = match newest {

@@ -30,7 +30,7 @@ pub(super) fn run(invocation: &Invocation, id: Option<String>) -> Result<Exit, E
             }
             let (led, held) = (node.shards_led, node.shards_total);
             rows.push(("up", uptime(&node)));
-            rows.push(("shards", format!("leads {led} of the {held} that it holds")));
+            rows.push(("shards", format!("leads {led} of the {held} that it hosts")));
             rows.push(("lag", format!("{} entries", node.lag)));
             if node.rss_bytes > 0 {
                 rows.push(("memory", bytes(node.rss_bytes)));

@@ -34,11 +34,7 @@ pub(super) fn run(invocation: &Invocation, args: ShowNode) -> Result<Exit, Error
     let sum = |stacks: &[ProfileStack]| stacks.iter().map(|stack| stack.weight).sum::<u64>();
     let graphs = [
         (
-            format!(
-                "Processor: {} samples in {} s",
-                sum(&node.cpu),
-                args.seconds
-            ),
+            format!("CPU: {} samples in {} s", sum(&node.cpu), args.seconds),
             &node.cpu[..],
         ),
         (
@@ -78,7 +74,7 @@ fn text(node: &InspectNodeReply, theme: Theme) -> String {
         table(
             ["SLOW CALL", "TOOK", "CODE", "ENDED", "TRACE"],
             &calls,
-            "no call took half a second",
+            "no call took half a second or more",
             theme,
         ),
     ]

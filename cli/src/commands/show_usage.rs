@@ -111,11 +111,11 @@ fn text(sums: &[(String, UsageRow)], total: &UsageRow, by: UsageBy, theme: Theme
         UsageBy::Model => "MODEL",
     };
     let headings = [first, "CALLS", "INPUT", "CACHED", "OUTPUT", "COST", ""];
-    let mut text = table(headings, &rows, "nothing was used", theme);
+    let mut text = table(headings, &rows, "no usage", theme);
     if total.uncertain_calls > 0 {
         let [estimated, margin] = [total.uncertain_micro_usd, total.margin_micro_usd].map(dollars);
         text += &format!(
-            "\ncalls broken off: {}; {estimated} of the cost is an estimate, and up to {margin} more may be charged",
+            "\ninterrupted calls: {}; {estimated} of the cost is an estimate, and up to {margin} more may be charged",
             total.uncertain_calls
         );
     }
@@ -154,6 +154,6 @@ mod tests {
         let all =
             [UsageBy::Day, UsageBy::User, UsageBy::Team, UsageBy::Model].map(|by| told(&rows, by));
         insta::assert_snapshot!(all.join("\n\n"));
-        assert_eq!(told(&[], UsageBy::Day), "nothing was used");
+        assert_eq!(told(&[], UsageBy::Day), "no usage");
     }
 }

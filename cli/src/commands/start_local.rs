@@ -15,7 +15,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let said = if started.fresh {
         "started"
     } else {
-        "it runs already"
+        "it is already running"
     };
     invocation.output.note(said);
     invocation

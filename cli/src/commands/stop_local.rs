@@ -15,7 +15,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         Stopped::Gracefully => ("gracefully", "stopped"),
         Stopped::Killed => (
             "killed",
-            "it did not stop in time and was killed; nothing acknowledged is lost",
+            "it did not stop in time and was killed; no acknowledged writes are lost",
         ),
     };
     invocation

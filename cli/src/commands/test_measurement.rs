@@ -56,7 +56,7 @@ fn refuse_where_limited(workplace: &Workplace) -> Result<(), Error> {
         Err(Error::refused(
             ErrorCode::PermissionDenied,
             reason,
-            "the project's .aiex.toml decides that; aiex analyze code runs nothing",
+            "this is set in the project's .aiex.toml; aiex analyze code runs no code",
         ))
     })
 }
@@ -81,7 +81,7 @@ pub(super) fn measure(
             wanted.coverage_ms = Some(COVERAGE_MS);
             let files = wanted.files.len() + usize::from(wanted.candidates.is_some());
             invocation.output.progress(&format!(
-                "running {files} test files, then up to {} mistakes, for {} s at most",
+                "running {files} test files, then up to {} mutations, for {} s at most",
                 wanted.mutants.len(),
                 budget_ms / 1_000
             ));
@@ -146,7 +146,7 @@ async fn run_tests(
         Error::refused(
             ErrorCode::VerificationFailed,
             format!("the tests could not be run: {}", first_line(answer)),
-            "aiex doctor shows whether Elixir and a sandbox are at hand",
+            "aiex doctor shows whether Elixir and a sandbox are available",
         )
     })
 }

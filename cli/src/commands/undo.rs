@@ -83,7 +83,7 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
         None if work.last_recorded().is_some() => {
             return undoing.failed(
                 "no change of this session is left to undo",
-                "a rewind has taken them back; if they are there again, name the turn with --turn",
+                "a rewind has already reverted them; if they are back, name the turn with --turn",
             );
         }
         // the node says why there is nothing to undo
@@ -179,8 +179,8 @@ impl Undoing<'_> {
         );
         if !conflicts.is_empty() {
             return self.failed(
-                &format!("the files were not put back: {} changed since turn {turn}, and the changes cannot be merged", conflicts.join(", ")),
-                &format!("leave those and take back the rest of this and all later turns with: aiex rewind session --turn {turn} --only code"),
+                &format!("the files were not restored: {} changed since turn {turn}, and the changes cannot be merged", conflicts.join(", ")),
+                &format!("to keep those and revert the rest of this and all later turns: aiex rewind session --turn {turn} --only code"),
             );
         }
         for remark in view.remarks(Theme::default()).lines() {
@@ -188,7 +188,7 @@ impl Undoing<'_> {
         }
         if plan.changes.is_empty() {
             return self.failed(
-                &format!("the files hold nothing of turn {turn} that can be taken back"),
+                &format!("turn {turn} has no changes left to undo"),
                 "`aiex show session` lists the turns and their changes; name one with --turn",
             );
         }
@@ -270,12 +270,15 @@ impl Undoing<'_> {
     ) -> Result<Exit, Error> {
         let (invocation, options) = (self.invocation, self.args.change);
         if turn_runs {
-            return self.failed("a turn still runs", "end it with: aiex cancel turn");
+            return self.failed(
+                "a turn is still running",
+                "cancel it with: aiex cancel turn",
+            );
         }
         if invocation.workplace()?.limits().read_only {
             return Err(Error::refused(
                 ErrorCode::ApprovalDenied,
-                "the files were not put back",
+                "the files were not restored",
                 "read_only is set in .aiex.toml",
             ));
         }

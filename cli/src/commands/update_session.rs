@@ -78,7 +78,7 @@ pub(super) fn steer(invocation: &Invocation, text: &[String]) -> Result<Exit, Er
         invocation,
         &invocation.session_id(None)?,
         &change,
-        "the model reads it with its next step",
+        "the model will read it at its next step",
     )
 }
 
@@ -89,7 +89,7 @@ pub(super) fn cancel(invocation: &Invocation) -> Result<Exit, Error> {
     let told = if is_running(&summary) {
         "cancelled"
     } else {
-        "no turn runs"
+        "no turn is running"
     };
     update(
         invocation,

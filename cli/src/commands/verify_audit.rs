@@ -82,7 +82,7 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
     })?;
     if earlier.is_empty() {
         output.note(
-            "without --against this does not show that the cluster has kept to its earlier history",
+            "without --against, this does not prove that the cluster has not rewritten its earlier history",
         );
     }
     Ok(Exit::Done)
@@ -92,7 +92,7 @@ fn of_proof(output: &Output, path: &Path, keys: &Path, args: &VerifyAudit) -> Re
     let proof = saved_file::text(path, FILE_BYTES_MAX)?;
     if !args.against.is_empty() {
         return Err(Error::usage(
-            "a proof cannot be held against other checkpoints",
+            "a proof cannot be checked against other checkpoints",
             "name the directory of an export",
         ));
     }
@@ -126,7 +126,7 @@ pub(super) fn prove(
         Error::refused(
             ErrorCode::NotFound,
             format!("the export has no record {id}"),
-            "a newer one may: aiex export audit",
+            "a newer export may have it: aiex export audit",
         )
     })?;
     invocation
@@ -176,7 +176,7 @@ fn skip_newer(
     }
     if kept.len() < all {
         output.warn(&format!(
-            "{} checkpoints are newer than the export, which says nothing of the time since",
+            "{} checkpoints are newer than the export and were skipped; later records are not verified",
             all - kept.len()
         ));
     }
@@ -187,7 +187,7 @@ fn trusted(file: &Path) -> Result<TrustedKeys, Error> {
     TrustedKeys::parse(&saved_file::text(file, KEYS_BYTES_MAX)?).map_err(|error| {
         Error::usage(
             format!("{}: {error}", file.display()),
-            "the file is what this prints: aiex show audit --keys",
+            "create the file with: aiex show audit --keys",
         )
     })
 }
@@ -217,15 +217,15 @@ fn kept_checkpoints(place: &Path, keys: &TrustedKeys) -> Result<Vec<SignedHead>,
     }
     if notes.is_empty() {
         return Err(Error::usage(
-            format!("{} holds no checkpoint", place.display()),
-            "name an export, or what an audit sink got",
+            format!("{} contains no checkpoint", place.display()),
+            "name an export, or the output of an audit sink",
         ));
     }
     let foreign = |error| {
         Error::refused(
             ErrorCode::VerificationFailed,
             format!("a checkpoint in {}: {error}", place.display()),
-            "it may be of another cluster; if the keys were replaced since, name today's with --later-keys",
+            "it may be from another cluster; if the keys were rotated since, pass the current ones with --later-keys",
         )
     };
     notes

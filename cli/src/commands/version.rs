@@ -38,7 +38,7 @@ pub(super) fn run(invocation: &Invocation, check: bool) -> Result<Exit, Error> {
             printable(&format!("node {} {}", node.node_id, node.version)).into_owned()
         }));
         let verdict = if is_supported {
-            "these versions work together"
+            "these versions are compatible"
         } else {
             exit = Exit::Failed;
             "these versions are more than one release apart: upgrade the oldest"

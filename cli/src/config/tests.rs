@@ -80,7 +80,7 @@ fn a_project_file_cannot_redirect_the_user() {
         std::fs::write(dir.path().join(PROJECT_FILE), key).expect("a file");
         let error = ProjectSettings::load(dir.path()).expect_err(key);
         assert!(
-            error.hint().contains("only narrows"),
+            error.hint().contains("only add restrictions"),
             "{key}: {}",
             error.hint()
         );

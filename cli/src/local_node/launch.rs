@@ -52,7 +52,7 @@ pub(super) fn find_binary(
             Err(Error::refused(
                 ErrorCode::NotFound,
                 format!(
-                    "AIEX_NODE_BINARY names {}, which is no executable file",
+                    "AIEX_NODE_BINARY names {}, which is not an executable file",
                     told.display()
                 ),
                 hint,
@@ -135,7 +135,7 @@ pub(super) fn complaint(binary: &Path, local: &LocalNode) -> Option<String> {
     }
     let said = String::from_utf8_lossy(&checked.stderr).into_owned();
     let first = said.lines().find(|line| !line.trim().is_empty());
-    Some(first.unwrap_or("its settings are refused").to_owned())
+    Some(first.unwrap_or("its settings are invalid").to_owned())
 }
 
 fn spawn(
@@ -211,7 +211,7 @@ fn wait_addresses(
     });
     match (found, exit) {
         (Some(addresses), _) => Ok(addresses),
-        (None, Some(status)) => Err(failed(&format!("it ended with {status}"), &log())),
+        (None, Some(status)) => Err(failed(&format!("it exited with {status}"), &log())),
         (None, None) => {
             let what = format!(
                 "it printed no addresses within {} s",
@@ -242,7 +242,7 @@ pub(super) fn wait_ready(
     let what = if alive {
         format!("it was not ready within {} s", READY_WAIT_MS / 1_000)
     } else {
-        "it ended".to_owned()
+        "it exited".to_owned()
     };
     Err(failed(&what, &log()))
 }
@@ -275,6 +275,6 @@ fn failed(what: &str, log: &[String]) -> Error {
     Error::refused(
         ErrorCode::Unavailable,
         message,
-        "its log is node.log in the data directory (aiex show local); aiex doctor looks for causes",
+        "its log is node.log in the data directory (aiex show local); run aiex doctor to find the cause",
     )
 }

@@ -22,8 +22,7 @@ ul:focus-within > li:not(:focus-within) { display: none }
 pub(crate) fn page(title: &str, graphs: &[(String, &[ProfileStack])]) -> String {
     let title = escape(title);
     let mut page = format!(
-        "{HEAD}<title>{title}</title><h1>{title}</h1>\
-         <p>Callers are on top; functions of Aiex are orange. Click one to widen it, and beside the graph to go back."
+        "{HEAD}<title>{title}</title><h1>{title}</h1><p>Callers are on top; functions of Aiex are orange. Click one to widen it, and outside the graph to go back."
     );
     for (heading, stacks) in graphs {
         page += &format!("<h2>{}</h2>", escape(heading));

@@ -161,8 +161,7 @@ pub(crate) fn grants_preview(grants: &[Grant]) -> String {
         "The project cannot be checked in the sandbox as it is"
     };
     format!(
-        "  {why}. Its code would be allowed to:{}\n  \
-         The answer is kept for this project; see: aiex list grants",
+        "  {why}. Its code would be allowed to:{}\n  The answer is saved for this project; see: aiex list grants",
         lines.collect::<String>()
     )
 }

@@ -75,7 +75,7 @@ fn file_preview(file: &Arguments, theme: Theme) -> Option<String> {
     }
     if file.content_hash.is_some() {
         let path = one_line(&file.path);
-        return Some(format!("  {path} would get an earlier text back"));
+        return Some(format!("  {path} would be restored to an earlier version"));
     }
     if file.delete {
         return Some(format!(

@@ -96,7 +96,7 @@ impl PlanView {
             (Author::Aiex, theme.strong("Aiex's work:")),
             (
                 Author::Unknown,
-                theme.warning("Not known to be Aiex's work; it may be yours:"),
+                theme.warning("Changes of unknown origin; they may be yours:"),
             ),
             (
                 Author::Others,
@@ -125,7 +125,7 @@ impl PlanView {
         }
         if self.left.len() > LEFT_NAMED_MAX {
             lines.push(format!(
-                "{} more stay; --json names them",
+                "{} more are kept; --json lists them",
                 self.left.len() - LEFT_NAMED_MAX
             ));
         }
@@ -135,7 +135,7 @@ impl PlanView {
             .any(|it| it.reason == Reason::AuthorUnknown)
         {
             lines.push(format!(
-                "if that is not your work, take it back with: {}",
+                "if those changes are not yours, revert them with: {}",
                 self.offer
             ));
         }
@@ -145,9 +145,9 @@ impl PlanView {
                 .iter()
                 .any(|it| it.takes_from == Author::Others);
             let follows = if takes_others {
-                "the commits stay, and the files lose what they brought"
+                "the commits are kept, but their changes are reverted in the files"
             } else {
-                "the commits stay"
+                "the commits are kept"
             };
             lines.push(theme.warning(&format!(
                 "Git's HEAD has moved since, from {from} to {to}; {follows}"
@@ -181,8 +181,8 @@ const fn why(reason: Reason) -> &'static str {
     match reason {
         Reason::ChangedSince => "it was changed since, and the two changes cannot be merged",
         Reason::AuthorUnknown => "it changed while a step ran, and that may be your work",
-        Reason::SavedMeanwhile => "somebody else saved it while a command ran",
-        Reason::MayBeRenamed => "it may be the new name of a file that cannot be put back",
-        Reason::NotKept => "it is or holds something that checkpoints leave out",
+        Reason::SavedMeanwhile => "someone else saved it while a command ran",
+        Reason::MayBeRenamed => "it may be the new name of a file that cannot be restored",
+        Reason::NotKept => "it is or contains something that checkpoints exclude",
     }
 }

@@ -52,7 +52,7 @@ pub(crate) fn needed(terms: &ApprovalTerms) -> String {
     let from = Vec::from_iter(terms.from.iter().map(|subject| name(subject))).join(" or ");
     let who = match (terms.people, from.as_str()) {
         (1, "") => "a yes".to_owned(),
-        (1, from) => format!("the yes of {from}"),
+        (1, from) => format!("the approval of {from}"),
         (people, "") => format!("{people} people"),
         (people, from) => format!("{people} people, one of them {from},"),
     };

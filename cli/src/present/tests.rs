@@ -82,7 +82,7 @@ fn session() -> Vec<SessionEvent> {
 #[test]
 fn a_transcript() {
     insta::assert_snapshot!("transcript", transcript(&session(), PLAIN));
-    assert_eq!(transcript(&[], PLAIN), "nothing was said yet");
+    assert_eq!(transcript(&[], PLAIN), "no messages yet");
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn a_note_stands_with_its_author() {
     );
     assert_eq!(
         transcript(&[left], PLAIN),
-        "note of ana: build 812:\n  2 tests[2J"
+        "note from ana: build 812:\n  2 tests[2J"
     );
 }
 

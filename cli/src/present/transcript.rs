@@ -19,7 +19,7 @@ pub(crate) fn transcript(events: &[SessionEvent], theme: Theme) -> String {
         .filter_map(|event| transcriber.text(event))
         .collect();
     if parts.is_empty() {
-        "nothing was said yet".to_owned()
+        "no messages yet".to_owned()
     } else {
         parts.join("\n")
     }
@@ -70,7 +70,7 @@ pub(crate) fn event_list(events: &[SessionEvent], zone: &TimeZone, theme: Theme)
 
 pub(crate) fn note(actor: &str, text: &str, theme: Theme) -> String {
     let author = actor.strip_prefix("user:").unwrap_or(actor);
-    let heading = theme.faint(&format!("note of {}:", printable(author)));
+    let heading = theme.faint(&format!("note from {}:", printable(author)));
     format!("{heading} {}", printable(text).replace('\n', "\n  "))
 }
 

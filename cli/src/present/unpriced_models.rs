@@ -7,7 +7,7 @@ const NAMED_MAX: usize = 5;
 pub(crate) fn told(models: &[String], refused: bool) -> Vec<String> {
     let what = match refused {
         true => "its calls are refused",
-        false => "what it costs is not counted",
+        false => "its cost is not counted",
     };
     let line = |model: &String| {
         format!(
@@ -31,7 +31,7 @@ mod tests {
     fn many_models_are_counted() {
         let models: Vec<String> = (0..7).map(|number| format!("p/{number}")).collect();
         let lines = told(&models, false);
-        assert!(lines[0].starts_with("no price for p/0: what it costs is not counted"));
+        assert!(lines[0].starts_with("no price for p/0: its cost is not counted"));
         assert_eq!(lines.len(), NAMED_MAX + 1);
         assert!(lines[NAMED_MAX].contains("2 more"), "{lines:?}");
         assert!(told(&models[..1], true)[0].contains("refused"));

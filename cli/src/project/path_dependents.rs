@@ -47,24 +47,24 @@ pub(crate) fn warn_of_dependents(root: &Path, home: Option<&Path>, output: &Outp
 fn advice(root: &Path, above: &Path, home: Option<&Path>) -> String {
     if home.is_some_and(|home| fs::canonicalize(home).is_ok_and(|home| home == above)) {
         return format!(
-            "in a directory of their own, with an empty {PROJECT_FILE}, they are one project, and changes reach all"
+            "move them into a directory of their own with an empty {PROJECT_FILE} to treat them as one project"
         );
     }
     let common = above.join(PROJECT_FILE);
     let own = root.join(PROJECT_FILE);
     match (common.is_file(), own.is_file()) {
         (true, true) => format!(
-            "without {}, {} makes one project of them, and changes reach all",
+            "remove {}, so that {} treats them as one project",
             own.display(),
             common.display()
         ),
         (false, true) => format!(
-            "moved to {}, {} makes one project of them, and changes reach all",
+            "move it to {}, so that {} treats them as one project",
             above.display(),
             own.display()
         ),
         _ => format!(
-            "an empty {} makes one project of them, and changes reach all",
+            "create an empty {} to treat them as one project",
             common.display()
         ),
     }
@@ -146,11 +146,11 @@ mod tests {
         let root = above.join("core");
         fs::create_dir(&root).expect("a directory");
         let advice = |home| advice(&root, &above, home);
-        assert!(advice(None).starts_with("an empty "));
-        assert!(advice(Some(&above)).starts_with("in a directory of their own"));
+        assert!(advice(None).starts_with("create an empty "));
+        assert!(advice(Some(&above)).starts_with("move them into a directory"));
         fs::write(root.join(PROJECT_FILE), "").expect("a file");
-        assert!(advice(None).starts_with("moved to "));
+        assert!(advice(None).starts_with("move it to "));
         fs::write(above.join(PROJECT_FILE), "").expect("a file");
-        assert!(advice(None).starts_with("without "));
+        assert!(advice(None).starts_with("remove "));
     }
 }

@@ -60,14 +60,14 @@ impl InFlight {
             return Err(Error::refused(
                 ErrorCode::Conflict,
                 format!("a request with the id {key} is still running"),
-                "give every request an id of its own",
+                "give every request a unique id",
             ));
         }
         if lines.len() >= REQUESTS_MAX {
             return Err(Error::refused(
                 ErrorCode::LimitReached,
                 format!("{REQUESTS_MAX} requests are running already"),
-                "wait until one of them has ended, or cancel it",
+                "wait for one to finish, or cancel it",
             ));
         }
         let (cancels, cancelled) = watch::channel(StopRequest::Cancel);

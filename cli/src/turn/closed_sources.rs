@@ -39,14 +39,14 @@ pub(super) async fn check(
     if closed.is_empty() || matches!(task, Task::Ask { .. } | Task::Undo { .. }) {
         return Ok(());
     }
-    output.progress("looking at the files that the policy closes");
+    output.progress("checking the files that the policy restricts");
     let (message, hint) = match need(task, &workplace.elixir_sources()?, closed) {
         Need::Nothing(places) => {
             for place in places.iter().take(PLACES_MAX) {
                 output.warn(&printable(place));
             }
             if let more @ 1.. = places.len().saturating_sub(PLACES_MAX) {
-                output.warn(&format!("and {more} more places in closed files"));
+                output.warn(&format!("and {more} more places in restricted files"));
             }
             return Ok(());
         }
@@ -62,12 +62,12 @@ pub(super) async fn check(
             let _only_for_its_record = rulings::ask(client, workplace, Door::Task, deed).await;
             (
                 message,
-                "somebody whom the rule does not bind can do it; see: aiex show policy",
+                "a user who is not subject to the rule can do it; see: aiex show policy",
             )
         }
         Need::Knowledge(message) => (
             message,
-            "the policy closes files that matter here; see: aiex show policy",
+            "the policy restricts files that this needs; see: aiex show policy",
         ),
     };
     Err(Error::refused(ErrorCode::PermissionDenied, message, hint))
@@ -108,7 +108,7 @@ fn need_of_plan(whole: &Plan, without: Option<&Plan>, closed: &ClosedFiles) -> N
     if without.is_none_or(|without| without.edits != whole.edits) {
         let (title, remark) = (&whole.title, closed.remark().unwrap_or_default());
         return Need::Knowledge(format!(
-            "to {title}, closed files would have to be read. {remark}"
+            "to {title}, restricted files would have to be read. {remark}"
         ));
     }
     let warnings = whole.warnings.iter().filter(|it| is_closed(&it.path));

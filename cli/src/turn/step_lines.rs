@@ -21,7 +21,7 @@ pub(crate) fn activity(event: &Event) -> Option<String> {
         Event::ToolCallIntended {
             name, arguments, ..
         } => Some(one_line(&headline(name, arguments))),
-        Event::ToolCallFinished { .. } => Some("going on".to_owned()),
+        Event::ToolCallFinished { .. } => Some("continuing".to_owned()),
         _ => None,
     }
 }

@@ -81,7 +81,7 @@ impl<'a> View<'a> {
             && self.has_options
             && task.ask_options() == Some(&AskOptions::default())
         {
-            self.output.warn("this node is older than 0.3.0: the model is not told of plan mode, effort or images");
+            self.output.warn("this node is older than 0.3.0: plan mode, effort and images are not sent to the model");
         }
         if !self.output.text {
             return Ok(());
@@ -181,7 +181,7 @@ impl<'a> View<'a> {
             self.shown.clear();
             self.output.piece(b"\n")?;
             self.output
-                .note("the answer was lost with its node and starts again");
+                .note("the node that was answering failed; restarting the answer");
         }
         self.line(|| json!({"type": "answer_restarted", "turn": turn}))
     }
@@ -189,7 +189,7 @@ impl<'a> View<'a> {
     pub(crate) fn attached(&mut self, node_id: &str, again: bool) -> Result<(), Error> {
         if again && std::mem::take(&mut self.break_told) {
             self.output.note(&format!(
-                "the session goes on at node {}",
+                "the session continues on node {}",
                 printable(node_id)
             ));
         }
@@ -205,7 +205,7 @@ impl<'a> View<'a> {
         if waited_ms >= PAUSE_MS && !self.break_told && !self.output.json {
             self.break_told = true;
             self.output.note(&format!(
-                "the link to the session broke ({}); reconnecting",
+                "lost the connection to the session ({}); reconnecting",
                 printable(reason)
             ));
         }
@@ -253,19 +253,19 @@ impl<'a> View<'a> {
     /// Tells that the private node was started again.
     pub(crate) fn revived(&mut self) {
         self.output
-            .note("the private node had died and was started again");
+            .note("the private node had died and was restarted");
     }
 
     pub(crate) fn cancelling(&mut self) {
         self.output
-            .note("cancelling the turn; press Ctrl-C again to leave at once");
+            .note("cancelling the turn; press Ctrl-C again to quit immediately");
     }
 
     /// Tells of a change that a program of before did not come to verify.
     pub(crate) fn left_unverified(&self, files: &[String], session: &str) {
         let files = printable(&files.join(", ")).into_owned();
         self.output.note(&format!(
-            "an earlier change was left before it was verified: {files}; aiex undo --session {session} puts it back"
+            "an earlier change was never verified: {files}; aiex undo --session {session} reverts it"
         ));
     }
 
@@ -341,7 +341,7 @@ impl<'a> View<'a> {
             TurnEnd::LimitReached { limit } => self.output.failure(
                 ErrorCode::LimitReached.as_str(),
                 &format!("the turn reached its limit of {limit}"),
-                "ask for less, or go on with: aiex ask --continue",
+                "ask for less, or continue with: aiex ask --continue",
             ),
         }
     }

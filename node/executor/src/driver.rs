@@ -265,7 +265,7 @@ impl<F: Frontend> Driver<F> {
                 DriverEvent::Item(item) => self.item(item.map_err(Error::from)?).await?,
                 DriverEvent::Tool(Some(event)) => self.host_event(event)?,
                 DriverEvent::Tool(None) => {
-                    return Err(Error::internal("the thread for tools ended").into());
+                    return Err(Error::internal("the tool thread exited").into());
                 }
                 DriverEvent::Input(PersonInput::Answer(choice)) => self.chosen(choice)?,
                 DriverEvent::Input(PersonInput::Detach) => self.is_leaving = cancelled.is_none(),

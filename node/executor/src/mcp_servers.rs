@@ -87,7 +87,7 @@ pub async fn add(
     let executor = tool_host::open(place)?;
     let listed = async {
         let tools = async { ServerLink::open(&executor, &transport).await?.tools().await }.await;
-        let hint = "one with a URL must run on this machine; a program runs in the sandbox, without a network, and sees the project, /usr and read_outside";
+        let hint = "a server with a URL must run on this machine; one with a command runs in the sandbox, without network, and sees the project, /usr and read_outside";
         tools.map_err(|reason| {
             Error::refused(
                 ErrorCode::NotFound,
@@ -112,7 +112,7 @@ pub async fn add(
         }
         let mut names = HashSet::new();
         match all.iter().find(|tool| !names.insert(&tool.name)) {
-            Some(twice) => Err(Error::refused(ErrorCode::Conflict, format!("two tools would be called {}", twice.name), "give the server a shorter name")),
+            Some(twice) => Err(Error::refused(ErrorCode::Conflict, format!("two tools would have the name {}", twice.name), "give the server a shorter name")),
             None => Ok(server),
         }
     })
@@ -161,7 +161,7 @@ impl Connections {
                 &call.arguments
             };
             let arguments = serde_json::from_str(arguments)
-                .map_err(|error| format!("the arguments are no JSON object: {error}"))?;
+                .map_err(|error| format!("the arguments are not a JSON object: {error}"))?;
             // one that fails is not put back, so the next call starts it anew
             let link = match self.links.remove(&server.name) {
                 Some(link) => link,
@@ -169,7 +169,7 @@ impl Connections {
             };
             if pin(&link.tools().await?) != server.pin() {
                 return Err(format!(
-                    "the tools of {0} changed since they were pinned\nhint: a person looks at them with: aiex create server {0}",
+                    "the tools of {0} changed since they were pinned\nhint: the user can review them with: aiex create server {0}",
                     server.name
                 ));
             }

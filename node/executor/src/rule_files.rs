@@ -102,7 +102,7 @@ impl RuleSearch<'_> {
             return Ok(());
         }
         if self.seen.len() > FILES_MAX {
-            return Err(format!("there are more than {FILES_MAX} files of rules"));
+            return Err(format!("there are more than {FILES_MAX} rule files"));
         }
         let text = String::from_utf8(source_hashes::read(&real)?).ok();
         let text = text
@@ -133,14 +133,14 @@ impl RuleSearch<'_> {
     fn check_reach(&self, real: &Path) -> Result<(), &'static str> {
         let inner = real.strip_prefix(self.top).ok();
         let inner = inner.filter(|it| !it.iter().any(|name| name == ".git"));
-        let inner = inner.ok_or("rules may not lead out of the repository")?;
+        let inner = inner.ok_or("a rule file may not link outside the repository")?;
         let path = inner
             .to_str()
             .filter(|it| !it.contains(|it: char| it == '\\' || it.is_control()));
         let is_rules = path.is_some_and(is_markdown);
         is_rules
             .then_some(())
-            .ok_or("rules may lead only to Markdown files")
+            .ok_or("a rule file may link only to Markdown files")
     }
 
     fn is_excluded(&self, real: &Path) -> bool {
@@ -307,7 +307,7 @@ mod tests {
         assert_eq!((names, skipped.len()), (vec!["AGENTS.md".to_owned()], 4));
         assert_eq!(
             skipped[3],
-            "link.md: rules may not lead out of the repository"
+            "link.md: a rule file may not link outside the repository"
         );
         assert_eq!(found.list_json(), None);
     }

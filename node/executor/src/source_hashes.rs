@@ -107,7 +107,7 @@ impl Tree {
             }
             if is_inner_settings(&path) && entry.metadata().is_ok_and(|metadata| metadata.len() > 0)
             {
-                tree.skip(&path, "only the settings at the top of the project count");
+                tree.skip(&path, "only the settings file at the project root is used");
             }
             if !is_source(&path) {
                 continue;
@@ -253,24 +253,21 @@ pub(crate) fn overrides(root: &Path, exclude: &[String]) -> Result<Override, Err
             .add(&format!("!{}", glob.trim_start_matches('!')))
             .map_err(|error| {
                 Error::settings(
-                    format!("exclude holds '{glob}', which is not a glob: {error}"),
+                    format!("exclude contains '{glob}', which is not a valid glob: {error}"),
                     "see .aiex.toml in docs/cli.md",
                 )
             })?;
     }
-    builder.build().map_err(|error| {
-        Error::settings(
-            format!("exclude cannot be used: {error}"),
-            "see docs/cli.md",
-        )
-    })
+    builder
+        .build()
+        .map_err(|error| Error::settings(format!("exclude is invalid: {error}"), "see docs/cli.md"))
 }
 
 fn too_much(root: &Path, what: String) -> Error {
     Error::refused(
         ErrorCode::LimitReached,
         format!("{} holds {what}", root.display()),
-        "run the command inside a Mix project, or list what to leave out as exclude in .aiex.toml",
+        "run the command inside a Mix project, or list paths to skip under exclude in .aiex.toml",
     )
 }
 

@@ -151,9 +151,7 @@ impl ToolHost {
         std::thread::Builder::new()
             .name("aiex-tool-host".to_owned())
             .spawn(work)
-            .map_err(|error| {
-                Error::internal(format!("the thread for tools does not start: {error}"))
-            })?;
+            .map_err(|error| Error::internal(format!("cannot start the tool thread: {error}")))?;
         Ok(Starting {
             location,
             progress,
@@ -244,7 +242,7 @@ impl ToolHost {
     fn ask(&self, wanted: HostRequest) -> Result<(), Error> {
         self.calls.try_send(wanted).map_err(|error| match error {
             blocking::TrySendError::Full(_) => {
-                Error::internal(format!("more than {CALLS_MAX} tool calls wait"))
+                Error::internal(format!("more than {CALLS_MAX} tool calls are queued"))
             }
             blocking::TrySendError::Disconnected(_) => thread_ended(),
         })
@@ -315,7 +313,7 @@ fn serve(
 
 /// The error for a thread that is gone.
 pub fn thread_ended() -> Error {
-    Error::internal("the thread for tools ended")
+    Error::internal("the tool thread exited")
 }
 
 fn capabilities(executor: &Executor) -> Capabilities {

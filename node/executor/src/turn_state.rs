@@ -298,7 +298,7 @@ impl Progress {
                 let otherwise = if self.report.changed_files.is_empty() {
                     "with --allow-unchecked the change is made without a check"
                 } else {
-                    "the change stays, and `aiex undo` takes it back; with --allow-unchecked this is no error"
+                    "the change was kept, and `aiex undo` reverts it; with --allow-unchecked this is not an error"
                 };
                 Some(obstacle.otherwise(otherwise))
             }

@@ -226,13 +226,13 @@ fn entries(files: &[SourceFile]) -> Vec<FileEntry> {
 fn tell_skipped(tree: &Tree, tell: &impl Fn(Notice<'_>)) {
     for skipped in tree.skipped.iter().take(SKIPPED_NAMED_MAX) {
         tell(Notice::Warning(&format!(
-            "{} is left out: {}",
+            "skipped {}: {}",
             skipped.path, skipped.reason
         )));
     }
     if tree.skipped.len() > SKIPPED_NAMED_MAX {
         tell(Notice::Warning(&format!(
-            "{} more files are left out",
+            "skipped {} more files",
             tree.skipped.len() - SKIPPED_NAMED_MAX
         )));
     }

@@ -41,7 +41,7 @@ impl PageFile {
             }
             Ok(found) if !found.is_file() || !is_page(&path) => {
                 return refused(
-                    format!("{shown} exists and is no page of this command"),
+                    format!("{shown} exists and is not a report written by this command"),
                     "name another file, or remove this one first",
                 );
             }

@@ -106,7 +106,7 @@ impl Sources {
                 return Err(Error::refused(
                     ErrorCode::LimitReached,
                     format!(
-                        "{} holds more than {FILES_MAX} files or {BYTES_MAX} bytes",
+                        "{} contains more than {FILES_MAX} files or {BYTES_MAX} bytes",
                         path.display()
                     ),
                     "analyse its parts one by one",
@@ -117,7 +117,7 @@ impl Sources {
             return Err(Error::refused(
                 ErrorCode::NotFound,
                 format!("no Elixir file (.ex, .exs, .heex) in {}", path.display()),
-                "ignored files, deps and _build are left out; name a file to analyse it all the same",
+                "ignored files, deps and _build are skipped; name a file to analyse it anyway",
             ));
         }
         Ok(sources)

@@ -36,7 +36,7 @@ impl AnalysisScope {
         {
             let inside = place.strip_prefix(root).map_err(|_| {
                 Error::usage(
-                    format!("{typed} lies outside the project"),
+                    format!("{typed} is outside the project"),
                     "name a directory of this project, such as lib",
                 )
             })?;

@@ -16,7 +16,7 @@ pub(super) fn whole(report: &CoverageReport, theme: Theme) -> String {
         let failing = report
             .failing
             .iter()
-            .map(|test| format!("fails as it is: {test}"));
+            .map(|test| format!("already fails: {test}"));
         let lines = failing.chain(report.notes.iter().cloned());
         parts.push(section(
             "Not measured:",
@@ -40,7 +40,7 @@ pub(super) fn whole(report: &CoverageReport, theme: Theme) -> String {
             .survivors
             .iter()
             .map(|survivor| change(survivor, theme));
-        parts.push(section("No test notices these changes:", lines, theme));
+        parts.push(section("No test catches these mutations:", lines, theme));
     }
     if !report.findings.is_empty() {
         let lines = report.findings.iter().map(|it| finding(it, theme));
@@ -55,7 +55,7 @@ pub(super) fn whole(report: &CoverageReport, theme: Theme) -> String {
 
 fn totals(totals: &Totals) -> String {
     let lines = format!(
-        "The tests reach {} of {} lines",
+        "The tests cover {} of {} lines",
         totals.reached, totals.lines
     );
     if totals.mutants + totals.left == 0 {
@@ -63,10 +63,10 @@ fn totals(totals: &Totals) -> String {
     }
     let left = match totals.left {
         0 => String::new(),
-        count => format!(" ({count} more were not tried; --seconds gives them time)"),
+        count => format!(" ({count} more were not tried; raise --seconds)"),
     };
     format!(
-        "{lines} and notice {} of {} changes{left}.",
+        "{lines} and catch {} of {} mutations{left}.",
         totals.killed, totals.mutants
     )
 }

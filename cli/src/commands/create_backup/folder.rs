@@ -43,7 +43,7 @@ impl BackupFolder {
             TryLockError::WouldBlock => Error::refused(
                 ErrorCode::Conflict,
                 format!("another backup is being written to {}", path.display()),
-                "wait for its end",
+                "wait for it to finish",
             ),
         })?;
         let digits = cluster_id.chars().filter(char::is_ascii_hexdigit);

@@ -22,7 +22,7 @@ pub(super) fn keep(
     workplace: &Workplace,
     file: &Path,
 ) -> Result<usize, Error> {
-    invocation.output.progress("reading what the compiler saw");
+    invocation.output.progress("reading the compiler trace");
     let (text, traced_at) = read(&invocation.environment.cwd.join(file))?;
     let root = &workplace.project.root;
     let sources = Sources::read(Path::new("."), root)?;
@@ -34,10 +34,10 @@ pub(super) fn keep(
         return Err(Error::refused(
             ErrorCode::LimitReached,
             format!(
-                "the calls that no text shows take {} bytes, the limit is {FILE_BYTES_MAX}",
+                "the compiler-traced calls take {} bytes; the limit is {FILE_BYTES_MAX}",
                 json.len()
             ),
-            "index without them: leave --calls (mix ai.index: --trace) out",
+            "index without them: omit --calls (mix ai.index: --trace)",
         ));
     }
     workplace.state.remember_traced_calls(&json)?;
@@ -49,8 +49,8 @@ fn read(place: &Path) -> Result<(String, SystemTime), Error> {
     let metadata = fs::metadata(place).map_err(failed)?;
     if !metadata.is_file() || metadata.len() > TRACE_BYTES_MAX {
         return Err(Error::usage(
-            format!("{} is no trace of the compiler", place.display()),
-            "mix ai.index --trace writes one and hands it over",
+            format!("{} is not a compiler trace", place.display()),
+            "mix ai.index --trace writes one and passes it to aiex",
         ));
     }
     let text = fs::read_to_string(place).map_err(failed)?;

@@ -50,7 +50,7 @@ pub(super) fn write_and_judge(
                     "the project could not be written: {}",
                     first_line(&written.output)
                 ),
-                "aiex doctor looks for causes",
+                "run aiex doctor to find the cause",
             ));
         }
         if !host.capabilities.elixir_available {
@@ -67,7 +67,7 @@ async fn outcome(host: &mut ToolHost, call: ToolCall) -> Result<ToolOutcome, Err
     let finished = host.finished().await;
     finished
         .map(|finished| finished.outcome)
-        .ok_or_else(|| Error::internal("the thread for tools ended"))
+        .ok_or_else(|| Error::internal("the tool thread exited"))
 }
 
 fn judge() -> ToolCall {
@@ -95,8 +95,8 @@ fn judged(invocation: &Invocation, outcome: &ToolOutcome) -> Result<Checked, Err
             invocation.output.note(outcome.output.trim_end());
             Err(Error::refused(
                 ErrorCode::VerificationFailed,
-                "Mix is not content with the new project, so its files were removed again",
-                "its reason stands above; aiex doctor checks Elixir and the sandbox",
+                "the new project failed its Mix checks, so its files were removed",
+                "see the reason above; aiex doctor checks Elixir and the sandbox",
             ))
         }
     }

@@ -45,7 +45,7 @@ pub(super) fn generate(
             hint,
         )
     };
-    let Ok(ran) = ran?.map_err(|_| failed("it did not end within two minutes"))? else {
+    let Ok(ran) = ran?.map_err(|_| failed("it timed out after two minutes"))? else {
         return Ok(None);
     };
     let said = String::from_utf8_lossy(&ran.stderr);

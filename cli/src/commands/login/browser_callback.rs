@@ -48,7 +48,7 @@ impl BrowserCallback {
                 answer(
                     &mut stream,
                     "404 Not Found",
-                    "This is not the sign-on that aiex waits for.",
+                    "This is not the login that aiex is waiting for.",
                 )
                 .await;
                 continue;
@@ -66,7 +66,7 @@ impl BrowserCallback {
                 Error::refused(
                     ErrorCode::Unauthenticated,
                     format!("the identity provider refused: {reason:.200}"),
-                    "ask who manages your account",
+                    "ask your account administrator",
                 )
             });
         }
@@ -97,7 +97,7 @@ async fn answer(stream: &mut TcpStream, status: &str, text: &str) {
 fn no_port(error: std::io::Error) -> Error {
     Error::refused(
         ErrorCode::Internal,
-        format!("no port for the browser: {error}"),
+        format!("cannot open a port for the browser callback: {error}"),
         "use: aiex login --device",
     )
 }

@@ -36,7 +36,7 @@ pub(super) fn run(
     if !can_measure {
         report
             .not_done
-            .push("which lines the tests run was not measured".to_owned());
+            .push("test coverage was not measured".to_owned());
         return Ok(());
     }
     let mut by_application: BTreeMap<&str, Vec<&FileChange>> = BTreeMap::new();
@@ -51,7 +51,7 @@ pub(super) fn run(
                 .push(change);
         } else {
             report.not_done.push(format!(
-                "{} has changed since; the tests ran with it as it is now",
+                "{} has changed since; the tests ran with its current content",
                 change.path
             ));
         }
@@ -68,18 +68,18 @@ pub(super) fn run(
     let measured = match measure(invocation, workplace, runs, 0) {
         Err(Error::Interrupted) => return Err(Error::Interrupted),
         Err(error) => {
-            report.not_done.push(format!(
-                "which lines the tests run was not measured: {error}"
-            ));
+            report
+                .not_done
+                .push(format!("test coverage was not measured: {error}"));
             return Ok(());
         }
         Ok(measured) => measured,
     };
     for (_, found) in measured {
         let stopped = found.stopped.filter(|_| found.coverage.is_empty());
-        report.not_done.extend(
-            stopped.map(|why| format!("which lines the tests run was not measured: {why}")),
-        );
+        report
+            .not_done
+            .extend(stopped.map(|why| format!("test coverage was not measured: {why}")));
         for coverage in found.coverage {
             add_untested_lines(coverage, changes, report);
         }

@@ -27,10 +27,12 @@ pub(super) fn ask(
     match answer(invocation, args, request(args, reviewed, report)) {
         Ok(Ok(text)) => report.remarks = Some(text),
         Err(Error::Interrupted) => return Err(Error::Interrupted),
-        Ok(Err(why)) => report.not_done.push(format!("no model has read it: {why}")),
+        Ok(Err(why)) => report
+            .not_done
+            .push(format!("not reviewed by a model: {why}")),
         Err(error) => report
             .not_done
-            .push(format!("no model has read it: {error}")),
+            .push(format!("not reviewed by a model: {error}")),
     }
     Ok(())
 }
@@ -81,7 +83,9 @@ fn answer(
     if named.unwrap_or(default) == "offline" {
         return Ok(Err("none is configured".to_owned()));
     }
-    invocation.output.progress("a model reads the changes");
+    invocation
+        .output
+        .progress("a model is reviewing the changes");
     let state = invocation.workplace()?.state;
     let last_session = state.last_session();
     let ask = Ask {

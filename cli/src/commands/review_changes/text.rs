@@ -24,7 +24,7 @@ pub(super) fn whole(report: &ChangesReport, theme: Theme) -> String {
     let mut end = vec![theme.strong(&format!("changes {scope}: {count} {noun}"))];
     end.extend(report.not_text.iter().map(|it| {
         format!(
-            "  {} is not shown: a change of its mode, or no UTF-8 text file of at most 4 MiB",
+            "  {} is not shown: only its mode changed, or it is not a UTF-8 text file of at most 4 MiB",
             one_line(it)
         )
     }));
@@ -41,7 +41,7 @@ pub(super) fn whole(report: &ChangesReport, theme: Theme) -> String {
     parts.extend(report.remarks.iter().map(|it| {
         format!(
             "{}\n{}",
-            theme.strong("remarks of the model"),
+            theme.strong("the model's comments"),
             printable(it.trim())
         )
     }));
@@ -89,9 +89,7 @@ fn file(file: &ReviewedFile, theme: Theme) -> String {
         file.untested_lines
             .as_ref()
             .map(|untested| match &untested[..] {
-                [] => {
-                    theme.faint("  no changed line of a function is left out by the affected tests")
-                }
+                [] => theme.faint("  the affected tests cover every changed function line"),
                 untested => theme.warning(&format!(
                     "  changed lines that no affected test runs: {}",
                     ranges(untested)
@@ -104,7 +102,7 @@ fn file(file: &ReviewedFile, theme: Theme) -> String {
 fn callers(function: &ChangedFunction) -> String {
     let (change, all) = (function.change.as_str(), &function.callers);
     if all.is_empty() {
-        return format!("{change}; no written call was found");
+        return format!("{change}; no direct call was found");
     }
     let named = all[..all.len().min(CALLERS_NAMED_MAX)].join(", ");
     let more = all

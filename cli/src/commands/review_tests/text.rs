@@ -22,11 +22,11 @@ pub(super) fn whole(report: &ReviewReport, theme: Theme) -> String {
     let findings = report.findings.iter().map(|it| finding(it, theme));
     let weak: Vec<String> = failing.chain(findings).collect();
     if !weak.is_empty() {
-        parts.push(section("To mend:", weak.into_iter(), theme));
+        parts.push(section("To fix:", weak.into_iter(), theme));
     }
     if !report.survivors.is_empty() {
         let lines = report.survivors.iter().map(|it| change(it, theme));
-        parts.push(section("No test notices these changes:", lines, theme));
+        parts.push(section("No test catches these mutations:", lines, theme));
     }
     parts.join("\n\n")
 }
@@ -43,16 +43,18 @@ fn headline(report: &ReviewReport) -> String {
     });
     let subjects: Vec<String> = subjects.collect();
     if !subjects.is_empty() {
-        said.push(format!("All tests together reach {}.", subjects.join(", ")));
+        said.push(format!("All tests together cover {}.", subjects.join(", ")));
     }
     if report.mutants > 0 {
         let (noticed, mutants) = (report.noticed, report.mutants);
-        said.push(format!("These notice {noticed} of {mutants} changes."));
+        said.push(format!(
+            "These tests catch {noticed} of {mutants} mutations."
+        ));
     }
     if report.left > 0 {
         let left = report.left;
         said.push(format!(
-            "{left} more changes were not tried; --seconds gives them time."
+            "{left} more mutations were not tried; raise --seconds."
         ));
     }
     said.join(" ")
@@ -87,7 +89,7 @@ fn with_own(all: usize, own: usize) -> String {
 const fn verdict(verdict: TestRating) -> &'static str {
     match verdict {
         TestRating::Needed => "needed",
-        TestRating::Spare => "others do",
+        TestRating::Spare => "redundant",
         TestRating::Elsewhere => "elsewhere",
         TestRating::Flaky => "flaky",
         TestRating::Fails => "fails",
@@ -97,11 +99,11 @@ const fn verdict(verdict: TestRating) -> &'static str {
 
 fn failure(report: &ReviewReport, test: &TestLine, theme: Theme) -> Option<String> {
     let how = match test.verdict {
-        TestRating::Fails => "fails as it is".to_owned(),
+        TestRating::Fails => "already fails".to_owned(),
         TestRating::Flaky => {
             let seeds: Vec<String> = test.failed_seeds.iter().map(u32::to_string).collect();
             format!(
-                "fails with --seed {}: it depends on chance or on another test",
+                "fails with --seed {}: it depends on randomness or on another test",
                 seeds.join(" and ")
             )
         }

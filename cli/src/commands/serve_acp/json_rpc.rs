@@ -43,5 +43,5 @@ pub(super) fn response(id: &Value, last: &Value) -> Value {
 pub(super) fn text<'a>(params: &'a Value, name: &str) -> Result<&'a str, Error> {
     params[name]
         .as_str()
-        .ok_or_else(|| Error::usage(format!("{name} must be given, as a text"), ""))
+        .ok_or_else(|| Error::usage(format!("{name} is required and must be a string"), ""))
 }

@@ -37,10 +37,10 @@ pub(super) const COMMANDS: [(&str, &str, &str); 6] = [
     ),
     (
         "undo",
-        "Put the files of the last change back",
+        "Revert the last change to the files",
         "--turn NUMBER",
     ),
-    ("resume", "Go on with a turn that was left", "session"),
+    ("resume", "Resume an unfinished turn", "session"),
 ];
 
 pub(super) fn answer(
@@ -151,7 +151,7 @@ async fn reopen(
     }
     output.line(&json!({"type": "reopened", "replayed": replays}))?;
     if is_running(&summary) {
-        output.warn("A turn of this session still runs. Go on with it here: /resume session");
+        output.warn("A turn of this session is still running. Continue it here: /resume session");
     }
     Ok(session_id.to_owned())
 }
@@ -226,7 +226,7 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
                 }
                 Some("image") => Ok("[image]".to_owned()),
                 _ => Err(Error::usage(
-                    "a prompt can have texts, files and images only",
+                    "a prompt can contain only text, files and images",
                     "",
                 )),
             });
@@ -241,7 +241,7 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
     {
         if cli.global.session.is_some() {
             return Err(Error::usage(
-                "--session has no place in an editor's prompt",
+                "--session cannot be used in an editor's prompt",
                 "open that session",
             ));
         }
@@ -249,7 +249,7 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
             && !matches!(cli.command, Command::Explain(_) | Command::Review(_))
         {
             return Err(Error::usage(
-                "this command changes something, and the mode says not to",
+                "this command makes changes, which the current mode does not allow",
                 "choose another mode",
             ));
         }

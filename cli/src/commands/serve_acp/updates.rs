@@ -266,7 +266,7 @@ impl UpdateWriter {
             title,
         );
         let cut = if whole.chars().nth(TITLE_CHARS_MAX).is_some() {
-            " … (cut; the rest is below)"
+            " … (truncated; the rest is below)"
         } else {
             ""
         };
@@ -366,7 +366,7 @@ impl UpdateWriter {
     fn restart(&mut self) {
         match self.version {
             _ if self.answer.1.is_empty() => {}
-            V1 => self.write("\n\n(the answer begins again)\n\n"),
+            V1 => self.write("\n\n(the answer restarts)\n\n"),
             V2 => self.update(
                 "agent_message",
                 json!({"messageId": self.answer.0, "content": []}),

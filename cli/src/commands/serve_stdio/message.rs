@@ -116,7 +116,7 @@ impl ClientMessage {
         };
         if !usable {
             return Err(nameless(malformed(
-                "the id is neither a whole number nor a text of up to 64 bytes",
+                "the id must be an integer or a string of up to 64 bytes",
             )));
         }
         match Self::of(line) {
@@ -135,7 +135,7 @@ impl ClientMessage {
             Some(_) => return Err(malformed("params is not an object")),
         };
         if let Some(unknown) = line.keys().next() {
-            return Err(malformed(&format!("'{unknown}' is no part of a request")));
+            return Err(malformed(&format!("'{unknown}' is not a request field")));
         }
         Ok(match method.as_str() {
             "hello" => Self::Hello(of_params(params)?),

@@ -70,7 +70,7 @@ pub(super) fn parse(call: &MethodCall) -> Result<Cli, Error> {
         .ok_or_else(|| {
             Error::usage(
                 format!("there is no method '{}'", call.method),
-                format!("there are: {}", names().join(", ")),
+                format!("available methods: {}", names().join(", ")),
             )
         })?;
     let line = method.command_line(call.params.clone())?;
@@ -99,7 +99,10 @@ impl Method {
             operands.extend(words(name, params.remove(*name).unwrap_or_default())?);
         }
         if self.name == "ask" && operands == ["-"] {
-            return Err(wrong("text", "a question; stdin belongs to the protocol"));
+            return Err(wrong(
+                "text",
+                "a question; stdin is reserved for the protocol",
+            ));
         }
         for (name, value) in params {
             let known = name.chars().all(|c| c.is_ascii_lowercase() || c == '_');
@@ -131,7 +134,7 @@ fn words(name: &str, value: Value) -> Result<Vec<String>, Error> {
     let word = |value: Value| match value {
         Value::String(text) => Ok(text),
         Value::Number(number) => Ok(number.to_string()),
-        _ => Err(wrong(name, "a text, a number or a list of them")),
+        _ => Err(wrong(name, "a string, a number or a list of them")),
     };
     match value {
         Value::Null => Ok(Vec::new()),
@@ -160,6 +163,6 @@ fn refused(refusal: &clap::Error) -> Error {
     let message: Vec<&str> = message.split_whitespace().collect();
     Error::usage(
         message.join(" "),
-        "a parameter is the option of the verb: dry_run is --dry-run",
+        "parameters are named after the command's options: dry_run is --dry-run",
     )
 }

@@ -63,8 +63,8 @@ fn what_is_no_request_gets_an_error_and_its_id() {
     for (line, id, needle) in [
         ("nonsense", Value::Null, "not JSON"),
         ("[1]", Value::Null, "not a JSON object"),
-        ("{}", Value::Null, "the id is neither"),
-        (r#"{"id":1.5}"#, Value::Null, "the id is neither"),
+        ("{}", Value::Null, "the id must be"),
+        (r#"{"id":1.5}"#, Value::Null, "the id must be"),
         (r#"{"id":1}"#, json!(1), "the method is missing"),
         (
             r#"{"id":"a","method":"doctor","params":[]}"#,

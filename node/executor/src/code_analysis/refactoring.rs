@@ -29,7 +29,12 @@ pub(super) fn planned(
     plan.warnings.sort();
     let mut files = Vec::new();
     for edit in &plan.edits {
-        let outdated = || format!("{} is not what the plan was made for", edit.path);
+        let outdated = || {
+            format!(
+                "{} has changed since the refactoring was planned",
+                edit.path
+            )
+        };
         files.extend(requests(edit, sources).ok_or_else(outdated)?);
     }
     Ok(PlannedRefactoring {

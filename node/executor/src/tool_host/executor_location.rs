@@ -154,7 +154,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
     opened.map_err(|error| {
         Error::refused(
             ErrorCode::Internal,
-            format!("the tools do not start: {error}"),
+            format!("cannot start the tools: {error}"),
             error.hint(),
         )
     })

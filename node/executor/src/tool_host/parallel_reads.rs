@@ -36,7 +36,7 @@ impl ParallelReads {
                 std::panic::AssertUnwindSafe(|| executor.execute_restricted(&call, &restrictions));
             // without an outcome the turn would wait for ever
             let outcome = std::panic::catch_unwind(run)
-                .unwrap_or_else(|_| super::failed("the tool broke off; this is a defect of aiex"));
+                .unwrap_or_else(|_| super::failed("the tool crashed; this is a bug in aiex"));
             let _its_turn_has_come = before.map(|it| it.recv());
             let finished = Finished {
                 call_id: call.call_id,

@@ -105,7 +105,7 @@ fn frame(text: &mut String, frame: &Framed) {
         let (middle, base) = (left + width / 2.0, top + 17.0);
         let _infallible = writeln!(
             text,
-            "<text class=\"knot-name\" x=\"{middle:.1}\" y=\"{base:.0}\">these {boxes} lead to each other</text>"
+            "<text class=\"knot-name\" x=\"{middle:.1}\" y=\"{base:.0}\">these {boxes} depend on each other</text>"
         );
     }
 }

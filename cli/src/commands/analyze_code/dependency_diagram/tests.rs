@@ -303,7 +303,11 @@ fn knots_and_modules_that_are_alike_share_a_frame() {
     let arrows = marked(11, knot.into_iter());
     let picture = Picture::new(&nodes, &arrows);
     assert!(picture.has_knots && picture.has_frames);
-    assert!(picture.svg("t", "d").contains("these 8 lead to each other"));
+    assert!(
+        picture
+            .svg("t", "d")
+            .contains("these 8 depend on each other")
+    );
     assert_eq!(
         picture.sheet.heads.len(),
         1,

@@ -15,8 +15,7 @@ pub(super) fn html(
     dependencies: &[Dependency],
 ) -> String {
     if cycles.is_empty() {
-        return "<p class=\"fine\">No module leads back to itself: there are no cycles.</p>\n"
-            .to_owned();
+        return "<p class=\"fine\">There are no dependency cycles.</p>\n".to_owned();
     }
     let named = cycles.iter().take(NAMED_MAX).map(|cycle| {
         let way = cycle
@@ -50,9 +49,7 @@ pub(super) fn html(
         ),
     };
     format!(
-        "<h3>Cycles</h3>\n<p>{} lead back to themselves. Such modules can only be understood, tested and changed \
-         together. These are their shortest cycles, each with the line where it is easiest to cut.</p>\n\
-         <ol class=\"cycles\">\n{named}</ol>\n{more}",
+        "<h3>Cycles</h3>\n<p>{} are in dependency cycles. Such modules can only be understood, tested and changed together. These are their shortest cycles, each with the line where it is easiest to cut.</p>\n<ol class=\"cycles\">\n{named}</ol>\n{more}",
         count(modules, "module")
     )
 }

@@ -123,19 +123,19 @@ impl<'a> DependencySection<'a> {
         let picture = Picture::new(&nodes, &arrows);
         let joined = groups.len() < self.names.len();
         let mut notes = vec![
-            "A module stands above those it calls or uses; tests are left out.".to_owned(),
-            "<span class=\"screen\">Point at one to see what belongs to it, click for its figures.</span>".to_owned(),
+            "Each module is drawn above those it calls or uses; tests are excluded.".to_owned(),
+            "<span class=\"screen\">Hover over one to highlight its dependencies, click for its metrics.</span>".to_owned(),
         ];
         if joined {
             notes.push(format!(
-                "These are too many modules to read, so they are joined by namespace: {} in {}.",
+                "There are too many modules to draw, so they are grouped by namespace: {} in {}.",
                 count(self.names.len(), "module"),
                 count(groups.len(), "box").replace("boxs", "boxes")
             ));
         }
         if picture.left_out > 0 {
             notes.push(
-                "An arrow is left out where a longer way leads to the same place.".to_owned(),
+                "An arrow is omitted where a longer path connects the same modules.".to_owned(),
             );
         }
         let members = if joined {
@@ -171,7 +171,7 @@ impl<'a> DependencySection<'a> {
             )
         });
         format!(
-            "<h3 class=\"groups-name\">Joined modules</h3>\n<div class=\"groups\">\n{}</div>\n",
+            "<h3 class=\"groups-name\">Grouped modules</h3>\n<div class=\"groups\">\n{}</div>\n",
             entries.collect::<String>()
         )
     }
@@ -200,10 +200,10 @@ fn legend(picture: &Picture) -> String {
         parts.push("<span><i class=\"key cycle\"></i>part of a cycle</span>");
     }
     if picture.has_knots {
-        parts.push("<span><i class=\"key knot\"></i>many cycles: all lead to each other</span>");
+        parts.push("<span><i class=\"key knot\"></i>many cycles: all depend on each other</span>");
     }
     if picture.has_frames {
-        parts.push("<span><i class=\"key frame\"></i>connected with the same others</span>");
+        parts.push("<span><i class=\"key frame\"></i>same connections</span>");
     }
     parts.concat()
 }

@@ -18,7 +18,7 @@ pub(super) fn html(findings: &[Finding]) -> String {
     let mut kinds: Vec<Vec<&Finding>> = kinds.into_values().collect();
     kinds.sort_by_key(|places| Reverse((places[0].severity, places.len())));
     let body = if kinds.is_empty() {
-        "<p class=\"fine\">Nothing looks risky or needlessly hard.</p>\n".to_owned()
+        "<p class=\"fine\">Nothing looks risky or needlessly complex.</p>\n".to_owned()
     } else {
         kinds.iter().map(|places| kind(places)).collect()
     };

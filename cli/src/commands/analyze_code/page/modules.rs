@@ -9,7 +9,7 @@ const HEADINGS: [(&str, &str); 9] = [
     ("Findings", ""),
     ("Lines", ""),
     ("Functions", ""),
-    ("Complexity", "Ways through all its functions"),
+    ("Complexity", "Code paths through all its functions"),
     ("No doc", "Public functions without @doc"),
     ("No spec", "Public functions without @spec"),
     ("Used by", "Modules that call or use it, without tests"),

@@ -81,7 +81,7 @@ fn a_small_project_is_told_in_full() {
         "a &lt;shop&gt;",
         "class=\"head cycle",
         "closed by 1 line: <code>lib/",
-        "2 modules lead back to themselves",
+        "2 modules are in dependency cycles",
         "&lt;script&gt;&amp;&#39;",
         "An atom is made from a value",
         "<code>lib/cart.ex:6</code>",

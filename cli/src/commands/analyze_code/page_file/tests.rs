@@ -29,10 +29,10 @@ fn what_is_somebody_elses_stays() {
     fs::create_dir(top.join("doc")).expect("a directory");
     std::os::unix::fs::symlink("index.html", top.join("link.html")).expect("a link");
     for (name, needle) in [
-        ("index.html", "is no page of this command"),
-        ("empty.html", "is no page of this command"),
-        ("link.html", "is no page of this command"),
-        ("/dev/null", "is no page of this command"),
+        ("index.html", "is not a report written by"),
+        ("empty.html", "is not a report written by"),
+        ("link.html", "is not a report written by"),
+        ("/dev/null", "is not a report written by"),
         ("doc", "is a directory"),
         ("absent/report.html", "cannot write into"),
         ("index.html/report.html", "cannot write"),
