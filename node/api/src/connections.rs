@@ -81,9 +81,13 @@ fn prepare(stream: &TcpStream) -> std::io::Result<()> {
     sockopt::set_tcp_keepintvl(stream, PEER_PROBED_EVERY)?;
     sockopt::set_tcp_keepcnt(stream, PEER_PROBES_MAX)?;
     // the same limit while frames are on their way to it, also to one that reads nothing
-    let limit = PEER_SILENT_FOR + PEER_PROBED_EVERY * PEER_PROBES_MAX;
-    let limit_ms = u32::try_from(limit.as_millis()).unwrap_or(u32::MAX);
-    Ok(sockopt::set_tcp_user_timeout(stream, limit_ms)?)
+    #[cfg(target_os = "linux")]
+    {
+        let limit = PEER_SILENT_FOR + PEER_PROBED_EVERY * PEER_PROBES_MAX;
+        let limit_ms = u32::try_from(limit.as_millis()).unwrap_or(u32::MAX);
+        sockopt::set_tcp_user_timeout(stream, limit_ms)?;
+    }
+    Ok(())
 }
 
 async fn serve_tls(

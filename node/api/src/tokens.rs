@@ -382,7 +382,7 @@ fn ended(token: &TokenRecord, error: aiex_security::Error) -> Refusal {
         Some(_) => Refusal::new(
             ErrorCode::Unauthenticated,
             error.to_string(),
-            "sign in again: aiex login",
+            "log in again: aiex login",
         ),
         None => unbelieved(error),
     }

@@ -85,7 +85,7 @@ impl Restorer<'_> {
                     fs::openat(parent, TEMPORARY, flags, Mode::RUSR | Mode::WUSR).at(path)?,
                 );
                 file.write_all(&bytes).at(path)?;
-                fs::fchmod(&file, Mode::from_raw_mode(*mode)).at(path)?;
+                fs::fchmod(&file, mode_of(*mode)).at(path)?;
                 fs::renameat(parent, TEMPORARY, parent, name).at(path)?;
             }
             Some(Directory { mode, entries }) => {
@@ -120,6 +120,11 @@ impl Restorer<'_> {
         };
         change_mode(present, present | Mode::RWXU)?;
         self.directory(&directory, path, from, to)?;
-        change_mode(present | Mode::RWXU, Mode::from_raw_mode(mode))
+        change_mode(present | Mode::RWXU, mode_of(mode))
     }
+}
+
+/// The width of a mode differs between systems; permissions fit all.
+const fn mode_of(permissions: u32) -> Mode {
+    Mode::from_raw_mode(permissions as fs::RawMode)
 }

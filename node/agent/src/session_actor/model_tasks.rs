@@ -88,7 +88,7 @@ fn defect(reason: &str) -> ModelFailure {
     ModelFailure {
         code: ErrorCode::Internal,
         message: format!("the model call was aborted: {reason}"),
-        hint: "see the log of the node".to_owned(),
+        hint: "see the node's log".to_owned(),
         retryable: false,
     }
 }

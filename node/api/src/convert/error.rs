@@ -262,7 +262,7 @@ impl From<aiex_identity::Error> for Refusal {
             ),
             E::Refused(_) => (
                 ErrorCode::Unauthenticated,
-                "sign in again with aiex login, or ask your account's administrator",
+                "log in again with aiex login, or ask your account's administrator",
             ),
         };
         Self::new(code, error.to_string(), hint)

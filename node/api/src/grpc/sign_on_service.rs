@@ -323,6 +323,6 @@ fn sign_on_again(reason: impl ToString) -> Refusal {
     Refusal::new(
         ErrorCode::Unauthenticated,
         reason.to_string(),
-        "sign in again: aiex login",
+        "log in again: aiex login",
     )
 }
