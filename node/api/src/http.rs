@@ -141,8 +141,8 @@ mod tests {
     #[tokio::test]
     async fn a_wrong_method_is_told_the_right_one() {
         for (method, path, allow, wanted) in [
-            (Method::GET, "/v1/messages", "POST", "send it a POST"),
-            (Method::POST, "/v1/models", "GET,HEAD", "send it a GET"),
+            (Method::GET, "/v1/messages", "POST", "use POST"),
+            (Method::POST, "/v1/models", "GET,HEAD", "use GET"),
         ] {
             let (status, allowed, body) = asked(method, path, "application/json").await;
             assert_eq!(status, StatusCode::METHOD_NOT_ALLOWED, "{body}");

@@ -92,7 +92,7 @@ fn a_project_that_nobody_compiled_says_so() {
     };
     let text = report.text(Theme { enabled: false });
     assert!(
-        text.contains("Nobody compiled it or ran its tests: Elixir was not found"),
+        text.contains("Not compiled or tested: Elixir was not found"),
         "{text}"
     );
     assert!(text.ends_with("Next:\n  cd 'my shop'"), "{text}");

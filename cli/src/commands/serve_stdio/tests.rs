@@ -97,9 +97,9 @@ fn parameters_are_checked_as_the_command_line_is() {
         ("analyze_code", json!({}), "usage", "<PATH>"),
         (
             "analyze_code",
-            json!({"path": "a.ex", "depth": 2}),
+            json!({"path": "a.ex", "height": 2}),
             "usage",
-            "--depth",
+            "--height",
         ),
         (
             "analyze_code",

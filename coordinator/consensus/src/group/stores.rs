@@ -67,7 +67,7 @@ impl Stores {
         if applied < bounds.purged {
             let (had, purged) = (at(applied), at(bounds.purged));
             return quarantined(format!(
-                "the state of group {group} is at {had}, but the log before {purged} is purged"
+                "the state of group {group} has applied {had}, but the log before {purged} is purged"
             ));
         }
         // With other voters the log may trail: they may have committed what was not yet on this disk.

@@ -292,7 +292,7 @@ async fn lost_state_behind_a_purged_log_is_quarantined() {
     };
     let reason = quarantine(&bare).await;
     assert!(
-        reason.contains("state of group g7 holds nothing"),
+        reason.contains("state of group g7 has applied nothing"),
         "{reason}"
     );
 }

@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use tokens::{mix, tokens};
 
 /// Shorter functions are alike without being copies.
-const TOKENS_MIN: usize = 50;
+const TOKENS_MIN: usize = 45;
 /// Tokens in one run of the shape.
 const RUN: usize = 4;
 /// Shares of shape and of vocabulary that near copies have in common.
@@ -256,7 +256,7 @@ mod tests {
         for seed in 0..5_000 {
             let drawn = (0..seed % 24).map(|at| marks[mix(seed, at) as usize % marks.len()]);
             let text = format!("def {}", String::from_iter(drawn));
-            assert!(tokens(&text, "a").count() <= text.len(), "{text}");
+            assert!(tokens(&text, "a").len() <= text.len(), "{text}");
         }
     }
 }

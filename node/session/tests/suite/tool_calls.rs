@@ -281,5 +281,5 @@ fn approvals_are_given_once_and_by_people() {
     let bo = Actor::User(text("bo"));
     given
         .when(&bo, decide(false))
-        .refused(ErrorCode::Conflict, "user:ana decided");
+        .refused(ErrorCode::Conflict, "user:ana already decided");
 }

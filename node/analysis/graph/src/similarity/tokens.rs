@@ -17,31 +17,37 @@ pub(super) struct CodeToken {
 }
 
 /// The tokens from the first `def` on, of a function that is called `own_name`.
-pub(super) fn tokens<'t>(text: &'t str, own_name: &'t str) -> impl Iterator<Item = CodeToken> + 't {
+pub(super) fn tokens(text: &str, own_name: &str) -> Vec<CodeToken> {
     let (mut rest, mut before) = (text.as_bytes(), &b""[..]);
-    let mut has_begun = false;
-    std::iter::from_fn(move || {
-        loop {
-            let (token, after) = rest.split_at(length(rest)?.min(rest.len()));
-            rest = after;
-            if token[0].is_ascii_whitespace() || token[0] == b'#' {
-                continue;
-            }
-            let is_head =
-                str::from_utf8(token).is_ok_and(|it| FunctionKind::from_keyword(it).is_some());
-            has_begun |= is_head;
-            let before = std::mem::replace(&mut before, token);
-            let is_named = token != own_name.as_bytes()
-                && (matches!(before, b"." | b"@") || after.starts_with(b"("));
-            if has_begun {
-                return Some(classified(
-                    if is_head { b"do" } else { token },
-                    is_named,
-                    after,
-                ));
-            }
+    let mut found = Vec::new();
+    while let Some(length) = length(rest) {
+        let token;
+        (token, rest) = rest.split_at(length.min(rest.len()));
+        let is_head = str::from_utf8(token).is_ok_and(|it| FunctionKind::from_keyword(it).is_some());
+        if token[0].is_ascii_whitespace() || token[0] == b'#' || found.is_empty() && !is_head {
+            continue;
         }
-    })
+        let is_named = token != own_name.as_bytes() && (matches!(before, b"." | b"@") || rest.starts_with(b"("));
+        match token {
+            [b'"' | b'\'' | b'~', _, ..] => found.extend(token.split(|it| *it == b'\n').map(line_of_text)),
+            _ => found.push(classified(if is_head { b"do" } else { token }, is_named, rest)),
+        }
+        before = token;
+    }
+    found
+}
+
+/// A line of a string counts by its words outside of `#{…}`, where variables are.
+fn line_of_text(line: &[u8]) -> CodeToken {
+    let mut is_code = false;
+    let text = line.trim_ascii().iter().filter(|byte| {
+        is_code = **byte == b'{' || is_code && **byte != b'}';
+        !is_code
+    });
+    CodeToken {
+        shape: 1,
+        word: Some(text.fold(0, |hash, it| mix(hash, u64::from(*it)))),
+    }
 }
 
 /// Scatters the bits of two numbers (the finaliser of SplitMix64).
@@ -55,7 +61,6 @@ pub(super) const fn mix(hash: u64, more: u64) -> u64 {
 fn classified(token: &[u8], is_named: bool, after: &[u8]) -> CodeToken {
     let hash = || token.iter().fold(0, |hash, it| mix(hash, u64::from(*it)));
     let (shape, is_word) = match token {
-        [b'"' | b'\'' | b'~', _, ..] => (1, true),
         [b':', _, ..] => (2, true),
         [b'0'..=b'9', ..] | [b'?', _, ..] => (3, true),
         [b'A'..=b'Z', ..] => (4, true),

@@ -288,7 +288,7 @@ fn a_callback_of_two_behaviours_keeps_its_name() {
         "lib/boss.ex",
         "defmodule Boss do\n  use Stage\n  @callback init(term) :: term\n  def init(x), do: x\nend\n",
     );
-    check_refused(&[stage, boss], "Boss.init/1", "new", "Boss asks others");
+    check_refused(&[stage, boss], "Boss.init/1", "new", "Boss also declares");
     let server = (
         "lib/server.ex",
         "defmodule Server do\n  use Stage\n  use GenServer\n  def init(x), do: x\nend\n",

@@ -122,7 +122,7 @@ fn what_may_fail_or_act_runs_next_or_stays() {
         ("→n = if(a, do: hd(b))\nc && n", "`hd(b)` may raise"),
         (
             "‸n = Enum.map(a, fn b -> send(p, b) end)\nc()\nn",
-            "`Enum.map(a, fn b -> send(p, b) end)` may act",
+            "`Enum.map(a, fn b -> send(p, b) end)` may have side effects",
         ),
         ("→n = Enum.map(a, f)\nc && n", "may have side effects"),
         (

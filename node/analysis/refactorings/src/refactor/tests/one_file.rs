@@ -194,7 +194,7 @@ fn an_expression_gets_a_name() {
     for (marked, reason) in [
         (
             "f(g(1), «h(2)»)",
-            "it would run before `g(1)`, and both may act",
+            "it would run before `g(1)`, and both may have side effects",
         ),
         ("a && «f(1)»", "does not always run"),
         ("&f(«g(&1)»)", "part of a capture"),
