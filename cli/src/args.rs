@@ -16,30 +16,27 @@ mod tools;
 mod update;
 
 pub(crate) use budget::{
-    BudgetSubject, CreateBudget, CreatePrice, CreateTeam, Release, ReleaseWhat, Remove, RemoveWhat,
-    ShowUsage, UsageBy, micro_dollars,
+    BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ReleaseWhat, RemoveWhat, ShowUsage,
+    UsageBy, micro_dollars,
 };
 use clap::{Args, Parser, Subcommand, ValueHint};
 pub(crate) use code_and_cluster::{
-    Analyze, AnalyzeCode, AnalyzeTests, AnalyzeWhat, Complete, Decommission, DecommissionNode,
-    DecommissionWhat, Drain, DrainNode, DrainWhat, Explain, ExplainCode, ExplainWhat, List,
-    ListWhat, Local, Man, Revoke, RevokeWhat, Serve, ServeWhat, Set, SetCluster, SetWhat, Show,
-    ShowContext, ShowWhat, Switch,
+    AnalyzeCode, AnalyzeTests, AnalyzeWhat, Complete, DecommissionNode, DecommissionWhat,
+    DrainNode, DrainWhat, ExplainCode, ExplainWhat, ListWhat, Local, Man, RevokeWhat, ServeWhat,
+    SetCluster, SetWhat, ShowContext, ShowWhat, Switch,
 };
 pub(crate) use create::{
-    Create, CreateBackup, CreateIndex, CreateModule, CreateNote, CreateProject, CreateTests,
-    CreateToken, CreateWhat, ModuleKind,
+    CreateBackup, CreateIndex, CreateModule, CreateNote, CreateProject, CreateTests, CreateToken,
+    CreateWhat, ModuleKind,
 };
-pub(crate) use inspection::{BugReport, ReportWhat, ShowNode};
-pub(crate) use keys_and_templates::{
-    CreateKey, Rotate, RotateKeys, RotateWhat, SetTemplate, ShowTemplate,
-};
+pub(crate) use inspection::{ReportWhat, ShowNode};
+pub(crate) use keys_and_templates::{CreateKey, RotateKeys, RotateWhat, SetTemplate, ShowTemplate};
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
 pub(crate) use security::{EraseWhat, ListAudit, ProveWhat, SetPolicy, VerifyAudit, VerifyWhat};
 pub(crate) use session::{
-    Archive, ArchiveWhat, CompactSession, CompactStrategy, CompactWhat, Export, ExportSession,
-    ExportWhat, Fork, ForkSession, ForkWhat, Import, ImportSession, ImportWhat, ListSessions,
-    Resume, ResumeSession, ResumeWhat, SessionId, ShowSession, UnarchiveWhat,
+    ArchiveWhat, CompactSession, CompactStrategy, CompactWhat, ExportSession, ExportWhat,
+    ForkSession, ForkWhat, ImportSession, ImportWhat, ListSessions, ResumeSession, ResumeWhat,
+    SessionId, ShowSession, UnarchiveWhat,
 };
 use std::ffi::OsString;
 pub(crate) use team::{
@@ -51,7 +48,7 @@ pub(crate) use time_travel::{
     TagWhat,
 };
 pub(crate) use tools::{CreateRule, CreateServer, RunWhat};
-pub(crate) use update::{Review, ReviewTests, ReviewWhat, Update, UpdateTests, UpdateWhat};
+pub(crate) use update::{ReviewTests, ReviewWhat, UpdateTests, UpdateWhat};
 
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
@@ -128,17 +125,22 @@ pub(crate) enum Command {
     /// Ask a question or give an instruction
     Ask(Ask),
     /// Explain code
-    Explain(Explain),
+    #[command(subcommand)]
+    Explain(ExplainWhat),
     /// Analyze code on this machine
-    Analyze(Analyze),
+    #[command(subcommand)]
+    Analyze(AnalyzeWhat),
     /// Refactor code without changing its behaviour
     Refactor(Refactor),
     /// Create a project, module, tests, index, checkpoint, token, budget, backup and more
-    Create(Create),
+    #[command(subcommand)]
+    Create(CreateWhat),
     /// Update recorded test values after a code change
-    Update(Update),
+    #[command(subcommand)]
+    Update(UpdateWhat),
     /// Review changes, or the tests of a file
-    Review(Review),
+    #[command(subcommand)]
+    Review(ReviewWhat),
     #[command(subcommand)]
     Run(RunWhat),
     /// Revert the last change to the files
@@ -152,9 +154,11 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Tag(TagWhat),
     /// List sessions, models, nodes, tokens, budgets and more
-    List(List),
+    #[command(subcommand)]
+    List(ListWhat),
     /// Show details of a session, a node, a budget, the cluster and more
-    Show(Show),
+    #[command(subcommand)]
+    Show(ShowWhat),
     #[command(subcommand)]
     Attach(AttachWhat),
     #[command(subcommand)]
@@ -172,19 +176,24 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Request(RequestWhat),
     /// Resume a session, from any machine
-    Resume(Resume),
+    #[command(subcommand)]
+    Resume(ResumeWhat),
     #[command(subcommand)]
     Rename(RenameWhat),
     #[command(subcommand)]
     Replay(ReplayWhat),
     /// Fork a session at a given event
-    Fork(Fork),
+    #[command(subcommand)]
+    Fork(ForkWhat),
     /// Export a session, a checkpoint or the audit log
-    Export(Export),
+    #[command(subcommand)]
+    Export(ExportWhat),
     /// Import a session from a file
-    Import(Import),
+    #[command(subcommand)]
+    Import(ImportWhat),
     /// Archive a session
-    Archive(Archive),
+    #[command(subcommand)]
+    Archive(ArchiveWhat),
     #[command(subcommand)]
     Unarchive(UnarchiveWhat),
     #[command(subcommand)]
@@ -192,19 +201,26 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Erase(EraseWhat),
     /// Remove a budget, a legal hold, a team member, a tag or an MCP server
-    Remove(Remove),
+    #[command(subcommand)]
+    Remove(RemoveWhat),
     /// Revoke a token, a provider key, an approval rule or a grant
-    Revoke(Revoke),
+    #[command(subcommand)]
+    Revoke(RevokeWhat),
     /// Rotate the cluster's encryption key
-    Rotate(Rotate),
+    #[command(subcommand)]
+    Rotate(RotateWhat),
     /// Move work off a node before it is stopped or upgraded
-    Drain(Drain),
+    #[command(subcommand)]
+    Drain(DrainWhat),
     /// Remove a node from the cluster permanently
-    Decommission(Decommission),
+    #[command(subcommand)]
+    Decommission(DecommissionWhat),
     /// Change cluster settings, a prompt template or the policy
-    Set(Set),
+    #[command(subcommand)]
+    Set(SetWhat),
     /// Release the budget reserved by a dead node
-    Release(Release),
+    #[command(subcommand)]
+    Release(ReleaseWhat),
     /// Log in to the cluster with your company account (SSO)
     ///
     /// The login is stored on this machine and renewed automatically.
@@ -220,9 +236,11 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Prove(ProveWhat),
     /// Write a diagnostics or compliance report
-    Report(BugReport),
+    #[command(subcommand)]
+    Report(ReportWhat),
     /// Run an ACP, MCP or stdio server
-    Serve(Serve),
+    #[command(subcommand)]
+    Serve(ServeWhat),
     /// Start the private node of this machine
     Start(Local),
     /// Stop the private node of this machine

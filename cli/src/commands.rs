@@ -153,78 +153,52 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             compare_session::run(invocation, &first, second.as_deref())
         }
         Command::Ask(args) => ask::run(invocation, args),
-        Command::Explain(args) => match args.what {
-            ExplainWhat::Code(args) => explain_code::run(invocation, args),
-        },
-        Command::Analyze(args) => match args.what {
-            AnalyzeWhat::Code(args) => analyze_code::run(invocation, &args),
-            AnalyzeWhat::Tests(args) => analyze_tests::run(invocation, &args),
-        },
+        Command::Explain(ExplainWhat::Code(args)) => explain_code::run(invocation, args),
+        Command::Analyze(AnalyzeWhat::Code(args)) => analyze_code::run(invocation, &args),
+        Command::Analyze(AnalyzeWhat::Tests(args)) => analyze_tests::run(invocation, &args),
         Command::Refactor(args) => match args.what {
             RefactorWhat::Code(code) => refactor_code::run(invocation, code.how),
         },
-        Command::Create(args) => create(invocation, args.what),
-        Command::Update(args) => match args.what {
-            UpdateWhat::Tests(args) => update_tests::run(invocation, args),
-        },
-        Command::Review(args) => match args.what {
-            ReviewWhat::Changes(args) => review_changes::run(invocation, &args),
-            ReviewWhat::Tests(args) => review_tests::run(invocation, &args),
-        },
+        Command::Create(what) => create(invocation, what),
+        Command::Update(UpdateWhat::Tests(args)) => update_tests::run(invocation, args),
+        Command::Review(ReviewWhat::Changes(args)) => review_changes::run(invocation, &args),
+        Command::Review(ReviewWhat::Tests(args)) => review_tests::run(invocation, &args),
         Command::Undo(args) => undo::run(invocation, &args),
-        Command::List(args) => list(invocation, args.what),
-        Command::Show(args) => show(invocation, args.what),
-        Command::Resume(args) => match args.what {
-            ResumeWhat::Session(args) => resume_session::run(invocation, &args),
-        },
-        Command::Fork(args) => match args.what {
-            ForkWhat::Session(args) => fork_session::run(invocation, args),
-        },
-        Command::Export(args) => match args.what {
-            ExportWhat::Checkpoint { checkpoint, output } => {
-                checkpoints::export(invocation, &checkpoint, &output)
-            }
-            ExportWhat::Audit { directory } => export_audit::run(invocation, &directory),
-            ExportWhat::Session(args) => export_session::run(invocation, &args),
-        },
-        Command::Import(args) => match args.what {
-            ImportWhat::Session(args) => import_session::run(invocation, &args),
-        },
-        Command::Archive(args) => match args.what {
-            ArchiveWhat::Session(args) => archive_session::run(invocation, &args),
-        },
-        Command::Remove(args) => match args.what {
-            RemoveWhat::Server { name } => mcp_servers::remove(invocation, &name),
-            RemoveWhat::Hold { name } => erasure::set_hold(invocation, &name, true),
-            RemoveWhat::Tag { name } => checkpoints::untag(invocation, &name),
-            RemoveWhat::Budget { name } => remove_budget::run(invocation, name),
-            RemoveWhat::Member { user } => remove_member::run(invocation, user),
-        },
-        Command::Revoke(args) => match args.what {
-            RevokeWhat::Grant(args) => grants::revoke(invocation, &args),
-            RevokeWhat::Rule { id } => approval_rules::revoke(invocation, &id),
-            RevokeWhat::Token { id } => revoke_token::run(invocation, id),
-            RevokeWhat::Key { name } => revoke_key::run(invocation, name),
-        },
-        Command::Rotate(args) => match args.what {
-            RotateWhat::Keys(args) => rotate_keys::run(invocation, &args),
-        },
-        Command::Drain(args) => match args.what {
-            DrainWhat::Node(args) => drain_node::run(invocation, args),
-        },
-        Command::Decommission(args) => match args.what {
-            DecommissionWhat::Node(args) => decommission_node::run(invocation, args),
-        },
-        Command::Set(args) => set(invocation, args.what),
-        Command::Release(args) => match args.what {
-            ReleaseWhat::Budgets { node } => release_budgets::run(invocation, node),
-        },
-        Command::Report(args) => match args.what {
-            ReportWhat::Diagnostics { file } => report_diagnostics::run(invocation, file),
-            ReportWhat::Compliance { directory, since } => {
-                report_compliance::run(invocation, &directory, since)
-            }
-        },
+        Command::List(what) => list(invocation, what),
+        Command::Show(what) => show(invocation, what),
+        Command::Resume(ResumeWhat::Session(args)) => resume_session::run(invocation, &args),
+        Command::Fork(ForkWhat::Session(args)) => fork_session::run(invocation, args),
+        Command::Export(ExportWhat::Checkpoint { checkpoint, output }) => {
+            checkpoints::export(invocation, &checkpoint, &output)
+        }
+        Command::Export(ExportWhat::Audit { directory }) => {
+            export_audit::run(invocation, &directory)
+        }
+        Command::Export(ExportWhat::Session(args)) => export_session::run(invocation, &args),
+        Command::Import(ImportWhat::Session(args)) => import_session::run(invocation, &args),
+        Command::Archive(ArchiveWhat::Session(args)) => archive_session::run(invocation, &args),
+        Command::Remove(RemoveWhat::Server { name }) => mcp_servers::remove(invocation, &name),
+        Command::Remove(RemoveWhat::Hold { name }) => erasure::set_hold(invocation, &name, true),
+        Command::Remove(RemoveWhat::Tag { name }) => checkpoints::untag(invocation, &name),
+        Command::Remove(RemoveWhat::Budget { name }) => remove_budget::run(invocation, name),
+        Command::Remove(RemoveWhat::Member { user }) => remove_member::run(invocation, user),
+        Command::Revoke(RevokeWhat::Grant(args)) => grants::revoke(invocation, &args),
+        Command::Revoke(RevokeWhat::Rule { id }) => approval_rules::revoke(invocation, &id),
+        Command::Revoke(RevokeWhat::Token { id }) => revoke_token::run(invocation, id),
+        Command::Revoke(RevokeWhat::Key { name }) => revoke_key::run(invocation, name),
+        Command::Rotate(RotateWhat::Keys(args)) => rotate_keys::run(invocation, &args),
+        Command::Drain(DrainWhat::Node(args)) => drain_node::run(invocation, args),
+        Command::Decommission(DecommissionWhat::Node(args)) => {
+            decommission_node::run(invocation, args)
+        }
+        Command::Set(what) => set(invocation, what),
+        Command::Release(ReleaseWhat::Budgets { node }) => release_budgets::run(invocation, node),
+        Command::Report(ReportWhat::Diagnostics { file }) => {
+            report_diagnostics::run(invocation, file)
+        }
+        Command::Report(ReportWhat::Compliance { directory, since }) => {
+            report_compliance::run(invocation, &directory, since)
+        }
         Command::Login { device } => login::login(invocation, device),
         Command::Logout => login::logout(invocation),
         Command::Verify(VerifyWhat::Audit(args)) => verify_audit::run(invocation, &args),
@@ -234,11 +208,9 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Erase(EraseWhat::Session { id, reason, yes }) => {
             erasure::erase(invocation, &id, reason, yes)
         }
-        Command::Serve(args) => match args.what {
-            ServeWhat::Stdio => serve_stdio::run(invocation),
-            ServeWhat::Acp => serve_acp::run(invocation),
-            ServeWhat::Mcp { read_only } => serve_mcp::run(invocation, read_only),
-        },
+        Command::Serve(ServeWhat::Stdio) => serve_stdio::run(invocation),
+        Command::Serve(ServeWhat::Acp) => serve_acp::run(invocation),
+        Command::Serve(ServeWhat::Mcp { read_only }) => serve_mcp::run(invocation, read_only),
         Command::Start(_) => start_local::run(invocation),
         Command::Stop(_) => stop_local::run(invocation),
         Command::Doctor => doctor::run(invocation),

@@ -151,6 +151,7 @@ impl LoginFile {
         let write = || -> std::io::Result<File> {
             let mut file = tempfile::NamedTempFile::new_in(self.path.with_file_name("."))?;
             file.write_all(&serde_json::to_vec(&stored)?)?;
+            file.as_file().sync_data()?;
             Ok(file.persist(&self.path)?)
         };
         write().map_err(|error| Error::file("write", &self.path, &error))?;

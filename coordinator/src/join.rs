@@ -68,7 +68,9 @@ async fn instance(directory: &Path) -> Result<[u8; 16], Error> {
         let fresh = Uuid::new_v4();
         let unfinished = directory.join("INSTANCE.new");
         std::fs::write(&unfinished, format!("{fresh}\n"))?;
+        std::fs::File::open(&unfinished)?.sync_all()?;
         std::fs::rename(&unfinished, &file)?;
+        std::fs::File::open(&directory)?.sync_all()?;
         Ok(*fresh.as_bytes())
     };
     let made = blocking(read_or_make).await?;

@@ -45,7 +45,7 @@ fn a_key_in_the_environment_and_one_yes_give_an_answer() -> Result<()> {
     let newcomer = Newcomer::arrives()?;
     let terminal = newcomer.terminal(&model)?;
     let asked = terminal.enter("aiex 'where is the total?'", "[y]es")?;
-    check_has(&asked, &["OPENAI_API_KEY", "node.toml"])?;
+    check_has(&asked, &["OPENAI_API_KEY", "(default)"])?;
     terminal.enter("y", "In the cart module.")?;
     let file = std::fs::read_to_string(newcomer.0.path().join(".config/aiex/node.toml"))?;
     ensure!(!file.contains("sk-test"), "{file}");

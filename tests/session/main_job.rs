@@ -171,8 +171,17 @@ fn recorded_tests_follow_a_change_of_their_function() -> Result<()> {
     let ran = world.run(&update)?;
     ensure!(ran.expect(0)?.contains("Updated, as"), "{}", ran.stdout);
     ensure!(world.read(path)? != recorded, "nothing was updated");
+    let updating = world.last_session()?;
     world.mix_test(&[path])?;
-    world.run(&["undo", "--yes"])?.expect(0)?;
+    let updated = world.files()?;
+    world.run(&update)?.expect(0)?;
+    ensure!(
+        world.files()? == updated,
+        "the new examples outdated a mark"
+    );
+    world
+        .run(&["undo", "--yes", "--session", &updating])?
+        .expect(0)?;
     ensure!(world.read(path)? == recorded, "undo left something behind");
     Ok(())
 }

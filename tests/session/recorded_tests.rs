@@ -34,7 +34,7 @@ fn generated_tests_hold_nothing_of_this_machine() -> Result<()> {
     world.write("lib/shop/places.ex", PLACES)?;
     let ran = world.run(&["create", "tests", "Shop.Places", "--yes"])?;
     let said = ran.expect(0)?;
-    ensure!(said.contains("depends on this machine"), "{said}");
+    ensure!(said.contains("depend on this machine"), "{said}");
     let path = "test/shop/places_test.exs";
     let tests = world.read(path)?;
     for ordinary in ["Places.price(", "Places.slug("] {

@@ -125,13 +125,6 @@ pub(crate) enum UsageBy {
     Model,
 }
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Remove {
-    #[command(subcommand)]
-    pub(crate) what: RemoveWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum RemoveWhat {
     /// Remove an MCP server and its tools
@@ -162,13 +155,6 @@ pub(crate) enum RemoveWhat {
         #[arg(value_name = "NAME")]
         name: String,
     },
-}
-
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Release {
-    #[command(subcommand)]
-    pub(crate) what: ReleaseWhat,
 }
 
 #[derive(Debug, Subcommand)]

@@ -7,13 +7,6 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::Shell;
 use std::path::{Path, PathBuf};
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Explain {
-    #[command(subcommand)]
-    pub(crate) what: ExplainWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum ExplainWhat {
     Code(ExplainCode),
@@ -35,13 +28,6 @@ pub(crate) struct ExplainCode {
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) turn: TurnOptions,
-}
-
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Analyze {
-    #[command(subcommand)]
-    pub(crate) what: AnalyzeWhat,
 }
 
 #[derive(Debug, Subcommand)]
@@ -117,13 +103,6 @@ pub(crate) struct AnalyzeTests {
     pub(crate) coverage: bool,
 }
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct List {
-    #[command(subcommand)]
-    pub(crate) what: ListWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum ListWhat {
     Sessions(ListSessions),
@@ -160,13 +139,6 @@ pub(crate) enum ListWhat {
     /// List prompt templates
     Templates,
     Audit(super::ListAudit),
-}
-
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Show {
-    #[command(subcommand)]
-    pub(crate) what: ShowWhat,
 }
 
 #[derive(Debug, Subcommand)]
@@ -235,13 +207,6 @@ pub(crate) struct ShowContext {
     pub(crate) is_of_new_chat: bool,
 }
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Revoke {
-    #[command(subcommand)]
-    pub(crate) what: RevokeWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum RevokeWhat {
     /// Revoke an approval rule, so that its command needs approval again
@@ -263,13 +228,6 @@ pub(crate) enum RevokeWhat {
         #[arg(value_name = "NAME")]
         name: String,
     },
-}
-
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Drain {
-    #[command(subcommand)]
-    pub(crate) what: DrainWhat,
 }
 
 #[derive(Debug, Subcommand)]
@@ -295,13 +253,6 @@ pub(crate) struct DrainNode {
     pub(crate) off: bool,
 }
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Decommission {
-    #[command(subcommand)]
-    pub(crate) what: DecommissionWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum DecommissionWhat {
     Node(DecommissionNode),
@@ -322,13 +273,6 @@ pub(crate) struct DecommissionNode {
     /// Wait until all data has moved off the node
     #[arg(long)]
     pub(crate) wait: bool,
-}
-
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Set {
-    #[command(subcommand)]
-    pub(crate) what: SetWhat,
 }
 
 #[derive(Debug, Subcommand)]
@@ -364,13 +308,6 @@ pub(crate) struct SetCluster {
 pub(crate) enum Switch {
     On,
     Off,
-}
-
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Serve {
-    #[command(subcommand)]
-    pub(crate) what: ServeWhat,
 }
 
 #[derive(Debug, Subcommand)]

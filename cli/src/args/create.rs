@@ -9,13 +9,6 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Create {
-    #[command(subcommand)]
-    pub(crate) what: CreateWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum CreateWhat {
     Project(CreateProject),

@@ -2,7 +2,8 @@
 
 use super::{
     ArchiveWhat, AttachWhat, Cli, Command, CompactWhat, CompareWhat, CreateWhat, ExportWhat,
-    ForkWhat, ListWhat, ResumeWhat, RewindWhat, ShareWhat, ShowWhat, UnarchiveWhat,
+    ForkWhat, ListWhat, RemoveWhat, ResumeWhat, RevokeWhat, RewindWhat, ShareWhat, ShowWhat,
+    UnarchiveWhat,
 };
 
 impl Cli {
@@ -37,16 +38,19 @@ impl Command {
             | Self::Stop(_)
             | Self::Complete(_)
             | Self::Version { check: false }
-            | Self::Review(super::Review {
-                what: super::ReviewWhat::Tests(_),
-            })
+            | Self::Review(super::ReviewWhat::Tests(_))
+            | Self::Verify(_)
+            | Self::Prove(_)
+            | Self::Export(ExportWhat::Checkpoint { .. })
+            | Self::Remove(RemoveWhat::Tag { .. } | RemoveWhat::Server { .. })
+            | Self::Revoke(RevokeWhat::Rule { .. } | RevokeWhat::Grant(_))
             | Self::Restore(_)
             | Self::Tag(_)
             | Self::Replay(_)
             | Self::Compare(CompareWhat::Checkpoint { .. })
             | Self::Man(_) => false,
-            Self::Create(args) => !matches!(
-                args.what,
+            Self::Create(what) => !matches!(
+                what,
                 CreateWhat::Project(_)
                     | CreateWhat::Checkpoint(_)
                     | CreateWhat::Config(_)
@@ -55,11 +59,11 @@ impl Command {
                     | CreateWhat::Grant(_)
                     | CreateWhat::Server(_)
             ),
-            Self::List(args) => !matches!(
-                args.what,
+            Self::List(what) => !matches!(
+                what,
                 ListWhat::Checkpoints | ListWhat::Rules | ListWhat::Grants | ListWhat::Servers
             ),
-            Self::Show(args) => !matches!(args.what, ShowWhat::Local | ShowWhat::Checkpoint { .. }),
+            Self::Show(what) => !matches!(what, ShowWhat::Local | ShowWhat::Checkpoint { .. }),
             _ => true,
         }
     }
@@ -79,7 +83,7 @@ impl Command {
                 | Self::Compact(_)
         );
         let reads = match self {
-            Self::Show(args) => matches!(args.what, ShowWhat::Cost),
+            Self::Show(what) => matches!(what, ShowWhat::Cost),
             Self::Review(_) => self.has_session(),
             _ => false,
         };
@@ -111,21 +115,21 @@ impl Command {
             | Self::Unarchive(_)
             | Self::Compact(_)
             | Self::Serve(_) => true,
-            Self::Create(args) => matches!(
-                args.what,
+            Self::Create(what) => matches!(
+                what,
                 CreateWhat::Module(_)
                     | CreateWhat::Tests(_)
                     | CreateWhat::Note(_)
                     | CreateWhat::Hold { .. }
             ),
-            Self::Export(args) => !matches!(args.what, ExportWhat::Audit { .. }),
-            Self::List(args) => matches!(args.what, super::ListWhat::Audit(_)),
-            Self::Show(args) => matches!(
-                args.what,
+            Self::Export(what) => !matches!(what, ExportWhat::Audit { .. }),
+            Self::List(what) => matches!(what, super::ListWhat::Audit(_)),
+            Self::Show(what) => matches!(
+                what,
                 ShowWhat::Session(_) | ShowWhat::Context(_) | ShowWhat::Cost
             ),
-            Self::Review(args) => {
-                matches!(&args.what, super::ReviewWhat::Changes(it) if it.is_of_session())
+            Self::Review(what) => {
+                matches!(what, super::ReviewWhat::Changes(it) if it.is_of_session())
             }
             _ => false,
         }
@@ -139,23 +143,11 @@ impl Command {
             Self::Rewind(RewindWhat::Session(args)) => &args.session,
             Self::Compact(CompactWhat::Session(args)) => &args.session,
             Self::Unarchive(UnarchiveWhat::Session(session)) => session,
-            Self::Resume(args) => match &args.what {
-                ResumeWhat::Session(args) => &args.session,
-            },
-            Self::Fork(args) => match &args.what {
-                ForkWhat::Session(args) => &args.session,
-            },
-            Self::Export(args) => match &args.what {
-                ExportWhat::Session(args) => &args.session,
-                ExportWhat::Checkpoint { .. } | ExportWhat::Audit { .. } => return None,
-            },
-            Self::Archive(args) => match &args.what {
-                ArchiveWhat::Session(session) => session,
-            },
-            Self::Show(args) => match &args.what {
-                ShowWhat::Session(args) => &args.session,
-                _ => return None,
-            },
+            Self::Resume(ResumeWhat::Session(args)) => &args.session,
+            Self::Fork(ForkWhat::Session(args)) => &args.session,
+            Self::Export(ExportWhat::Session(args)) => &args.session,
+            Self::Archive(ArchiveWhat::Session(session)) => session,
+            Self::Show(ShowWhat::Session(args)) => &args.session,
             _ => return None,
         };
         session.id.as_deref()

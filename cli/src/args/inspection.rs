@@ -24,13 +24,6 @@ pub(crate) struct ShowNode {
     pub(crate) output: Option<PathBuf>,
 }
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct BugReport {
-    #[command(subcommand)]
-    pub(crate) what: ReportWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReportWhat {
     /// Write the state of the cluster and of each node into one file

@@ -18,13 +18,6 @@ pub(crate) struct CreateKey {
     pub(crate) name: String,
 }
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Rotate {
-    #[command(subcommand)]
-    pub(crate) what: RotateWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum RotateWhat {
     Keys(RotateKeys),

@@ -12,34 +12,6 @@ pub(crate) struct SessionId {
     pub(crate) id: Option<String>,
 }
 
-/// Declares a verb whose only noun is `session`.
-macro_rules! session_verb {
-    ($verb:ident { $noun:ident }) => {
-        #[derive(Debug, Args)]
-        #[command(arg_required_else_help = true)]
-        pub(crate) struct $verb {
-            #[command(subcommand)]
-            pub(crate) what: $noun,
-        }
-    };
-}
-
-session_verb! {
-    Resume { ResumeWhat }
-}
-session_verb! {
-    Fork { ForkWhat }
-}
-session_verb! {
-    Export { ExportWhat }
-}
-session_verb! {
-    Import { ImportWhat }
-}
-session_verb! {
-    Archive { ArchiveWhat }
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum ResumeWhat {
     /// Finish the running turn, or print the transcript

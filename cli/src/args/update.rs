@@ -3,13 +3,6 @@
 use super::ChangeOptions;
 use clap::{Args, Subcommand, ValueHint};
 
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Update {
-    #[command(subcommand)]
-    pub(crate) what: UpdateWhat,
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpdateWhat {
     Tests(UpdateTests),
@@ -34,13 +27,6 @@ pub(crate) struct UpdateTests {
     pub(crate) all: bool,
     #[command(flatten)]
     pub(crate) change: ChangeOptions,
-}
-
-#[derive(Debug, Args)]
-#[command(arg_required_else_help = true)]
-pub(crate) struct Review {
-    #[command(subcommand)]
-    pub(crate) what: ReviewWhat,
 }
 
 #[derive(Debug, Subcommand)]

@@ -231,17 +231,16 @@ pub(super) fn help(custom: &CustomCommands) -> String {
 fn elsewhere(command: &Command) -> Option<&'static str> {
     match command {
         Command::Chat(_) | Command::Attach(_) => Some("you are already in a chat"),
-        Command::Export(args) if matches!(&args.what, ExportWhat::Session(it) if it.output.is_none()) => {
+        Command::Export(ExportWhat::Session(args)) if args.output.is_none() => {
             Some("without --output this command writes to the terminal")
         }
         Command::Serve(_) | Command::Complete(_) | Command::Man(_) => {
             Some("this command runs a server")
         }
-        Command::Create(args) if matches!(args.what, CreateWhat::Key(_)) => {
+        Command::Create(CreateWhat::Key(_)) => {
             Some("this command reads a secret from standard input")
         }
-        Command::Import(args) => {
-            let ImportWhat::Session(args) = &args.what;
+        Command::Import(ImportWhat::Session(args)) => {
             let reads_input = args.file.as_os_str() == "-";
             reads_input.then_some("this command reads standard input")
         }
@@ -258,9 +257,7 @@ pub(crate) fn runs_a_turn(command: &Command) -> bool {
         | Command::Update(_)
         | Command::Resume(_)
         | Command::Undo(_) => true,
-        Command::Create(args) => {
-            matches!(args.what, CreateWhat::Module(_) | CreateWhat::Tests(_))
-        }
+        Command::Create(what) => matches!(what, CreateWhat::Module(_) | CreateWhat::Tests(_)),
         _ => false,
     }
 }

@@ -136,9 +136,7 @@ impl Chat {
                 "ask something, or open one: /resume",
             ));
         }
-        if let Command::Show(show) = &mut cli.command
-            && let ShowWhat::Context(context) = &mut show.what
-        {
+        if let Command::Show(ShowWhat::Context(context)) = &mut cli.command {
             context.is_of_new_chat = self.session.is_none();
         }
         self.conversation.typed(&typed, purpose == Purpose::Turn);

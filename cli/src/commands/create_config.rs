@@ -124,7 +124,7 @@ fn preview(found: &[FoundModel], file: &Path) -> String {
         format!("\n  {source}: {} at {}{role}", it.model, it.base_url)
     });
     let text = format!(
-        "No language model is set up. Found:{}\nAiex would send your questions and parts of your code there, and save this choice in {}.",
+        "No language model is set up. Found:{}\nAiex would send your questions and parts of your code there.\nThe settings would be saved in {}.",
         String::from_iter(lines),
         file.display()
     );

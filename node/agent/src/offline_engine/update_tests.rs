@@ -8,7 +8,7 @@ use super::{EngineRefusal, IndexedSources, counted};
 use aiex_analysis::measurement::application;
 use aiex_analysis::refactor::apply;
 use aiex_analysis::test_gen::{
-    Comparison, Today, agreed, compare, probe_script, read_observations, recorded, trial,
+    Comparison, Today, agreed, compare, mark_for, probe_script, read_observations, recorded, trial,
     updated_examples, updates,
 };
 use aiex_context::ProjectIndex;
@@ -103,16 +103,20 @@ fn updated_files(
     all: bool,
 ) -> Result<Vec<(String, String)>, EngineRefusal> {
     let mut files = Vec::new();
-    for (path, splices) in updates(compared, all) {
+    let mut compared = compared.to_vec();
+    if let Some((_, file)) = index.graph().module(module) {
+        let before = index.source(&file.path).unwrap_or_default();
+        let after = updated_examples(&before, module, &compared, all);
+        if *after != *before {
+            mark_for(&mut compared, module, &file.path, &after);
+            files.push((file.path.clone(), after));
+        }
+    }
+    for (path, splices) in updates(&compared, all) {
         let after = apply(&index.source(&path).unwrap_or_default(), &splices).ok_or_else(|| {
             EngineRefusal::new(format!("{path} changed after it was read"), "run it again")
         })?;
         files.push((path, after));
-    }
-    if let Some((_, file)) = index.graph().module(module) {
-        let before = index.source(&file.path).unwrap_or_default();
-        let after = updated_examples(&before, module, compared, all);
-        files.extend((*after != *before).then(|| (file.path.clone(), after)));
     }
     Ok(files)
 }

@@ -17,7 +17,7 @@ use crate::error::{Error, Result};
 
 const PROGRAM: &str = "/usr/bin/sandbox-exec";
 /// What every command may do.
-const BASE: &str = include_str!("seatbelt/base.sb");
+const BASE: &str = include_str!("seatbelt/system.sb");
 const LISTEN: &str = "(allow network-bind network-inbound (local ip \"localhost:*\"))\n";
 
 /// The rules, and the paths that they name as `P0`, `P1` and so on.
@@ -87,12 +87,17 @@ impl SeatbeltProfile {
         for above in Vec::from_iter(pinned.take_while(is_lent)) {
             self.rule("deny file-write-unlink", "literal", above);
         }
+        // a rule for one operation wins over any for `file-read*`, so what undoes one names it too
         match access {
             Access::Write | Access::WriteUnprotected => {
-                self.rule("allow file-read* file-write*", "subpath", path);
+                self.rule(
+                    "allow file-read* file-read-data file-write*",
+                    "subpath",
+                    path,
+                );
             }
             Access::Read => {
-                self.rule("allow file-read*", "subpath", path);
+                self.rule("allow file-read* file-read-data", "subpath", path);
                 self.rule("deny file-write*", "subpath", path);
             }
             Access::Hidden | Access::Empty => {

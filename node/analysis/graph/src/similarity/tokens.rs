@@ -23,14 +23,22 @@ pub(super) fn tokens(text: &str, own_name: &str) -> Vec<CodeToken> {
     while let Some(length) = length(rest) {
         let token;
         (token, rest) = rest.split_at(length.min(rest.len()));
-        let is_head = str::from_utf8(token).is_ok_and(|it| FunctionKind::from_keyword(it).is_some());
+        let is_head =
+            str::from_utf8(token).is_ok_and(|it| FunctionKind::from_keyword(it).is_some());
         if token[0].is_ascii_whitespace() || token[0] == b'#' || found.is_empty() && !is_head {
             continue;
         }
-        let is_named = token != own_name.as_bytes() && (matches!(before, b"." | b"@") || rest.starts_with(b"("));
+        let is_named = token != own_name.as_bytes()
+            && (matches!(before, b"." | b"@") || rest.starts_with(b"("));
         match token {
-            [b'"' | b'\'' | b'~', _, ..] => found.extend(token.split(|it| *it == b'\n').map(line_of_text)),
-            _ => found.push(classified(if is_head { b"do" } else { token }, is_named, rest)),
+            [b'"' | b'\'' | b'~', _, ..] => {
+                found.extend(token.split(|it| *it == b'\n').map(line_of_text))
+            }
+            _ => found.push(classified(
+                if is_head { b"do" } else { token },
+                is_named,
+                rest,
+            )),
         }
         before = token;
     }

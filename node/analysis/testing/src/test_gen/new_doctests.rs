@@ -1,5 +1,6 @@
 //! Examples for the `@doc` of functions that have none, from the calls and values of the tests that were kept.
 
+use super::update_recorded_values::{code_mark, graph_of_file};
 use super::{Comparison, Origin, ProposedTest, TestBody, TestProposal, Today, render};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
@@ -47,9 +48,14 @@ pub fn new_doctests(
         kept_too.extend((!is_run).then(|| test.id.clone()));
         extended.tests.insert(proposal.tests.len(), test);
     }
+    let source = lines.join("\n") + "\n";
+    let after = graph_of_file(&file.path, &source);
+    for (function, mark) in &mut extended.marks {
+        *mark = code_mark(&after, &proposal.module, function).unwrap_or_else(|| mark.clone());
+    }
     (!functions.is_empty()).then(|| NewDoctests {
         path: file.path.clone(),
-        source: lines.join("\n") + "\n",
+        source,
         tests: render(&extended, &kept_too),
         functions,
     })

@@ -23,6 +23,7 @@ use aiex_syntax::{
 };
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
+use std::sync::Arc;
 use tree_sitter::Node;
 
 /// The tag of a recorded test.
@@ -106,6 +107,19 @@ pub(super) fn code_mark(graph: &CodeGraph, module: &str, function: &str) -> Opti
     hashes.sort_unstable();
     let whole = blake3::hash(hashes.concat().as_bytes()).to_hex();
     Some(whole.chars().take(MARK_CHARS).collect())
+}
+
+/// The graph of one file, from which its functions' marks can be read. Documentation is a part of a mark.
+pub(super) fn graph_of_file(path: &str, source: &str) -> CodeGraph {
+    CodeGraph::build(&[Arc::new(aiex_reading::analyze_file(path, source))])
+}
+
+/// Takes the marks from `source`, the text that the module's file is about to get.
+pub fn mark_for(compared: &mut [Comparison], module: &str, path: &str, source: &str) {
+    let graph = graph_of_file(path, source);
+    for it in compared {
+        it.mark = code_mark(&graph, module, &it.recorded.function);
+    }
 }
 
 fn is_helper(chunk: &Chunk, module: &str) -> bool {
