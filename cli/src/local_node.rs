@@ -122,11 +122,31 @@ impl LocalNode {
             });
         }
         let binary = self.find_binary()?;
-        let record = launch::launch(&binary, self, [launch::ANY_PORT; 2])?;
+        let record = launch::launch(&binary, self, [launch::ANY_PORT; 2]).map_err(|error| {
+            let said = error.to_string();
+            self.missing_variable(|name| said.contains(name))
+                .unwrap_or(error)
+        })?;
         Ok(Started {
             record,
             fresh: true,
         })
+    }
+
+    /// The error about a variable that the settings name and this shell lacks, among those that `matter`.
+    pub(crate) fn missing_variable(&self, matter: impl Fn(&str) -> bool) -> Option<Error> {
+        let text = fs::read_to_string(&self.node_config).ok()?;
+        let settings = String::from_iter(text.lines().filter_map(|it| it.split('#').next()));
+        let mut missing = self.told().missing.into_iter();
+        let name = missing.find(|name| settings.contains(name) && matter(name))?;
+        let file = self.node_config.display();
+        Some(Error::refused(
+            ErrorCode::Unavailable,
+            format!("the private node cannot start: the environment variable {name} is not set"),
+            format!(
+                "export {name}, or in {file} replace \"env:{name}\" with \"file:PATH\", a file that holds its value"
+            ),
+        ))
     }
 
     /// Ends the node, if it runs.

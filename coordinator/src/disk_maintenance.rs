@@ -69,7 +69,7 @@ pub(crate) async fn scrub(local: Arc<LocalNode>) {
         }
         for (shard, group) in local.shards() {
             if let Err(error) = blobs.scrub(shard, turn).await {
-                tracing::warn!(%shard, %error, "could not scrub the blobs of a shard");
+                tracing::warn!(%shard, %error, "could not check a shard's stored files for corruption");
             }
             if shard.0 % SCRUB_PARTS as u16 == u16::from(turn) {
                 scrub_group(&group).await;
@@ -85,7 +85,7 @@ pub(crate) async fn scrub(local: Arc<LocalNode>) {
 /// Damage stops the node: its store reports it.
 async fn scrub_group(group: &Group) {
     if let Err(error) = group.scrub().await {
-        tracing::warn!(%error, "could not scrub the state of a group");
+        tracing::warn!(%error, "could not check a Raft group's stored state for corruption");
     }
 }
 

@@ -38,6 +38,6 @@ async fn transfer_one(group: Arc<Group>, others: &BTreeSet<NodeId>) {
         return;
     };
     if let Err(error) = group.transfer_leader(*target, LIMIT).await {
-        tracing::info!(%error, "could not transfer the leadership of a group; the other nodes elect a leader");
+        tracing::info!(%error, "could not transfer the leadership of a Raft group; the other nodes elect a leader");
     }
 }

@@ -149,12 +149,12 @@ impl MembershipReconciler {
         };
         let taken = self.take(id, &group, &step, membership.version);
         match tokio::time::timeout(STEP_LIMIT, taken).await {
-            Ok(Ok(())) => tracing::info!(group = %id, ?step, "changed the membership of a group"),
+            Ok(Ok(())) => tracing::info!(group = %id, ?step, "changed the members of a Raft group"),
             Ok(Err(error)) => {
-                tracing::info!(group = %id, ?step, %error, "could not change the membership of a group; retrying");
+                tracing::info!(group = %id, ?step, %error, "could not change the members of a Raft group; retrying");
             }
             Err(_) => {
-                tracing::warn!(group = %id, ?step, "a membership change is slow; checking the group again");
+                tracing::warn!(group = %id, ?step, "a Raft membership change is slow; checking it again");
             }
         }
     }

@@ -47,7 +47,7 @@ fn a_key_in_the_environment_and_one_yes_give_an_answer() -> Result<()> {
     let asked = terminal.enter("aiex 'where is the total?'", "[y]es")?;
     check_has(&asked, &["OPENAI_API_KEY", "(default)"])?;
     terminal.enter("y", "In the cart module.")?;
-    let file = std::fs::read_to_string(newcomer.0.path().join(".config/aiex/node.toml"))?;
+    let file = std::fs::read_to_string(newcomer.0.path().join("home/.config/aiex/node.toml"))?;
     ensure!(!file.contains("sk-test"), "{file}");
     Ok(())
 }
@@ -68,6 +68,13 @@ fn a_no_is_remembered_and_answers_say_how_to_get_a_model() -> Result<()> {
     let keys = ["ANTHROPIC_API_KEY", "OPENAI_API_KEY", "GEMINI_API_KEY"].map(|it| (it, "key"));
     create(&keys)?.expect(0)?;
     ensure!(create(&keys)?.stderr.contains("error[conflict]"));
+    let user = newcomer.user()?;
+    user.run(["stop", "local"])?.expect(0)?;
+    let refused = user.run(["list", "models"])?;
+    refused.expect(7)?;
+    for said in [refused.stderr, user.run(["doctor"])?.stdout] {
+        check_has(&said, &["export ANTHROPIC_API_KEY", "node.toml"])?;
+    }
     let listed = run_to_end(newcomer.user()?.command(["list", "models"])?.envs(keys))?;
     check_has(listed.expect(0)?, &["claude-", "gpt-", "gemini-"])
 }

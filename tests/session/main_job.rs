@@ -144,7 +144,7 @@ fn recorded_tests_follow_a_change_of_their_function() -> Result<()> {
         let code = format!("defmodule Shop.Rate do\n  def percent, do: {percent}\nend\n");
         world.write("lib/shop/rate.ex", &code)
     };
-    world.write("lib/shop/tax.ex", TAX)?;
+    world.write("lib/shop/tax.ex", TAX.replace('\n', "\r\n"))?;
     rate(19)?;
     world
         .run(&["create", "tests", "Shop.Tax", "--yes"])?

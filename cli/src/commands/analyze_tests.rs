@@ -29,7 +29,7 @@ pub(super) fn run(invocation: &Invocation, args: &AnalyzeTests) -> Result<Exit, 
     if runs.is_empty() {
         return Err(Error::refused(
             ErrorCode::NotFound,
-            "there is no function to run in what was named",
+            "the target has no function to run",
             "name a module with functions, its file, or a directory such as lib",
         ));
     }

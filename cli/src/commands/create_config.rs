@@ -145,8 +145,13 @@ fn write(invocation: &Invocation, found: &[FoundModel], file: &Path) -> Result<S
     let written = opened.and_then(|mut it| it.write_all(text.as_bytes()));
     written.map_err(|error| Error::file("write", file, &error))?;
     let default = found.first().map_or("", |it| &it.model);
+    let needs = if found.iter().any(|it| it.key_variable.is_some()) {
+        "; the node needs the key in its environment whenever it starts"
+    } else {
+        ""
+    };
     Ok(printable(&format!(
-        "wrote {}; the default model is {default}",
+        "wrote {}; the default model is {default}{needs}",
         file.display()
     ))
     .into_owned())

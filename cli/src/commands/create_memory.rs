@@ -34,7 +34,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateMemory) -> Result<Exit, 
     let fact = Vec::from_iter(args.text.iter().flat_map(|it| it.split_whitespace())).join(" ");
     if fact.is_empty() {
         return Err(Error::usage(
-            "the fact is empty",
+            "the text to remember is empty",
             "see: aiex create memory --help",
         ));
     }

@@ -293,6 +293,9 @@ fn changed_check(local: &LocalNode, record: &Record) -> Option<Check> {
 
 /// The private node is not started by a look at it.
 fn local_check(local: &LocalNode) -> Check {
+    if let Some(error) = local.missing_variable(|_| true) {
+        return failed("endpoint", &error);
+    }
     match local.find_binary() {
         Ok(binary) => ok(
             "endpoint",

@@ -156,7 +156,7 @@ fn refuse_changes_at_home(events: &[(u64, Event)]) -> Result<TakeBack, Error> {
     changed.map_or(Ok(TakeBack::default()), |turn| {
         Err(Error::refused(
             ErrorCode::NotFound,
-            "the home directory has no checkpoints",
+            "checkpoints are not kept for the home directory",
             format!("aiex undo --turn {turn} works without checkpoints; --only conversation leaves the files unchanged"),
         ))
     })

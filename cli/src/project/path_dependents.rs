@@ -28,7 +28,7 @@ pub(crate) fn warn_of_dependents(root: &Path, home: Option<&Path>, output: &Outp
     for dependent in found.iter().take(NAMED_MAX) {
         let place = dependent.directory.join(MIX_FILE);
         output.warn(&printable(&format!(
-            "{} uses this project ({}:{}) and is not changed with it",
+            "{} depends on this project ({}:{}); its code is not updated",
             name(&dependent.directory),
             place.display(),
             dependent.line

@@ -13,7 +13,7 @@ pub enum Error {
         hint: Option<NodeId>,
     },
     /// The group has no quorum, or is starting or stopping. Nothing is known to be written; a retry may work.
-    #[error("the group is not available: {reason}")]
+    #[error("the Raft group is not available: {reason}")]
     Unavailable {
         /// Why.
         reason: String,
@@ -41,7 +41,7 @@ pub enum Error {
     #[error("the group stopped because its storage failed: {0}")]
     Stopped(String),
     /// The membership is not the one that the change was decided on; nothing was written. Look again and decide anew.
-    #[error("the group's membership has changed in the meantime")]
+    #[error("the Raft group's members have changed in the meantime")]
     MembershipChanged,
     /// Another node was asked and said no; nothing was changed there.
     #[error("{reason}")]

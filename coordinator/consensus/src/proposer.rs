@@ -46,7 +46,7 @@ impl Proposer {
         let (group, raft, unflushed) = (self.group, self.raft.clone(), self.unflushed.clone());
         let compacting = async {
             if let Err(error) = log_compaction::run(&raft, &unflushed).await {
-                tracing::warn!(%group, %error, "could not trigger a snapshot");
+                tracing::warn!(%group, %error, "could not start a Raft snapshot");
             }
             std::future::pending::<()>().await;
         };

@@ -9,9 +9,9 @@ use aiex_storage::{Error, GroupId, Replica, StateStore, state::decode_chunk};
 /// Why a chunk of a snapshot is refused.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReceiveError {
-    #[error("another transfer has begun")]
+    #[error("another snapshot transfer has begun")]
     Replaced,
-    #[error("the group is stopping")]
+    #[error("the Raft group is stopping")]
     Closed,
     #[error("chunk {0} was expected")]
     Gap(u64),

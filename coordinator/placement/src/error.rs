@@ -14,7 +14,7 @@ pub enum Error {
         found: usize,
     },
     /// A slot names a shard that the table does not have.
-    #[error("slot {slot} belongs to shard {shard}, which the table does not have")]
+    #[error("slot {slot} belongs to shard {shard}, which is missing from the placement table")]
     StraySlot {
         /// The slot.
         slot: u16,
@@ -22,7 +22,9 @@ pub enum Error {
         shard: ShardId,
     },
     /// A replica is on a node that the table does not have.
-    #[error("shard {shard} has a replica on node {node}, which the table does not have")]
+    #[error(
+        "shard {shard} has a replica on node {node}, which is missing from the placement table"
+    )]
     StrayReplica {
         /// The shard.
         shard: ShardId,

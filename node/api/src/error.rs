@@ -3,7 +3,7 @@
 /// Failures of the ports themselves; a call's own failures are its status.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("a port stopped serving")]
+    #[error("a listening port of the node stopped unexpectedly")]
     Serve(#[source] std::io::Error),
     #[error("could not load the gRPC reflection descriptors")]
     Reflection(#[source] tonic_reflection::server::Error),

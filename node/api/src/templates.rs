@@ -83,7 +83,7 @@ impl TemplateShelf {
         let last = kept.and_then(|kept| kept.last_key_value());
         let number = last.map_or(0, |(number, _)| *number).saturating_add(1);
         let value = serde_json::to_vec(&version).map_err(|error| {
-            tracing::error!(%error, "a template cannot be encoded");
+            tracing::error!(%error, "could not serialize a prompt template for storage");
             let message = "the template cannot be stored";
             Refusal::new(ErrorCode::Internal, message, "see the node's log")
         })?;

@@ -361,7 +361,7 @@ fn decode(value: &[u8]) -> Result<TokenRecord, Refusal> {
 }
 
 fn unencodable(error: serde_json::Error) -> Refusal {
-    tracing::error!(%error, "a token record cannot be encoded");
+    tracing::error!(%error, "could not serialize an access token for storage");
     Refusal::new(
         ErrorCode::Internal,
         "the token cannot be stored",

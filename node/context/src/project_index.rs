@@ -211,7 +211,7 @@ where
         return T::default();
     };
     serde_json::from_str(&text).unwrap_or_else(|error| {
-        tracing::warn!(%error, path, "a file of the workspace cannot be read");
+        tracing::warn!(%error, path, "could not read an uploaded project file");
         T::default()
     })
 }

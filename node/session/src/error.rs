@@ -12,7 +12,7 @@ pub enum Error {
         found: u32,
         known: u32,
     },
-    #[error("no upcaster for {event_type} from schema version {from}")]
+    #[error("no migration for {event_type} from schema version {from}")]
     NoUpcaster { event_type: String, from: u32 },
     #[error("{event_type} cannot be decoded: {reason}")]
     Malformed { event_type: String, reason: String },

@@ -333,7 +333,10 @@ impl Ledger {
                     });
                 }
                 // the last line was being written when its writer died: it was never acknowledged
-                tracing::warn!(offset, "truncated the ledger's incomplete last line");
+                tracing::warn!(
+                    offset,
+                    "truncated the incomplete last line of the tool call ledger"
+                );
                 let file = OpenOptions::new().write(true).open(path).map_err(failed)?;
                 file.set_len(offset)
                     .and_then(|()| file.sync_data())

@@ -135,7 +135,11 @@ impl ServerConnection {
             return Ok(());
         }
         let Some(LocalGroup { raft, .. }) = self.groups.find(group) else {
-            ready.push(frame(group, call, refused("the group does not run here")));
+            ready.push(frame(
+                group,
+                call,
+                refused("the Raft group does not run on this node"),
+            ));
             return Ok(());
         };
         if let Body::Append(append) = body {

@@ -75,7 +75,7 @@ async fn ask(from: &PeerLink, to: &PeerLink, node: u64) -> String {
     }
 }
 
-const REACHED: &str = "reached: the group does not run here";
+const REACHED: &str = "reached: the Raft group does not run on this node";
 
 #[tokio::test]
 async fn identity_is_proved_on_open() {

@@ -63,7 +63,7 @@ impl DurableRound for DurableRoundFile {
         record[..8].copy_from_slice(&round.to_le_bytes());
         record[8..].copy_from_slice(&crc32c::crc32c(&round.to_le_bytes()).to_le_bytes());
         if let Err(error) = self.file.write_all_at(&record, 0) {
-            tracing::warn!(%error, "could not save the number of the log's last durable round; a lost tail may go unnoticed");
+            tracing::warn!(%error, "could not record the Raft log's last synced position; loss of its newest entries may go unnoticed");
         }
     }
 }

@@ -13,6 +13,7 @@ use aiex_analysis::test_gen::{
 };
 use aiex_context::ProjectIndex;
 use aiex_session::line_diff;
+use aiex_tool_calls::edit::with_ends_of;
 use aiex_tool_calls::{EditFiles, RunTests};
 use serde_json::json;
 use std::fmt::Write as _;
@@ -113,10 +114,11 @@ fn updated_files(
         }
     }
     for (path, splices) in updates(&compared, all) {
-        let after = apply(&index.source(&path).unwrap_or_default(), &splices).ok_or_else(|| {
+        let before = index.source(&path).unwrap_or_default();
+        let after = apply(&before, &splices).ok_or_else(|| {
             EngineRefusal::new(format!("{path} changed after it was read"), "run it again")
         })?;
-        files.push((path, after));
+        files.push((path, with_ends_of(&before, &after)));
     }
     Ok(files)
 }

@@ -222,7 +222,7 @@ impl From<aiex_context::Error> for Refusal {
             | E::ContentMissing { .. }
             | E::NoPrompt { .. } => ErrorCode::InvalidArgument,
             E::Tokenizer | E::File { .. } | E::Indexing { .. } => {
-                tracing::error!(%error, "the context engine failed");
+                tracing::error!(%error, "could not index the project or build the prompt");
                 ErrorCode::Internal
             }
         };

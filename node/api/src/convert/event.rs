@@ -19,10 +19,10 @@ pub(crate) fn event_to_wire(recorded: &Recorded) -> Result<v1::SessionEvent, Ref
 }
 
 fn unencodable(error: serde_json::Error) -> Refusal {
-    tracing::error!(%error, "an event cannot be encoded");
+    tracing::error!(%error, "could not serialize a session event");
     Refusal::new(
         aiex_proto::code::ErrorCode::Internal,
-        "an event cannot be encoded",
+        "could not serialize a session event",
         "see the node's log",
     )
 }

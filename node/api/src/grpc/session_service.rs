@@ -438,7 +438,7 @@ impl SessionService {
 
 fn json(value: &impl serde::Serialize) -> Result<String, Refusal> {
     serde_json::to_string(value).map_err(|error| {
-        tracing::error!(%error, "a projection cannot be encoded");
+        tracing::error!(%error, "could not serialize a session summary");
         Refusal::new(
             aiex_proto::code::ErrorCode::Internal,
             "the session cannot be shown",

@@ -272,7 +272,7 @@ pub(crate) async fn blocking<T: Send + 'static>(
     let span = tracing::Span::current();
     let work = tokio::task::spawn_blocking(move || span.in_scope(work));
     let done = work.await.map_err(|error| {
-        tracing::error!(%error, "a workspace task was aborted");
+        tracing::error!(%error, "a background job on uploaded project files was aborted");
         Refusal::new(
             ErrorCode::Internal,
             "the task was aborted",

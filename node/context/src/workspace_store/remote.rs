@@ -79,7 +79,7 @@ impl WorkspaceStore {
         tracing::info!(
             workspace = workspace_id,
             brought,
-            "fetched a workspace from another node"
+            "fetched a project's files from another node"
         );
         refused.map_or(Ok(()), Err)
     }

@@ -16,7 +16,7 @@ impl Executor {
     pub fn recall(&self, call: &ToolCall) -> Option<ToolOutcome> {
         let recalled = self.recalled(call);
         recalled.unwrap_or_else(|error| {
-            tracing::warn!(%error, "an earlier call could not be looked up");
+            tracing::warn!(%error, "could not check whether this tool call has run before");
             None
         })
     }
@@ -25,7 +25,7 @@ impl Executor {
     /// Each call is told once.
     pub fn left_unverified(&self) -> Vec<String> {
         let left = self.ledger.unanswered_writes().unwrap_or_else(|error| {
-            tracing::warn!(%error, "the ledger cannot be read");
+            tracing::warn!(%error, "could not read the tool call ledger");
             Vec::new()
         });
         let file = self.config.state_dir.join("told");

@@ -49,7 +49,7 @@ impl Services {
             move || {
                 let mut relays = Vec::new();
                 if let Err(error) = accept(&ours, &ports, &stop, &traffic, &mut relays) {
-                    tracing::warn!(%error, "services are no longer forwarded");
+                    tracing::warn!(%error, "stopped forwarding granted ports into the sandbox");
                 }
                 relays.into_iter().for_each(ForwardedConnection::end);
             }

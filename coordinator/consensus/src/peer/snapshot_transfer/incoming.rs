@@ -70,9 +70,9 @@ pub(crate) struct IncomingSnapshot {
 enum Problem {
     #[error(transparent)]
     Malformed(#[from] Malformed),
-    #[error("the group does not run here")]
+    #[error("the Raft group does not run on this node")]
     Unknown,
-    #[error("the sender is gone")]
+    #[error("the sending node disconnected")]
     Gone,
     #[error(transparent)]
     Refused(#[from] ReceiveError),

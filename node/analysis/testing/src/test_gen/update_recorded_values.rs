@@ -177,7 +177,9 @@ fn in_file(
     if tree.has_error() {
         return found;
     }
-    let is_aliased = text.contains(&format!("alias {module}\n"));
+    let is_aliased = text
+        .lines()
+        .any(|it| it.trim().strip_prefix("alias ") == Some(module));
     let short = module.rsplit('.').next().unwrap_or(module);
     let is_own = |call: &str| {
         let of = |name: &str| {

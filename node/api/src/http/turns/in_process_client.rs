@@ -49,7 +49,7 @@ impl Contract {
     /// Sends the sources, opens a session and asks.
     pub(super) async fn ask(&self, question: TurnRequest) -> Result<RunningTurn, Refusal> {
         let task_json = serde_json::to_string(&question.task).map_err(|error| {
-            tracing::error!(%error, "could not encode a task");
+            tracing::error!(%error, "could not serialize a user's request");
             Refusal::new(ErrorCode::Internal, "could not encode the task", "")
         })?;
         let created = CreateSessionRequest {

@@ -197,7 +197,7 @@ fn an_expression_gets_a_name() {
             "it would run before `g(1)`, and both may have side effects",
         ),
         ("a && «f(1)»", "does not always run"),
-        ("&f(«g(&1)»)", "part of a capture"),
+        ("&f(«g(&1)»)", "an enclosing capture"),
         ("{«a»} = 1", "it is a pattern"),
         ("x |> «f(1)»", "a step of a pipe"),
         ("f(«1, 2»)", "no whole expression"),
