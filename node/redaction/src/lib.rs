@@ -4,13 +4,18 @@
 //! other at any depth of quoting. A secret with other characters, such as a key of several lines, becomes several.
 
 mod clean_texts;
+mod expressions;
 mod json_strings;
+mod lexemes;
+mod names;
 mod placeholders;
 mod request_scan;
 mod scanner;
 mod shapes;
 #[cfg(test)]
 mod tests;
+mod urls;
+mod values;
 
 pub use clean_texts::CleanTexts;
 pub use json_strings::{JsonField, RawJsonString, rewrite_json_strings, rewrite_raw_json_strings};

@@ -1,12 +1,14 @@
 //! The secrets of one request and what stands for them. Written nowhere.
 
 use crate::Error;
-use aho_corasick::{AhoCorasick, MatchKind};
+use aho_corasick::{AhoCorasick, AhoCorasickKind, MatchKind};
 use std::collections::BTreeMap;
 
 pub(crate) const PREFIX: &str = "AIEX_SECRET_";
 const SEEN_MAX: usize = 64;
 const SEEN_BYTES_MAX: usize = 256;
+/// Building a DFA takes quadratic time for a secret that repeats itself.
+const DFA_BYTES_MAX: usize = 256;
 const DIGITS: usize = 12;
 const SECRETS_MAX: usize = 10_000;
 
@@ -63,7 +65,9 @@ impl Placeholders {
             secrets.push(secret);
         }
         let finder = |texts: &[String]| {
+            let is_long = texts.iter().any(|text| text.len() > DFA_BYTES_MAX);
             AhoCorasick::builder()
+                .kind(is_long.then_some(AhoCorasickKind::ContiguousNFA))
                 .match_kind(MatchKind::LeftmostLongest)
                 .build(texts)
                 .map_err(|error| Error(error.to_string()))

@@ -1,8 +1,10 @@
-//! Finds secrets: by their shape, by the team's own patterns, and by knowing them.
+//! Finds secrets: by their shape, by their surroundings, by the team's own patterns, and by knowing them.
 
 use crate::placeholders::{PREFIX, Placeholders, SeenSecrets};
 use crate::request_scan::digest;
-use crate::shapes::{PASSWORD, PRIVATE_KEY, built_in, looks_random};
+use crate::shapes::{PASSWORD, PRIVATE_KEY, ShapeFilter, built_in};
+use crate::values::{is_password, is_random};
+use crate::{expressions, names, urls};
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -28,11 +30,11 @@ pub struct Error(pub(crate) String);
 
 type Patterns = Vec<(String, Regex)>;
 
-// One pass says that a text has nothing, which is the rule; the single patterns are compiled when it has.
-static ANY: LazyLock<Result<Regex, Error>> = LazyLock::new(|| {
-    let all: Vec<_> = built_in().into_iter().map(|(_, pattern)| pattern).collect();
-    Regex::new(&all.join("|")).map_err(|error| Error(error.to_string()))
-});
+static FILTER: LazyLock<Result<ShapeFilter, Error>> =
+    LazyLock::new(|| ShapeFilter::new().map_err(|error| Error(error.to_string())));
+static STEMS: LazyLock<Result<Regex, Error>> =
+    LazyLock::new(|| Regex::new(&names::stems_pattern()).map_err(|error| Error(error.to_string())));
+// Compiled only when a text passes the filter, which is rare.
 static EACH: LazyLock<Result<Patterns, Error>> = LazyLock::new(|| compile(built_in()));
 
 /// Finds the secrets of requests.
@@ -119,9 +121,10 @@ impl SecretScanner {
             .iter()
             .filter(|known| text.contains(*known))
             .for_each(|known| keep("provider_key", known));
-        let shapes: &[_] = match ANY.as_ref().map_err(Error::clone)?.is_match(text) {
-            true => EACH.as_ref().map_err(Error::clone)?,
-            false => &[],
+        let shapes: &[_] = if FILTER.as_ref().map_err(Error::clone)?.may_match(text) {
+            EACH.as_ref().map_err(Error::clone)?
+        } else {
+            &[]
         };
         for (at, (kind, pattern)) in shapes.iter().chain(&self.own).enumerate() {
             for groups in pattern.captures_iter(text) {
@@ -131,11 +134,14 @@ impl SecretScanner {
                     .flatten()
                     .next()
                     .map_or(&groups[0], |group| group.as_str());
-                if at >= shapes.len() || kind != PASSWORD || looks_random(secret) {
+                if at >= shapes.len() || kind != PASSWORD || is_password(secret) {
                     keep(kind, secret);
                 }
             }
         }
+        let stems = STEMS.as_ref().map_err(Error::clone)?;
+        expressions::find(stems, text, &mut |secret| keep(PASSWORD, secret));
+        urls::find(text, &mut |secret| keep(PASSWORD, secret));
         for (secret, kind) in seen.0.iter().filter(|(secret, _)| text.contains(secret)) {
             has_secret = true;
             found.insert(secret.clone(), kind.clone());
@@ -153,6 +159,8 @@ fn pieces(kind: &str, secret: &str) -> Vec<String> {
             .filter(|line| {
                 line.len() >= KEY_LINE_BYTES_MIN
                     && !line.bytes().all(|byte| byte.is_ascii_hexdigit())
+// code that only mentions a header is followed by names and paths
+&& (is_random(line) || line.ends_with('=') && line.len().is_multiple_of(4))
             })
             .map(str::to_owned)
             .collect();

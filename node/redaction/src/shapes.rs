@@ -2,9 +2,10 @@
 //!
 //! Stricter than the rules for logs: what is hidden here is missing from the code that a model works on.
 
+use regex::Regex;
+
 /// Before a token: no letter or digit, unless it ends an escape such as `\n`.
 const START: &str = r"(?:(?-u:\b)|\\[nrt])";
-const SECRET_NAME: &str = r"(?:secret|passw(?:or)?d|passphrase|token|salt|(?:api|access|private|signing|encryption|license)[_-]?key)";
 
 /// Tokens with a shape of their own, for prompts and for logs: kind, a quick pattern that is in every match, and the pattern.
 pub const TOKEN_SHAPES: [(&str, &str, &str); 12] = [
@@ -74,49 +75,66 @@ pub(crate) const PRIVATE_KEY: &str = "private_key";
 /// Known by its surroundings only.
 pub(crate) const PASSWORD: &str = "password";
 
+/// A search or a range of lines shows a key without its header.
+const KEY_LINE: &str = r"(?:^|[ \t\n:]|\\[nt])([A-Za-z0-9+/]{64,76})(?:\r|\\|(?m:$))";
+
+/// Passwords that have a fixed place instead of a name. Each begins with literals, which are searched quickly.
+const PLACES: [&str; 8] = [
+    r#"AKIA[A-Z2-7]{16}[\\"',: ]+([A-Za-z0-9+/=]{40,})"#,
+    r#"echo (?:-n )?[\\"']*([!#-&(-\[\]-~]{8,})[\\"']* (?:\| [a-z ]*(?:login|secret)|> [!-~]*cookie)"#,
+    // .pgpass
+    r":5432:[a-z0-9_*-]+:[a-z0-9_*-]+:([!#-&(-\[\]-~]{8,})",
+    r"(?:Bearer|Basic) ([A-Za-z0-9._~+/=-]{16,})",
+    r#"curl (?:[^\n]|\\\n)*?(?:-u|--user) \\*["']?[!#-9;-~]*:([!#-&(-\[\]-_a-~]{8,})"#,
+    r#"(?:mysql|mariadb|mongosh|sqlcmd|sshpass|redis-cli|login)[^\n;&|\\]*? -[pPa] ?\\*["']?([!#-&(-9;-\[\]-_a-~]{8,})"#,
+    r"(?:IDENTIFIED BY|identified by) '([!-&(-~]{8,})'",
+    r"(?:/api/webhooks/[0-9]+/|telegram\.org/bot[0-9]+:)([A-Za-z0-9_-]{20,})",
+];
+
 /// Kinds and patterns, the more telling first.
 pub(crate) fn built_in() -> Vec<(String, String)> {
-    let upper = SECRET_NAME.to_uppercase();
-    let by_surroundings = [
-        format!(
-            r#"(?i-u:{SECRET_NAME}(?:[_-]?(?:key|base|access))*)\\*["']? *(?:=>|[:=,]|\) *\|\||)(?:[ \t\r\n]|\\[nrt])*(?:[0-9]+\t *)?\\*["']([!#-&(-\[\]-~]{{8,}})\\*["']"#
-        ),
-        // .env and YAML
-        format!(r#"{upper}(?:_(?:KEY|BASE|ACCESS))*=([!#-&(-\[\]-~]{{8,}})"#),
-        format!(
-            r"(?i-u:{SECRET_NAME}(?:_(?:key|base|access))*) ?[:=] ?([A-Za-z0-9+/=_!@-]{{12,}})(?: +#|[\r\n\\]|$)"
-        ),
-        r"://[A-Za-z0-9._~%-]*:([A-Za-z0-9._~%!$&*+=-]{8,})@".to_owned(),
-        r"(?:Bearer|Basic) ([A-Za-z0-9._~+/=-]{16,})".to_owned(),
-    ];
-    let key = r"-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----((?:-?[^-])*)".to_owned();
+    let key = r"-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----((?:-?[^-])*)";
+    let last = r"([A-Za-z0-9+/=]+)[\r\n\\][ \t\n\\rn0-9]*-----END [A-Z ]*PRIVATE";
+    let keys = [key, KEY_LINE, last].map(|pattern| (PRIVATE_KEY, pattern.to_owned()));
     let tokens = TOKEN_SHAPES.map(|(kind, _, pattern)| (kind, format!("{START}({pattern})")));
-    // a search or a range of lines shows a key without its header
-    let line = r"(?:^|[ \t\n:]|\\[nt])([A-Za-z0-9+/]{64,76})(?:\r|\\|(?m:$))".to_owned();
-    let last = r"([A-Za-z0-9+/=]+)[\r\n\\][ \t\n\\rn0-9]*-----END [A-Z ]*PRIVATE".to_owned();
-    let all = [(PRIVATE_KEY, key), (PRIVATE_KEY, line), (PRIVATE_KEY, last)]
-        .into_iter()
-        .chain(tokens)
-        .chain(by_surroundings.map(|pattern| (PASSWORD, pattern)));
+    let places = PLACES.map(|pattern| (PASSWORD, pattern.to_owned()));
+    let all = keys.into_iter().chain(tokens).chain(places);
     all.map(|(kind, pattern)| (kind.to_owned(), pattern))
         .collect()
 }
 
-/// False for `postgres`, `DATABASE_PASSWORD`, `encode_base64` and `#{token}`: a found value is hidden wherever it stands.
-pub(crate) fn looks_random(value: &str) -> bool {
-    let has = |class: fn(&u8) -> bool| value.as_bytes().iter().any(class);
-    let (lower, upper, digit) = (
-        has(u8::is_ascii_lowercase),
-        has(u8::is_ascii_uppercase),
-        has(u8::is_ascii_digit),
-    );
-    let is_code = ["#{", "${", "$(", "{{", "<%", "://"]
-        .iter()
-        .any(|mark| value.contains(mark));
-    let is_name =
-        !(lower && upper) && value.contains('_') && value.split('_').all(|word| word.len() < 12);
-    let is_mixed = lower
-        && upper
-        && (value.len() >= 24 || value.contains(['!', '@', '#', '%', '&', '*', '+']));
-    !is_code && !is_name && (digit && (lower || upper) || is_mixed)
+/// Rules out the patterns of [`built_in`] for most texts. One pattern for all would have too many literals to be quick.
+pub(crate) struct ShapeFilter {
+    token_starts: Regex,
+    tokens: Regex,
+    places: Regex,
+    key_line: Regex,
+}
+
+impl ShapeFilter {
+    pub(crate) fn new() -> Result<Self, regex::Error> {
+        let tokens = TOKEN_SHAPES.map(|(_, _, pattern)| pattern).join("|");
+        Ok(Self {
+            token_starts: Regex::new(&TOKEN_SHAPES.map(|(_, quick, _)| quick).join("|"))?,
+            tokens: Regex::new(&format!("{START}(?:{tokens})"))?,
+            places: Regex::new(&format!(
+                "-----(?:BEGIN|END) [A-Z ]*PRIVATE|{}",
+                PLACES.join("|")
+            ))?,
+            key_line: Regex::new(KEY_LINE)?,
+        })
+    }
+
+    pub(crate) fn may_match(&self, text: &str) -> bool {
+        // a line of 64 bytes covers a whole block of 32; the minimum rules out most blocks without a branch
+        let is_base64 = |block: &[u8]| {
+            block.iter().copied().min() >= Some(b'+')
+                && block
+                    .iter()
+                    .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/'))
+        };
+        self.token_starts.is_match(text) && self.tokens.is_match(text)
+            || self.places.is_match(text)
+            || text.as_bytes().chunks_exact(32).any(is_base64) && self.key_line.is_match(text)
+    }
 }

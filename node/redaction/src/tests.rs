@@ -1,5 +1,7 @@
 //! Planted secrets leave, code stays, and the answer gets them back however it is cut.
 
+mod forms;
+
 use crate::{Config, Placeholders, SecretScanner, rewrite_json_strings};
 use proptest::prelude::*;
 use serde_json::json;
