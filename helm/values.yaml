@@ -1,5 +1,11 @@
 # Every key is checked by values.schema.json. The manual is docs/kubernetes.md.
 
+# For the `condition` of a parent chart. false: no objects.
+enabled: true
+# Objects are named after the release. Choose another name before the first install: the disks carry it.
+nameOverride: ""            # RELEASE-NAME
+fullnameOverride: ""        # NAME
+
 # Nodes of the cluster. To lower it, follow docs/runbooks/scale.md.
 replicas: 3
 # The size that the cluster may grow to; fixes the number of shards when it is founded or restored.
@@ -14,7 +20,7 @@ image:
 
 # One Secret with the keys cluster-secret, master-key and first-token.
 secrets:
-  name: ""                  # empty: the name of the release
+  name: ""                  # empty: named like the other objects
   # Make it at the first install, and keep it from then on. Not for `helm template` and Argo CD, which cannot see
   # that it is there.
   create: false
@@ -23,6 +29,23 @@ secrets:
 config: ""
 # More variables for the nodes, as in a container's `env`: keys of providers from Secrets, a proxy.
 env: []
+envFrom: []
+# For the nodes, as in a pod: a private CA, a file sink, the socket of a KMS plugin.
+extraVolumes: []
+extraVolumeMounts: []
+extraInitContainers: []     # with `restartPolicy: Always`, a sidecar that starts before the node
+
+# Of the nodes. They do not call the Kubernetes API, so its token is not mounted.
+serviceAccount:
+  create: false
+  name: ""                  # empty: named like the other objects if created, else `default`
+  annotations: {}
+
+# Fields that replace the defaults of all pods and containers: the `restricted` profile, with user and group 65532.
+# Choose the user before the first install: a node refuses key files of another user.
+podSecurityContext: {}
+securityContext: {}
+platformAssignsUser: false  # true: no default user, group or fsGroup, as OpenShift requires
 
 storage:
   size: 10Gi                # of a new release; later see docs/runbooks/grow-disks.md
@@ -43,6 +66,7 @@ scheduling:
   machines: DoNotSchedule   # the same for machines
   minDomains: 1             # 3: with DoNotSchedule, pods wait for three machines or zones, which an autoscaler adds
   nodeSelector: {}
+  affinity: {}              # of the nodes only
   tolerations: []
   priorityClassName: ""
 
@@ -64,7 +88,8 @@ networkPolicy:
   monitoring:
     - namespaceSelector:
         matchLabels: {kubernetes.io/metadata.name: monitoring}
-  # Where nodes and backups may connect beside DNS and each other, as in a NetworkPolicy's `egress`.
+  # Where nodes and backups may connect beside DNS and each other, as in a NetworkPolicy's `egress`. While the list
+  # has this rule, the chart also opens the addresses in `config` and `env`. Without it, the chart only warns.
   egress:
     - to: [{ipBlock: {cidr: 0.0.0.0/0, except: [169.254.0.0/16]}}]
       ports: [{port: 443}]
@@ -80,14 +105,18 @@ expose:
   className: ""             # Ingress
   tlsSecret: ""             # Ingress
   parentRefs: []            # routes: their Gateways
+  backendCA:                # routes, with `tls`: makes a BackendTLSPolicy that trusts the key ca.crt of this object
+    name: ""
+    kind: ConfigMap         # or Secret, if your gateway supports it
   annotations: {}
 
 # TLS on the nodes' own client port. Between nodes there is always TLS.
 tls:
-  secretName: ""            # tls.crt, tls.key and ca.crt; the certificate names RELEASE.NAMESPACE.svc
+  secretName: ""            # tls.crt, tls.key and ca.crt; the certificate names SERVICE.NAMESPACE.svc
   issuer:                   # of cert-manager, which then makes that Secret
     name: ""
     kind: Issuer
+    group: ""               # of an external issuer, such as awspca.cert-manager.io
   dnsNames: []              # more names for cert-manager
 
 backup:
@@ -98,12 +127,18 @@ backup:
     secretName: ""          # its settings as variables RCLONE_CONFIG_STORE_…
     stagingSize: 10Gi       # a disk for one backup on its way
     image: rclone/rclone:1.73.3
+    extraVolumes: []        # for rclone: a private CA, a file of credentials
+    extraVolumeMounts: []
   serviceAccountName: default # for a cloud's workload identity, whose address needs a rule in networkPolicy.egress
+  podLabels: {}             # these and the account also apply to a restore
+  podAnnotations: {}
   schedule: "0 * * * *"
   everySeconds: 0           # claim: instead of the schedule, one pod that begins an increment this often
   keepDays: 7               # claim: the last three whole ones stay, and the first of each of so many days
   tokenSecret: ""           # a Secret with the key `token`, of an operator; empty: the first token
-  alertAfterSeconds: 10800
+  # When AiexBackupStale fires and a scheduled backup is stopped. 0: the alert waits for the longest interval between
+  # backups plus two hours, at least three hours, and a backup may take three hours.
+  alertAfterSeconds: 0
 
 # The name of a backup, or `latest` of a claim: fills the first disk from it and starts no node
 # (docs/runbooks/restore.md).

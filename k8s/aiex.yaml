@@ -132,6 +132,7 @@ metadata:
     app.kubernetes.io/version: "0.3.0"
   annotations:
     aiex/may-shrink-to: "0"
+    aiex/chart: "aiex"
     argocd.argoproj.io/sync-options: Prune=false
 spec:
   replicas: 3
@@ -157,12 +158,13 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -190,8 +192,10 @@ spec:
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           terminationMessagePolicy: FallbackToLogsOnError
           args: [--config, /etc/aiex/config/node.toml]
           env:

@@ -1,8 +1,7 @@
 {{- define "aiex.backupPod" -}}
 {{- $backup := .Values.backup -}}
 metadata:
-  labels:
-    {{- include "aiex.selector" (list . "backup") | nindent 4 }}
+  {{- include "aiex.backupMetadata" (list . "backup") | nindent 2 }}
 spec:
   {{- include "aiex.pod" . | nindent 2 }}
   serviceAccountName: {{ quote $backup.serviceAccountName }}
@@ -20,10 +19,10 @@ spec:
   {{- end }}
   volumes:
     {{- include "aiex.clientVolumes" . | nindent 4 }}
-    {{- include "aiex.backupVolume" . | nindent 4 }}
+    {{- include "aiex.backupVolumes" . | nindent 4 }}
 {{- end }}
 
-{{- if .Values.restore }}
+{{- if or .Values.restore (not (include "aiex.enabled" .)) }}
 {{- else if .Values.backup.everySeconds }}
 apiVersion: apps/v1
 kind: Deployment
@@ -49,7 +48,7 @@ spec:
   jobTemplate:
     spec:
       # One that hangs would keep all later ones from starting.
-      activeDeadlineSeconds: {{ int .Values.backup.alertAfterSeconds }}
+      activeDeadlineSeconds: {{ int .Values.backup.alertAfterSeconds | default 10800 }}
       template:
         {{- include "aiex.backupPod" . | nindent 8 }}
 {{- end }}

@@ -1,14 +1,15 @@
-{{- if .Values.tls.issuer.name }}
+{{- if and (include "aiex.enabled" .) .Values.tls.issuer.name }}
+{{- $name := include "aiex.name" . }}
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   {{- include "aiex.metadata" (list . "") | nindent 2 }}
 spec:
   secretName: {{ include "aiex.tlsSecret" . | quote }}
-  issuerRef: {{ toJson .Values.tls.issuer }}
+  issuerRef: {{ with .Values.tls.issuer }}{{ ternary (omit . "group") . (empty .group) | toJson }}{{ end }}
   dnsNames:
-    - {{ .Release.Name }}.{{ .Release.Namespace }}.svc
-    - {{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+    - {{ $name }}.{{ .Release.Namespace }}.svc
+    - {{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
     {{- range .Values.tls.dnsNames }}
     - {{ quote . }}
     {{- end }}

@@ -1,8 +1,31 @@
 {{/* Values that do not go together, in words; the schema checks each one alone. */}}
+
+{{/* Takes the values with extra volumes, their prefix, and the paths where the chart mounts its own volumes. */}}
+{{- define "aiex.checkVolumes" }}
+{{- $names := list }}
+{{- range .values.extraVolumes }}
+{{- if has .name (concat $names (list "data" "tmp" "config" "secrets" "tls" "backups")) }}
+{{- fail (printf "%sextraVolumes: the name %s is taken" $.prefix .name) }}
+{{- end }}
+{{- $names = append $names .name }}
+{{- end }}
+{{- $paths := .paths }}
+{{- range .values.extraVolumeMounts }}
+{{- if not (has .name $names) }}
+{{- fail (printf "%sextraVolumeMounts: %s is not in %sextraVolumes" $.prefix .name $.prefix) }}
+{{- else if has (clean .mountPath) $paths }}
+{{- fail (printf "%sextraVolumeMounts: the path %s is taken" $.prefix .mountPath) }}
+{{- end }}
+{{- $paths = append $paths (clean .mountPath) }}
+{{- end }}
+{{- end }}
+
+{{- if include "aiex.enabled" . }}
+{{- $name := include "aiex.name" . }}
 {{- $backup := .Values.backup }}
 {{- $expose := .Values.expose }}
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,44}$" .Release.Name) }}
-{{- fail "the name of the release becomes part of host names: a letter, then at most 44 letters, digits and dashes" }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,44}$" $name) }}
+{{- fail "the name of the release, with nameOverride or fullnameOverride, becomes part of host names: a letter, then at most 44 letters, digits and dashes" }}
 {{- else if and $backup.claim $backup.bucket.path }}
 {{- fail "set backup.claim or backup.bucket.path, not both" }}
 {{- else if and $backup.bucket.path (not $backup.bucket.secretName) }}
@@ -19,13 +42,32 @@
 {{- fail "a route needs expose.parentRefs, the Gateways that it belongs to" }}
 {{- else if and (or (ne $expose.kind "None") (ne .Values.service.type "ClusterIP")) .Values.networkPolicy.enabled (not .Values.networkPolicy.clients) }}
 {{- fail "a way in from outside needs networkPolicy.clients: the pods of your gateway, or the addresses of your clients" }}
+{{- else if and ($expose.backendCA).name (not (include "aiex.tlsSecret" .)) }}
+{{- fail "expose.backendCA needs TLS on the nodes: tls.secretName or tls.issuer" }}
+{{- else if not (or .Values.tls.issuer.group (has .Values.tls.issuer.kind (list "Issuer" "ClusterIssuer"))) }}
+{{- fail "a tls.issuer.kind other than Issuer and ClusterIssuer needs tls.issuer.group" }}
+{{- else if and (.Values.serviceAccount).annotations (not .Values.serviceAccount.create) }}
+{{- fail "serviceAccount.annotations needs serviceAccount.create; annotate an existing account yourself" }}
+{{- end }}
+{{- $paths := list "/data" "/tmp" "/etc/aiex/config" "/etc/aiex/secrets" "/etc/aiex/tls" }}
+{{- include "aiex.checkVolumes" (dict "prefix" "" "values" .Values "paths" $paths) }}
+{{- include "aiex.checkVolumes" (dict "prefix" "backup.bucket." "values" $backup.bucket "paths" (list "/backups")) }}
+{{- /* A parent chart may have this one under several aliases, which aiex/chart tells apart. */}}
+{{- if and .Release.IsUpgrade (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $marks := .metadata.annotations | default dict }}
+{{- $is_of_release := and (hasKey $marks "aiex/may-shrink-to") (eq (get $marks "meta.helm.sh/release-name") $.Release.Name) }}
+{{- if and $is_of_release (has (get $marks "aiex/chart") (list "" $.Chart.Name)) }}
+{{- fail (printf "the name %s would start a new cluster on empty disks: keep the old one with fullnameOverride=%s" $name .metadata.name) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- /* The admission policy can count ready pods; here it is seen which they are. */}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $wanted := int $.Values.replicas }}
 {{- $is_prepared := and (eq $wanted (int $.Values.scaleGuard.mayShrinkTo)) (eq $wanted (int .status.readyReplicas)) }}
 {{- range untilStep $wanted (int .spec.replicas) 1 }}
-{{- range (lookup "v1" "Pod" $.Release.Namespace (print $.Release.Name "-" .) | dig "status" "containerStatuses" list) }}
+{{- range (lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) | dig "status" "containerStatuses" list) }}
 {{- $is_prepared = and $is_prepared (not .ready) }}
 {{- end }}
 {{- end }}
@@ -34,12 +76,13 @@
 {{- end }}
 {{- end }}
 {{- if .Values.restore }}
-{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- fail "restore is for a new release, and this one has nodes: see docs/runbooks/restore.md" }}
 {{- end }}
 {{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
-{{- if regexMatch (printf "^data-%s-[1-9][0-9]*$" $.Release.Name) .metadata.name }}
+{{- if regexMatch (printf "^data-%s-[1-9][0-9]*$" $name) .metadata.name }}
 {{- fail (print "restore needs empty disks, and " .metadata.name " is one of the old cluster: see docs/runbooks/restore.md") }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,5 @@
+{{- if include "aiex.enabled" . }}
+{{- $name := include "aiex.name" . }}
 {{- with .Values.expose }}
 {{- if ne .kind "None" }}
 apiVersion: {{ if ne .kind "Ingress" }}gateway.{{ end }}networking.k8s.io/v1
@@ -17,16 +19,29 @@ spec:
     - host: {{ quote .host }}
       http:
         paths:
-          - {path: /, pathType: Prefix, backend: {service: {name: {{ quote $.Release.Name }}, port: {name: client}}}}
+          - {path: /, pathType: Prefix, backend: {service: {name: {{ quote $name }}, port: {name: client}}}}
   {{- else }}
   parentRefs: {{ toJson .parentRefs }}
   hostnames: [{{ quote .host }}]
   rules:
-    - backendRefs: [{name: {{ quote $.Release.Name }}, port: 7400}]
+    - backendRefs: [{name: {{ quote $name }}, port: 7400}]
       {{- if eq .kind "HTTPRoute" }}
       # An answer is a stream of any length.
       timeouts: {request: 0s}
       {{- end }}
   {{- end }}
+{{- end }}
+{{- if and (hasSuffix "Route" .kind) (.backendCA).name }}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: BackendTLSPolicy
+metadata:
+  {{- include "aiex.metadata" (list $ "") | nindent 2 }}
+spec:
+  targetRefs: [{group: "", kind: Service, name: {{ quote $name }}, sectionName: client}]
+  validation:
+    hostname: {{ $name }}.{{ $.Release.Namespace }}.svc
+    caCertificateRefs: [{group: "", kind: {{ .backendCA.kind | default "ConfigMap" }}, name: {{ quote .backendCA.name }}}]
+{{- end }}
 {{- end }}
 {{- end }}

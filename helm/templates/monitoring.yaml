@@ -1,6 +1,8 @@
+{{- if include "aiex.enabled" . }}
+{{- $name := include "aiex.name" . }}
 {{- $monitoring := .Values.monitoring }}
 {{- if $monitoring.enabled }}
-{{- $job := printf "%s/%s" .Release.Namespace .Release.Name }}
+{{- $job := printf "%s/%s" .Release.Namespace $name }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -17,9 +19,8 @@ spec:
         # A pod keeps its name, and not its address.
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
 ---
-{{- $rules := .Files.Get "files/alerts.yaml" | replace `"aiex"` (quote $job) }}
-{{- $rules = $rules | replace "docs/runbooks/" $monitoring.runbookUrl }}
-{{- $rules = $rules | replace "10800" (int .Values.backup.alertAfterSeconds | toString) }}
+{{- $rules := .Files.Get "files/alerts.yaml" | replace "10800" (include "aiex.backupAlertSeconds" .) }}
+{{- $rules = $rules | replace `"aiex"` (quote $job) | replace "docs/runbooks/" $monitoring.runbookUrl }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -37,4 +38,5 @@ metadata:
     grafana_dashboard: "1"
 data:
   {{- (.Files.Glob "files/*.json").AsConfig | nindent 2 }}
+{{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- if and (include "aiex.enabled" .) .Values.networkPolicy.enabled }}
+{{- $name := include "aiex.name" . }}
 {{- $nodes := include "aiex.selector" (list . "node") }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -6,7 +7,7 @@ metadata:
   {{- include "aiex.metadata" (list . "") | nindent 2 }}
 spec:
   podSelector:
-    matchLabels: {app.kubernetes.io/name: aiex, app.kubernetes.io/instance: {{ quote .Release.Name }}}
+    matchLabels: {app.kubernetes.io/name: aiex, app.kubernetes.io/instance: {{ quote $name }}}
   policyTypes: [Ingress, Egress]
   ingress:
     - ports: [{port: 7400}]
@@ -31,7 +32,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- $nodes | nindent 14 }}
-    {{- range .Values.networkPolicy.egress }}
+    {{- range concat .Values.networkPolicy.egress (include "aiex.egress" . | fromJson).rules }}
     - {{ toJson . }}
     {{- end }}
 {{- end }}

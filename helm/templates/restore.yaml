@@ -1,9 +1,11 @@
+{{- if include "aiex.enabled" . }}
+{{- $name := include "aiex.name" . }}
 {{- with .Values.restore }}
 {{- $file := ternary "/backups" (print "/backups/" .) (eq . "latest") }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-{{ $.Release.Name }}-0
+  name: data-{{ $name }}-0
   namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "aiex.selector" (list $ "node") | nindent 4 }}
@@ -22,8 +24,7 @@ spec:
   backoffLimit: 0
   template:
     metadata:
-      labels:
-        {{- include "aiex.selector" (list $ "restore") | nindent 8 }}
+      {{- include "aiex.backupMetadata" (list $ "restore") | nindent 6 }}
     spec:
       {{- include "aiex.pod" $ | nindent 6 }}
       serviceAccountName: {{ quote $.Values.backup.serviceAccountName }}
@@ -48,7 +49,8 @@ spec:
             - {name: backups, mountPath: /backups, readOnly: true}
             - {name: secrets, mountPath: /etc/aiex/secrets}
       volumes:
-        - {name: data, persistentVolumeClaim: {claimName: data-{{ $.Release.Name }}-0}}
+        - {name: data, persistentVolumeClaim: {claimName: data-{{ $name }}-0}}
         - {name: secrets, secret: {secretName: {{ include "aiex.secret" $ | quote }}}}
-        {{- include "aiex.backupVolume" $ | nindent 8 }}
+        {{- include "aiex.backupVolumes" $ | nindent 8 }}
+{{- end }}
 {{- end }}

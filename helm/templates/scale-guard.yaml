@@ -1,9 +1,10 @@
-{{- if .Values.scaleGuard.enabled }}
-{{- $name := printf "scale-guard.%s.%s" .Release.Name .Release.Namespace }}
+{{- if and (include "aiex.enabled" .) .Values.scaleGuard.enabled }}
+{{- $name := include "aiex.name" . }}
+{{- $policy := printf "scale-guard.%s.%s" $name .Release.Namespace }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: {{ $name }}
+  name: {{ $policy }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -14,12 +15,12 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [statefulsets, statefulsets/scale]
-        resourceNames: [{{ quote .Release.Name }}]
+        resourceNames: [{{ quote $name }}]
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [configmaps]
-        resourceNames: [{{ quote .Release.Name }}]
+        resourceNames: [{{ quote $name }}]
   variables:
     - {name: members, expression: "[oldObject, object].map(it, string(it.?data.?members.orValue('')).findAll(':7401').size())"}
     - {name: before, expression: "oldObject.?spec.?replicas.orValue(0)"}
@@ -43,8 +44,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: {{ $name }}
+  name: {{ $policy }}
 spec:
-  policyName: {{ $name }}
+  policyName: {{ $policy }}
   validationActions: [Deny]
 {{- end }}

@@ -1,16 +1,16 @@
-{{- if .Values.secrets.create }}
-{{- $name := include "aiex.secret" . }}
+{{- if and (include "aiex.enabled" .) .Values.secrets.create }}
+{{- $secret := include "aiex.secret" . }}
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ quote $name }}
+  name: {{ quote $secret }}
   namespace: {{ quote .Release.Namespace }}
   annotations:
     # Disks and backups outlive the release, and cannot be read without it.
     helm.sh/resource-policy: keep
 immutable: true
 data:
-  {{- with lookup "v1" "Secret" .Release.Namespace $name }}
+  {{- with lookup "v1" "Secret" .Release.Namespace $secret }}
   {{- toYaml .data | nindent 2 }}
   {{- else }}
   cluster-secret: {{ randBytes 32 | sha256sum | b64enc }}

@@ -1,3 +1,4 @@
+{{- if include "aiex.enabled" . }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,3 +23,4 @@ spec:
     {{- include "aiex.selector" (list . "node") | nindent 4 }}
   ports:
     - {name: peer, port: 7401}
+{{- end }}

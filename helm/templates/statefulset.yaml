@@ -1,4 +1,5 @@
-{{- if not .Values.restore }}
+{{- if and (include "aiex.enabled" .) (not .Values.restore) }}
+{{- $name := include "aiex.name" . }}
 {{- $selector := include "aiex.selector" (list . "node") }}
 {{- $domain := include "aiex.podDomain" . }}
 {{- $tls := include "aiex.tlsSecret" . }}
@@ -9,10 +10,11 @@ metadata:
   {{- include "aiex.metadata" (list . "") | nindent 2 }}
   annotations:
     aiex/may-shrink-to: {{ quote .Values.scaleGuard.mayShrinkTo }}
+    aiex/chart: {{ quote .Chart.Name }}
     argocd.argoproj.io/sync-options: Prune=false
 spec:
   replicas: {{ .Values.replicas }}
-  serviceName: {{ .Release.Name }}-peers
+  serviceName: {{ $name }}-peers
   # No pod is ready without the others. Updates go one by one all the same.
   podManagementPolicy: Parallel
   minReadySeconds: {{ $rollout.minReadySeconds }}
@@ -28,6 +30,12 @@ spec:
         {{- merge (dict "checksum/config" (sha256sum .Values.config)) .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "aiex.pod" . | nindent 6 }}
+      {{- with include "aiex.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.scheduling.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
       terminationGracePeriodSeconds: {{ add $rollout.preStopSeconds $rollout.graceSeconds 12 }}
       topologySpreadConstraints:
         {{- range $key, $when := dict "topology.kubernetes.io/zone" .Values.scheduling.zones "kubernetes.io/hostname" .Values.scheduling.machines }}
@@ -42,6 +50,13 @@ spec:
             matchLabels:
               {{- $selector | nindent 14 }}
         {{- end }}
+      {{- with .Values.extraInitContainers }}
+      initContainers:
+        {{- range . }}
+        {{- $context := .securityContext | default (include "aiex.restricted" $ | fromYaml).securityContext }}
+        - {{ set (deepCopy .) "securityContext" $context | toJson }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: node
           {{- include "aiex.container" . | nindent 10 }}
@@ -55,8 +70,8 @@ spec:
             - {name: AIEX__CLUSTER__PEER_ADDRESS, value: "0.0.0.0:7401"}
             - {name: AIEX__CLUSTER__PEER_ADVERTISE, value: "$(POD_NAME).{{ $domain }}:7401"}
             - {name: AIEX__CLUSTER__GOSSIP_ADDRESS, value: "$(POD_IP):7402"}
-            - {name: AIEX__CLUSTER__FOUNDER, value: "{{ .Release.Name }}-0.{{ $domain }}:7401"}
-            - {name: AIEX__CLUSTER__JOIN, valueFrom: {configMapKeyRef: {name: {{ quote .Release.Name }}, key: members}}}
+            - {name: AIEX__CLUSTER__FOUNDER, value: "{{ $name }}-0.{{ $domain }}:7401"}
+            - {name: AIEX__CLUSTER__JOIN, valueFrom: {configMapKeyRef: {name: {{ quote $name }}, key: members}}}
             - name: AIEX__CLUSTER__ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: AIEX__CLUSTER__SECRET, value: "file:/etc/aiex/secrets/cluster-secret"}
@@ -69,6 +84,9 @@ spec:
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: client, containerPort: 7400}
             - {name: peer, containerPort: 7401}
@@ -88,12 +106,18 @@ spec:
             {{- if $tls }}
             - {name: tls, mountPath: /etc/aiex/tls}
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - {name: tmp, emptyDir: {sizeLimit: 256Mi}}
-        - {name: config, configMap: {name: {{ quote .Release.Name }}}}
+        - {name: config, configMap: {name: {{ quote $name }}}}
         - {name: secrets, secret: {secretName: {{ include "aiex.secret" . | quote }}}}
         {{- if $tls }}
         - {name: tls, secret: {secretName: {{ quote $tls }}}}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1

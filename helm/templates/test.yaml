@@ -1,3 +1,4 @@
+{{- if include "aiex.enabled" . }}
 # `helm test`: a project of one file is sent through the service and explained, which writes a session.
 apiVersion: v1
 kind: Pod
@@ -24,3 +25,4 @@ spec:
     {{- include "aiex.clientVolumes" . | nindent 4 }}
     - name: source
       downwardAPI: {items: [{path: mix.exs, fieldRef: {fieldPath: "metadata.annotations['aiex/source']"}}]}
+{{- end }}

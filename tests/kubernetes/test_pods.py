@@ -45,6 +45,9 @@ class Pods(TestCase):
             refused(command, "these pods hold data")
         self.assertIn("aiex-2", run("kubectl get configmap aiex -o jsonpath={.data.members}"))
 
+    def test_a_release_cannot_be_renamed(self) -> None:
+        refused("helm upgrade aiex ./helm --reuse-values --dry-run=server --set nameOverride=new", "fullnameOverride=aiex")
+
     def test_a_roll_of_all_pods_is_not_noticed(self) -> None:
         with unnoticed("roll of all pods"):
             run("kubectl rollout restart statefulset/aiex && kubectl rollout status statefulset/aiex")
