@@ -62,3 +62,45 @@ groups:
         annotations:
           summary: Most calls of {{ $labels.target }} fail.
           runbook_url: docs/runbooks/provider-failing.md
+      - alert: AiexTokensRefused
+        # A single expired token is normal. The gateway does not count refused tokens.
+        expr: sum by (job) (rate(aiex_rpc_seconds_count{job="aiex", code="unauthenticated"}[15m])) * 60 > 6
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Aiex refuses more than six calls a minute for their tokens.
+          runbook_url: docs/runbooks/tokens-refused.md
+      - alert: AiexCallsDenied
+        # The two metrics have different labels, so `or` keeps the series of both.
+        expr: |-
+          sum by (job) (rate(aiex_rpc_seconds_count{job="aiex", code="permission_denied"}[15m])
+            or rate(aiex_gateway_seconds_count{job="aiex", outcome="forbidden"}[15m])) * 60 > 6
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Roles or the policy deny more than six calls a minute.
+          runbook_url: docs/runbooks/calls-denied.md
+      - alert: AiexAuditSinkFailing
+        expr: max by (job, sink) (aiex_audit_sink_failing{job="aiex"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Audit sink {{ $labels.sink }} does not get all checkpoints.
+          runbook_url: docs/runbooks/audit-log.md
+      - alert: AiexAuditBacklog
+        # 1 MiB is the lowest audit.spool_bytes_max. A healthy node empties its spool within a second.
+        expr: aiex_audit_spool_bytes{job="aiex"} >= 1048576
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Audit records of {{ $labels.instance }} do not reach the replicated log.
+          runbook_url: docs/runbooks/audit-log.md
+      - alert: AiexAuditRecordsLost
+        # The counter appears with the first loss, which `increase` does not see.
+        expr: |-
+          increase(aiex_audit_unwritten_total{job="aiex"}[15m]) > 0 or (aiex_audit_unwritten_total{job="aiex"} > 0
+            unless last_over_time(aiex_audit_unwritten_total{job="aiex"}[15m] offset 15m))
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.instance }} failed to write audit records.
+          runbook_url: docs/runbooks/audit-log.md

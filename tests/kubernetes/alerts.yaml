@@ -101,3 +101,84 @@ tests:
               summary: Most calls of x fail.
               runbook_url: docs/runbooks/provider-failing.md
       - {alertname: AiexProviderFailing, eval_time: 25m}
+  - interval: 1m
+    input_series:
+      - {series: 'aiex_rpc_seconds_count{job="aiex",code="unauthenticated"}', values: 0+2x30 90+30x25 840+0x30}
+      - {series: 'aiex_rpc_seconds_count{job="aiex",code="ok"}', values: 0+99x90}
+    alert_rule_test:
+      - {alertname: AiexTokensRefused, eval_time: 30m}
+      - alertname: AiexTokensRefused
+        eval_time: 52m
+        exp_alerts:
+          - exp_labels: {job: aiex, severity: warning}
+            exp_annotations:
+              summary: Aiex refuses more than six calls a minute for their tokens.
+              runbook_url: docs/runbooks/tokens-refused.md
+      - {alertname: AiexTokensRefused, eval_time: 75m}
+  - interval: 1m
+    input_series:
+      - {series: 'aiex_rpc_seconds_count{job="aiex",code="permission_denied"}', values: 0+5x90}
+      - {series: 'aiex_gateway_seconds_count{job="aiex",outcome="forbidden"}', values: _x30 0+5x25 125+0x30}
+    alert_rule_test:
+      - {alertname: AiexCallsDenied, eval_time: 30m}
+      - alertname: AiexCallsDenied
+        eval_time: 53m
+        exp_alerts:
+          - exp_labels: {job: aiex, severity: warning}
+            exp_annotations:
+              summary: Roles or the policy deny more than six calls a minute.
+              runbook_url: docs/runbooks/calls-denied.md
+      - {alertname: AiexCallsDenied, eval_time: 75m}
+  - interval: 1m
+    input_series:
+      - {series: 'aiex_audit_sink_failing{job="aiex",instance="a",sink="0"}', values: 1 1 0 1+0x12 0}
+      - {series: 'aiex_audit_sink_failing{job="aiex",instance="b",sink="0"}', values: 0+0x20}
+    alert_rule_test:
+      - {alertname: AiexAuditSinkFailing, eval_time: 12m}
+      - alertname: AiexAuditSinkFailing
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {job: aiex, severity: warning, sink: "0"}
+            exp_annotations:
+              summary: Audit sink 0 does not get all checkpoints.
+              runbook_url: docs/runbooks/audit-log.md
+      - {alertname: AiexAuditSinkFailing, eval_time: 17m}
+  - interval: 1m
+    input_series:
+      - {series: 'aiex_audit_spool_bytes{job="aiex",instance="a"}', values: 9000+0x14 2000000+0x12 0}
+    alert_rule_test:
+      - {alertname: AiexAuditBacklog, eval_time: 24m}
+      - alertname: AiexAuditBacklog
+        eval_time: 26m
+        exp_alerts:
+          - exp_labels: {job: aiex, severity: warning, instance: a}
+            exp_annotations:
+              summary: Audit records of a do not reach the replicated log.
+              runbook_url: docs/runbooks/audit-log.md
+      - {alertname: AiexAuditBacklog, eval_time: 29m}
+  - interval: 1m
+    input_series:
+      - {series: 'aiex_audit_unwritten_total{job="aiex",instance="a"}', values: _x5 1+0x30}
+    alert_rule_test:
+      - {alertname: AiexAuditRecordsLost, eval_time: 4m}
+      - alertname: AiexAuditRecordsLost
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: aiex, severity: critical, instance: a}
+            exp_annotations:
+              summary: Node a failed to write audit records.
+              runbook_url: docs/runbooks/audit-log.md
+      - {alertname: AiexAuditRecordsLost, eval_time: 22m}
+  - interval: 1m
+    input_series:
+      - {series: 'aiex_audit_unwritten_total{job="aiex",instance="a"}', values: 1+0x30 2+0x30}
+    alert_rule_test:
+      - {alertname: AiexAuditRecordsLost, eval_time: 29m}
+      - alertname: AiexAuditRecordsLost
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {job: aiex, severity: critical, instance: a}
+            exp_annotations:
+              summary: Node a failed to write audit records.
+              runbook_url: docs/runbooks/audit-log.md
+      - {alertname: AiexAuditRecordsLost, eval_time: 48m}

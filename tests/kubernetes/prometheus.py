@@ -21,7 +21,7 @@ def start() -> subprocess.Popen[bytes]:
     values = "monitoring.enabled=true,backup.alertAfterSeconds=40"
     monitor, rules, _ = sorted(yaml.safe_load_all(run(f"helm template aiex helm -s templates/monitoring.yaml --set {values}")),
                                key=lambda one: ["PodMonitor", "PrometheusRule", "ConfigMap"].index(one["kind"]))
-    (STATE / "rules.yaml").write_text(re.sub(r'"for": "\d+m"', '"for": "4s"', json.dumps(rules["spec"])).replace("[15m]", "[20s]"))
+    (STATE / "rules.yaml").write_text(re.sub(r'"for": "\d+m"', '"for": "4s"', json.dumps(rules["spec"])).replace("15m", "20s"))
     # What the operator makes of a PodMonitor.
     [endpoint] = monitor["spec"]["podMetricsEndpoints"]
     selector = ",".join(map("=".join, monitor["spec"]["selector"]["matchLabels"].items()))

@@ -6,6 +6,8 @@ import time
 from unittest import TestCase
 from unittest.mock import patch
 
+import yaml
+
 import earlier
 import prometheus
 import provider
@@ -20,6 +22,11 @@ CALL_A_MODEL = """curl -sSf "$AIEX_ENDPOINT/v1/chat/completions" -H "authorizati
 def kill(pod: str) -> str:
     """The script that ends a pod's process at once; the cluster's namespace shows no others."""
     return f"kill -9 $(for id in $(pgrep -x aiex-node); do grep -qzx POD_NAME={pod} /proc/$id/environ && echo $id; done)"
+
+
+def list_models(pod: str, times: int) -> str:
+    """The script that makes one pod write so many audit records; it needs no quorum."""
+    return f'curl -sS "{pod}.aiex-peers.aiex.svc:7400/v1/models?[1-{times}]" -H "authorization: Bearer $AIEX_TOKEN" > /dev/null'
 
 
 def versions() -> set[str]:
@@ -44,6 +51,30 @@ class Drills(TestCase):
 
     def setUp(self) -> None:
         wait_until_whole()
+
+    def test_audit_records_are_lost(self) -> None:
+        spool = disk_of("data-aiex-1") / "node/audit-spool"
+        with alert("AiexAuditRecordsLost", f"mv {spool} {spool}.away; {list_models('aiex-1', times=1)}"):
+            self.assertIn("could not flush", manual("runbooks/audit-log", "Find the cause"))
+            run(f"mv {spool}.away {spool}")
+
+    def test_audit_records_wait_for_a_quorum(self) -> None:
+        machines = f"{machine_of('aiex-0')} {machine_of('aiex-1')}"
+        fault = f"kubectl cordon {machines}; kubectl delete pod aiex-0 aiex-1; {list_models('aiex-2', times=8000)}"
+        with alert("AiexAuditBacklog", fault):
+            manual("runbooks/lost-quorum", "Bring the pods back", MACHINES=machines)
+
+    def test_audit_sink_lacks_its_volume(self) -> None:
+        config = yaml.safe_load((ROOT / "tests/kubernetes/values.yaml").read_text())["config"]
+        (file := STATE / "sink.toml").write_text(config + '[[audit.sink]]\nkind = "file"\npath = "/mnt/audit/checkpoints.jsonl"')
+        upgrade(f"--set-file config={file}")
+        wait_until("the alert fires", lambda: fires("AiexAuditSinkFailing"))
+        self.assertIn("to a sink", manual("runbooks/audit-log", "Find the cause"))
+        upgrade("""--set serviceAccount.create=true --set-json 'extraVolumes=[{"name": "audit", "emptyDir": {}}]' \
+          --set-json 'extraVolumeMounts=[{"name": "audit", "mountPath": "/mnt/audit"}]'""")
+        wait_until("all nodes write to it", lambda: len(prometheus.query("aiex_audit_sink_failing == 0")) == 3)
+        wait_until("the alert ends", lambda: not fires("AiexAuditSinkFailing"))
+        upgrade("-f tests/kubernetes/values.yaml")
 
     def test_backups_to_a_claim_lose_less_than_a_minute(self) -> None:
         claim = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
@@ -153,6 +184,14 @@ class Drills(TestCase):
         for file in ROOT.glob("helm/files/*.json"):
             for panel in json.loads(file.read_text().replace("$job", "aiex/aiex").replace("$__rate_interval", "1m"))["panels"]:
                 wait_until(f"{panel['title']} has data", lambda: prometheus.query(panel["targets"][0]["expr"]))
+
+    def test_refused_tokens_and_denied_calls(self) -> None:
+        viewer = run("aiex create token --user visitor --role viewer").strip()
+        for name, token, page, words in [("AiexTokensRefused", f"aiex_{'0' * 16}_{'0' * 64}", "tokens-refused", "unauthenticated"),
+                                         ("AiexCallsDenied", viewer, "calls-denied", "visitor")]:
+            wait_until(f"{name} fires", lambda: attempt("aiex set cluster --moves on", AIEX_TOKEN=token).returncode and fires(name))
+            self.assertIn(words, manual(f"runbooks/{page}", "Find the caller"))
+            wait_until(f"{name} ends", lambda: not fires(name))
 
     def test_scaling(self) -> None:
         with unnoticed("3 to 5 to 3"):
