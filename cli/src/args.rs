@@ -228,6 +228,9 @@ pub(crate) enum Command {
         /// Show a code for a browser on another machine
         #[arg(long)]
         device: bool,
+        /// Read a CI job's OIDC token from standard input
+        #[arg(long, conflicts_with = "device")]
+        id_token_stdin: bool,
     },
     /// Log out on this machine
     Logout,

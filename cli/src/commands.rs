@@ -199,7 +199,10 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Report(ReportWhat::Compliance { directory, since }) => {
             report_compliance::run(invocation, &directory, since)
         }
-        Command::Login { device } => login::login(invocation, device),
+        Command::Login {
+            device,
+            id_token_stdin,
+        } => login::login(invocation, device, id_token_stdin),
         Command::Logout => login::logout(invocation),
         Command::Verify(VerifyWhat::Audit(args)) => verify_audit::run(invocation, &args),
         Command::Prove(ProveWhat::Audit { directory, record }) => {

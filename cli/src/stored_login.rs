@@ -94,12 +94,20 @@ impl LoginFile {
         // on a thread of its own: the caller may be inside a runtime
         let renewed = thread::spawn(move || to_end(renew(route, request))).join();
         match renewed.map_err(|_| Error::internal("the login renewal was interrupted"))? {
-            Ok(login) if login.token.is_empty() => self
-                .write(StoredLogin {
+            Ok(login) if login.token.is_empty() => {
+                let known = self.write(StoredLogin {
                     renewal: login.renewal,
                     ..known
-                })
-                .map(Some),
+                })?;
+                if login.failure.is_empty() || now_unix_ms() < known.expires_unix_ms {
+                    return Ok(Some(known));
+                }
+                Err(Error::refused(
+                    ErrorCode::Unavailable,
+                    format!("the login could not be renewed: {}", login.failure),
+                    "try again, or log in again: aiex login",
+                ))
+            }
             Ok(login) => self.write(StoredLogin::of(&login)).map(Some),
             Err(error) if !is_final(&error) && now_unix_ms() < known.expires_unix_ms => {
                 Ok(Some(known))
@@ -113,9 +121,12 @@ impl LoginFile {
         self.write(StoredLogin::of(login)).map(drop)
     }
 
-    pub(crate) fn remove(&self) -> Result<(), Error> {
+    /// Removes the login, and returns its latest renewal if it has one.
+    pub(crate) fn remove(&self) -> Result<Option<String>, Error> {
         let _turn = self.lock()?;
-        fs::remove_file(&self.path).map_err(|error| Error::file("remove", &self.path, &error))
+        let renewal = self.read().ok().flatten().map(|login| login.renewal);
+        fs::remove_file(&self.path).map_err(|error| Error::file("remove", &self.path, &error))?;
+        Ok(renewal.filter(|it| !it.is_empty()))
     }
 
     fn keep_renewing(&self, token: &Token, mut login: StoredLogin) {

@@ -4,17 +4,19 @@ use crate::harness::{Background, Company, WITHIN, Words, assert_has, text};
 use aiex_tests::{CommandLine, installed, run_to_end, wait_for_exit, wait_until};
 use anyhow::Result;
 use serde_json::{Value, json};
+use std::net::TcpListener;
 use std::process::Command;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 struct IdentityProvider {
-    process: Background,
+    _process: Background,
+    issuer: String,
     home: TempDir,
 }
 
 impl IdentityProvider {
-    /// With a cluster that trusts it; `more` follows its settings in `[sign_on]`.
+    /// With a cluster that trusts it; `more` follows its settings in `[sign_on]`, with `ISSUER` replaced.
     fn start(nodes: usize, more: &str) -> Result<(Self, Company)> {
         let home = tempfile::tempdir()?;
         std::fs::write(home.path().join("secret"), "secret-of-the-test")?;
@@ -22,15 +24,16 @@ impl IdentityProvider {
         node.arg("security/judges/identity/provider.mjs")
             .args([installed("identity")?, home.path().join("accounts")]);
         node.stderr(std::fs::File::create(home.path().join("log"))?);
+        let process = Background::start(&mut node)?;
         let provider = Self {
-            process: Background::start(&mut node)?,
+            issuer: process.line_with("http")?,
+            _process: process,
             home,
         };
         provider.set(&json!({"ana": account("ana", "elixir")}))?;
-        let (issuer, folder) = (
-            provider.process.line_with("http")?,
-            provider.home.path().display(),
-        );
+        let issuer = &provider.issuer;
+        let folder = provider.home.path().display();
+        let more = more.replace("ISSUER", issuer);
         let company = Company::start(
             nodes,
             &format!(
@@ -173,4 +176,111 @@ fn a_revocation_holds_at_once_and_a_node_that_is_cut_off_stops_believing() -> Re
     assert_has(&company.admin.run(["list", "nodes"])?.stdout, "n1");
     company.cluster.nodes[1].restart()?;
     wait_until("it believes again", WITHIN, || Ok(!refuses(&company)?))
+}
+
+#[test]
+fn a_login_survives_a_userinfo_outage_and_logout_revokes_it_at_the_provider() -> Result<()> {
+    let (provider, company) = IdentityProvider::start(1, "token_ms = 4000")?;
+    let ana = company.admin.clone().with_token(None);
+    assert_has(&login(&ana, "ana", "")?, "logged in");
+    let outage = provider.home.path().join("accounts.outage");
+    std::fs::write(&outage, "")?;
+    wait_until("the token expires and the reason is shown", WITHIN, || {
+        Ok(ana
+            .run(["show", "token"])?
+            .stderr
+            .contains("userinfo could not be read"))
+    })?;
+    std::fs::remove_file(outage)?;
+    // Each attempt rotated the refresh token, and this provider revokes the grant when it sees an old one.
+    ana.ends(0, "show token")?;
+    let log = || std::fs::read_to_string(provider.home.path().join("log"));
+    assert!(!log()?.contains("grant.revoked"));
+    assert_eq!(
+        ana.json("logout")?,
+        json!({"revoked": true, "revoked_at_provider": true})
+    );
+    assert_has(&log()?, "grant.revoked");
+    assert_eq!(
+        company.records("--action sign_on.revoke")?[0]["user"],
+        "ana@example.com"
+    );
+    Ok(())
+}
+
+#[test]
+fn the_callback_uses_the_first_free_registered_port() -> Result<()> {
+    let first = TcpListener::bind("127.0.0.1:0")?;
+    let second = TcpListener::bind("127.0.0.1:0")?;
+    let ports = [first.local_addr()?.port(), second.local_addr()?.port()];
+    let (_provider, company) = IdentityProvider::start(1, &format!("callback_ports = {ports:?}"))?;
+    let ana = company.admin.with_token(None);
+    let refused = ana.run(["login"])?.stderr;
+    for port in ports {
+        assert_has(&refused, &format!("port {port}: "));
+    }
+    drop(second);
+    assert_has(&login(&ana, "ana", "")?, "logged in");
+    let again =
+        Background::start(&mut ana.program("sh", ["-c", "exec \"$AIEX_BINARY\" login 2>&1"])?)?;
+    assert_has(
+        &again.line_with("http://")?,
+        &format!("%3A{}%2Fcallback", ports[1]),
+    );
+    Ok(())
+}
+
+#[test]
+fn a_ci_job_exchanges_its_id_token_for_a_short_one() -> Result<()> {
+    let rule = |repository: &str, user: &str, token_ms: u64| {
+        format!(
+            r#"[[sign_on.workload]]
+            issuer = "ISSUER"
+            audience = "cluster"
+            claims = {{ repository = "{repository}" }}
+            user = "{user}"
+            roles = ["developer"]
+            scopes = ["session"]
+            token_ms = {token_ms}
+            "#
+        )
+    };
+    let rules = [
+        rule("shop", "ci", 600_000),
+        rule("brief", "ci", 1_000),
+        rule("twin", "ana@example.com", 1_000),
+    ];
+    let (provider, company) = IdentityProvider::start(1, &rules.concat())?;
+    let job = company.admin.clone().with_token(None);
+    let exchange = |repository: &str| {
+        let url = format!(
+            "{}/job?aud=cluster&sub=run-7&repository={repository}",
+            provider.issuer
+        );
+        let script =
+            format!("curl -s --noproxy '*' '{url}' | \"$AIEX_BINARY\" login --id-token-stdin");
+        run_to_end(&mut job.program("sh", ["-c", &script])?)
+    };
+    assert_has(&exchange("fork")?.stderr, r#"repository = "fork""#);
+    exchange("brief")?.expect(0)?;
+    wait_until("the token expires", WITHIN, || {
+        Ok(job.run(["list", "sessions"])?.code == Some(3))
+    })?;
+    // More jobs than a person may have logins: only the expired token is removed.
+    for _ in 0..22 {
+        let ran = exchange("shop")?;
+        assert_has(ran.expect(0)?, "logged in as ci (developer)");
+        assert_eq!(ran.stderr, "");
+    }
+    assert_eq!(company.records("--action token.removed")?.len(), 1);
+    assert_eq!(
+        company.records("--action token.issued")?[0]["details"]["workload"],
+        "run-7"
+    );
+    job.ends(0, "list sessions")?;
+    assert_has(&job.run(["list", "tokens"])?.stderr, "for session only");
+
+    assert_has(&login(&job, "ana", "")?, "logged in");
+    assert_has(&exchange("twin")?.stderr, "another account");
+    Ok(())
 }

@@ -10,23 +10,36 @@ use crate::stored_login::{LoginFile, is_final};
 use aiex_client::Client;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
-    BeginSignOnRequest, FinishSignOnRequest, Login, RevokeTokenRequest, WhoAmIRequest,
+    BeginSignOnRequest, ExchangeIdTokenRequest, FinishSignOnRequest, Login, RevokeRenewalRequest,
+    RevokeTokenRequest, WhoAmIRequest,
 };
 use browser_callback::BrowserCallback;
 use serde_json::json;
+use std::io::Read as _;
 use std::process::Stdio;
 use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(600);
 /// What RFC 8628 adds to the interval when the provider says `slow_down`.
 const SLOW_DOWN_S: u64 = 5;
+/// Fits the largest message that a node accepts without a token.
+const ID_TOKEN_BYTES_MAX: u64 = 30 << 10;
 
-pub(super) fn login(invocation: &Invocation, device: bool) -> Result<Exit, Error> {
+pub(super) fn login(
+    invocation: &Invocation,
+    device: bool,
+    id_token_stdin: bool,
+) -> Result<Exit, Error> {
     let (file, output) = (login_file(invocation)?, &invocation.output);
+    let id_token = id_token_stdin.then(read_id_token).transpose()?;
     let login = invocation.block_on(async {
         let client = file.route(None)?.connect().await?;
         let flow = async {
-            if device {
+            if let Some(id_token) = id_token {
+                Ok(client
+                    .exchange_id_token(ExchangeIdTokenRequest { id_token })
+                    .await?)
+            } else if device {
                 on_device(invocation, &client).await
             } else {
                 in_browser(invocation, &client).await
@@ -53,7 +66,7 @@ pub(super) fn login(invocation: &Invocation, device: bool) -> Result<Exit, Error
         };
         printable(&format!("logged in as {user} ({}){team}", roles.join(", "))).into_owned()
     })?;
-    if login.renewal.is_empty() {
+    if login.renewal.is_empty() && !id_token_stdin {
         output.warn(
             "this login cannot be renewed: the identity provider has to grant offline_access",
         );
@@ -80,18 +93,18 @@ pub(super) fn logout(invocation: &Invocation) -> Result<Exit, Error> {
                 Ok(())
             })
         });
-    file.remove()?;
+    let renewal = file.remove()?;
     let failure = revoked.err().filter(|error| !is_final(error));
     if let Some(error) = &failure {
         invocation.output.warn(&printable(&format!(
             "the login was removed from this machine, but could not be revoked: {error}"
         )));
     }
+    let at_provider = renewal.is_some_and(|it| revoke_at_provider(invocation, &file, it));
+    let report = json!({"revoked": failure.is_none(), "revoked_at_provider": at_provider});
     invocation
         .output
-        .either(&json!({"revoked": failure.is_none()}), |_| {
-            "logged out".to_owned()
-        })?;
+        .either(&report, |_| "logged out".to_owned())?;
     Ok(Exit::Done)
 }
 
@@ -104,13 +117,57 @@ pub(super) fn show_token(invocation: &Invocation) -> Result<Exit, Error> {
     Ok(Exit::Done)
 }
 
+/// Only warns on failure: the login is already gone from this machine.
+fn revoke_at_provider(invocation: &Invocation, file: &LoginFile, renewal: String) -> bool {
+    let revoked = invocation.block_on(async {
+        let client = file.route(None)?.connect().await?;
+        match client
+            .revoke_renewal(RevokeRenewalRequest { renewal })
+            .await
+        {
+            // An older node does not have this call.
+            Err(error) if error.code == ErrorCode::InvalidArgument => Ok(false),
+            reply => Ok(reply?.revoked),
+        }
+    });
+    revoked.unwrap_or_else(|error| {
+        invocation.output.warn(&printable(&format!(
+            "the refresh token could not be revoked at the identity provider: {error}"
+        )));
+        false
+    })
+}
+
+fn read_id_token() -> Result<String, Error> {
+    let unusable = |reason: String| {
+        Error::usage(
+            format!("standard input holds no ID token: {reason}"),
+            "pipe the token in: printenv ID_TOKEN | aiex login --id-token-stdin",
+        )
+    };
+    let mut input = Vec::new();
+    let read = std::io::stdin()
+        .take(ID_TOKEN_BYTES_MAX + 1)
+        .read_to_end(&mut input);
+    if read.map_err(|error| unusable(error.to_string()))? as u64 > ID_TOKEN_BYTES_MAX {
+        return Err(unusable(format!("it is above {ID_TOKEN_BYTES_MAX} bytes")));
+    }
+    aiex_secret::key(&input).map_err(|flaw| unusable(flaw.to_string()))
+}
+
 async fn in_browser(invocation: &Invocation, client: &Client) -> Result<Login, Error> {
-    let callback = BrowserCallback::listen().await?;
-    let begun = client
-        .begin_sign_on(BeginSignOnRequest {
-            callback_port: callback.port.into(),
+    let begin = |port: u16| {
+        client.begin_sign_on(BeginSignOnRequest {
+            callback_port: port.into(),
         })
-        .await?;
+    };
+    let mut callback = BrowserCallback::listen().await?;
+    let mut begun = begin(callback.port).await?;
+    let registered = &begun.callback_ports;
+    if !registered.is_empty() && !registered.contains(&callback.port.into()) {
+        callback = BrowserCallback::listen_on(registered).await?;
+        begun = begin(callback.port).await?;
+    }
     invocation.output.question(&format!(
         "sign on in a browser on this machine (elsewhere: --device):\n{}\n",
         printable(&begun.url)

@@ -1,21 +1,29 @@
-//! `[sign_on]`: the provider, and what its claims make of a person.
+//! `[sign_on]`: the provider, the client registered there, and who gets which roles.
 
 use crate::Error;
+use crate::workload::WorkloadRule;
 use aiex_security::AccessRole;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::collections::BTreeSet;
 use url::{Host, Url};
 
 /// The same on every node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Config {
+    /// Empty when only workloads sign on.
     pub issuer: String,
     pub client_id: String,
     /// `env:NAME` or `file:PATH`; absent for a public client.
     pub client_secret: Option<String>,
-    pub scopes: Vec<String>,
+    /// Absent: chosen from the provider's metadata, as are `scopes` and `prompt`.
+    pub(crate) client_auth: Option<ClientAuth>,
+    pub(crate) scopes: Option<Vec<String>>,
+    /// An empty text sends no `prompt` parameter.
+    pub(crate) prompt: Option<String>,
+    /// The ports of the registered redirect URIs; empty when the provider accepts any.
+    pub callback_ports: Vec<u16>,
+    /// False for a provider where revoking one refresh token ends the user's other logins too.
+    pub(crate) revoke_at_logout: bool,
     /// The claim that is the user's name here. People must not be able to choose it.
     pub user_claim: String,
     pub groups_claim: String,
@@ -23,26 +31,27 @@ pub struct Config {
     pub token_ms: u64,
     /// After this long the person signs on again.
     pub login_ms: u64,
-    group: Vec<GroupMapping>,
+    pub(crate) group: Vec<GroupMapping>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) workload: Vec<WorkloadRule>,
+}
+
+/// Where the client secret is sent: in the Authorization header or in the form.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) enum ClientAuth {
+    #[serde(rename = "client_secret_basic")]
+    Basic,
+    #[serde(rename = "client_secret_post")]
+    Post,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct GroupMapping {
-    name: String,
+pub(crate) struct GroupMapping {
+    pub(crate) name: String,
     #[serde(default)]
-    roles: Vec<AccessRole>,
-    team: Option<String>,
-}
-
-/// A person as the provider vouches for them now.
-pub struct Identity {
-    /// The provider's own name for the account, which never changes.
-    pub subject: String,
-    pub user: String,
-    pub roles: Vec<AccessRole>,
-    pub team: Option<String>,
-    pub refresh_token: Option<String>,
+    pub(crate) roles: Vec<AccessRole>,
+    pub(crate) team: Option<String>,
 }
 
 impl Default for Config {
@@ -51,14 +60,17 @@ impl Default for Config {
             issuer: String::new(),
             client_id: String::new(),
             client_secret: None,
-            scopes: ["openid", "email", "groups", "offline_access"]
-                .map(str::to_owned)
-                .into(),
+            client_auth: None,
+            scopes: None,
+            prompt: None,
+            callback_ports: Vec::new(),
+            revoke_at_logout: true,
             user_claim: "email".to_owned(),
             groups_claim: "groups".to_owned(),
             token_ms: 15 * 60_000,
             login_ms: 7 * 24 * 3_600_000,
             group: Vec::new(),
+            workload: Vec::new(),
         }
     }
 }
@@ -66,9 +78,26 @@ impl Default for Config {
 impl Config {
     /// Says which setting is wrong.
     pub fn check(&self) -> Result<(), String> {
+        for (number, rule) in (1..).zip(&self.workload) {
+            rule.check()
+                .map_err(|flaw| format!("[[sign_on.workload]] number {number}: {flaw}"))?;
+        }
+        let is_for_people =
+            self.has_provider() || !self.client_id.is_empty() || !self.group.is_empty();
+        if !is_for_people && !self.workload.is_empty() {
+            return Ok(());
+        }
         protected(&self.issuer).map_err(|error| format!("sign_on.issuer: {error}"))?;
         let flaws = [
             (self.client_id.is_empty(), "sign_on.client_id is missing"),
+            (
+                self.client_auth.is_some() && self.client_secret.is_none(),
+                "sign_on.client_auth needs sign_on.client_secret",
+            ),
+            (
+                self.callback_ports.contains(&0),
+                "sign_on.callback_ports has the port 0; remove the setting to use any free port",
+            ),
             (
                 !(1_000..=self.login_ms).contains(&self.token_ms),
                 "sign_on.token_ms is not between 1000 and sign_on.login_ms",
@@ -89,54 +118,10 @@ impl Config {
         self.group.iter().any(|group| group.team.is_some())
     }
 
-    pub(crate) fn identity(
-        &self,
-        claims: &Value,
-        refresh_token: Option<String>,
-    ) -> Result<Identity, Error> {
-        let text = |name: &str| {
-            let missing = || Error::Protocol(format!("the ID token has no claim {name:?}"));
-            claims[name].as_str().map(str::to_owned).ok_or_else(missing)
-        };
-        let user = text(&self.user_claim)?;
-        if self.user_claim == "email"
-            && claims["email_verified"] != true
-            && claims["email_verified"] != "true"
-        {
-            return Err(Error::Refused(format!(
-                "the identity provider has not verified the address {user}; if it never verifies addresses, set sign_on.user_claim to another claim"
-            )));
-        }
-        let groups = self
-            .group
-            .iter()
-            .filter(|group| names(&claims[&self.groups_claim], &group.name));
-        let roles: BTreeSet<_> = groups
-            .clone()
-            .flat_map(|group| group.roles.iter().copied())
-            .collect();
-        if roles.is_empty() {
-            return Err(Error::Refused(format!(
-                "{user} is in no group that has a role in this cluster"
-            )));
-        }
-        let team = groups.filter_map(|group| group.team.clone()).next();
-        Ok(Identity {
-            subject: text("sub")?,
-            user,
-            roles: roles.into_iter().collect(),
-            team,
-            refresh_token,
-        })
+    /// True when people can sign on, and not only workloads.
+    pub const fn has_provider(&self) -> bool {
+        !self.issuer.is_empty()
     }
-}
-
-/// True when a claim is this text, or a list that has it.
-pub(crate) fn names(claim: &Value, wanted: &str) -> bool {
-    claim == wanted
-        || claim
-            .as_array()
-            .is_some_and(|all| all.iter().any(|one| one == wanted))
 }
 
 /// An address to which a secret may go.

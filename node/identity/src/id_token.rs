@@ -1,6 +1,6 @@
 //! Verifies an ID token (OpenID Connect Core 3.1.3.7). RS256 and ES256 only, with the provider's published keys only.
 
-use crate::config::names;
+use crate::claims::names;
 use crate::{Config, Error};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD as BASE64, Engine as _};
 use ring::signature::{
@@ -20,15 +20,29 @@ pub(crate) fn verify(
     now_unix_ms: i64,
 ) -> Result<Value, Error> {
     let wrong = |what: &str| Error::Protocol(format!("the provider's ID token {what}"));
+    let claims = current_claims(token, keys, &config.issuer, now_unix_ms).map_err(wrong)?;
+    let client = config.client_id.as_str();
+    if !names(&claims["aud"], client) || claims.get("azp").is_some_and(|party| party != client) {
+        return Err(wrong("is for another client"));
+    }
+    if nonce.is_some_and(|nonce| claims["nonce"] != nonce) {
+        return Err(wrong("belongs to another sign-on"));
+    }
+    Ok(claims)
+}
+
+/// Checks signature, issuer and times. The caller must check the audience.
+pub(crate) fn current_claims(
+    token: &str,
+    keys: &Value,
+    issuer: &str,
+    now_unix_ms: i64,
+) -> Result<Value, &'static str> {
     let claims = signed_claims(token, keys)
-        .ok_or_else(|| wrong("is not signed with one of its keys by RS256 or ES256"))?;
-    let (now, client) = (now_unix_ms as f64 / 1000.0, config.client_id.as_str());
+        .ok_or("is not signed with one of the issuer's keys by RS256 or ES256")?;
+    let now = now_unix_ms as f64 / 1000.0;
     let checks = [
-        (claims["iss"] == config.issuer, "has a different issuer"),
-        (
-            names(&claims["aud"], client) && claims.get("azp").is_none_or(|party| party == client),
-            "is for another client",
-        ),
+        (claims["iss"] == issuer, "has a different issuer"),
         (
             claims["exp"]
                 .as_f64()
@@ -41,19 +55,21 @@ pub(crate) fn verify(
                 .is_none_or(|start| start.as_f64().is_some_and(|start| start < now + LEEWAY_S)),
             "is not valid yet; compare the clocks",
         ),
-        (
-            nonce.is_none_or(|nonce| claims["nonce"] == nonce),
-            "belongs to another sign-on",
-        ),
     ];
     checks
         .iter()
         .find(|(holds, _)| !holds)
-        .map_or(Ok(claims), |(_, what)| Err(wrong(what)))
+        .map_or(Ok(claims), |(_, what)| Err(*what))
 }
 
-fn signed_claims(token: &str, keys: &Value) -> Option<Value> {
-    let json = |part: &str| serde_json::from_slice::<Value>(&BASE64.decode(part).ok()?).ok();
+/// The issuer that a token names, only to choose among the configured ones.
+pub(crate) fn unverified_issuer(token: &str) -> Option<String> {
+    json(token.split('.').nth(1)?)?["iss"]
+        .as_str()
+        .map(str::to_owned)
+}
+
+pub(crate) fn signed_claims(token: &str, keys: &Value) -> Option<Value> {
     let (signed, signature) = token.rsplit_once('.')?;
     let (header, claims) = signed.split_once('.')?;
     let (header, signature) = (
@@ -87,6 +103,10 @@ fn signed_claims(token: &str, keys: &Value) -> Option<Value> {
         .filter(|key| key["use"] != "enc")
         .find_map(verifies)?;
     json(claims)
+}
+
+fn json(part: &str) -> Option<Value> {
+    serde_json::from_slice(&BASE64.decode(part).ok()?).ok()
 }
 
 #[cfg(test)]

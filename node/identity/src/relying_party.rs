@@ -1,21 +1,18 @@
-//! The calls to the provider: discovery, the code flow with PKCE, the device flow (RFC 8628) and renewal.
-//!
-//! Discovery and keys are read each time: sign-ons are rare, and a key that was withdrawn is never believed.
+//! The flows: authorization code and device (RFC 8628), both with PKCE; renewal; revocation (RFC 7009); and the
+//! exchange of a CI job's ID token.
 
-use crate::config::{is_loopback, protected};
-use crate::{Config, Error, Identity, id_token};
+use crate::config::ClientAuth;
+use crate::issuer::{IssuerClient, IssuerResponse, endpoint, field};
+use crate::metadata::ProviderMetadata;
+use crate::{Config, Error, Identity, WorkloadGrant, claims, id_token, workload};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD as BASE64, Engine as _};
-use reqwest::RequestBuilder;
 use ring::digest::{SHA256, digest};
 use ring::rand::{SystemRandom, generate};
 use secrecy::{ExposeSecret as _, SecretString};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::time::Duration;
-use url::{Url, form_urlencoded};
+use std::collections::BTreeMap;
 
-const ANSWER_WITHIN: Duration = Duration::from_secs(8);
-const ANSWER_BYTES_MAX: usize = 1 << 20;
 const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
 /// Between two polls, unless the provider says.
 const POLL_S: u64 = 5;
@@ -24,7 +21,8 @@ const POLL_S: u64 = 5;
 pub struct RelyingParty {
     pub config: Config,
     secret: Option<SecretString>,
-    client: reqwest::Client,
+    /// The provider and the issuers of workloads. No other is ever contacted.
+    issuers: BTreeMap<String, IssuerClient>,
 }
 
 /// What the person is to do.
@@ -46,6 +44,8 @@ pub enum PendingSignOn {
     },
     Device {
         device_code: String,
+        /// Absent in a ticket from an older node.
+        verifier: Option<String>,
     },
 }
 
@@ -55,42 +55,49 @@ pub enum SignOnStep {
     Waiting { slow_down: bool },
 }
 
+/// A refresh that the provider granted.
+pub struct RenewedSignOn {
+    /// The token for the next attempt, even if `identity` is an error: the old one may be spent.
+    pub refresh_token: String,
+    pub identity: Result<Identity, Error>,
+}
+
 impl RelyingParty {
     /// Asks nobody yet.
     pub fn new(config: Config, secret: Option<SecretString>) -> Result<Self, Error> {
-        let mut client = reqwest::Client::builder()
-            .timeout(ANSWER_WITHIN)
-            .redirect(reqwest::redirect::Policy::none());
-        if is_loopback(&protected(&config.issuer)?) {
-            client = client.no_proxy();
+        let mut issuers = BTreeMap::new();
+        let of_workloads = config.workload.iter().map(|rule| &rule.issuer);
+        for issuer in of_workloads.chain(config.has_provider().then_some(&config.issuer)) {
+            if !issuers.contains_key(issuer) {
+                issuers.insert(issuer.clone(), IssuerClient::new(issuer)?);
+            }
         }
         Ok(Self {
-            client: client.build().map_err(unreachable)?,
             config,
             secret,
+            issuers,
         })
     }
 
     /// Begins the code flow, which ends at this port of the person's own machine.
     pub async fn begin_in_browser(&self, port: u16) -> Result<BegunSignOn, Error> {
-        let mut url = endpoint(&self.discover().await?, "authorization_endpoint")?;
+        let metadata = self.provider()?.discover().await?;
+        let mut url = metadata.endpoint("authorization_endpoint")?;
         let (state, nonce, verifier) = (random()?, random()?, random()?);
         let redirect_uri = format!("http://127.0.0.1:{port}/callback");
         url.query_pairs_mut().extend_pairs([
             ("response_type", "code"),
             ("client_id", &self.config.client_id),
             ("redirect_uri", &redirect_uri),
-            ("scope", &self.config.scopes.join(" ")),
-            // the condition for offline_access
-            ("prompt", "consent"),
+            ("scope", &metadata.scope(&self.config)),
             ("state", &state),
             ("nonce", &nonce),
-            (
-                "code_challenge",
-                &BASE64.encode(digest(&SHA256, verifier.as_bytes())),
-            ),
+            ("code_challenge", &challenge(&verifier)),
             ("code_challenge_method", "S256"),
         ]);
+        if let Some(prompt) = metadata.prompt(&self.config) {
+            url.query_pairs_mut().append_pair("prompt", prompt);
+        }
         Ok(BegunSignOn {
             url: url.into(),
             code: state,
@@ -105,12 +112,27 @@ impl RelyingParty {
 
     /// Begins the device flow.
     pub async fn begin_on_device(&self) -> Result<BegunSignOn, Error> {
-        let url = endpoint(&self.discover().await?, "device_authorization_endpoint")?;
-        let answer = accepted(
-            self.post(url, &[("scope", &self.config.scopes.join(" "))])
-                .await?,
-        )?;
+        const ENDPOINT: &str = "device_authorization_endpoint";
+        let metadata = self.provider()?.discover().await?;
+        let verifier = random()?;
+        let form = [
+            ("client_id", self.config.client_id.as_str()),
+            ("scope", &metadata.scope(&self.config)),
+            ("code_challenge", &challenge(&verifier)),
+            ("code_challenge_method", "S256"),
+        ];
+        // At this endpoint some providers read the client only from the form, and others reject it there beside an
+        // Authorization header. The metadata does not say which, and the request is safe to repeat.
+        let mut response = self.post(&metadata, ENDPOINT, &form).await?;
+        if self.secret.is_some()
+            && matches!(response.error(), Some("invalid_request" | "invalid_client"))
+        {
+            response = self.post(&metadata, ENDPOINT, &form[1..]).await?;
+        }
+        let answer = response.document()?;
         let url = endpoint(&answer, "verification_uri_complete")
+            // Google's spelling
+            .or_else(|_| endpoint(&answer, "verification_url"))
             .or_else(|_| endpoint(&answer, "verification_uri"))?;
         Ok(BegunSignOn {
             url: url.into(),
@@ -118,6 +140,7 @@ impl RelyingParty {
             poll_s: answer["interval"].as_u64().unwrap_or(POLL_S),
             pending: PendingSignOn::Device {
                 device_code: field(&answer, "device_code")?.to_owned(),
+                verifier: Some(verifier),
             },
         })
     }
@@ -129,163 +152,181 @@ impl RelyingParty {
         code: &str,
         now_unix_ms: i64,
     ) -> Result<SignOnStep, Error> {
-        match pending {
+        let (form, nonce) = match pending {
             PendingSignOn::Code {
                 verifier,
                 nonce,
                 redirect_uri,
             } => {
-                let form = [
+                let form = vec![
                     ("grant_type", "authorization_code"),
                     ("code", code),
                     ("code_verifier", verifier),
                     ("redirect_uri", redirect_uri),
                 ];
-                self.redeem(&form, Some(nonce), now_unix_ms).await
+                (form, Some(nonce.as_str()))
             }
-            PendingSignOn::Device { device_code } => {
-                self.redeem(
-                    &[("grant_type", DEVICE_GRANT), ("device_code", device_code)],
-                    None,
-                    now_unix_ms,
-                )
-                .await
+            PendingSignOn::Device {
+                device_code,
+                verifier,
+            } => {
+                let mut form = vec![("grant_type", DEVICE_GRANT), ("device_code", device_code)];
+                form.extend(verifier.as_deref().map(|it| ("code_verifier", it)));
+                (form, None)
             }
-        }
-    }
-
-    /// Asks who the person is by now.
-    pub async fn renew(&self, refresh_token: &str, now_unix_ms: i64) -> Result<Identity, Error> {
-        let form = [
-            ("grant_type", "refresh_token"),
-            ("refresh_token", refresh_token),
-        ];
-        let SignOnStep::Done(mut identity) = self.redeem(&form, None, now_unix_ms).await? else {
-            return Err(Error::Unreachable("it asked to retry later".to_owned()));
         };
-        identity
-            .refresh_token
-            .get_or_insert_with(|| refresh_token.to_owned());
-        Ok(identity)
-    }
-
-    async fn redeem(
-        &self,
-        form: &[(&str, &str)],
-        nonce: Option<&str>,
-        now_unix_ms: i64,
-    ) -> Result<SignOnStep, Error> {
-        let provider = self.discover().await?;
-        // first: a grant can be redeemed only once
-        let keys = json(self.client.get(endpoint(&provider, "jwks_uri")?)).await?;
-        let answer = self
-            .post(endpoint(&provider, "token_endpoint")?, form)
-            .await?;
-        if let Some(word @ ("authorization_pending" | "slow_down")) = answer["error"].as_str() {
+        let (metadata, keys, response) = self.redeem(&form).await?;
+        if let Some(word @ ("authorization_pending" | "slow_down")) = response.error() {
             return Ok(SignOnStep::Waiting {
                 slow_down: word == "slow_down",
             });
         }
-        let answer = accepted(answer)?;
-        let claims = id_token::verify(
-            field(&answer, "id_token")?,
-            &keys,
-            &self.config,
-            nonce,
-            now_unix_ms,
-        )?;
-        self.config
-            .identity(&claims, answer["refresh_token"].as_str().map(str::to_owned))
+        let tokens = response.document()?;
+        let token = field(&tokens, "id_token")?;
+        let claims = id_token::verify(token, &keys, &self.config, nonce, now_unix_ms)?;
+        let claims = self.complete(claims, &metadata, &keys, &tokens).await?;
+        claims::identity(&self.config, &claims, field(&tokens, "refresh_token").ok())
             .map(SignOnStep::Done)
     }
 
-    async fn discover(&self) -> Result<Value, Error> {
-        let issuer = &self.config.issuer;
-        let provider = json(self.client.get(format!(
-            "{}/.well-known/openid-configuration",
-            issuer.trim_end_matches('/')
-        )))
-        .await?;
-        match field(&provider, "issuer")? {
-            named if named == issuer => Ok(provider),
-            named => Err(Error::Protocol(format!(
-                "sign_on.issuer is {issuer:?}, but the provider reports {named:?}"
+    /// Asks who the person is by now. The caller must compare the subject with that of the login.
+    pub async fn renew(
+        &self,
+        refresh_token: &str,
+        now_unix_ms: i64,
+    ) -> Result<RenewedSignOn, Error> {
+        let form = [
+            ("grant_type", "refresh_token"),
+            ("refresh_token", refresh_token),
+        ];
+        let (metadata, keys, response) = self.redeem(&form).await?;
+        let tokens = response.document()?;
+        let refresh_token = field(&tokens, "refresh_token").unwrap_or(refresh_token);
+        let identity = async {
+            // A refresh need not return an ID token (Core 12.2).
+            let claims = if let Ok(token) = field(&tokens, "id_token") {
+                let claims = id_token::verify(token, &keys, &self.config, None, now_unix_ms)?;
+                self.complete(claims, &metadata, &keys, &tokens).await?
+            } else {
+                self.provider()?.userinfo(&metadata, &keys, &tokens).await?
+            };
+            claims::identity(&self.config, &claims, Some(refresh_token))
+        };
+        Ok(RenewedSignOn {
+            identity: identity.await,
+            refresh_token: refresh_token.to_owned(),
+        })
+    }
+
+    /// Revokes a refresh token. Returns false when the provider has no endpoint for it, or it is switched off.
+    pub async fn revoke(&self, refresh_token: &str) -> Result<bool, Error> {
+        const ENDPOINT: &str = "revocation_endpoint";
+        if !self.config.revoke_at_logout {
+            return Ok(false);
+        }
+        let metadata = self.provider()?.discover().await?;
+        if !metadata.has(ENDPOINT) {
+            return Ok(false);
+        }
+        let form = [
+            ("token", refresh_token),
+            ("token_type_hint", "refresh_token"),
+        ];
+        let response = self.post(&metadata, ENDPOINT, &form).await?;
+        // Some providers report a token that has already ended as an error.
+        if response.error() != Some("invalid_token") {
+            response.check()?;
+        }
+        Ok(true)
+    }
+
+    /// Verifies the ID token of a CI job, and finds the `[[sign_on.workload]]` that admits it.
+    pub async fn exchange(&self, token: &str, now_unix_ms: i64) -> Result<WorkloadGrant, Error> {
+        let refused = |what: &str| Error::Refused(format!("the ID token {what}"));
+        let rules = &self.config.workload;
+        let issuer = id_token::unverified_issuer(token)
+            .ok_or_else(|| refused("is not a JWT with an issuer"))?;
+        let has_rule = rules.iter().any(|rule| rule.issuer == issuer);
+        let Some(client) = self.issuers.get(&issuer).filter(|_| has_rule) else {
+            let issuer = format!("{issuer:?}");
+            return Err(refused(&format!(
+                "has the issuer {issuer:.200}, which no [[sign_on.workload]] names"
+            )));
+        };
+        let keys = client.keys(&client.discover().await?).await?;
+        let claims =
+            id_token::current_claims(token, &keys, &issuer, now_unix_ms).map_err(refused)?;
+        workload::grant(rules, &claims)
+    }
+
+    fn provider(&self) -> Result<&IssuerClient, Error> {
+        let provider = self.issuers.get(&self.config.issuer);
+        provider.ok_or_else(|| Error::Protocol("sign_on.issuer is not set".to_owned()))
+    }
+
+    /// Returns the metadata, the keys and the token response. The keys come first: a grant can be redeemed only once.
+    async fn redeem(
+        &self,
+        form: &[(&str, &str)],
+    ) -> Result<(ProviderMetadata, Value, IssuerResponse), Error> {
+        let metadata = self.provider()?.discover().await?;
+        let keys = self.provider()?.keys(&metadata).await?;
+        let response = self.post(&metadata, "token_endpoint", form).await?;
+        Ok((metadata, keys, response))
+    }
+
+    /// Asks userinfo if the ID token lacks a claim (Core 5.4).
+    async fn complete(
+        &self,
+        claims: Value,
+        metadata: &ProviderMetadata,
+        keys: &Value,
+        tokens: &Value,
+    ) -> Result<Value, Error> {
+        let missing = claims::missing(&self.config, &claims);
+        let Some(missing) = missing.filter(|_| metadata.has("userinfo_endpoint")) else {
+            return Ok(claims);
+        };
+        match self.provider()?.userinfo(metadata, keys, tokens).await {
+            Ok(userinfo) => claims::merge(claims, &userinfo),
+            // Never `Unreachable`: the client would retry with a grant that is spent.
+            Err(error) => Err(Error::Protocol(format!(
+                "the ID token has no claim {missing:?}, and userinfo could not be read: {error}; {}",
+                claims::received(&claims)
             ))),
         }
     }
 
-    async fn post(&self, url: Url, form: &[(&str, &str)]) -> Result<Value, Error> {
-        let client_id = &self.config.client_id;
-        let body = form_urlencoded::Serializer::new(String::new())
-            .extend_pairs(form)
-            .append_pair("client_id", client_id)
-            .finish();
-        let mut request = self
-            .client
-            .post(url)
-            .header("content-type", "application/x-www-form-urlencoded")
-            .body(body);
-        if let Some(secret) = &self.secret {
-            let encoded =
-                |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
-            request = request.basic_auth(encoded(client_id), Some(encoded(secret.expose_secret())));
+    /// Posts a form with the client's credentials, by exactly one method (RFC 6749, 2.3).
+    async fn post(
+        &self,
+        metadata: &ProviderMetadata,
+        endpoint: &str,
+        form: &[(&str, &str)],
+    ) -> Result<IssuerResponse, Error> {
+        let url = metadata.endpoint(endpoint)?;
+        let id = self.config.client_id.as_str();
+        let secret = self.secret.as_ref().map(|it| it.expose_secret());
+        if let (Some(secret), ClientAuth::Basic) =
+            (secret, metadata.client_auth(&self.config, endpoint))
+        {
+            return self.provider()?.post(url, form, Some((id, secret))).await;
         }
-        json(request).await
+        let mut form = form.to_vec();
+        if !form.contains(&("client_id", id)) {
+            form.push(("client_id", id));
+        }
+        form.extend(secret.map(|secret| ("client_secret", secret)));
+        self.provider()?.post(url, &form, None).await
     }
 }
 
-async fn json(request: RequestBuilder) -> Result<Value, Error> {
-    let mut response = request
-        .header("accept", "application/json")
-        .send()
-        .await
-        .map_err(unreachable)?;
-    let (status, mut body) = (response.status(), Vec::new());
-    if status.is_server_error() || status == 429 {
-        return Err(Error::Unreachable(format!("it returned {status}")));
-    }
-    while body.len() < ANSWER_BYTES_MAX
-        && let Some(chunk) = response.chunk().await.map_err(unreachable)?
-    {
-        body.extend(chunk);
-    }
-    serde_json::from_slice(&body)
-        .map_err(|_| Error::Protocol(format!("{} returned {status} without JSON", response.url())))
-}
-
-fn accepted(answer: Value) -> Result<Value, Error> {
-    let Some(error) = answer["error"].as_str() else {
-        return Ok(answer);
-    };
-    let told = format!(
-        "the identity provider refused: {:.200}",
-        answer["error_description"].as_str().unwrap_or(error)
-    );
-    Err(match error {
-        "invalid_grant" | "access_denied" | "expired_token" => Error::Refused(told),
-        _ => Error::Protocol(told),
-    })
-}
-
-fn field<'a>(answer: &'a Value, name: &str) -> Result<&'a str, Error> {
-    answer[name]
-        .as_str()
-        .ok_or_else(|| Error::Protocol(format!("the identity provider returned no {name}")))
-}
-
-fn endpoint(answer: &Value, name: &str) -> Result<Url, Error> {
-    protected(field(answer, name)?)
+fn challenge(verifier: &str) -> String {
+    BASE64.encode(digest(&SHA256, verifier.as_bytes()))
 }
 
 fn random() -> Result<String, Error> {
     let bytes = generate::<[u8; 32]>(&SystemRandom::new())
         .map_err(|_| Error::Protocol("the system's random generator failed".to_owned()))?;
     Ok(BASE64.encode(bytes.expose()))
-}
-
-fn unreachable(error: reqwest::Error) -> Error {
-    let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |error| {
-        error.source()
-    });
-    Error::Unreachable(causes.last().map(ToString::to_string).unwrap_or_default())
 }

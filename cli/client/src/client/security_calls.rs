@@ -36,6 +36,10 @@ unary! {
     once SignOnClient.finish_sign_on(FinishSignOnRequest) -> FinishSignOnReply;
     /// Gets the next token of a login.
     once SignOnClient.renew_sign_on(RenewSignOnRequest) -> Login;
+    /// Revokes a login's refresh token at the identity provider.
+    once SignOnClient.revoke_renewal(RevokeRenewalRequest) -> RevokeRenewalReply;
+    /// Exchanges a CI job's ID token. A retry may leave an unused token, which expires.
+    idempotent SignOnClient.exchange_id_token(ExchangeIdTokenRequest) -> Login;
     /// Replaces the keys that sign audit checkpoints.
     once KeysClient.replace_audit_keys(ReplaceAuditKeysRequest) -> RotateClusterKeyReply;
     /// Replaces the master key on every node.

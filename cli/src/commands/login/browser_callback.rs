@@ -25,6 +25,25 @@ impl BrowserCallback {
         })
     }
 
+    /// Listens on the first free one of the ports that are registered at the provider.
+    pub(super) async fn listen_on(ports: &[u32]) -> Result<Self, Error> {
+        let mut failures = Vec::new();
+        for port in ports.iter().flat_map(|port| u16::try_from(*port)) {
+            match TcpListener::bind(("127.0.0.1", port)).await {
+                Ok(listener) => return Ok(Self { listener, port }),
+                Err(error) => failures.push(format!("port {port}: {error}")),
+            }
+        }
+        Err(Error::refused(
+            ErrorCode::Conflict,
+            format!(
+                "cannot open a registered port for the browser callback: {}",
+                failures.join("; ")
+            ),
+            "stop the program that uses the port, or use: aiex login --device",
+        ))
+    }
+
     /// Waits for the request that carries `state`; any page may send others here.
     pub(super) async fn code(self, state: &str) -> Result<String, Error> {
         loop {

@@ -31,6 +31,7 @@ pub(crate) struct SignOnService {
     services: Arc<Services>,
     sign_ons: Semaphore,
     renewals: Semaphore,
+    exchanges: Semaphore,
 }
 
 #[tonic::async_trait]
@@ -60,6 +61,12 @@ impl SignOn for SignOnService {
             code: begun.code,
             poll_s: begun.poll_s,
             ticket,
+            callback_ports: provider
+                .config
+                .callback_ports
+                .iter()
+                .map(|port| u32::from(*port))
+                .collect(),
         }))
     }
 
@@ -134,7 +141,15 @@ impl SignOn for SignOnService {
             .clone()
             .filter(|it| now < it.ends_unix_ms && !token.revoked)
             .ok_or_else(ended)?;
-        let refusal = match provider.renew(&refresh_token, now).await {
+        // The provider may have ended the old refresh token: whatever fails from here on, the caller needs the new one.
+        let (identity, renewal) = match provider.renew(&refresh_token, now).await {
+            Ok(renewed) => {
+                let next = json!((&token.token_id, renewed.refresh_token));
+                (renewed.identity, Some(self.seal(RENEWAL, next).await?))
+            }
+            Err(error) => (Err(error), None),
+        };
+        let refusal = match identity {
             Ok(identity)
                 if (&identity.subject, &identity.user) == (&sign_on.subject, &token.user) =>
             {
@@ -145,28 +160,75 @@ impl SignOn for SignOnService {
                 let minted = token
                     .renewed(token_for(&identity, lifetime_ms), now)
                     .map_err(sign_on_again)?;
-                // The provider may have ended the old refresh token: whatever fails here, the caller needs the new one.
-                let renewal = self
-                    .seal(RENEWAL, json!((&token.token_id, &identity.refresh_token)))
-                    .await?;
-                let login = self.admit(provider, identity, minted, version).await;
-                return Ok(Response::new(login.unwrap_or_else(|refusal| {
-                    tracing::warn!(reason = refusal.message, "could not store a renewed token");
-                    v1::Login {
-                        renewal,
-                        ..v1::Login::default()
-                    }
-                })));
+                return match self.admit(provider, identity, minted, version).await {
+                    Ok(login) => Ok(Response::new(login)),
+                    Err(refusal) => retry_with(renewal, refusal),
+                };
             }
             Ok(_) => sign_on_again("the identity provider now returns a different user"),
             Err(error @ aiex_identity::Error::Refused(_)) => refused(error),
-            Err(error) => return Err(refused(error).into()),
+            Err(error) => return retry_with(renewal, refused(error)),
         };
         token.revoked = true;
         tokens
             .store_recorded("token.withdrawn", &token, version)
             .await?;
         Err(refusal.into())
+    }
+
+    async fn revoke_renewal(
+        &self,
+        request: Request<v1::RevokeRenewalRequest>,
+    ) -> Result<Response<v1::RevokeRenewalReply>, Status> {
+        let (provider, _place) = self.provider("sign_on.revoke", &self.sign_ons)?;
+        let renewal = &request.get_ref().renewal;
+        let (token_id, refresh_token): (String, String) = self
+            .open(RENEWAL, renewal, provider.config.login_ms)
+            .await?;
+        if let Ok(Some((token, _))) = self.services.tokens.find(&token_id).await {
+            audit::describe(|record| (record.user, record.token_id) = (token.user, token_id));
+        }
+        let revoked = provider.revoke(&refresh_token).await.map_err(refused)?;
+        Ok(Response::new(v1::RevokeRenewalReply { revoked }))
+    }
+
+    async fn exchange_id_token(
+        &self,
+        request: Request<v1::ExchangeIdTokenRequest>,
+    ) -> Result<Response<v1::Login>, Status> {
+        const HINT: &str =
+            "compare the job's ID token with [[sign_on.workload]] in the nodes' configuration";
+        audit::describe(|record| record.action = "sign_on.exchange".to_owned());
+        let Some(relying_party) = &self.services.security.sign_on else {
+            return Err(Refusal::new(
+                ErrorCode::NotFound,
+                "this cluster accepts no ID tokens of CI jobs",
+                "add [[sign_on.workload]] to the nodes' configuration",
+            )
+            .into());
+        };
+        let _place = self.enter(&self.exchanges)?;
+        let grant = relying_party
+            .exchange(&request.get_ref().id_token, now_unix_ms())
+            .await;
+        let grant = grant
+            .map_err(refused)
+            .map_err(|it| Refusal::new(it.code, it.message, HINT))?;
+        let user = grant.token.user.clone();
+        audit::describe(|record| record.user.clone_from(&user));
+        let MintedToken { text, record } =
+            mint(grant.token, now_unix_ms()).map_err(Refusal::internal)?;
+        self.services
+            .tokens
+            .store_for_workload(record.clone(), &grant.subject)
+            .await?;
+        Ok(Response::new(v1::Login {
+            token: text.expose_secret().to_owned(),
+            lifetime_ms: record.left_ms(now_unix_ms()).unwrap_or(0),
+            roles: record.roles.iter().map(ToString::to_string).collect(),
+            user,
+            ..v1::Login::default()
+        }))
     }
 }
 
@@ -176,6 +238,7 @@ impl SignOnService {
             services: Arc::clone(services),
             sign_ons: Semaphore::new(CALLS_MAX),
             renewals: Semaphore::new(CALLS_MAX),
+            exchanges: Semaphore::new(CALLS_MAX),
         }
     }
 
@@ -185,24 +248,26 @@ impl SignOnService {
         places: &'a Semaphore,
     ) -> Result<(&RelyingParty, SemaphorePermit<'a>), Refusal> {
         audit::describe(|record| record.action = action.to_owned());
-        let provider = self.services.security.sign_on.as_ref().ok_or_else(|| {
+        let configured = self.services.security.sign_on.as_ref();
+        let provider = configured.filter(|it| it.config.has_provider()).ok_or_else(|| {
             Refusal::new(
                 ErrorCode::NotFound,
                 "this cluster has no identity provider",
                 "ask an administrator for a token, or for [sign_on] in the nodes' configuration",
             )
         })?;
+        Ok((provider, self.enter(places)?))
+    }
+
+    fn enter<'a>(&self, places: &'a Semaphore) -> Result<SemaphorePermit<'a>, Refusal> {
         need_level(&self.services)?;
-        Ok((
-            provider,
-            places.try_acquire().map_err(|_| {
-                Refusal::new(
-                    ErrorCode::Unavailable,
-                    "too many sign-ons are in progress",
-                    "try again",
-                )
-            })?,
-        ))
+        places.try_acquire().map_err(|_| {
+            Refusal::new(
+                ErrorCode::Unavailable,
+                "too many sign-ons are in progress",
+                "try again",
+            )
+        })
     }
 
     /// Stores the team, then the token in the place of its `version`.
@@ -268,6 +333,7 @@ impl SignOnService {
             user,
             roles: roles.iter().map(ToString::to_string).collect(),
             team: team.unwrap_or_default(),
+            failure: String::new(),
         })
     }
 
@@ -302,6 +368,19 @@ impl SignOnService {
         opened()
             .ok_or_else(|| sign_on_again("this sign-on has expired, or belongs to another cluster"))
     }
+}
+
+/// Reports a failed renewal. With a new `renewal` that takes a reply, because an error status cannot carry it.
+fn retry_with(renewal: Option<String>, refusal: Refusal) -> Result<Response<v1::Login>, Status> {
+    let Some(renewal) = renewal else {
+        return Err(refusal.into());
+    };
+    tracing::warn!(reason = refusal.message, "could not renew a login");
+    Ok(Response::new(v1::Login {
+        renewal,
+        failure: refusal.message,
+        ..v1::Login::default()
+    }))
 }
 
 fn token_for(identity: &Identity, lifetime_ms: u64) -> NewToken {

@@ -5,12 +5,18 @@ use crate::convert::error::Refusal;
 use crate::layers::audit;
 use aiex_audit::AuditRecord;
 use aiex_proto::code::ErrorCode;
-use aiex_security::{AccessRole, TokenRecord};
+use aiex_security::{AccessRole, SignOnRecord, TokenRecord};
 use serde_json::{Value, json};
 use std::collections::{BTreeSet, HashMap};
 
 /// Logins of one person that are kept; each one more ends the one that was renewed longest ago.
 const LOGINS_MAX: usize = 20;
+/// Unexpired tokens of one workload user. One more is refused, because ending another would break a running job.
+const WORKLOAD_TOKENS_MAX: usize = 1_000;
+/// Expired tokens that one exchange removes; more than it adds, so they do not accumulate.
+const REMOVED_PER_EXCHANGE_MAX: usize = 4;
+/// The account of all workloads. It keeps jobs and people from signing on under each other's names.
+const WORKLOAD_SUBJECT: &str = "aiex:workload";
 
 impl TokenDirectory {
     /// The roles of a person's valid tokens together; without any, those of the last. A turn outlives its token.
@@ -56,6 +62,55 @@ impl TokenDirectory {
 
     /// Refuses a name that another account has signed on with, and makes room for one more login.
     pub(crate) async fn prepare_sign_on(&self, user: &str, subject: &str) -> Result<(), Refusal> {
+        let mut logins = self.logins_of(user, subject).await?;
+        logins.sort_by_key(|token| (token.revoked, -token.expires_unix_ms));
+        for old in logins.iter().skip(LOGINS_MAX - 1) {
+            self.remove(old).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores the token of a CI job, and removes expired ones of the same user.
+    pub(crate) async fn store_for_workload(
+        &self,
+        mut token: TokenRecord,
+        subject: &str,
+    ) -> Result<(), Refusal> {
+        let now = self.clock.now_unix_ms();
+        let known = self.logins_of(&token.user, WORKLOAD_SUBJECT).await?;
+        let (expired, unexpired): (Vec<_>, Vec<_>) =
+            known.iter().partition(|it| it.expires_unix_ms <= now);
+        if unexpired.len() >= WORKLOAD_TOKENS_MAX {
+            return Err(Refusal::new(
+                ErrorCode::LimitReached,
+                format!(
+                    "{} already has {WORKLOAD_TOKENS_MAX} unexpired tokens",
+                    token.user
+                ),
+                "wait until one expires, or lower token_ms in its [[sign_on.workload]]",
+            ));
+        }
+        for old in expired.into_iter().take(REMOVED_PER_EXCHANGE_MAX) {
+            self.remove(old).await?;
+        }
+        token.sign_on = Some(SignOnRecord {
+            subject: WORKLOAD_SUBJECT.to_owned(),
+            ends_unix_ms: token.expires_unix_ms,
+            previous: None,
+            frees_name: false,
+        });
+        let mut record = self.record_of("token.issued", &token);
+        record.add(json!({"workload": subject}));
+        audit::with_change(
+            &self.journal,
+            move || Some(record.clone()),
+            self.store(&token, Some(0)),
+        )
+        .await?
+    }
+
+    /// Lists a user's logins. Fails if the name belongs to another account.
+    async fn logins_of(&self, user: &str, subject: &str) -> Result<Vec<TokenRecord>, Refusal> {
         let mut logins = self.list().await?;
         logins.retain(|token| token.user == user && token.sign_on.is_some());
         if logins
@@ -71,20 +126,16 @@ impl TokenDirectory {
                 "an administrator can free the name by revoking all of its logins, including expired ones",
             ));
         }
-        logins.sort_by_key(|token| (token.revoked, -token.expires_unix_ms));
-        for old in logins.iter().skip(LOGINS_MAX - 1) {
-            let (record, request) = (
-                self.record_of("token.removed", old),
-                uuid::Uuid::now_v7().to_string(),
-            );
-            let removed = self.coordinator.registry_delete(
-                NAMESPACE,
-                old.token_id.as_bytes(),
-                None,
-                &request,
-            );
-            audit::with_change(&self.journal, move || Some(record.clone()), removed).await??;
-        }
+        Ok(logins)
+    }
+
+    async fn remove(&self, token: &TokenRecord) -> Result<(), Refusal> {
+        let record = self.record_of("token.removed", token);
+        let request = uuid::Uuid::now_v7().to_string();
+        let removed =
+            self.coordinator
+                .registry_delete(NAMESPACE, token.token_id.as_bytes(), None, &request);
+        audit::with_change(&self.journal, move || Some(record.clone()), removed).await??;
         Ok(())
     }
 

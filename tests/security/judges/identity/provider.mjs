@@ -1,9 +1,10 @@
 // A certified OpenID provider on a free port. Prints its issuer, and serves until it is killed.
 // The accounts, {"ana": {"email": …, "email_verified": true, "groups": […]}}, are read at each use; any password fits.
+// GET /job?CLAIM=VALUE returns an ID token as a CI system would issue it. Userinfo fails while ACCOUNTS_JSON.outage exists.
 // usage: node provider.mjs INSTALL_DIR ACCOUNTS_JSON
-import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { generateKeyPairSync, randomUUID, sign } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -33,9 +34,9 @@ const provider = new Provider(`http://127.0.0.1:${server.address().port}`, {
   }],
   findAccount,
   claims: { email: ["email", "email_verified"], profile: ["name", "preferred_username"], groups: ["groups"] },
-  // Otherwise only the userinfo endpoint has the claims.
-  conformIdTokenClaims: false,
-  features: { deviceFlow: { enabled: true } },
+  // Only the userinfo endpoint has these claims.
+  conformIdTokenClaims: true,
+  features: { deviceFlow: { enabled: true }, revocation: { enabled: true } },
   pkce: { required: () => true },
   rotateRefreshToken: true,
   jwks: { keys: [{ ...privateKey, alg: "RS256" }] },
@@ -45,5 +46,19 @@ const provider = new Provider(`http://127.0.0.1:${server.address().port}`, {
 for (const event of ["authorization.error", "grant.error", "server_error"]) {
   provider.on(event, (_context, error) => console.error(event, error.error_detail ?? error.error_description ?? error));
 }
-server.on("request", provider.callback());
+provider.on("grant.revoked", () => console.error("grant.revoked"));
+
+function jobToken(claims) {
+  const parts = [{ alg: "RS256" }, { iss: provider.issuer, exp: Math.floor(Date.now() / 1000) + 300, ...claims }];
+  const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+  return `${text}.${sign("sha256", Buffer.from(text), { key: privateKey, format: "jwk" }).toString("base64url")}`;
+}
+
+const serve = provider.callback();
+server.on("request", (request, response) => {
+  const { pathname, searchParams } = new URL(request.url, provider.issuer);
+  if (pathname === "/job") response.end(jobToken(Object.fromEntries(searchParams)));
+  else if (pathname === "/me" && existsSync(`${accounts}.outage`)) response.writeHead(503).end();
+  else serve(request, response);
+});
 console.log(provider.issuer);
