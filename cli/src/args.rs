@@ -16,8 +16,8 @@ mod tools;
 mod update;
 
 pub(crate) use budget::{
-    BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ReleaseWhat, RemoveWhat, ShowUsage,
-    UsageBy, micro_dollars,
+    BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ImportPrices, ReleaseWhat, RemoveWhat,
+    ShowUsage, UsageBy, micro_dollars,
 };
 use clap::{Args, Parser, Subcommand, ValueHint};
 pub(crate) use code_and_cluster::{
@@ -188,7 +188,7 @@ pub(crate) enum Command {
     /// Export a session, a checkpoint or the audit log
     #[command(subcommand)]
     Export(ExportWhat),
-    /// Import a session from a file
+    /// Import a session or prices from a file
     #[command(subcommand)]
     Import(ImportWhat),
     /// Archive a session

@@ -33,6 +33,7 @@ mod export_audit;
 mod export_session;
 mod fork_session;
 pub(crate) mod grants;
+mod import_prices;
 mod import_session;
 mod json_replies;
 mod left_turn;
@@ -176,12 +177,15 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         }
         Command::Export(ExportWhat::Session(args)) => export_session::run(invocation, &args),
         Command::Import(ImportWhat::Session(args)) => import_session::run(invocation, &args),
+        Command::Import(ImportWhat::Prices(args)) => import_prices::run(invocation, &args),
         Command::Archive(ArchiveWhat::Session(args)) => archive_session::run(invocation, &args),
         Command::Remove(RemoveWhat::Server { name }) => mcp_servers::remove(invocation, &name),
         Command::Remove(RemoveWhat::Hold { name }) => erasure::set_hold(invocation, &name, true),
         Command::Remove(RemoveWhat::Tag { name }) => checkpoints::untag(invocation, &name),
         Command::Remove(RemoveWhat::Budget { name }) => remove_budget::run(invocation, name),
-        Command::Remove(RemoveWhat::Member { user }) => remove_member::run(invocation, user),
+        Command::Remove(RemoveWhat::Member { user, team }) => {
+            remove_member::run(invocation, &user, team)
+        }
         Command::Revoke(RevokeWhat::Grant(args)) => grants::revoke(invocation, &args),
         Command::Revoke(RevokeWhat::Rule { id }) => approval_rules::revoke(invocation, &id),
         Command::Revoke(RevokeWhat::Token { id }) => revoke_token::run(invocation, id),

@@ -8,6 +8,7 @@ pub(crate) mod flame_graph;
 pub(crate) mod html_escape;
 pub(crate) mod plan;
 pub(crate) mod preview;
+pub(crate) mod prices;
 pub(crate) mod table;
 pub(crate) mod take_back;
 pub(crate) mod team_events;

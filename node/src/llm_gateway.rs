@@ -29,6 +29,7 @@ pub(crate) fn gateway(
     let unredacted = unredacted_providers(&config);
     let gateway = Gateway::new(config, engine, &secrets::provider_key);
     let gateway = gateway.context("configure the models")?;
+    gateway.reload_key_files_with(secrets::provider_key);
     let meter = AuditedMeter {
         budgets: budgets.clone(),
         policy: Arc::clone(&security.policy),

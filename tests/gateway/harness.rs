@@ -1,7 +1,8 @@
 //! A node over a scripted provider that is reached by every dialect, and what it is asked.
 
+use crate::client::{Answer, Client};
 use aiex_scripted_provider::{Fault, Part, Script, Step, When};
-use aiex_tests::{Node, Ran, ScriptedModel, installed, run_to_end};
+use aiex_tests::{CommandLine, Node, Ran, ScriptedModel, installed, run_to_end};
 use anyhow::Result;
 use serde_json::json;
 use std::path::Path;
@@ -33,6 +34,41 @@ impl World {
             provider,
             home,
         })
+    }
+
+    /// Runs `aiex` as the administrator, expects success, and returns stdout and stderr.
+    pub(crate) fn aiex(&self, line: &str) -> Result<String> {
+        let endpoint = format!("http://{}", self.node.address);
+        let aiex = CommandLine::new(self.home.path(), self.home.path(), None)?;
+        let aiex = aiex
+            .with_endpoint(Some(&endpoint))
+            .with_token(Some(&self.node.token()?));
+        let ran = aiex.run(line.split(' '))?;
+        Ok(format!("{}{}", ran.expect(0)?, ran.stderr))
+    }
+
+    /// As [`Self::aiex`], and expects these words.
+    pub(crate) fn aiex_says(&self, line: &str, words: &str) -> Result<()> {
+        let said = self.aiex(line)?;
+        anyhow::ensure!(said.contains(words), "{line}: {said}");
+        Ok(())
+    }
+
+    /// Asks for a chat completion with these fields.
+    pub(crate) fn chat(
+        &self,
+        token: &str,
+        model: &str,
+        mut body: serde_json::Value,
+    ) -> Result<Answer> {
+        body["model"] = model.into();
+        body["messages"] = json!([{"role": "user", "content": "Hi"}]);
+        let headers = format!("authorization: Bearer {token}\r\n");
+        Client::connect(&self.node.address)?.ask(
+            "/v1/chat/completions",
+            &headers,
+            body.to_string().as_bytes(),
+        )
     }
 }
 

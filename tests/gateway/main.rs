@@ -2,12 +2,15 @@
 
 mod assistants;
 mod bad_input;
+mod budget_subjects;
 mod budgets;
 mod client;
 mod egress_guard;
 mod embeddings;
 mod harness;
 mod open_files;
+mod priced_fields;
+mod provider_keys;
 mod sdk_matrix;
 mod stops;
 mod streams;

@@ -1,9 +1,11 @@
 //! Budgets, prices and teams on the command line.
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum, ValueHint};
+use std::path::PathBuf;
 
 /// Limit what a team, a user, a token or a model may use
 ///
+/// A new budget counts from now on.
 /// Run it again with another amount to change the budget; usage so far still counts. The limit applies across all nodes.
 /// Daily and monthly budgets reset at midnight UTC; per-minute and hourly budgets refill continuously. Needs the role lead or
 /// admin.
@@ -12,6 +14,7 @@ use clap::{Args, Subcommand, ValueEnum};
 Examples:
   aiex create budget money 500 --per month
   aiex create budget money 20 --per day --user ana
+  aiex create budget money 5 --per day --user ana --model large
   aiex create budget requests 60 --per minute --model openai/gpt-5
   aiex create budget in-flight 4 --team core")]
 pub(crate) struct CreateBudget {
@@ -37,18 +40,17 @@ pub(crate) struct CreateBudget {
     pub(crate) unpriced: Option<String>,
 }
 
-/// Whom a budget binds: one of them, or everybody.
+/// Whom a budget binds: one of them, a user on a model, or everybody.
 #[derive(Debug, Args)]
-#[group(multiple = false)]
 pub(crate) struct BudgetSubject {
     /// Only calls of this team
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["user", "token", "model"])]
     pub(crate) team: Option<String>,
     /// Only calls of this user
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
     /// Only calls with this token, by its id
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["user", "model"])]
     pub(crate) token: Option<String>,
     /// Only calls to this model, by requested name or as provider/model
     #[arg(long, value_name = "NAME")]
@@ -62,7 +64,8 @@ pub(crate) struct BudgetSubject {
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
-  aiex create price openai/gpt-5 --input 1.25 --cache-read 0.125 --output 10")]
+  aiex create price openai/gpt-5 --input 1.25 --cache-read 0.125 --output 10
+  aiex create price openai/gpt-6.1-sol --input 2 --output 10 --above 272000=4,15 --tier priority=2")]
 pub(crate) struct CreatePrice {
     /// The model, as provider/model
     #[arg(value_name = "PROVIDER/MODEL")]
@@ -79,23 +82,59 @@ pub(crate) struct CreatePrice {
     /// Price of output tokens
     #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
     pub(crate) output: u64,
+    /// Price of input tokens cached for an hour or longer; estimated as twice --cache-write if omitted
+    #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
+    pub(crate) cache_write_long: Option<u64>,
+    /// Prices of a call with a longer prompt; cache prices rise as the input's does. May be repeated
+    #[arg(long, value_name = "TOKENS=INPUT,OUTPUT", value_parser = long_context)]
+    pub(crate) above: Vec<(u64, u64, u64)>,
+    /// What a tier multiplies the prices by: flex, scale, priority, fast, ultrafast or regional. May be repeated
+    #[arg(long = "tier", value_name = "NAME=FACTOR", value_parser = tier_factor)]
+    pub(crate) tiers: Vec<(String, u64)>,
+    /// Price of one web search that the provider runs
+    #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
+    pub(crate) search: Option<u64>,
+}
+
+/// Set the prices of the configured models from a price list
+///
+/// Reads LiteLLM's model_prices_and_context_window.json, or api.json of models.dev. Models that the list lacks keep their
+/// price. Needs the role lead or admin.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex import prices api.json --dry-run
+  aiex import prices api.json --provider work=azure")]
+pub(crate) struct ImportPrices {
+    /// File to read
+    #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) file: PathBuf,
+    /// What the list calls one of your providers; may be repeated
+    #[arg(long = "provider", value_name = "YOURS=LISTED", value_parser = pair)]
+    pub(crate) providers: Vec<(String, String)>,
+    /// Show what would change
+    #[arg(long, short = 'n')]
+    pub(crate) dry_run: bool,
 }
 
 /// Add users to a team, so that they can share a budget
 ///
-/// A user is in at most one team; a member of another team is moved. Needs the role lead or admin.
+/// The budgets and rules of all of a user's teams apply. Needs the role lead or admin.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
-  aiex create team core --member ana --member bob
+  aiex create team core --member ana,bob
   aiex create budget money 100 --per month --team core")]
 pub(crate) struct CreateTeam {
     /// Team name
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
-    /// A user to add; may be repeated
-    #[arg(long = "member", value_name = "USER", required = true)]
+    /// Users to add, separated by commas; may be repeated
+    #[arg(long = "member", value_name = "USER", required = true, value_delimiter = ',', value_parser = member)]
     pub(crate) members: Vec<String>,
+    /// Remove them from their other teams
+    #[arg(long = "move")]
+    pub(crate) moves: bool,
 }
 
 /// Show model usage and its cost
@@ -143,11 +182,14 @@ pub(crate) enum RemoveWhat {
         #[arg(value_name = "NAME")]
         name: String,
     },
-    /// Remove a user from their team
+    /// Remove a user from their teams
     Member {
         /// The user
         #[arg(value_name = "USER")]
         user: String,
+        /// Only from this team
+        #[arg(long, value_name = "NAME")]
+        team: Option<String>,
     },
     /// Lift a legal hold
     Hold {
@@ -168,6 +210,37 @@ pub(crate) enum ReleaseWhat {
         #[arg(value_name = "ID")]
         node: String,
     },
+}
+
+fn member(text: &str) -> Result<String, &'static str> {
+    match text.trim() {
+        "" => Err("write names as ana,bob"),
+        name => Ok(name.to_owned()),
+    }
+}
+
+fn pair(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once('=').ok_or("the = is missing")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+fn tier_factor(text: &str) -> Result<(String, u64), String> {
+    let (name, factor) = pair(text)?;
+    Ok((
+        name,
+        micro_dollars(&factor).map_err(|_| "write it as priority=1.75")?,
+    ))
+}
+
+fn long_context(text: &str) -> Result<(u64, u64, u64), String> {
+    const FORM: &str = "write it as 200000=4,22.5";
+    let (tokens, prices) = pair(text)?;
+    let (input, output) = prices.split_once(',').ok_or(FORM)?;
+    Ok((
+        tokens.parse().map_err(|_| FORM)?,
+        micro_dollars(input)?,
+        micro_dollars(output)?,
+    ))
 }
 
 /// Reads dollars with up to six digits behind the point as millionths.

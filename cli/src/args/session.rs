@@ -90,6 +90,7 @@ pub(crate) struct ExportSession {
 pub(crate) enum ImportWhat {
     /// Create a session from an export
     Session(ImportSession),
+    Prices(super::ImportPrices),
 }
 
 #[derive(Debug, Args)]

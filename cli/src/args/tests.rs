@@ -140,7 +140,7 @@ fn slips_are_refused_as_usage() {
             ErrorKind::MissingRequiredArgument,
         ),
         (
-            "aiex create budget money 5 --per day --user a --model b",
+            "aiex create budget money 5 --per day --user a --team b",
             ErrorKind::ArgumentConflict,
         ),
         (

@@ -6,26 +6,54 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::{amounts, unpriced_models};
-use aiex_proto::v1::{Budget, SetBudgetRequest};
+use aiex_proto::v1::{Budget, SetBudgetReply, SetBudgetRequest};
 
 pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, Error> {
-    let budget = budget(args)?;
+    let mut budget = budget(args)?;
     let request = SetBudgetRequest {
         budget: Some(budget.clone()),
     };
     let set = invocation.call(async |client| Ok(client.set_budget(request).await?))?;
     let output = &invocation.output;
+    if !set.name.is_empty() {
+        budget.name.clone_from(&set.name);
+    } else if args.subject.user.is_some() && args.subject.model.is_some() {
+        output.warn("this budget binds nothing until the nodes are upgraded");
+    }
     let mut document = json_replies::budget(&budget);
     if args.measure == "money" {
         document["without_price"] = set.without_price.clone().into();
     }
+    if let Some(uncounted) = set.uncounted {
+        document["uncounted"] = uncounted.into();
+    }
     output.either(&document, |_| budget.name.clone())?;
     let amount = amounts::of_budget(&budget.name, budget.amount);
-    output.note(&format!("limited to {amount}"));
+    output.note(&format!("limited to {amount}{}", change(&set)));
     for line in unpriced_models::told(&set.without_price, budget.unpriced == "refuse") {
         output.warn(&line);
     }
     Ok(Exit::Done)
+}
+
+/// What the limit was, and what counts towards it.
+fn change(set: &SetBudgetReply) -> String {
+    let amount = |amount| amounts::of_budget(&set.name, amount);
+    match (&set.before, set.uncounted) {
+        (Some(before), _) => {
+            let limit = before.budget.as_ref().map_or(0, |it| it.amount);
+            format!(
+                " (was {}); {} already used still counts",
+                amount(limit),
+                amount(before.used)
+            )
+        }
+        (None, Some(used @ 1..)) => format!(
+            " from now on; {} already used in this period does not count",
+            amount(used)
+        ),
+        (None, _) => " from now on".to_owned(),
+    }
 }
 
 /// What the contract calls it.
@@ -62,7 +90,8 @@ fn budget(args: &CreateBudget) -> Result<Budget, Error> {
     ];
     let subject = subjects
         .into_iter()
-        .find_map(|(kind, name)| Some(format!("{kind}:{}", name.as_ref()?)));
+        .filter_map(|(kind, name)| Some(format!("{kind}:{}", name.as_ref()?)));
+    let subject = subject.reduce(|user, model| format!("{user},{model}"));
     let subject = subject.unwrap_or_else(|| "all".to_owned());
     let window = args.per.as_deref().unwrap_or("moment");
     Ok(Budget {

@@ -341,6 +341,17 @@ fn reach(invocation: &Invocation, route: &Route) -> Vec<Check> {
 fn models_check(models: &ListModelsReply, route: &Route) -> Check {
     let names = models.models.iter().map(|model| model.name.as_str());
     let asked: Vec<&str> = names.filter(|name| *name != OFFLINE_MODEL).collect();
+    let health = models.models.iter().flat_map(|model| &model.health);
+    let mut failing: Vec<_> = health
+        .filter(|it| it.outcome != "ok")
+        .map(|it| format!("{} ({})", it.target, it.outcome))
+        .collect();
+    failing.sort();
+    failing.dedup();
+    if !failing.is_empty() {
+        let message = format!("the last call failed at {}", failing.join(", "));
+        return check("models", State::Warn, message, "see: aiex list models");
+    }
     if !asked.is_empty() {
         return ok("models", asked.join(", "));
     }

@@ -112,11 +112,29 @@ pub(super) fn standing(standing: &BudgetStanding) -> Value {
 }
 
 pub(super) fn price(price: &Price) -> Value {
-    json!({
+    let mut document = json!({
         "model": price.model, "input": price.input, "cache_read": price.cache_read,
         "cache_write": price.cache_write, "output": price.output, "version": price.version,
         "since_unix_ms": price.since_unix_ms,
-    })
+    });
+    for (name, rate) in [
+        ("cache_write_long", price.cache_write_long),
+        ("search", price.search),
+    ] {
+        if let Some(rate) = rate {
+            document[name] = rate.into();
+        }
+    }
+    for (tier, factor) in std::collections::BTreeMap::from_iter(&price.tiers) {
+        document["tiers"][tier] = json!(factor);
+    }
+    for step in &price.long_context {
+        document["long_context"][step.above_tokens.to_string()] = json!({
+            "input": step.input, "cache_read": step.cache_read, "cache_write": step.cache_write,
+            "cache_write_long": step.cache_write_long, "output": step.output,
+        });
+    }
+    document
 }
 
 pub(super) fn key(info: &KeyInfo) -> Value {

@@ -6,6 +6,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::amounts::dollars;
+use crate::present::prices::surcharges;
 use crate::present::table::{table, time};
 use aiex_proto::v1::{ListPricesRequest, Price};
 use serde_json::json;
@@ -36,6 +37,7 @@ pub(super) fn run(invocation: &Invocation, history: bool) -> Result<Exit, Error>
                 output,
                 version,
                 since,
+                surcharges(price).join("; "),
             ]
         };
         let rows: Vec<_> = prices.iter().map(row).collect();
@@ -47,6 +49,7 @@ pub(super) fn run(invocation: &Invocation, history: bool) -> Result<Exit, Error>
             "OUTPUT",
             "VERSION",
             "SINCE",
+            "",
         ];
         table(
             headings,

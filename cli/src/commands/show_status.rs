@@ -1,5 +1,6 @@
 //! `aiex show status`: what the chat's last line knows of the cluster.
 
+use super::create_team::{folded_user, teams_of};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -62,15 +63,16 @@ async fn budget_left(client: &Client, caller: &WhoAmIReply, model: &str) -> Opti
         .ok()?
         .budgets;
     let teams = client.list_teams(ListTeamsRequest {}).await.ok()?.teams;
-    let own_teams = teams
-        .iter()
-        .filter(|team| team.members.contains(&caller.user));
+    let own_teams = teams_of(&teams, &caller.user);
+    let user = folded_user(&caller.user);
     let mut subjects = vec![
         "all".to_owned(),
         format!("user:{}", caller.user),
         format!("model:{model}"),
+        format!("user:{user}"),
+        format!("user:{user},model:{model}"),
     ];
-    subjects.extend(own_teams.map(|team| format!("team:{}", team.name)));
+    subjects.extend(own_teams.iter().map(|team| format!("team:{team}")));
     let binding = standings.iter().filter_map(|standing| {
         let budget = standing.budget.as_ref()?;
         let left = budget.amount.saturating_sub(standing.used);

@@ -115,7 +115,7 @@ fn text(sums: &[(String, UsageRow)], total: &UsageRow, by: UsageBy, theme: Theme
     if total.uncertain_calls > 0 {
         let [estimated, margin] = [total.uncertain_micro_usd, total.margin_micro_usd].map(dollars);
         text += &format!(
-            "\ninterrupted calls: {}; {estimated} of the cost is an estimate, and up to {margin} more may be charged",
+            "\nestimated calls: {}; {estimated} of the cost is an estimate, and up to {margin} more may be charged",
             total.uncertain_calls
         );
     }

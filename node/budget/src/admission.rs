@@ -3,15 +3,16 @@
 use std::{sync::Arc, time::Duration};
 
 use aiex_coordinator::Reserved;
-use aiex_dialect::Usage;
 use aiex_llm::{Bill, ErrorKind, Intent, Meter, Outcome, Reservation};
 use futures_util::{FutureExt, future::BoxFuture};
 
 use crate::{
-    Budgets, Error, Figures, Measure, Name, Price, Row, Subject,
+    Budgets, Error, Figures, Measure, Name, Row, Subject,
     attempt_journal::{OpenAttempt, UnwrittenAttempt},
-    budgets::Inner,
+    budgets::{Inner, standing},
     calendar::day_number,
+    folded_user,
+    quote::Quote,
     refusal::{Limited, to_llm},
     tasks, unpriced,
     usage_sync::Pause,
@@ -19,7 +20,9 @@ use crate::{
 
 /// How long an attempt waits for the ledger, or for a little to come back.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// Output of a call that names no limit for it, for the time until it has ended.
+/// The same while a lower output limit is still to be tried.
+const SHORT_PATIENCE: Duration = Duration::from_secs(1);
+/// What budgets of tokens reserve for an answer without a limit.
 const USUAL_OUTPUT_TOKENS: u64 = 4_096;
 
 /// What is set aside for one attempt. Dropped before it is settled, the attempt was never sent.
@@ -29,7 +32,9 @@ struct Admission {
     held: Option<(Reserved, OpenAttempt)>,
     /// The budgets that bind it.
     names: Vec<(Vec<u8>, Name)>,
-    price: Price,
+    quote: Quote,
+    /// See [`Reservation::output_limit`].
+    output_limit: Option<u64>,
 }
 
 impl Meter for Budgets {
@@ -61,8 +66,10 @@ impl Budgets {
         intent: Intent,
     ) -> Result<(Box<dyn Reservation>, UnwrittenAttempt), aiex_llm::Error> {
         let (book, quota) = (self.book().await, self.inner.cluster.quota());
-        let (team, price) = (book.team(&intent.payer.user), book.price(&intent.target));
-        let names = binding(&intent, team, quota.limited());
+        let price = book.price(&intent.target);
+        let teams = || book.teams.teams_of(&intent.payer.user);
+        let team = teams().next();
+        let names = binding(&intent, teams(), quota.limited());
         if price.is_none() && unpriced::may_cost(&intent.target) {
             let refuses = |(_, name): &&(_, Name)| {
                 name.measure() == Measure::Money && book.is_priced_only(&name.to_string())
@@ -71,17 +78,8 @@ impl Budgets {
                 return Err(unpriced::refused(name, &intent.target));
             }
         }
-        let price = price.unwrap_or_default();
-        let expected = Usage {
-            input: intent.input_tokens,
-            output: intent.output_tokens_max.unwrap_or(USUAL_OUTPUT_TOKENS),
-            ..Usage::default()
-        };
-        let wanted = amounts(&names, &expected, price);
-        let reserved = match quota.reserve(&wanted, PATIENCE).await {
-            Ok(reserved) => reserved,
-            Err(error) => return Err(self.refused(error.into(), &intent.target).await),
-        };
+        let quote = Quote::new(price.unwrap_or_default(), &intent);
+        let (reserved, output_limit) = self.reserve_most(&intent, &names, &quote).await?;
         let row = Row {
             day: day_number((self.inner.now_unix_ms)()),
             user: intent.payer.user,
@@ -90,7 +88,7 @@ impl Budgets {
             target: intent.target,
         };
         let expected = Figures {
-            micro_usd: price.of(&expected),
+            micro_usd: quote.most(output_limit),
             ..Figures::default()
         };
         let (entry, line) = self.inner.journal.begin(row, expected);
@@ -98,9 +96,93 @@ impl Budgets {
             budgets: Arc::clone(&self.inner),
             held: Some((reserved, entry)),
             names,
-            price,
+            quote,
+            output_limit,
         };
         Ok((Box::new(admission), line))
+    }
+
+    /// Reserves the most that the attempt can use. Also returns the output limit that it needs to stay within that.
+    async fn reserve_most(
+        &self,
+        intent: &Intent,
+        names: &[(Vec<u8>, Name)],
+        quote: &Quote,
+    ) -> Result<(Reserved, Option<u64>), aiex_llm::Error> {
+        let mut limits = Vec::new();
+        let is_open = quote.gap().is_some() || intent.output_tokens_max.is_none();
+        if is_open
+            && !quote.is_free()
+            && let Some((left, name)) = self.least_money_left(names).await
+        {
+            if let Some(gap) = quote.gap() {
+                return Err(unpriced::refused_gap(name, &intent.target, &gap));
+            }
+            limits = quote.output_limits(left);
+        }
+        let answer = intent.output_tokens_max.unwrap_or(USUAL_OUTPUT_TOKENS);
+        let wanted = |limit| {
+            let most = Figures {
+                calls: 1,
+                input_tokens: intent.input_tokens,
+                output_tokens: answer.saturating_mul(intent.cost_factors.answers()),
+                micro_usd: quote.most(limit),
+                ..Figures::default()
+            };
+            amounts(names, &most)
+        };
+        let quota = self.inner.cluster.quota();
+        let lowest = limits.pop().flatten();
+        for limit in limits {
+            match quota.reserve(&wanted(limit), SHORT_PATIENCE).await {
+                Ok(reserved) => return Ok((reserved, limit)),
+                Err(aiex_coordinator::Error::LimitReached { key, .. })
+                    if key.starts_with(Measure::Money.name().as_bytes()) => {}
+                // a shorter answer would not help
+                Err(_) => {
+                    return self
+                        .reserve_or_refuse(&wanted(limit), intent)
+                        .await
+                        .map(|it| (it, limit));
+                }
+            }
+        }
+        Ok((
+            self.reserve_or_refuse(&wanted(lowest), intent).await?,
+            lowest,
+        ))
+    }
+
+    async fn reserve_or_refuse(
+        &self,
+        wanted: &[(Vec<u8>, u64)],
+        intent: &Intent,
+    ) -> Result<Reserved, aiex_llm::Error> {
+        match self.inner.cluster.quota().reserve(wanted, PATIENCE).await {
+            Ok(reserved) => Ok(reserved),
+            Err(error) => Err(self.refused(error.into(), &intent.target).await),
+        }
+    }
+
+    /// Returns the money budget that has least left as far as this node knows, with that amount.
+    async fn least_money_left<'a>(&self, names: &'a [(Vec<u8>, Name)]) -> Option<(u64, &'a Name)> {
+        let mut left = Vec::new();
+        for (key, name) in names {
+            if name.measure() != Measure::Money {
+                continue;
+            }
+            match self.inner.cluster.quota().usage_local(key).await {
+                Ok(Some(used)) => {
+                    let status = standing(name.clone(), &used, 0);
+                    left.push((status.amount.saturating_sub(status.used), name));
+                }
+                // a node that has just started takes every name for a budget
+                Ok(None) if self.inner.cluster.quota().limited()(b"") => {}
+                // the ledger decides
+                Ok(None) | Err(_) => left.push((u64::MAX, name)),
+            }
+        }
+        left.into_iter().min()
     }
 
     /// Says which budget it was, and how it stands as far as this node knows.
@@ -115,7 +197,7 @@ impl Budgets {
         let used = quota.usage_local(&name.key()).await.ok().flatten();
         let limited = Limited {
             now_unix_ms: (self.inner.now_unix_ms)(),
-            is_targets_own: *name.subject() == Subject::Model(target.to_owned()),
+            is_targets_own: matches!(name.subject(), Subject::Model(model) | Subject::UserOnModel { model, .. } if model == target),
             name,
             used,
             retry_after: *retry_after,
@@ -125,15 +207,21 @@ impl Budgets {
 }
 
 impl Reservation for Admission {
+    fn output_limit(&self) -> Option<u64> {
+        self.output_limit
+    }
+
     fn settle(mut self: Box<Self>, bill: &Bill) {
-        let (budgets, price) = (Arc::clone(&self.budgets), self.price);
+        let budgets = Arc::clone(&self.budgets);
         let Some((reserved, entry)) = self.held.take() else {
             return;
         };
-        let is_charged = bill.outcome.is_charged();
-        match is_charged {
-            true => reserved.settle(&amounts(&self.names, &bill.usage, price)),
-            false => reserved.give_back(),
+        let mut figures = Figures::default();
+        if bill.outcome.is_charged() {
+            figures = self.quote.figures(bill, entry.expected.micro_usd);
+            reserved.settle(&amounts(&self.names, &figures));
+        } else {
+            reserved.give_back();
         }
         if let Outcome::Refused(error) = &bill.outcome
             && let ErrorKind::RateLimited { .. } = error.kind
@@ -142,10 +230,6 @@ impl Reservation for Admission {
             // One that does not fit is no loss: the next refusal says the same.
             let _ = budgets.pauses.try_send(Pause { target });
         }
-        let figures = match is_charged {
-            true => figures(bill, price, entry.expected.micro_usd),
-            false => Figures::default(),
-        };
         budgets.journal.end(entry, figures);
         budgets.ended.notify_one();
     }
@@ -161,41 +245,26 @@ impl Drop for Admission {
     }
 }
 
-/// What a bill adds to the sums; `expected` is the most that the attempt should have cost.
-fn figures(bill: &Bill, price: Price, expected_micro_usd: u64) -> Figures {
-    let (usage, micro_usd) = (bill.usage, price.of(&bill.usage));
-    let known = Figures {
-        calls: 1,
-        input_tokens: usage.input,
-        cached_tokens: usage.cache_read,
-        output_tokens: usage.output,
-        micro_usd,
-        ..Figures::default()
-    };
-    match bill.outcome.is_certain() {
-        true => known,
-        false => Figures {
-            uncertain_calls: 1,
-            uncertain_micro_usd: micro_usd,
-            margin_micro_usd: expected_micro_usd.saturating_sub(micro_usd),
-            ..known
-        },
-    }
-}
-
 /// Every budget that binds such an attempt, with its key.
-fn binding(
+fn binding<'a>(
     intent: &Intent,
-    team: Option<&str>,
+    teams: impl IntoIterator<Item = &'a str>,
     is_limited: impl Fn(&[u8]) -> bool,
 ) -> Vec<(Vec<u8>, Name)> {
+    let models = [&intent.model, &intent.target];
+    let user = folded_user(&intent.payer.user);
     let mut subjects = vec![
         Subject::Everybody,
+        Subject::User(user.to_string()),
+        // earlier releases stored an address as it was typed
         Subject::User(intent.payer.user.clone()),
-        Subject::Model(intent.model.clone()),
-        Subject::Model(intent.target.clone()),
     ];
-    subjects.extend(team.map(|team| Subject::Team(team.to_owned())));
+    subjects.extend(models.map(|model| Subject::Model(model.clone())));
+    subjects.extend(models.map(|model| Subject::UserOnModel {
+        user: user.to_string(),
+        model: model.clone(),
+    }));
+    subjects.extend(teams.into_iter().map(|team| Subject::Team(team.to_owned())));
     subjects.extend(intent.payer.token_id.clone().map(Subject::Token));
     // A route may have the name of its only target.
     subjects.sort_unstable();
@@ -204,14 +273,10 @@ fn binding(
 }
 
 /// What a call takes of each budget.
-fn amounts(names: &[(Vec<u8>, Name)], usage: &Usage, price: Price) -> Vec<(Vec<u8>, u64)> {
-    let amount = |name: &Name| match name.measure() {
-        Measure::Requests | Measure::InFlight => 1,
-        Measure::InputTokens => usage.input,
-        Measure::OutputTokens => usage.output,
-        Measure::Money => price.of(usage),
-    };
-    let amounts = names.iter().map(|(key, name)| (key.clone(), amount(name)));
+fn amounts(names: &[(Vec<u8>, Name)], figures: &Figures) -> Vec<(Vec<u8>, u64)> {
+    let amounts = names
+        .iter()
+        .map(|(key, name)| (key.clone(), figures.of(name.measure())));
     amounts.collect()
 }
 

@@ -9,10 +9,11 @@ use aiex_coordinator::{Handle, IsolationPolicy, LimitKind, LimitUsage, SUMS_READ
 use tokio::sync::{Notify, mpsc};
 
 use crate::{
-    DatedPrice, Error, Measure, Name, Price, Team, Unpriced, UsageRow,
+    DatedPrice, Error, Measure, Name, Price, Subject, Unpriced, UsageRow, Window,
     attempt_journal::Journal,
     calendar::{Period, day_number, period},
-    prices_and_teams::{self, Book},
+    day_text, folded_user,
+    price_book::{self, Book},
     usage::day_key,
     usage_sync::Pause,
 };
@@ -21,6 +22,10 @@ use crate::{
 const BELIEVED_MS: i64 = 500;
 /// News of providers that wait to be passed on; more are dropped, they only help.
 const PAUSES_WAITING: usize = 64;
+
+/// From this feature level on, every node knows several teams of a user, budgets of a user on a model, and addresses
+/// without case.
+const SUBJECTS_LEVEL: u32 = 4;
 
 /// Tells the time in milliseconds since 1970.
 pub type Clock = Arc<dyn Fn() -> i64 + Send + Sync>;
@@ -110,8 +115,7 @@ impl Budgets {
     pub async fn set_unpriced(&self, name: &Name, unpriced: Unpriced) -> Result<(), Error> {
         match name.measure() {
             Measure::Money => {
-                prices_and_teams::set_unpriced(&self.inner.cluster, &name.to_string(), unpriced)
-                    .await
+                price_book::set_unpriced(&self.inner.cluster, &name.to_string(), unpriced).await
             }
             _ => Ok(()),
         }
@@ -139,7 +143,7 @@ impl Budgets {
     pub async fn list(&self) -> Result<Vec<BudgetStatus>, Error> {
         let now = (self.inner.now_unix_ms)();
         let limits = self.inner.cluster.quota().limits().await?;
-        let priced_only = prices_and_teams::priced_only(&self.inner.cluster).await?;
+        let priced_only = price_book::priced_only(&self.inner.cluster).await?;
         let standing = |(key, used): (Vec<u8>, LimitUsage)| {
             let name: Name = std::str::from_utf8(&key).ok()?.parse().ok()?;
             let unpriced = match priced_only.contains(&name.to_string()) {
@@ -157,10 +161,11 @@ impl Budgets {
     /// Sets what a `provider/model` costs from now on, and returns the price's version.
     ///
     /// # Errors
-    /// [`Error::Contended`], [`Error::Cluster`].
+    /// [`Error::Price`], [`Error::Contended`], [`Error::Cluster`].
     pub async fn set_price(&self, target: &str, price: Price) -> Result<u64, Error> {
+        price.check()?;
         let now = (self.inner.now_unix_ms)();
-        prices_and_teams::set_price(&self.inner.cluster, target, price, now).await
+        price_book::set_price(&self.inner.cluster, target, price, now).await
     }
 
     /// Returns every price there was by `provider/model`, oldest first.
@@ -168,23 +173,58 @@ impl Budgets {
     /// # Errors
     /// [`Error::Cluster`].
     pub async fn prices(&self) -> Result<Vec<(String, Vec<DatedPrice>)>, Error> {
-        prices_and_teams::prices(&self.inner.cluster).await
+        price_book::prices(&self.inner.cluster).await
     }
 
-    /// Puts a user into a team, or with `None` into none. A user is in one team at most.
+    /// Returns the name that a budget has or would get: an email address is in lower case, unless a budget has this very
+    /// spelling. Also returns how that budget stands.
     ///
     /// # Errors
-    /// [`Error::Cluster`].
-    pub async fn set_team(&self, user: &str, team: Option<&str>) -> Result<(), Error> {
-        prices_and_teams::set_team(&self.inner.cluster, user, team).await
+    /// [`Error::FeatureLevel`], [`Error::Cluster`].
+    pub async fn find(&self, mut name: Name) -> Result<(Name, Option<BudgetStatus>), Error> {
+        if matches!(name.subject(), Subject::UserOnModel { .. }) && !self.is_upgraded() {
+            return Err(Error::FeatureLevel {
+                level: SUBJECTS_LEVEL,
+            });
+        }
+        let mut all = self.list().await?;
+        if self.is_upgraded() && !all.iter().any(|it| it.name == name) {
+            name = name.folded();
+        }
+        all.retain(|it| it.name == name);
+        Ok((name, all.pop()))
     }
 
-    /// Returns the teams by name.
-    ///
-    /// # Errors
-    /// [`Error::Cluster`].
-    pub async fn teams(&self) -> Result<Vec<Team>, Error> {
-        prices_and_teams::teams(&self.inner.cluster).await
+    /// Returns what a budget's subject has used in the current day or month; `None` where the usage sums cannot say.
+    pub async fn used_in_period(&self, name: &Name) -> Option<u64> {
+        let today = day_text(day_number((self.inner.now_unix_ms)()));
+        let days = match name.window() {
+            Window::Day => 1,
+            Window::Month => today.rsplit('-').next()?.parse().ok()?,
+            Window::Moment | Window::Minute | Window::Hour => return None,
+        };
+        let book = self.book().await;
+        let mut used: u64 = 0;
+        for UsageRow { row, figures } in self.usage(days).await.ok()? {
+            let is_user = |user| folded_user(user) == folded_user(&row.user);
+            let is_model = |model: &str| model == row.model || model == row.target;
+            let is_bound = match name.subject() {
+                Subject::Everybody => true,
+                Subject::Team(team) => book.teams.teams_of(&row.user).any(|it| it == team),
+                Subject::User(user) => is_user(user),
+                Subject::Model(model) => is_model(model),
+                Subject::UserOnModel { user, model } => is_user(user) && is_model(model),
+                Subject::Token(_) => return None,
+            };
+            if is_bound {
+                used = used.saturating_add(figures.of(name.measure()));
+            }
+        }
+        Some(used)
+    }
+
+    pub(crate) fn is_upgraded(&self) -> bool {
+        self.inner.cluster.table().feature_level >= SUBJECTS_LEVEL
     }
 
     /// Returns what was used in the last `days` days, today included; days begin at midnight UTC. Calls that ended within the

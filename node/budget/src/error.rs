@@ -25,6 +25,15 @@ pub enum Error {
         /// The span.
         window: Window,
     },
+    /// A price has a part that cannot be stored.
+    #[error("{0}")]
+    Price(String),
+    /// Nodes of the last release would ignore it.
+    #[error("a budget for one user on one model needs feature level {level}")]
+    FeatureLevel {
+        /// The level that it needs.
+        level: u32,
+    },
     /// A call would use more than a budget has.
     #[error("the budget {name} is used up; {}", when(retry_after))]
     UsedUp {

@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 
 use aiex_coordinator::{IsolationPolicy, LimitKind, Rate};
 
-use crate::Error;
+use crate::{Error, folded_user};
 
 /// `money/month/user:ana`. At most one budget has it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,6 +28,13 @@ pub enum Subject {
     Token(String),
     /// The calls of one model, as people ask for it or as `provider/model`.
     Model(String),
+    /// The calls of one person to one model.
+    UserOnModel {
+        /// As in [`Self::User`].
+        user: String,
+        /// As in [`Self::Model`].
+        model: String,
+    },
 }
 
 /// A word list: each value has one name, which reads and prints.
@@ -143,6 +150,14 @@ impl Name {
         &self.subject
     }
 
+    /// Returns it with an email address in lower case.
+    pub(crate) fn folded(mut self) -> Self {
+        if let Subject::User(user) | Subject::UserOnModel { user, .. } = &mut self.subject {
+            *user = folded_user(user).into_owned();
+        }
+        self
+    }
+
     pub(crate) fn key(&self) -> Vec<u8> {
         self.to_string().into_bytes()
     }
@@ -182,6 +197,7 @@ impl fmt::Display for Subject {
             Self::User(name) => write!(f, "user:{name}"),
             Self::Token(id) => write!(f, "token:{id}"),
             Self::Model(name) => write!(f, "model:{name}"),
+            Self::UserOnModel { user, model } => write!(f, "user:{user},model:{model}"),
         }
     }
 }
@@ -201,7 +217,14 @@ impl FromStr for Name {
         let subject = match subject.split_once(':') {
             None if subject == "all" => Subject::Everybody,
             Some(("team", name)) if !name.is_empty() => Subject::Team(name.to_owned()),
-            Some(("user", name)) if !name.is_empty() => Subject::User(name.to_owned()),
+            Some(("user", name)) if !name.is_empty() => match name.split_once(",model:") {
+                None => Subject::User(name.to_owned()),
+                Some(("", _) | (_, "")) => return Err(unknown()),
+                Some((user, model)) => Subject::UserOnModel {
+                    user: user.to_owned(),
+                    model: model.to_owned(),
+                },
+            },
             Some(("token", id)) if !id.is_empty() => Subject::Token(id.to_owned()),
             Some(("model", name)) if !name.is_empty() => Subject::Model(name.to_owned()),
             _ => return Err(unknown()),
@@ -220,6 +243,7 @@ mod tests {
         for text in [
             "money/month/user:ana",
             "money/day/team:core",
+            "money/day/user:ana,model:p/x",
             "requests/minute/all",
             "input-tokens/hour/model:openai/gpt-5:latest",
             "output-tokens/day/token:t-1",
@@ -240,6 +264,7 @@ mod tests {
             "money/month/ana",
             "money/month/user:",
             "money/year/all",
+            "money/day/user:ana,model:",
             "gold/month/all",
             "money/moment/all",
             "in-flight/minute/all",

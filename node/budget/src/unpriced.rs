@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use aiex_dialect::{Refusal, RefusalKind, Tier};
 use aiex_llm::{ErrorKind, ModelRoute, OFFLINE};
 
-use crate::{Error, Measure, Name, Subject};
+use crate::{Error, Measure, Name, Subject, quote::PriceGap};
 
 /// What a budget of money does with calls of a model that has no price.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -37,7 +38,9 @@ impl Name {
         }
         let targets = routes.iter().flat_map(|route| {
             let binds = |target: &&String| match self.subject() {
-                Subject::Model(model) => *model == route.model || model == *target,
+                Subject::Model(model) | Subject::UserOnModel { model, .. } => {
+                    *model == route.model || model == *target
+                }
                 _ => true,
             };
             route.targets.iter().filter(binds)
@@ -67,6 +70,31 @@ pub(crate) fn refused(name: &Name, target: &str) -> aiex_llm::Error {
         "a lead can set a price: aiex create price {target} --input DOLLARS --output DOLLARS"
     );
     aiex_llm::Error::new(kind, refused.to_string()).with_hint(hint)
+}
+
+/// The refusal of a request that the price does not cover. Another target of the route may drop the field, or have a price.
+pub(crate) fn refused_gap(name: &Name, target: &str, gap: &PriceGap<'_>) -> aiex_llm::Error {
+    let (what, option) = match gap {
+        PriceGap::Field(field) => (format!("`{field}`"), None),
+        PriceGap::Tier(Tier::Unknown) => ("this service tier".to_owned(), None),
+        PriceGap::Tier(tier) => (
+            format!("the {} tier", tier.name()),
+            Some(format!("--tier {}=FACTOR", tier.name())),
+        ),
+        PriceGap::Search => ("web search".to_owned(), Some("--search DOLLARS".to_owned())),
+    };
+    let mut message =
+        format!("the budget {name} cannot limit what {what} costs at {target}; leave it out");
+    if let Some(option) = option {
+        message.push_str(&format!(", or ask a lead to add {option} to the price"));
+    }
+    let kind = ErrorKind::Budget {
+        retry_after_ms: None,
+        elsewhere: true,
+    };
+    let mut error = aiex_llm::Error::new(kind, &message);
+    error.refusal = Some(Box::new(Refusal::new(RefusalKind::Invalid, message)));
+    error
 }
 
 #[cfg(test)]

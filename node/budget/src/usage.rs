@@ -5,6 +5,8 @@ use std::ops::AddAssign;
 use aiex_coordinator::Sum;
 use serde::{Deserialize, Serialize};
 
+use crate::Measure;
+
 /// What the figures of a row belong to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Row {
@@ -12,7 +14,7 @@ pub struct Row {
     pub day: u32,
     /// Who pays.
     pub user: String,
-    /// The user's team at that time; empty: none.
+    /// The user's first team at that time; empty: none.
     pub team: String,
     /// The route that was asked for.
     pub model: String,
@@ -33,7 +35,7 @@ pub struct Figures {
     pub output_tokens: u64,
     /// What it cost, by the prices of the moment.
     pub micro_usd: u64,
-    /// Calls of which no provider told the usage: broken off, or their node died.
+    /// Calls whose cost is an estimate: no provider told the usage, or the price does not cover all of it.
     pub uncertain_calls: u64,
     /// The part of `micro_usd` that is an estimate for those.
     pub uncertain_micro_usd: u64,
@@ -78,6 +80,16 @@ pub(crate) const fn day_key(day: u32) -> [u8; 4] {
 }
 
 impl Figures {
+    /// Returns the figure that a budget of this measure counts.
+    pub(crate) const fn of(&self, measure: Measure) -> u64 {
+        match measure {
+            Measure::Requests | Measure::InFlight => self.calls,
+            Measure::InputTokens => self.input_tokens,
+            Measure::OutputTokens => self.output_tokens,
+            Measure::Money => self.micro_usd,
+        }
+    }
+
     pub(crate) fn to_sum(self, row: &Row) -> Sum {
         let figures = [
             self.calls,

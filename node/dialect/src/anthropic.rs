@@ -2,6 +2,7 @@
 
 mod read_reply;
 mod read_request;
+mod read_usage;
 mod write_reply;
 mod write_request;
 

@@ -9,7 +9,7 @@ use crate::reply::Reply;
 use crate::request::Request;
 use crate::tool_call_renaming::fitted;
 use crate::writer::WriteReply;
-use crate::{anthropic, gemini, ollama, openai_chat, openai_responses};
+use crate::{anthropic, gemini, ollama, openai_chat, openai_responses, vertex};
 use http::header::{AUTHORIZATION, HeaderValue};
 use http::{HeaderMap, HeaderName};
 use std::fmt;
@@ -38,6 +38,8 @@ pub struct Quirks {
     pub output_tokens: Option<u64>,
     /// Chat completions: the server wants the reasoning of earlier turns back as `reasoning_content`.
     pub echo_reasoning: bool,
+    /// Chat completions: the model caches only what has `cache_control`, as Claude behind a router does.
+    pub cache_marks: bool,
 }
 
 /// What each dialect gives.
@@ -167,7 +169,15 @@ impl Dialect {
         match self {
             Self::OpenaiChat => format!("{base}/chat/completions"),
             Self::OpenaiResponses => format!("{base}/responses"),
-            Self::Anthropic => anthropic::url(base_url, "messages"),
+            Self::Anthropic => {
+                let method = if stream {
+                    "streamRawPredict"
+                } else {
+                    "rawPredict"
+                };
+                vertex::url(base, "anthropic", model, method)
+                    .unwrap_or_else(|| anthropic::url(base, "messages"))
+            }
             Self::Gemini => match stream {
                 true => gemini::url(base_url, model, "streamGenerateContent?alt=sse"),
                 false => gemini::url(base_url, model, "generateContent"),

@@ -3,7 +3,7 @@
 //! Left out, because without it the answer is the same or only costs more:
 //!
 //! * the fields in [`HINTS`], and every field that asks for nothing (see `defaults.rs`);
-//! * cache marks, where providers cache by themselves (all but Anthropic);
+//! * cache marks, where providers cache by themselves (all but Claude);
 //! * reasoning that another dialect's model wrote: it means nothing to this one;
 //! * `top_k` at OpenAI, beside the temperature and `top_p` that the Gemini CLI sends with every question;
 //! * `seed` at Anthropic and responses, which never promised to honour it;

@@ -9,6 +9,7 @@ mod write_reply;
 mod write_request;
 
 use crate::dialect::Codec;
+use crate::vertex;
 
 /// How the dialect is read and written.
 pub(crate) const CODEC: Codec = Codec {
@@ -22,10 +23,16 @@ pub(crate) const CODEC: Codec = Codec {
 /// The address of a call of a model; `base_url` is with or without the version.
 pub(crate) fn url(base_url: &str, model: &str, call: &str) -> String {
     let base = base_url.trim_end_matches('/');
-    let version = match base.ends_with("/v1") || base.ends_with("/v1beta") {
-        true => "",
-        false => "/v1beta",
-    };
+    if let Some(url) = vertex::url(base, "google", model, call) {
+        return url;
+    }
+    let has_version = ["/v1", "/v1beta", "/v1beta1"]
+        .iter()
+        .any(|end| base.ends_with(end));
+    if has_version && (model.starts_with("publishers/") || model.starts_with("projects/")) {
+        return format!("{base}/{model}:{call}");
+    }
+    let version = if has_version { "" } else { "/v1beta" };
     let model = model.strip_prefix("models/").unwrap_or(model);
     format!("{base}{version}/models/{model}:{call}")
 }

@@ -54,6 +54,7 @@
 
 mod anthropic;
 mod client_field_names;
+mod cost_factors;
 mod deinterleave_blocks;
 mod dialect;
 mod droppable_fields;
@@ -88,13 +89,16 @@ mod sanitize_call_id;
 mod signature;
 mod stream_passthrough;
 mod text_deltas;
+mod tier;
 mod token_count;
 mod tool_arguments;
 mod tool_call_renaming;
 mod tool_results;
 mod tools;
+mod vertex;
 mod writer;
 
+pub use cost_factors::{CostFactors, is_classed_field};
 pub use dialect::{Dialect, Quirks};
 pub use embeddings::Embedding;
 pub use error::Error;
@@ -114,6 +118,7 @@ pub use request::{Effort, Extra, Function, OutputFormat, Request, Thinking, Tool
 pub use request_peek::{Glance, InputSize};
 pub use signature::Signature;
 pub use stream_passthrough::Relay;
+pub use tier::Tier;
 pub use token_count::{output_limit, token_count};
 pub use tool_call_renaming::ToolNames;
 pub use writer::StreamWriter;

@@ -2,6 +2,7 @@
 
 mod read_reply;
 mod read_request;
+mod reasoning_details;
 mod write_reply;
 mod write_request;
 

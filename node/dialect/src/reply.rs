@@ -1,6 +1,7 @@
 //! What a model answered, in one meaning for all dialects.
 
 use crate::message::Block;
+use crate::tier::Tier;
 
 /// A whole answer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -59,6 +60,16 @@ pub struct Usage {
     pub output: u64,
     /// Part of `output` spent on thinking.
     pub thinking: u64,
+    /// The tier that served the call, where the provider says.
+    pub tier: Option<Tier>,
+    /// The provider reports [`Tier::Regional`].
+    pub is_regional: bool,
+    /// Web searches that the provider ran.
+    pub searches: u64,
+    /// The figures add up several passes, each with a prompt of its own length.
+    pub is_sum: bool,
+    /// Some tokens have another price than the model's text: audio, or those of another model.
+    pub has_other_tokens: bool,
 }
 
 impl Usage {

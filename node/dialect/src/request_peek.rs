@@ -3,8 +3,10 @@
 //! Builds no tree. When client and provider speak the same dialect this is all that is read: every
 //! other byte goes on as it came.
 
+use crate::cost_factors::CostFactors;
 use crate::dialect::Dialect;
 use crate::error::Error;
+use crate::json_edit::{put_at, value_at};
 use crate::raw_json::Fields;
 use bytes::Bytes;
 use std::ops::Range;
@@ -67,6 +69,7 @@ pub struct Glance {
     pub stream: bool,
     pub output_tokens_max: Option<u64>,
     pub input: InputSize,
+    pub cost_factors: CostFactors,
     /// Where the model's name stands, quotes included.
     model_at: Option<Range<usize>>,
     /// What makes a stream end with its usage, when the client did not ask for it.
@@ -81,6 +84,10 @@ impl Glance {
     /// disagree on which of two counts, and a limit must look at the one the provider obeys.
     pub fn of(dialect: Dialect, body: &[u8]) -> Result<Self, Error> {
         let mut fields = Fields::from_body(body)?;
+        if dialect == Dialect::Gemini {
+            fields = fields.camel();
+        }
+        let cost_factors = CostFactors::of(dialect, &fields, body);
         let stream = match fields.once("stream")? {
             Some(text) => text == "true",
             None => dialect == Dialect::Ollama,
@@ -92,26 +99,7 @@ impl Glance {
                 Some(fields.once("model")?.ok_or_else(missing)?)
             }
         };
-        let limits: &[&str] = match dialect {
-            Dialect::OpenaiChat => &["max_tokens", "max_completion_tokens"],
-            Dialect::OpenaiResponses => &["max_output_tokens"],
-            Dialect::Anthropic => &["max_tokens"],
-            Dialect::Gemini => &["generationConfig", "maxOutputTokens"],
-            Dialect::Ollama => &["options", "num_predict"],
-        };
-        let output_tokens_max = match (dialect, limits) {
-            (Dialect::Gemini | Dialect::Ollama, [outer, inner]) => match fields.once(outer)? {
-                Some(text) => Fields::read(text, outer)?.once(inner)?,
-                None => None,
-            },
-            _ => {
-                let mut found = None;
-                for name in limits {
-                    found = fields.once(name)?.or(found);
-                }
-                found
-            }
-        };
+        let output_tokens_max = output_limit(dialect, &mut fields)?;
         let usage_edit = match dialect {
             Dialect::OpenaiChat if stream => ask_usage(body, fields.once_raw("stream_options")?)?,
             _ => None,
@@ -120,8 +108,8 @@ impl Glance {
         Ok(Self {
             model: name.map_err(|_| Error::invalid("model", "not a string"))?,
             stream,
-            // a negative number is no limit
-            output_tokens_max: output_tokens_max.and_then(|text| text.parse().ok()),
+            output_tokens_max,
+            cost_factors,
             input: InputSize::of(body),
             model_at: model.map(|text| place(body, text)),
             usage_edit,
@@ -154,6 +142,63 @@ impl Glance {
         out.extend_from_slice(body.get(done..).unwrap_or_default());
         Bytes::from(out)
     }
+}
+
+impl Dialect {
+    /// Returns a client's body with a limit for the answer, in the place of none.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] when it is no JSON object.
+    pub fn with_output_limit(self, body: &[u8], tokens: u64) -> Result<Bytes, Error> {
+        let body = String::from_utf8_lossy(body);
+        let body = body.trim_start_matches('\u{feff}');
+        let has = |path: &[&str]| value_at(body, path).is_some();
+        let path: &[&str] = match self {
+            Self::OpenaiChat if !has(&["max_tokens"]) => &["max_completion_tokens"],
+            Self::OpenaiChat | Self::Anthropic => &["max_tokens"],
+            Self::OpenaiResponses => &["max_output_tokens"],
+            Self::Gemini if has(&["generation_config"]) => {
+                &["generation_config", "max_output_tokens"]
+            }
+            Self::Gemini => &["generationConfig", "maxOutputTokens"],
+            Self::Ollama => &["options", "num_predict"],
+        };
+        let body = put_at(body, &["max_completion_tokens"], None)?;
+        put_at(&body, path, Some(&tokens.to_string())).map(Bytes::from)
+    }
+}
+
+/// Reads a count in any form that some server takes: `8`, `8.0` or `"8"`. A negative number is none.
+pub(crate) fn whole_number(json: &str) -> Option<u64> {
+    let number: f64 = json.trim_matches('"').parse().ok()?;
+    (number >= 0.0).then(|| number.ceil() as u64)
+}
+
+fn output_limit(dialect: Dialect, fields: &mut Fields<'_>) -> Result<Option<u64>, Error> {
+    let mut limit = |name| Ok::<_, Error>(fields.once(name)?.and_then(whole_number));
+    let (outer, inner) = match dialect {
+        // servers disagree on which of the two counts
+        Dialect::OpenaiChat => {
+            let limits = [
+                fields.once("max_tokens")?,
+                fields.once("max_completion_tokens")?,
+            ];
+            let limits = limits.into_iter().flatten().map(whole_number);
+            return Ok(limits.reduce(|one, other| Some(one?.max(other?))).flatten());
+        }
+        Dialect::OpenaiResponses => return limit("max_output_tokens"),
+        Dialect::Anthropic => return limit("max_tokens"),
+        Dialect::Gemini => ("generationConfig", "maxOutputTokens"),
+        Dialect::Ollama => ("options", "num_predict"),
+    };
+    let mut settings = Fields::read(fields.once(outer)?.unwrap_or("{}"), outer)?;
+    if dialect == Dialect::Gemini {
+        settings = settings.camel();
+    }
+    Ok(settings
+        .once(inner)?
+        .and_then(whole_number)
+        .filter(|tokens| *tokens > 0))
 }
 
 /// Where `text`, a part of `body`, stands in it.

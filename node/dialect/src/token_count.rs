@@ -3,6 +3,7 @@
 use crate::anthropic;
 use crate::dialect::Dialect;
 use crate::error::Error;
+use crate::vertex::is_vertex;
 use serde::Deserialize;
 
 #[derive(Deserialize)]
@@ -16,7 +17,9 @@ impl Dialect {
     #[must_use]
     pub fn token_count_url(self, base_url: &str) -> Option<String> {
         match self {
-            Self::Anthropic => Some(anthropic::url(base_url, "messages/count_tokens")),
+            Self::Anthropic if !is_vertex(base_url) => {
+                Some(anthropic::url(base_url, "messages/count_tokens"))
+            }
             _ => None,
         }
     }
@@ -32,7 +35,9 @@ impl Dialect {
     #[must_use]
     pub fn model_url(self, base_url: &str, model: &str) -> Option<String> {
         match self {
-            Self::Anthropic => Some(anthropic::url(base_url, &format!("models/{model}"))),
+            Self::Anthropic if !is_vertex(base_url) => {
+                Some(anthropic::url(base_url, &format!("models/{model}")))
+            }
             _ => None,
         }
     }

@@ -8,12 +8,16 @@ mod attempt;
 mod billing;
 mod call_kind;
 mod call_meters;
+mod key_files;
 mod redaction;
 mod target;
 mod token_calibration;
 
+pub use target::TargetHealth;
+
 use self::affinity::{Affinity, ConversationKey};
 use self::call_meters::CallMeters;
+use self::key_files::KeyFiles;
 use crate::OFFLINE;
 use crate::client_answer::{self, ClientAnswer};
 use crate::client_call::ClientCall;
@@ -21,7 +25,7 @@ use crate::clock::MonotonicClock;
 use crate::config::{Config, Dialect, split_target};
 use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::{Error, ErrorKind};
-use crate::http_provider::{self, HttpProvider};
+use crate::http_provider::{self, HttpProvider, ProviderHeaders};
 use crate::key_reference::{KeySource, ProviderKeys, SecretResolver, SecretString};
 use crate::metering_trait::{Meter, Payer, Unlimited};
 use crate::offline::OfflineProvider;
@@ -67,6 +71,9 @@ struct GatewayState {
     clock: MonotonicClock,
     keys: ProviderKeys,
     redactor: Redactor,
+    key_files: KeyFiles,
+    /// The redactor's scanner without the keys of files: a token that is renewed every hour must not pile up in it.
+    lasting_scanner: Mutex<SecretScanner>,
 }
 
 impl std::fmt::Debug for Gateway {
@@ -90,6 +97,7 @@ impl Gateway {
         config.check()?;
         let keys = ProviderKeys::default();
         let mut fixed_keys = Vec::new();
+        let mut key_files = KeyFiles::default();
         let mut clients: [Option<reqwest::Client>; 2] = [None, None];
         let mut providers: Vec<Arc<dyn Provider>> = Vec::with_capacity(config.provider.len() + 1);
         for (index, options) in config.provider.iter().enumerate() {
@@ -100,13 +108,19 @@ impl Gateway {
                 )));
                 continue;
             }
-            let key_path = format!("llm.provider[{index}].key");
-            let key = options.key.as_deref();
-            let key = key
-                .map(|key| KeySource::of(key, &key_path, secrets, &keys))
-                .transpose()?;
-            if let Some(KeySource::Fixed(key)) = &key {
-                fixed_keys.push(key.clone());
+            let headers =
+                ProviderHeaders::of(options, &format!("llm.provider[{index}]"), secrets, &keys)?;
+            for source in headers.secrets() {
+                match source {
+                    KeySource::Fixed(key) => fixed_keys.push(key.clone()),
+                    KeySource::File(file) => {
+                        fixed_keys.push(file.key());
+                        key_files
+                            .files
+                            .push((options.name.clone(), Arc::clone(file)));
+                    }
+                    KeySource::Cluster { .. } => {}
+                }
             }
             let loopback = http_provider::is_loopback(&options.base_url);
             let client = match &mut clients[usize::from(loopback)] {
@@ -116,13 +130,14 @@ impl Gateway {
                     .clone(),
             };
             let timeouts = options.timeouts.over(&config.timeouts);
-            let provider = HttpProvider::new(options.clone(), key, timeouts, client)?;
+            let provider = HttpProvider::new(options.clone(), headers, timeouts, client)?;
             providers.push(Arc::new(provider));
         }
         if !providers.iter().any(|provider| provider.name() == OFFLINE) {
             providers.push(Arc::new(OfflineProvider::new(OFFLINE, offline)));
         }
-        Self::assembled(config, providers, keys).inspect(|gateway| gateway.hide(fixed_keys.iter()))
+        Self::assembled(config, providers, keys, key_files)
+            .inspect(|gateway| gateway.hide(fixed_keys.iter()))
     }
 
     /// Builds a gateway over providers made elsewhere, for tests and embedding. Routes, limits and
@@ -134,13 +149,19 @@ impl Gateway {
         config: Config,
         providers: Vec<Arc<dyn Provider>>,
     ) -> Result<Self, Error> {
-        Self::assembled(config, providers, ProviderKeys::default())
+        Self::assembled(
+            config,
+            providers,
+            ProviderKeys::default(),
+            KeyFiles::default(),
+        )
     }
 
     fn assembled(
         config: Config,
         providers: Vec<Arc<dyn Provider>>,
         keys: ProviderKeys,
+        key_files: KeyFiles,
     ) -> Result<Self, Error> {
         let mut routes: Vec<ModelRoute> = config
             .route
@@ -169,7 +190,9 @@ impl Gateway {
         let scanner = SecretScanner::new(&config.redaction)
             .map_err(|error| Error::config("llm.redaction.patterns", error.to_string()))?;
         let inner = GatewayState {
-            redactor: Redactor::new(scanner),
+            redactor: Redactor::new(scanner.clone()),
+            lasting_scanner: Mutex::new(scanner),
+            key_files,
             config,
             routes,
             default_model,
@@ -192,15 +215,28 @@ impl Gateway {
         self
     }
 
+    /// Reads `file:` keys again with `reader`, which may block: at most once a second while calls are made, and when a
+    /// provider refuses a key. The first reader stays.
+    pub fn reload_key_files_with(&self, reader: impl SecretResolver + Send + Sync + 'static) {
+        self.inner.key_files.reader.get_or_init(|| Box::new(reader));
+    }
+
+    /// Returns the health of the route's targets that this node has asked.
+    pub fn health(&self, route: &ModelRoute) -> Vec<TargetHealth> {
+        let now_ms = self.inner.clock.now_ms();
+        let health = |name| self.inner.targets.get(name)?.health(now_ms);
+        route.targets.iter().filter_map(health).collect()
+    }
+
     /// Makes the placeholders of secrets with this key, which all nodes share.
     pub fn set_placeholder_key(&self, key: [u8; 32]) {
-        Arc::make_mut(&mut lock(&self.inner.redactor.scanner)).set_key(key);
+        self.inner.change_scanner(|scanner| scanner.set_key(key));
     }
 
     /// Keeps the key of one provider out of every request.
     fn hide<'a>(&self, keys: impl Iterator<Item = &'a SecretString>) {
-        let mut scanner = lock(&self.inner.redactor.scanner);
-        keys.for_each(|key| Arc::make_mut(&mut scanner).know(key.expose_secret()));
+        self.inner
+            .change_scanner(|scanner| keys.for_each(|key| scanner.know(key.expose_secret())));
     }
 
     /// The targets of a route that the payer may ask.
@@ -348,6 +384,17 @@ impl Gateway {
 }
 
 impl GatewayState {
+    /// Changes the lasting scanner, and gives the redactor a copy that also knows the current keys of files.
+    fn change_scanner(&self, change: impl FnOnce(&mut SecretScanner)) {
+        let mut lasting = lock(&self.lasting_scanner);
+        change(&mut lasting);
+        let mut scanner = lasting.clone();
+        self.key_files
+            .keys()
+            .for_each(|key| scanner.know(key.expose_secret()));
+        *lock(&self.redactor.scanner) = Arc::new(scanner);
+    }
+
     fn targets_of(&self, model: &str) -> Result<Vec<Arc<Target>>, Error> {
         let route = self.routes.iter().find(|route| route.model == model);
         let route = route.ok_or_else(|| {

@@ -5,15 +5,17 @@
 mod body;
 mod connect_errors;
 mod embeddings_and_counts;
+mod headers;
 mod model_quirks;
 mod passthrough;
 mod scheduler_yield;
+
+pub(crate) use headers::ProviderHeaders;
 
 use crate::client_call::{ClientCall, ClientSteps};
 use crate::config::{ProviderConfig, TimeoutConfig};
 use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::{Error, ErrorKind, Stage};
-use crate::key_reference::KeySource;
 use crate::offline::events_of;
 use crate::provider::Provider;
 use crate::request::ModelRequest;
@@ -52,7 +54,7 @@ pub(crate) struct HttpProvider {
     timeouts: TimeoutConfig,
     dialect: Dialect,
     client: reqwest::Client,
-    key: Option<KeySource>,
+    headers: Arc<ProviderHeaders>,
     learned: Arc<Learned>,
 }
 
@@ -60,7 +62,7 @@ impl HttpProvider {
     /// Prepares calls; nothing is sent.
     pub(crate) fn new(
         mut options: ProviderConfig,
-        key: Option<KeySource>,
+        headers: ProviderHeaders,
         timeouts: TimeoutConfig,
         client: reqwest::Client,
     ) -> Result<Self, Error> {
@@ -69,25 +71,20 @@ impl HttpProvider {
             let message = format!("dialect {name:?} does not use HTTP");
             Error::config("llm.provider.dialect", message)
         })?;
-        if let Some(KeySource::Fixed(key)) = &key {
-            header_of(key, &options.name)?;
-        }
         options.base_url = options.base_url.trim().to_owned();
         Ok(Self {
             options: Arc::new(options),
             timeouts,
             dialect,
             client,
-            key,
+            headers: Arc::new(headers),
             learned: Arc::default(),
         })
     }
 
     /// What every call carries, with the key as it is now.
     fn headers(&self) -> Result<HeaderMap, Error> {
-        let key = self.key.as_ref().map(KeySource::key).transpose()?;
-        let key = key.map(|key| header_of(&key, &self.options.name));
-        let mut headers = self.dialect.headers(key.transpose()?.as_ref());
+        let mut headers = self.headers.now(self.dialect, &self.options.name)?;
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         Ok(headers)
     }
@@ -97,6 +94,7 @@ impl HttpProvider {
             legacy_max_tokens: self.options.legacy_max_tokens,
             output_tokens: self.output_limit(model),
             echo_reasoning: self.options.echo_reasoning,
+            cache_marks: self.options.prompt_cache && model.contains("claude"),
         }
     }
 
@@ -217,7 +215,11 @@ impl Provider for HttpProvider {
     }
 
     fn uses_key(&self, name: &str) -> bool {
-        self.key.as_ref().is_some_and(|key| key.is_kept_as(name))
+        self.headers.secrets().any(|key| key.is_kept_as(name))
+    }
+
+    fn speaks(&self, model: &str, dialect: Dialect) -> bool {
+        self.dialect == dialect || self.spoken(model) == dialect
     }
 
     fn call(

@@ -1,7 +1,7 @@
 //! Where a provider's key is, not the key: `env:NAME`, `file:PATH` or `cluster:NAME`.
 //!
-//! The caller resolves the first two once, because this crate reads neither the environment nor files. What the cluster
-//! keeps may change at any time: it is told to the gateway, and every call takes what is there.
+//! The caller resolves the first two, because this crate reads neither the environment nor files. A file, and what the
+//! cluster keeps, may change at any time: every call takes the newest key that the gateway knows.
 
 use crate::error::{Error, ErrorKind};
 use secrecy::ExposeSecret;
@@ -92,15 +92,44 @@ impl ProviderKeys {
     }
 }
 
+/// A file, and the key that it held last.
+#[derive(Debug)]
+pub(crate) struct KeyFile {
+    reference: SecretRef,
+    key: RwLock<SecretString>,
+}
+
+impl KeyFile {
+    pub(crate) fn key(&self) -> SecretString {
+        self.key
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// Reads the file again; true if it has another key. A missing or half-written file keeps the old one. Blocks.
+    pub(crate) fn reload(&self, secrets: &dyn SecretResolver) -> bool {
+        let is_new = |key: &SecretString| {
+            check_key(key).is_ok() && key.expose_secret() != self.key().expose_secret()
+        };
+        let Some(key) = secrets.resolve(&self.reference).ok().filter(is_new) else {
+            return false;
+        };
+        *self.key.write().unwrap_or_else(PoisonError::into_inner) = key;
+        true
+    }
+}
+
 /// Where a provider takes its key from.
 #[derive(Debug, Clone)]
 pub(crate) enum KeySource {
     Fixed(SecretString),
+    File(Arc<KeyFile>),
     Cluster { name: String, keys: ProviderKeys },
 }
 
 impl KeySource {
-    /// Resolves the key of the provider at `key_path` as far as it is for ever.
+    /// Resolves the key of the provider at `key_path` unless the cluster keeps it.
     pub(crate) fn of(
         reference: &str,
         key_path: &str,
@@ -113,9 +142,16 @@ impl KeySource {
             let keys = keys.clone();
             return Ok(Self::Cluster { name, keys });
         }
-        secrets.resolve(&parsed).map(Self::Fixed).map_err(|why| {
+        let key = secrets.resolve(&parsed).map_err(|why| {
             Error::config(key_path, format!("{key_path}: {why}"))
                 .with_hint("set the variable or create the file, readable by the node only")
+        })?;
+        Ok(match parsed {
+            SecretRef::File(_) => Self::File(Arc::new(KeyFile {
+                reference: parsed,
+                key: RwLock::new(key),
+            })),
+            SecretRef::Env(_) | SecretRef::Cluster(_) => Self::Fixed(key),
         })
     }
 
@@ -123,6 +159,7 @@ impl KeySource {
     pub(crate) fn key(&self) -> Result<SecretString, Error> {
         match self {
             Self::Fixed(key) => Ok(key.clone()),
+            Self::File(file) => Ok(file.key()),
             Self::Cluster { name, keys } => keys.get(name),
         }
     }

@@ -36,7 +36,7 @@ pub use config::{
 };
 pub use embedding_call::{EmbeddingAnswer, EmbeddingCall};
 pub use error::{Error, ErrorKind, OPEN_FILES_HINT, Stage};
-pub use gateway::{Gateway, ModelRoute};
+pub use gateway::{Gateway, ModelRoute, TargetHealth};
 pub use key_reference::{SecretRef, SecretResolver, SecretString, check_key};
 pub use metering_trait::{Bill, Intent, Meter, Outcome, Payer, Reservation, Unlimited};
 pub use provider::{OfflineEngine, Provider};

@@ -3,7 +3,7 @@
 //! What a limit or a price is, is not known here.
 
 use crate::error::Error;
-use aiex_dialect::Usage;
+use aiex_dialect::{CostFactors, Usage};
 use futures_util::FutureExt;
 use futures_util::future::{self, BoxFuture};
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ pub struct Payer {
 }
 
 /// What is known of an attempt before it is sent.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Intent {
     pub payer: Payer,
     /// The route that was asked for.
@@ -30,6 +30,12 @@ pub struct Intent {
     pub input_tokens: u64,
     /// None when the client leaves it to the provider.
     pub output_tokens_max: Option<u64>,
+    /// The priced fields that reach the target.
+    pub cost_factors: CostFactors,
+    /// The route's `window_tokens`.
+    pub route_window_tokens: Option<u64>,
+    /// The route's `output_tokens`.
+    pub route_output_tokens: Option<u64>,
     /// How many secrets of each kind were taken out.
     pub redacted: BTreeMap<String, u32>,
 }
@@ -109,6 +115,11 @@ pub trait Meter: Send + Sync + 'static {
 
 /// What is set aside for one attempt. The answer's stream owns it and settles it exactly once, however it ends.
 pub trait Reservation: Send + 'static {
+    /// The output limit that a request without one must be sent with, because no more is reserved.
+    fn output_limit(&self) -> Option<u64> {
+        None
+    }
+
     /// Replaces the reservation by the bill.
     fn settle(self: Box<Self>, bill: &Bill);
 }

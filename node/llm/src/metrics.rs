@@ -8,6 +8,8 @@ pub(crate) const FIRST_OUTPUT_MS: &str = "aiex_llm_first_output_ms";
 pub(crate) const FIRST_OUTPUT_SECONDS: &str = "aiex_llm_first_output_seconds";
 /// Tokens by target and direction ("input", "output", "cache_read", "cache_write").
 pub(crate) const TOKENS_TOTAL: &str = "aiex_llm_tokens_total";
+/// Gauge by target: 1 if its last attempt was answered, 0 if that failed through the provider.
+pub(crate) const TARGET_UP: &str = "aiex_llm_target_up";
 /// Second and later attempts of a call.
 pub(crate) const RETRIES_TOTAL: &str = "aiex_llm_retries_total";
 /// Counter: bytes of requests that were searched for secrets; texts that were clean before are skipped.

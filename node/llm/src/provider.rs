@@ -28,6 +28,11 @@ pub trait Provider: Send + Sync + 'static {
         false
     }
 
+    /// True when a request in this dialect may reach the model with all its fields.
+    fn speaks(&self, _model: &str, _: aiex_dialect::Dialect) -> bool {
+        true
+    }
+
     /// Starts one call. `model` is the provider's own model id. No retry in here.
     fn call(
         &self,

@@ -1,4 +1,4 @@
-//! Where this crate leaves the async workers: only for the offline engine.
+//! Where this crate leaves the async workers: for the offline engine and for key files.
 
 use crate::error::{Error, ErrorKind};
 use crate::provider::OfflineEngine;
@@ -28,5 +28,12 @@ pub(crate) async fn offline_reply(
             "the offline engine crashed on this request",
         )
         .with_hint("this is a bug in Aiex: please report it with the file you asked about")),
+    }
+}
+
+/// Task `llm-key-files`: reads key files on a blocking thread. Owned by the caller's future; ends when they are read.
+pub(crate) async fn read_key_files(read: impl FnOnce() + Send + 'static) {
+    if let Err(error) = tokio::task::spawn_blocking(read).await {
+        tracing::warn!(%error, "could not read the providers' key files");
     }
 }

@@ -267,9 +267,9 @@ pub(crate) fn usage_of(usage: &Usage) -> aiex_dialect::Usage {
         input: usage.input_tokens,
         cache_read: usage.cache_read_tokens,
         cache_write: usage.cache_write_tokens,
-        cache_write_long: 0,
         output: usage.output_tokens,
         thinking: usage.thinking_tokens,
+        ..aiex_dialect::Usage::default()
     }
 }
 

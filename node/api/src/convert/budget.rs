@@ -2,7 +2,7 @@
 
 use crate::convert::error::Refusal;
 use aiex_budget::{
-    BudgetStatus, DatedPrice, Error, Measure, Price, Team, Unpriced, UsageRow, day_text,
+    BudgetStatus, DatedPrice, Error, Measure, Price, Rates, Team, Unpriced, UsageRow, day_text,
 };
 use aiex_coordinator::IsolationPolicy;
 use aiex_proto::code::ErrorCode;
@@ -65,22 +65,51 @@ pub(crate) fn standing_to_wire(
     }
 }
 
-pub(crate) const fn price_from_wire(price: &v1::Price) -> Price {
+pub(crate) fn price_from_wire(price: &v1::Price) -> Price {
+    let step = |step: &v1::LongContextPrice| {
+        let rates = Rates {
+            input: step.input,
+            cache_read: step.cache_read,
+            cache_write: step.cache_write,
+            cache_write_long: step.cache_write_long,
+            output: step.output,
+        };
+        (step.above_tokens, rates)
+    };
     Price {
-        input: price.input,
-        cache_read: price.cache_read,
-        cache_write: price.cache_write,
-        output: price.output,
+        rates: Rates {
+            input: price.input,
+            cache_read: price.cache_read,
+            cache_write: price.cache_write,
+            cache_write_long: price.cache_write_long,
+            output: price.output,
+        },
+        long_context: price.long_context.iter().map(step).collect(),
+        tiers: price.tiers.clone().into_iter().collect(),
+        search: price.search,
     }
 }
 
 pub(crate) fn price_to_wire(model: &str, dated: &DatedPrice) -> v1::Price {
+    let price = &dated.price;
+    let step = |(above_tokens, rates): (&u64, &Rates)| v1::LongContextPrice {
+        above_tokens: *above_tokens,
+        input: rates.input,
+        cache_read: rates.cache_read,
+        cache_write: rates.cache_write,
+        cache_write_long: rates.cache_write_long,
+        output: rates.output,
+    };
     v1::Price {
         model: model.to_owned(),
-        input: dated.price.input,
-        cache_read: dated.price.cache_read,
-        cache_write: dated.price.cache_write,
-        output: dated.price.output,
+        input: price.rates.input,
+        cache_read: price.rates.cache_read,
+        cache_write: price.rates.cache_write,
+        cache_write_long: price.rates.cache_write_long,
+        output: price.rates.output,
+        long_context: price.long_context.iter().map(step).collect(),
+        tiers: price.tiers.clone().into_iter().collect(),
+        search: price.search,
         version: dated.version,
         since_unix_ms: dated.since_unix_ms,
     }
@@ -119,6 +148,11 @@ impl From<Error> for Refusal {
             Error::Name { .. } | Error::Window { .. } => {
                 Self::invalid(message, "see: aiex create budget --help")
             }
+            Error::Price(_) => Self::invalid(message, "see: aiex create price --help"),
+            Error::FeatureLevel { level } => Self::invalid(
+                message,
+                format!("upgrade every node, then: aiex set cluster --feature-level {level}"),
+            ),
             Error::UsedUp { .. } => {
                 Self::new(ErrorCode::BudgetReached, message, "see: aiex list budgets")
             }

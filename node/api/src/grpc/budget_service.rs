@@ -8,7 +8,7 @@ use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::layers::audit;
 use crate::services::Services;
-use aiex_budget::{Measure, Name, Subject};
+use aiex_budget::{BudgetStatus, Measure, Name, Subject, folded_user};
 use aiex_coordinator::NodeId;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, budgets_server::Budgets};
@@ -29,6 +29,10 @@ pub(crate) struct BudgetService {
 }
 
 impl BudgetService {
+    async fn find(&self, name: &str) -> Result<(Name, Option<BudgetStatus>), Refusal> {
+        Ok(self.services.budgets.find(name.parse()?).await?)
+    }
+
     /// Every `provider/model` that has a price.
     async fn priced(&self) -> Result<BTreeSet<String>, Refusal> {
         let prices = self.services.budgets.prices().await?;
@@ -47,7 +51,7 @@ impl Budgets for BudgetService {
             audit::about(&it.name, json!({"amount": it.amount}));
         }
         let wanted = request.into_inner().budget.unwrap_or_default();
-        let name = named(&wanted.name)?;
+        let (name, before) = self.find(&wanted.name).await?;
         let policy = policy_from_wire(&wanted.policy)?;
         let unpriced = unpriced_from_wire(&wanted.unpriced)?;
         if let Some(unpriced) = unpriced {
@@ -65,7 +69,16 @@ impl Budgets for BudgetService {
             }
             _ => Vec::new(),
         };
-        Ok(Response::new(v1::SetBudgetReply { without_price }))
+        let uncounted = match before {
+            Some(_) => None,
+            None => self.services.budgets.used_in_period(&name).await,
+        };
+        Ok(Response::new(v1::SetBudgetReply {
+            without_price,
+            name: name.to_string(),
+            before: before.map(|it| standing_to_wire(it, Vec::new())),
+            uncounted,
+        }))
     }
 
     async fn list_budgets(
@@ -93,7 +106,7 @@ impl Budgets for BudgetService {
     ) -> Result<Response<v1::RemoveBudgetReply>, Status> {
         let permit = permit(&request, BudgetSet)?;
         audit::about(&request.get_ref().name, json!({}));
-        let name = named(&request.get_ref().name)?;
+        let (name, _) = self.find(&request.get_ref().name).await?;
         let removed = self.services.budgets.remove(&name).await;
         if !removed.map_err(Refusal::from)? {
             let message = format!("there is no budget {name}");
@@ -121,7 +134,11 @@ impl Budgets for BudgetService {
             .into());
         }
         let price = price_from_wire(&wanted);
-        let set = self.services.budgets.set_price(&wanted.model, price).await;
+        let set = self
+            .services
+            .budgets
+            .set_price(&wanted.model, price.clone())
+            .await;
         let version = set.map_err(Refusal::from)?;
         tracing::info!(
             user = permit.principal().user,
@@ -164,14 +181,29 @@ impl Budgets for BudgetService {
         request: Request<v1::SetTeamRequest>,
     ) -> Result<Response<v1::SetTeamReply>, Status> {
         let permit = permit(&request, BudgetSet)?;
-        let v1::SetTeamRequest { user, team } = request.into_inner();
-        if user.is_empty() || user.len().max(team.len()) > NAME_BYTES_MAX {
+        let v1::SetTeamRequest {
+            user,
+            team,
+            keep_others,
+            leave,
+        } = request.into_inner();
+        if user.is_empty() || user.len().max(team.len()).max(leave.len()) > NAME_BYTES_MAX {
             let message = format!("names have 1 to {NAME_BYTES_MAX} bytes");
             return Err(Refusal::invalid(message, "see: aiex create team --help").into());
         }
-        audit::about(&user, json!({"team": team}));
-        let wanted = Some(&*team).filter(|team| !team.is_empty());
-        let set = self.services.budgets.set_team(&user, wanted).await;
+        let budgets = &self.services.budgets;
+        let set = if team.is_empty() && !leave.is_empty() {
+            audit::about(&user, json!({"left_team": leave}));
+            budgets.leave_team(&user, &leave).await
+        } else if keep_others && !team.is_empty() {
+            audit::about(&user, json!({"team": team, "keep_others": true}));
+            budgets.join_team(&user, &team).await
+        } else {
+            audit::about(&user, json!({"team": team}));
+            budgets
+                .set_team(&user, Some(&*team).filter(|team| !team.is_empty()))
+                .await
+        };
         set.map_err(Refusal::from)?;
         tracing::info!(
             user = permit.principal().user,
@@ -235,12 +267,10 @@ impl Budgets for BudgetService {
 pub(crate) fn is_visible(permit: &Permit<BudgetRead>, subject: &Subject) -> bool {
     match subject {
         Subject::Everybody | Subject::Team(_) | Subject::Model(_) => true,
-        Subject::User(user) => permit.covers(user).is_ok(),
+        Subject::User(user) | Subject::UserOnModel { user, .. } => {
+            permit.covers(user).is_ok() || *user == folded_user(&permit.principal().user)
+        }
         // A token id does not say whose it is; nobody's own.
         Subject::Token(_) => permit.covers("").is_ok(),
     }
-}
-
-fn named(text: &str) -> Result<Name, Refusal> {
-    text.parse().map_err(Refusal::from)
 }

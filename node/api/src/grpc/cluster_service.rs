@@ -173,6 +173,15 @@ impl Cluster for ClusterService {
             name: route.model.clone(),
             targets: route.targets.clone(),
             prompt_tokens_max: self.services.agent.prompt_tokens_max(&route.model),
+            health: gateway
+                .health(route)
+                .into_iter()
+                .map(|it| v1::TargetHealth {
+                    target: it.target,
+                    outcome: it.outcome.to_owned(),
+                    age_ms: it.age_ms,
+                })
+                .collect(),
         });
         Ok(Response::new(v1::ListModelsReply {
             models: models.collect(),

@@ -173,6 +173,10 @@ impl AuditedAttempt {
 }
 
 impl Reservation for AuditedAttempt {
+    fn output_limit(&self) -> Option<u64> {
+        self.reservation.as_ref()?.output_limit()
+    }
+
     fn settle(mut self: Box<Self>, bill: &Bill) {
         let is_whole = matches!(bill.outcome, Outcome::Answered | Outcome::Untold);
         self.outcome.outcome = if is_whole { OK } else { bill.outcome.code() }.to_owned();

@@ -8,6 +8,7 @@ use crate::tokens::TokenDirectory;
 use aiex_agent::PolicyEnforcer;
 use aiex_audit::{AuditRecord, OK};
 use aiex_audit_trail::AuditTrail;
+use aiex_budget::Memberships;
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::Handle;
 use aiex_journal::SessionStore;
@@ -21,7 +22,6 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::collections::HashMap;
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -47,7 +47,7 @@ pub struct PolicyInForce {
     /// This node's `[[agent.approval]]`, which count among the rules of every version.
     pub(crate) settings: Vec<ApprovalSetting>,
     policy: watch::Sender<(u32, TeamPolicy)>,
-    teams: watch::Sender<HashMap<Vec<u8>, Vec<u8>>>,
+    teams: watch::Sender<Memberships>,
 }
 
 impl PolicyInForce {
@@ -75,16 +75,8 @@ impl PolicyInForce {
 
     /// Reads this node's copy of the register.
     pub(crate) async fn learn(&self) -> Result<(), Refusal> {
-        let teams = self
-            .coordinator
-            .registry_list_local(aiex_budget::TEAMS)
-            .await?;
-        self.teams.send_replace(
-            teams
-                .into_iter()
-                .map(|entry| (entry.key, entry.value))
-                .collect(),
-        );
+        let teams = Memberships::local(&self.coordinator).await?;
+        self.teams.send_replace(teams);
         while let Some(entry) = self
             .coordinator
             .registry_get_local(NAMESPACE, &(self.version() + 1).to_be_bytes())
@@ -129,7 +121,12 @@ impl PolicyInForce {
     }
 
     pub(crate) fn team_of(&self, user: &str) -> Option<String> {
-        String::from_utf8(self.teams.borrow().get(user.as_bytes())?.clone()).ok()
+        self.teams_of(user).next()
+    }
+
+    fn teams_of(&self, user: &str) -> std::vec::IntoIter<String> {
+        let teams = self.teams.borrow();
+        Vec::from_iter(teams.teams_of(user).map(str::to_owned)).into_iter()
     }
 
     /// Decides, and records a denial.
@@ -288,7 +285,7 @@ impl PolicyEnforcer for PolicyInForce {
         let who = [format!("user:{user}")]
             .into_iter()
             .chain(roles)
-            .chain(self.team_of(user).map(|team| format!("team:{team}")));
+            .chain(self.teams_of(user).map(|team| format!("team:{team}")));
         let request = AccessRequest {
             who: who.collect(),
             project: format!("{project:.256}"),

@@ -1,13 +1,14 @@
 //! Which budgets bind an attempt, and what it costs them; over a real ledger on one node.
 
 use super::*;
+use crate::{Price, Rates};
 use aiex_coordinator::{Config, Coordinator, StateMachine, StateTx};
+use aiex_dialect::Usage;
 use aiex_llm::{ErrorKind, Payer};
 use std::sync::atomic::{AtomicI64, Ordering};
 
 fn intent() -> Intent {
     Intent {
-        redacted: Default::default(),
         payer: Payer {
             project: String::new(),
             user: "ana".to_owned(),
@@ -17,6 +18,7 @@ fn intent() -> Intent {
         target: "openai/gpt".to_owned(),
         input_tokens: 10,
         output_tokens_max: Some(20),
+        ..Intent::default()
     }
 }
 
@@ -34,6 +36,7 @@ fn an_attempt_is_bound_by_everything_that_names_it() {
         "requests/minute/team:core",
         "in-flight/moment/user:ana",
         "money/day/token:t1",
+        "money/day/user:ana,model:large",
         "output-tokens/hour/model:large",
         "input-tokens/minute/model:openai/gpt",
     ] {
@@ -41,27 +44,21 @@ fn an_attempt_is_bound_by_everything_that_names_it() {
         assert_eq!(names.iter().filter(is_it).count(), 1, "{name}");
     }
     // Four measures in four windows, and calls at the same time.
-    assert_eq!(names.len(), 6 * (4 * 4 + 1));
+    assert_eq!(names.len(), 8 * (4 * 4 + 1));
 }
 
-#[test]
-fn what_no_provider_confirmed_is_told_apart() {
-    let price = Price {
+fn price() -> Price {
+    let rates = Rates {
         input: 1_000_000,
-        output: 2_000_000,
+        cache_read: 100_000,
+        cache_write: 1_000_000,
+        cache_write_long: None,
+        output: 10_000_000,
+    };
+    Price {
+        rates,
         ..Price::default()
-    };
-    let usage = Usage {
-        input: 10,
-        output: 5,
-        ..Usage::default()
-    };
-    let bill = |outcome| Bill { usage, outcome };
-    let whole = figures(&bill(Outcome::Answered), price, 50);
-    assert_eq!((whole.micro_usd, whole.margin_micro_usd), (20, 0));
-    let broken = figures(&bill(Outcome::Abandoned), price, 50);
-    assert_eq!((broken.micro_usd, broken.uncertain_micro_usd), (20, 20));
-    assert_eq!((broken.uncertain_calls, broken.margin_micro_usd), (1, 30));
+    }
 }
 
 /// Nothing here is about sessions.
@@ -104,14 +101,8 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     let clock = Arc::clone(&now);
     let clock = Arc::new(move || clock.load(Ordering::Relaxed));
     let budgets = Budgets::open(cluster, clock, &dir.path().join("calls")).unwrap();
-    let price = Price {
-        input: 1_000_000,
-        cache_read: 100_000,
-        cache_write: 1_000_000,
-        output: 10_000_000,
-    };
-    assert_eq!(budgets.set_price("openai/gpt", price).await.unwrap(), 1);
-    assert_eq!(budgets.set_price("openai/gpt", price).await.unwrap(), 1);
+    assert_eq!(budgets.set_price("openai/gpt", price()).await.unwrap(), 1);
+    assert_eq!(budgets.set_price("openai/gpt", price()).await.unwrap(), 1);
     budgets.set_team("ana", Some("core")).await.unwrap();
     let money: Name = "money/day/team:core".parse().unwrap();
     let tokens: Name = "output-tokens/month/model:openai/gpt".parse().unwrap();
@@ -133,8 +124,7 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     };
     let outcome = Outcome::Answered;
     admission.settle(&Bill { usage, outcome });
-    let cost = price.of(&usage);
-    assert_eq!(cost, 500 + 50 + 6_000);
+    let cost = 500 + 50 + 6_000;
     let used = async |name: &Name| {
         let all = budgets.list().await.unwrap();
         let standing = all.into_iter().find(|standing| standing.name == *name);

@@ -1,5 +1,6 @@
 //! Message events, and whole messages, as an answer.
 
+use super::read_usage::AnthropicUsage;
 use crate::deinterleave_blocks::BlockOrder;
 use crate::dialect::Dialect;
 use crate::error::Error;
@@ -61,64 +62,6 @@ struct WireDelta {
     partial_json: Option<String>,
     stop_reason: Option<String>,
     stop_sequence: Option<String>,
-}
-
-#[derive(Clone, Copy, Default, Deserialize)]
-#[serde(default)]
-struct AnthropicUsage {
-    input_tokens: Option<u64>,
-    cache_creation_input_tokens: Option<u64>,
-    cache_read_input_tokens: Option<u64>,
-    output_tokens: Option<u64>,
-    output_tokens_details: Option<OutputDetails>,
-    cache_creation: Option<CacheCreation>,
-}
-
-#[derive(Clone, Copy, Default, Deserialize)]
-#[serde(default)]
-struct OutputDetails {
-    thinking_tokens: Option<u64>,
-}
-
-#[derive(Clone, Copy, Default, Deserialize)]
-#[serde(default)]
-struct CacheCreation {
-    ephemeral_1h_input_tokens: Option<u64>,
-}
-
-impl AnthropicUsage {
-    /// Later figures are cumulative and replace earlier ones; absent ones do not.
-    fn update(&mut self, later: Self) {
-        self.input_tokens = later.input_tokens.or(self.input_tokens);
-        self.cache_creation_input_tokens = later
-            .cache_creation_input_tokens
-            .or(self.cache_creation_input_tokens);
-        self.cache_read_input_tokens = later
-            .cache_read_input_tokens
-            .or(self.cache_read_input_tokens);
-        self.output_tokens = later.output_tokens.or(self.output_tokens);
-        self.output_tokens_details = later.output_tokens_details.or(self.output_tokens_details);
-        self.cache_creation = later.cache_creation.or(self.cache_creation);
-    }
-
-    /// This dialect counts cached input beside `input_tokens`; ours counts it inside.
-    fn normalised(&self) -> Usage {
-        let cache_read = self.cache_read_input_tokens.unwrap_or_default();
-        let cache_write = self.cache_creation_input_tokens.unwrap_or_default();
-        let uncached = self.input_tokens.unwrap_or_default();
-        let details = self.output_tokens_details.unwrap_or_default();
-        let creation = self.cache_creation.unwrap_or_default();
-        Usage {
-            input: uncached
-                .saturating_add(cache_read)
-                .saturating_add(cache_write),
-            cache_read,
-            cache_write,
-            cache_write_long: creation.ephemeral_1h_input_tokens.unwrap_or_default(),
-            output: self.output_tokens.unwrap_or_default(),
-            thinking: details.thinking_tokens.unwrap_or_default(),
-        }
-    }
 }
 
 /// A block under way, by the server's index.
@@ -193,7 +136,7 @@ impl ReadReply for Reader {
 
 impl Reader {
     fn start(&mut self, message: &WireMessage<'_>, blocks: &mut BlockOrder) {
-        self.usage.update(message.usage.unwrap_or_default());
+        self.usage.update(message.usage.clone().unwrap_or_default());
         blocks.push(Event::Started {
             id: message.id.clone().unwrap_or_default(),
             model: message.model.clone().unwrap_or_default(),

@@ -12,7 +12,9 @@ use crate::reader::{ReadReply, parse};
 use crate::reply::{Stop, Usage};
 use crate::signature::Signature;
 use crate::text_deltas::{DeltaKind, Speech};
+use crate::tier::Tier;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
 const SELF: Dialect = Dialect::Gemini;
@@ -43,6 +45,14 @@ struct Candidate<'a> {
     finish_reason: Option<String>,
     #[serde(default)]
     index: u32,
+    #[serde(default)]
+    grounding_metadata: Option<GroundingMetadata>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct GroundingMetadata {
+    web_search_queries: Vec<IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -98,22 +108,40 @@ struct GeminiUsage {
     cached_content_token_count: u64,
     candidates_token_count: u64,
     thoughts_token_count: u64,
+    service_tier: Option<String>,
+    traffic_type: Option<String>,
+    prompt_tokens_details: Option<Vec<ModalityTokens>>,
+    candidates_tokens_details: Option<Vec<ModalityTokens>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ModalityTokens {
+    modality: String,
 }
 
 impl From<GeminiUsage> for Usage {
     /// This dialect counts thoughts, and the prompts of its own tools, beside the totals; ours counts them inside.
     fn from(wire: GeminiUsage) -> Self {
+        let mut read = wire.prompt_tokens_details.iter().flatten();
+        let mut written = wire.candidates_tokens_details.iter().flatten();
         Self {
             input: wire
                 .prompt_token_count
                 .saturating_add(wire.tool_use_prompt_token_count),
             cache_read: wire.cached_content_token_count,
-            cache_write: 0,
-            cache_write_long: 0,
             output: wire
                 .candidates_token_count
                 .saturating_add(wire.thoughts_token_count),
             thinking: wire.thoughts_token_count,
+            tier: wire
+                .traffic_type
+                .or(wire.service_tier)
+                .as_deref()
+                .map(Tier::of_service),
+            has_other_tokens: read.any(|it| it.modality == "AUDIO")
+                || written.any(|it| it.modality != "TEXT"),
+            ..Self::default()
         }
     }
 }
@@ -141,7 +169,10 @@ impl ReadReply for Reader {
         }
         // every frame repeats the figures so far
         if let Some(usage) = wire.usage_metadata {
-            self.usage = usage.into();
+            self.usage = Usage {
+                searches: self.usage.searches,
+                ..usage.into()
+            };
         }
         if wire
             .prompt_feedback
@@ -150,6 +181,11 @@ impl ReadReply for Reader {
             self.stop = Some(Stop::Refusal);
         }
         for candidate in wire.candidates {
+            let queries = candidate
+                .grounding_metadata
+                .unwrap_or_default()
+                .web_search_queries;
+            self.usage.searches = self.usage.searches.max(queries.len() as u64);
             if candidate.index != 0 {
                 continue; // only one answer was asked for
             }

@@ -15,6 +15,9 @@ const SEALS_MAX: usize = 4_096;
 /// Gemini takes this in the place of a signature.
 const UNSIGNED: &str = r#""skip_thought_signature_validator""#;
 
+/// Where chat completions carry seals: in a message, and in a call.
+const CHAT_SEALS: [&str; 2] = ["reasoning_details", "extra_content"];
+
 /// How providers refuse reasoning that comes back.
 const WORDS: [&str; 6] = [
     "`signature` in `thinking` block",
@@ -31,7 +34,12 @@ pub(super) fn is_about(refusal: &Refusal) -> bool {
     let told = WORDS.iter().any(|words| refusal.message.contains(words));
     let missing =
         refusal.message.contains("is missing") || refusal.message.contains("not supported");
-    code == Some("invalid_encrypted_content") || told && !missing
+    // another target of the route sealed it, and this server does not know the field
+    let is_foreign = CHAT_SEALS
+        .iter()
+        .any(|field| refusal.message.contains(field))
+        && !refusal.message.contains("is missing");
+    code == Some("invalid_encrypted_content") || is_foreign || told && !missing
 }
 
 /// Seals that were refused, by their digest.
@@ -100,7 +108,8 @@ fn walk(
         Dialect::Anthropic => ("messages", "content"),
         Dialect::Gemini => ("contents", "parts"),
         Dialect::OpenaiResponses => return without_items(body, is_refused),
-        Dialect::OpenaiChat | Dialect::Ollama => return Ok(body.to_owned()),
+        Dialect::OpenaiChat => return without_details(body, is_refused),
+        Dialect::Ollama => return Ok(body.to_owned()),
     };
     let Some(list) = value_at(body, &[turns]) else {
         return Ok(body.to_owned());
@@ -164,6 +173,25 @@ fn without_signature(
         return Ok(None);
     }
     put_at(part, &["thoughtSignature"], calls.then_some(UNSIGNED)).map(Some)
+}
+
+fn without_details(body: &str, mut is_refused: impl FnMut(&str) -> bool) -> Result<String, Error> {
+    let [of_message, of_call] = CHAT_SEALS;
+    let mut without = |object: &str, field: &str| {
+        if value_at(object, &[field]).is_some_and(&mut is_refused) {
+            return put_at(object, &[field], None);
+        }
+        Ok(object.to_owned())
+    };
+    let messages = each_in(value_at(body, &["messages"]).unwrap_or("[]"), |message| {
+        let message = without(message, of_message)?;
+        let Some(calls) = value_at(&message, &["tool_calls"]) else {
+            return Ok(Some(message));
+        };
+        let calls = each_in(calls, |call| without(call, of_call).map(Some))?;
+        put_at(&message, &["tool_calls"], Some(&calls)).map(Some)
+    })?;
+    put_at(body, &["messages"], Some(&messages))
 }
 
 /// OpenAI's items name the reasoning that led to them by their ids, so these go, too.

@@ -1,5 +1,6 @@
 //! Chat-completion chunks, and whole completions, as an answer.
 
+use super::reasoning_details::ReasoningDetails;
 use crate::deinterleave_blocks::BlockOrder;
 use crate::dialect::Dialect;
 use crate::error::Error;
@@ -10,6 +11,7 @@ use crate::raw_json::Json;
 use crate::reader::{ReadReply, parse};
 use crate::reply::{Stop, Usage};
 use crate::text_deltas::{DeltaKind, Speech};
+use crate::tier::Tier;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
@@ -34,6 +36,8 @@ struct CompletionChunk<'a> {
     choices: Option<Vec<Choice<'a>>>,
     #[serde(default)]
     usage: Option<ChatUsage>,
+    #[serde(default, borrow)]
+    service_tier: Option<&'a RawValue>,
 }
 
 #[derive(Deserialize)]
@@ -60,6 +64,8 @@ struct Delta<'a> {
     reasoning: Option<FrameText<'a>>,
     #[serde(borrow)]
     tool_calls: Option<Vec<&'a RawValue>>,
+    #[serde(borrow)]
+    reasoning_details: Option<&'a RawValue>,
 }
 
 #[derive(Deserialize)]
@@ -70,6 +76,8 @@ struct CallDelta<'a> {
     id: Option<String>,
     #[serde(default, borrow)]
     function: Option<FunctionDelta<'a>>,
+    #[serde(default)]
+    extra_content: Option<serde_json::Value>,
 }
 
 #[derive(Default, Deserialize)]
@@ -95,12 +103,14 @@ struct ChatUsage {
 struct PromptDetails {
     cached_tokens: Option<u64>,
     cache_write_tokens: Option<u64>,
+    audio_tokens: Option<u64>,
 }
 
 #[derive(Clone, Copy, Default, Deserialize)]
 #[serde(default)]
 struct CompletionDetails {
     reasoning_tokens: Option<u64>,
+    audio_tokens: Option<u64>,
 }
 
 impl From<ChatUsage> for Usage {
@@ -111,9 +121,10 @@ impl From<ChatUsage> for Usage {
             input: wire.prompt_tokens.unwrap_or_default(),
             cache_read: prompt.cached_tokens.unwrap_or_default(),
             cache_write: prompt.cache_write_tokens.unwrap_or_default(),
-            cache_write_long: 0,
             output: wire.completion_tokens.unwrap_or_default(),
             thinking: completion.reasoning_tokens.unwrap_or_default(),
+            has_other_tokens: prompt.audio_tokens.max(completion.audio_tokens) > Some(0),
+            ..Self::default()
         }
     }
 }
@@ -155,6 +166,8 @@ pub(super) struct Reader {
     calls: Vec<OpenCall>,
     stop: Option<Stop>,
     refused: bool,
+    sealed: ReasoningDetails,
+    tier: Option<Tier>,
     usage: Usage,
 }
 
@@ -172,8 +185,18 @@ impl ReadReply for Reader {
                 usage: Usage::default(),
             });
         }
+        // every chunk repeats it
+        if let Some(tier) = chunk
+            .service_tier
+            .filter(|_| self.tier.is_none() || chunk.usage.is_some())
+        {
+            self.tier = Some(Tier::of_service(tier.get()));
+        }
         if let Some(usage) = chunk.usage {
-            self.usage = usage.into();
+            self.usage = Usage {
+                tier: self.tier,
+                ..usage.into()
+            };
         }
         for choice in chunk.choices.unwrap_or_default() {
             if choice.index != 0 {
@@ -189,6 +212,12 @@ impl ReadReply for Reader {
                     _ => Stop::Other(reason),
                 });
             }
+        }
+        if self.stop.is_some()
+            && !self.calls.is_empty()
+            && let Some(sealed) = self.sealed.take_block()
+        {
+            blocks.whole(sealed)?;
         }
         Ok(false)
     }
@@ -211,6 +240,10 @@ impl ReadReply for Reader {
 
 impl Reader {
     fn delta(&mut self, delta: Delta<'_>, blocks: &mut BlockOrder) -> Result<(), Error> {
+        if let Some(details) = delta.reasoning_details {
+            blocks.count(details.get().len())?;
+            self.sealed.add(details.get());
+        }
         // servers that know both names send the same text under both
         let reasoning = delta.reasoning_content.or(delta.reasoning);
         let parts = [
@@ -269,6 +302,10 @@ impl Reader {
             Some(at) => at,
             None => self.begin_call(&piece, blocks)?,
         };
+        if let Some(extra) = call.extra_content {
+            blocks.count(raw.get().len())?;
+            self.sealed.extra_content.insert(at, extra);
+        }
         let open = &mut self.calls[at];
         open.arguments.push_str(&piece.arguments);
         blocks.add(open.number, &piece.arguments)

@@ -1,5 +1,6 @@
 //! A request as a chat-completions body.
 
+use super::reasoning_details::ReasoningDetails;
 use crate::dialect::{Dialect, Quirks};
 use crate::droppable_fields::put_extra;
 use crate::error::Error;
@@ -19,7 +20,10 @@ const ID_BYTES_MAX: usize = 40;
 pub(super) fn write(request: &Request, quirks: Quirks) -> Result<Vec<u8>, Error> {
     let mut out = JsonText::object();
     out.put("model", &request.model).key("messages").open_list();
-    for turn in turns(&request.messages) {
+    for mut turn in turns(&request.messages) {
+        if !quirks.cache_marks {
+            turn.blocks.iter_mut().for_each(|piece| piece.cache = None);
+        }
         match turn.role {
             Role::System => put_said("system", &turn.blocks, &mut out)?,
             Role::User => put_user(&turn, &mut out)?,
@@ -104,8 +108,13 @@ fn put_user(turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
         out.open().put("role", "tool");
         out.put("tool_call_id", wire_id(id, ID_BYTES_MAX));
         out.key("content");
-        match turns(&inner).first() {
+        match turns(&inner).first_mut() {
             Some(turn) => {
+                let mut cache = piece.cache;
+                turn.blocks
+                    .iter_mut()
+                    .rev()
+                    .for_each(|part| part.cache = cache.take());
                 put_texts("tool", &turn.blocks, out)
                     .map_err(|error| error.in_result(&piece.path()))?;
             }
@@ -121,7 +130,11 @@ fn put_user(turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
             said => put_said("user", said, out),
         };
     };
-    let shown = shown.iter().map(|block| CacheableBlock { block, ..*first });
+    let shown = shown.iter().map(|block| CacheableBlock {
+        block,
+        cache: None,
+        ..*first
+    });
     let all: Vec<CacheableBlock<'_>> = shown.chain(said.iter().copied()).collect();
     put_said("user", &all, out)
 }
@@ -159,7 +172,12 @@ fn put_part(role: &str, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Resul
     }
     match piece.block {
         Block::Text { text } | Block::Refusal { text } => {
-            out.open().put("type", "text").put("text", text).close();
+            out.open().put("type", "text").put("text", text);
+            if let Some(ttl) = piece.cache {
+                out.key("cache_control").open().put("type", "ephemeral");
+                out.put_some("ttl", ttl.as_ref()).close();
+            }
+            out.close();
         }
         Block::Image { source, detail } => {
             let url = source.to_url().ok_or_else(|| foreign_file(piece, source))?;
@@ -214,6 +232,7 @@ fn put_texts(role: &str, pieces: &[CacheableBlock<'_>], out: &mut JsonText) -> R
         [
             CacheableBlock {
                 block: Block::Text { text },
+                cache: None,
                 ..
             },
         ] => {
@@ -232,6 +251,7 @@ fn put_texts(role: &str, pieces: &[CacheableBlock<'_>], out: &mut JsonText) -> R
 
 fn put_assistant(turn: &Turn<'_>, quirks: Quirks, out: &mut JsonText) -> Result<(), Error> {
     let (mut said, mut calls, mut reasoning) = (Vec::new(), Vec::new(), String::new());
+    let mut sealed = ReasoningDetails::default();
     for piece in &turn.blocks {
         match piece.block {
             Block::Text { text } if text.is_empty() => {}
@@ -243,7 +263,8 @@ fn put_assistant(turn: &Turn<'_>, quirks: Quirks, out: &mut JsonText) -> Result<
                 text,
                 signature: None,
             } => reasoning.push_str(text),
-            Block::Thinking { .. } | Block::RedactedThinking { .. } => {}
+            Block::Thinking { .. } => {}
+            Block::RedactedThinking { data } => sealed.add_sealed(data),
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
             _ => return Err(Error::invalid(piece.path(), "not a block of this speaker")),
         }
@@ -267,10 +288,13 @@ fn put_assistant(turn: &Turn<'_>, quirks: Quirks, out: &mut JsonText) -> Result<
         }
     };
     out.put_some("reasoning_content", Some(reasoning).filter(|_| echoed));
+    if !sealed.details.is_empty() {
+        out.put("reasoning_details", &sealed.details);
+    }
     if !calls.is_empty() {
         out.key("tool_calls").open_list();
-        for piece in calls {
-            put_call(piece.block, out);
+        for (position, piece) in calls.iter().enumerate() {
+            put_sealed_call(piece.block, sealed.extra_content.get(&position), out);
         }
         out.close_list();
     }
@@ -287,6 +311,10 @@ fn text_of(block: &Block) -> &str {
 
 /// Writes a call as it stands in messages, of a request as of a reply.
 pub(super) fn put_call(block: &Block, out: &mut JsonText) {
+    put_sealed_call(block, None, out);
+}
+
+fn put_sealed_call(block: &Block, extra: Option<&serde_json::Value>, out: &mut JsonText) {
     match block {
         Block::ToolUse {
             id,
@@ -296,7 +324,7 @@ pub(super) fn put_call(block: &Block, out: &mut JsonText) {
             out.open().put("id", wire_id(id, ID_BYTES_MAX));
             out.put("type", "function").key("function").open();
             out.put("name", name).put("arguments", arguments);
-            out.close().close();
+            out.close().put_some("extra_content", extra).close();
         }
         Block::Other { value, .. } => {
             out.raw(value.as_str());

@@ -6,12 +6,14 @@ use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
 use crate::frames::Frame;
+use crate::json_edit::value_at;
 use crate::message::Block;
 use crate::raw_json::{Fields, Json, elements};
 use crate::reader::{ReadReply, parse};
 use crate::refusal::Refusal;
 use crate::reply::{Stop, Usage};
 use crate::signature::Signature;
+use crate::tier::Tier;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
@@ -50,6 +52,8 @@ struct Response<'a> {
     incomplete_details: Option<Incomplete>,
     #[serde(default)]
     usage: Option<ResponsesUsage>,
+    #[serde(default, borrow)]
+    service_tier: Option<&'a RawValue>,
     #[serde(default, borrow)]
     output: Option<&'a RawValue>,
 }
@@ -101,6 +105,7 @@ impl From<ResponsesUsage> for Usage {
             cache_write_long: written.ttl_12h_tokens.unwrap_or_default(),
             output: wire.output_tokens,
             thinking: output.reasoning_tokens.unwrap_or_default(),
+            ..Self::default()
         }
     }
 }
@@ -120,6 +125,7 @@ struct OpenPart {
 pub(super) struct Reader {
     open: Vec<OpenPart>,
     refused: bool,
+    searches: u64,
     end: Option<(Stop, Usage)>,
 }
 
@@ -328,10 +334,14 @@ impl Reader {
                 let number = self.add(place, new, &arguments.unwrap_or_default(), blocks)?;
                 blocks.end(number);
             }
-            _ => blocks.whole(Block::Other {
-                dialect: SELF,
-                value: Json::parse(item).map_err(|_| BROKEN)?,
-            })?,
+            _ => {
+                self.searches +=
+                    u64::from(value_at(item, &["type"]) == Some(r#""web_search_call""#));
+                blocks.whole(Block::Other {
+                    dialect: SELF,
+                    value: Json::parse(item).map_err(|_| BROKEN)?,
+                })?;
+            }
         }
         // some servers number every item 0, one behind another
         self.open.retain(|open| open.place.0 != index);
@@ -349,7 +359,14 @@ impl Reader {
             (None | Some("completed"), None) => Stop::End,
             (Some(status), None) => Stop::Other(status.to_owned()),
         };
-        self.end = Some((stop, response.usage.unwrap_or_default().into()));
+        let usage = response.usage.map(|usage| Usage {
+            tier: response
+                .service_tier
+                .map(|tier| Tier::of_service(tier.get())),
+            searches: self.searches,
+            ..usage.into()
+        });
+        self.end = Some((stop, usage.unwrap_or_default()));
     }
 }
 

@@ -1,6 +1,7 @@
 //! What a provider's refusal means: status, error object and headers of any dialect to one kind.
 
 use super::{Refusal, RefusalKind};
+use crate::json_edit::value_at;
 use crate::non_api_response::page_title;
 use crate::rate_limit::{RateLimit, duration_ms, retry_after_ms};
 use crate::raw_json::{Fields, elements};
@@ -50,6 +51,8 @@ struct Fault {
     reason: String,
     retry_delay_ms: Option<u64>,
     per_day: bool,
+    /// What the provider behind OpenRouter answered: its error object, or any text.
+    upstream: String,
 }
 
 impl Refusal {
@@ -120,6 +123,7 @@ impl Fault {
             kind: if kind.is_empty() { status } else { kind },
             code: plain(error.take("code")),
             field: error.text("param").ok().flatten(),
+            upstream: plain(error.take("metadata").and_then(|it| value_at(it, &["raw"]))),
             ..Self::default()
         };
         // one object at Anthropic, a list of them at Google
@@ -144,8 +148,28 @@ impl Fault {
         fault
     }
 
+    /// Takes the reason from the upstream provider. The router's status stays, because the key and the account are the router's.
+    fn add_upstream(&mut self) {
+        let text = std::mem::take(&mut self.upstream);
+        let bare = || Fields::read(&text, "").ok().map(Self::from_fields);
+        let inner = Self::read(&text).or_else(bare).unwrap_or_default();
+        if inner.code == "context_length_exceeded" {
+            self.code = inner.code;
+        }
+        self.field = self.field.take().or(inner.field);
+        let reason = if inner.message.is_empty() {
+            text
+        } else {
+            inner.message
+        };
+        self.message = format!("{}: {reason}", self.message);
+    }
+
     /// The refusal, given the status (0 when it came inside a stream).
-    fn into_refusal(self, status: u16) -> Refusal {
+    fn into_refusal(mut self, status: u16) -> Refusal {
+        if !self.upstream.is_empty() {
+            self.add_upstream();
+        }
         // a number where the status belongs, or Gemini's own copy of it
         let status = match status {
             0 => self.code.parse().unwrap_or(0),

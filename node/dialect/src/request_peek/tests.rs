@@ -156,3 +156,13 @@ fn pictures_are_not_counted_as_text() {
     let small = InputSize::of(b"{\"a\":1}");
     assert_eq!((small.text_bytes, small.tokens()), (7, 2));
 }
+
+#[test]
+fn defaults_and_quoted_json_cost_nothing_extra() {
+    let body = r#"{"model":"m","n":1,"background":false,"audio":null,"service_tier":"auto",
+        "modalities":["text"],"inference_geo":"global","cache_control":{"ttl" : "5m"},
+        "messages":[{"content":"{\"ttl\":\"1h\",\"file_id\":\"f\"}"}],
+        "tools":[{"type":"shell"},{"type":"function","parameters":{"file_id":{"type":"string"}}}]}"#;
+    let glance = Glance::of(Dialect::OpenaiChat, body.as_bytes()).unwrap();
+    assert_eq!(glance.cost_factors, CostFactors::default());
+}

@@ -30,9 +30,9 @@ fn frames_of_every_dialect() {
             input: 100,
             cache_read: 40,
             cache_write: 10,
-            cache_write_long: 0,
             output: 30,
             thinking: 12,
+            ..Usage::default()
         },
     };
     for dialect in Dialect::ALL {

@@ -9,4 +9,5 @@ mod mutations;
 mod replies;
 mod reply_samples;
 mod request_samples;
+mod resellers;
 mod untranslatable;

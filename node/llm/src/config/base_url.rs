@@ -38,6 +38,11 @@ pub(super) fn check(base_url: &str) -> Result<(), (String, String)> {
         // what stands there may be a key
         let sign = &more[..1];
         let message = format!("the URL has a {sign:?}, so no path can be appended");
+        // Azure's addresses of deployments do not work without their query
+        if let Some((resource, _)) = plain.split_once("/openai/deployments") {
+            let hint = instead(&format!("{resource}/openai/v1"));
+            return Err((message, hint));
+        }
         return Err((message, instead(plain)));
     }
     let path = url.path().trim_end_matches('/');
@@ -75,6 +80,10 @@ mod tests {
             ("https://h/v1/responses", "https://h/v1"),
             ("http://h:11434/api/chat", "http://h:11434"),
             ("https://h/v1?api-version=2025-01-01", "https://h/v1"),
+            (
+                "https://h/openai/deployments/d?api-version=1",
+                "https://h/openai/v1",
+            ),
             ("https://h/v1/#", "https://h/v1"),
         ] {
             let (message, hint) = check(wrong).unwrap_err();

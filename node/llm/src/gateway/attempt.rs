@@ -4,6 +4,7 @@ use super::GatewayState;
 use super::billing::Account;
 use super::call_kind::{CallKind, Steps};
 use super::call_meters::CallMeters;
+use super::key_files;
 use super::redaction::Redactable;
 use super::target::{Rest, Target, Ticket, lock};
 use crate::breaker::scatter;
@@ -31,6 +32,15 @@ struct Candidate {
 }
 
 impl Candidate {
+    const fn new(target: Arc<Target>) -> Self {
+        Self {
+            target,
+            excluded: false,
+            not_before_ms: 0,
+            failures: 0,
+        }
+    }
+
     fn failed(
         &mut self,
         verdict: RetryDecision,
@@ -74,17 +84,10 @@ pub(super) async fn run<Q: Redactable>(
         .clock
         .now_ms()
         .saturating_add(inner.config.timeouts.total_ms);
-    let mut candidates: Vec<Candidate> = targets
-        .into_iter()
-        .map(|target| Candidate {
-            target,
-            excluded: false,
-            not_before_ms: 0,
-            failures: 0,
-        })
-        .collect();
+    let mut candidates: Vec<Candidate> = targets.into_iter().map(Candidate::new).collect();
     let (mut attempts, mut amended, mut last) = (0, 0, None);
     lock(&inner.retries).deposit();
+    key_files::reload_when_due(inner).await;
     loop {
         let now_ms = inner.clock.now_ms();
         let (index, ticket) = match next(inner, &candidates, last.as_ref(), now_ms, deadline_ms) {
@@ -212,16 +215,46 @@ async fn attempt<Q: Redactable>(
     deadline_ms: u64,
 ) -> Result<Steps<Q>, Error> {
     let redacted = inner.redactor.for_target(target, question)?;
-    let account = Account::open(meter, redacted.intent(&target.name), &target.token_scale).await?;
+    let mut intent = redacted.intent(&target.name);
+    intent.cost_factors = question.cost_factors(&*target.provider, &target.model);
+    if let Some(route) = inner.routes.iter().find(|it| it.model == intent.model) {
+        intent.route_window_tokens = route.window_tokens;
+        intent.route_output_tokens = route.output_tokens;
+    }
+    let account = Account::open(meter, intent, &target.token_scale).await?;
+    let limited = account
+        .output_limit()
+        .and_then(|tokens| redacted.call.with_output_limit(tokens));
+    let limited = match limited.transpose() {
+        Ok(limited) => limited,
+        Err(error) => {
+            account.refused(error.clone());
+            return Err(error);
+        }
+    };
+    let key_changes = inner.key_files.changes();
     let steps = commit(
         inner,
         target,
         (ticket, account),
-        &*redacted.call,
+        limited.as_ref().unwrap_or(&*redacted.call),
         deadline_ms,
     )
-    .await?;
-    Ok(redacted.restore(steps))
+    .await;
+    match steps {
+        Ok(steps) => Ok(redacted.restore(steps)),
+        Err(mut error) => {
+            if error.kind == ErrorKind::Auth {
+                key_files::reload(inner).await;
+                // also when another call has found the new key meanwhile
+                if inner.key_files.changes() != key_changes {
+                    target.resume();
+                    error.amended = true;
+                }
+            }
+            Err(error)
+        }
+    }
 }
 
 /// One attempt up to its first output.
@@ -295,6 +328,7 @@ fn settle(ticket: Ticket, error: Option<&Error>, now_ms: u64) {
     let target = ticket.name().to_owned();
     ::metrics::counter!(metrics::ATTEMPTS_TOTAL, "target" => target, "outcome" => outcome)
         .increment(1);
+    ticket.note_health(error, now_ms);
     match error.map(verdict) {
         None => ticket.succeeded(now_ms),
         Some(RetryDecision::Failed) => ticket.failed(now_ms),

@@ -41,6 +41,11 @@ impl Account {
         })
     }
 
+    /// See [`Reservation::output_limit`].
+    pub(super) fn output_limit(&self) -> Option<u64> {
+        self.reservation.as_ref()?.output_limit()
+    }
+
     /// Counts what came of the answer.
     pub(super) const fn said(&mut self, bytes: u64) {
         self.said_bytes = self.said_bytes.saturating_add(bytes);
@@ -58,12 +63,15 @@ impl Account {
     /// Ends it as the answer ended.
     pub(super) fn ended(mut self, end: Result<Usage, Error>) {
         match end {
-            Ok(usage) if usage == Usage::default() => {
+            Ok(usage) if usage.input == 0 && usage.output == 0 => {
                 self.settle(self.estimate(), Outcome::Untold);
             }
             Ok(usage) => {
                 let guessed = [self.guessed_input, self.guessed_output()];
-                self.scale.learn(guessed, [usage.input, usage.output]);
+                // tokens that the body does not show say nothing of the vocabulary
+                if !usage.is_sum && !self.intent.cost_factors.has_remote_input {
+                    self.scale.learn(guessed, [usage.input, usage.output]);
+                }
                 self.settle(usage, Outcome::Answered);
             }
             Err(error) => self.settle(self.estimate(), Outcome::Broken(error)),
@@ -71,7 +79,10 @@ impl Account {
     }
 
     const fn guessed_output(&self) -> u64 {
-        self.said_bytes.div_ceil(BYTES_PER_TOKEN)
+        // only the first answer is read
+        self.said_bytes
+            .div_ceil(BYTES_PER_TOKEN)
+            .saturating_mul(self.intent.cost_factors.answers())
     }
 
     fn estimate(&self) -> Usage {

@@ -9,11 +9,10 @@ use crate::provider::Provider;
 use crate::request::ModelRequest;
 use crate::stream::StreamEvent;
 use crate::translate;
-use aiex_dialect::Usage;
+use aiex_dialect::{CostFactors, Glance, Usage};
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt};
-use std::collections::BTreeMap;
 
 /// The answer to a question of the kind `Q`.
 pub(super) type Steps<Q> = BoxStream<'static, Result<<Q as CallKind>::Step, Error>>;
@@ -28,6 +27,16 @@ pub(super) trait CallKind: Sized + Sync + 'static {
 
     /// What an attempt at `target` may use.
     fn intent(&self, target: &str) -> Intent;
+
+    /// The priced fields that reach this model.
+    fn cost_factors(&self, _: &dyn Provider, _model: &str) -> CostFactors {
+        CostFactors::default()
+    }
+
+    /// The same call with a limit for its answer; none for a kind that always has one.
+    fn with_output_limit(&self, _tokens: u64) -> Option<Result<Self, Error>> {
+        None
+    }
 
     /// The longest wait for the first step.
     fn patience_ms(&self, timeouts: &TimeoutConfig) -> u64;
@@ -58,9 +67,9 @@ impl CallKind for ModelRequest {
             payer: self.payer.clone(),
             model: self.model.clone(),
             target: target.to_owned(),
-            redacted: BTreeMap::new(),
             input_tokens: self.prompt_tokens,
             output_tokens_max: Some(u64::from(self.output_tokens_max)),
+            ..Intent::default()
         }
     }
 
@@ -103,10 +112,35 @@ impl CallKind for ClientCall {
             payer: self.payer.clone(),
             model: self.model.clone(),
             target: target.to_owned(),
-            redacted: BTreeMap::new(),
             input_tokens: self.input_tokens(),
             output_tokens_max: self.output_tokens_max(),
+            ..Intent::default()
         }
+    }
+
+    fn cost_factors(&self, provider: &dyn Provider, model: &str) -> CostFactors {
+        let factors = &self.glance.cost_factors;
+        if provider.speaks(model, self.dialect) {
+            factors.clone()
+        } else {
+            factors.translated()
+        }
+    }
+
+    fn with_output_limit(&self, tokens: u64) -> Option<Result<Self, Error>> {
+        let limited = self
+            .dialect
+            .with_output_limit(&self.body, tokens)
+            .and_then(|body| {
+                let mut glance = Glance::of(self.dialect, &body)?;
+                glance.stream = self.glance.stream;
+                Ok(Self {
+                    body,
+                    glance,
+                    ..self.clone()
+                })
+            });
+        Some(limited.map_err(translate::error))
     }
 
     /// A whole answer comes when the model has finished, however long that takes.
@@ -147,9 +181,9 @@ impl CallKind for EmbeddingCall {
             payer: self.payer.clone(),
             model: self.model.clone(),
             target: target.to_owned(),
-            redacted: BTreeMap::new(),
             input_tokens: self.glance.input.tokens(),
             output_tokens_max: Some(0),
+            ..Intent::default()
         }
     }
 

@@ -3,7 +3,8 @@
 use super::token_calibration::TokenScale;
 use crate::breaker::{Breaker, scatter};
 use crate::config::{BreakerConfig, TimeoutConfig};
-use crate::error::Error;
+use crate::error::{Error, ErrorKind};
+use crate::metrics;
 use crate::provider::Provider;
 use crate::rate_limiter::Pace;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -34,6 +35,16 @@ pub(super) enum Rest {
     Failing,
 }
 
+/// How a target did when this node last asked it. Has no text of the provider, which may quote somebody's prompt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TargetHealth {
+    /// `provider/model`.
+    pub target: String,
+    /// `ok`, or the [`Error::code`] of the failure.
+    pub outcome: &'static str,
+    pub age_ms: u64,
+}
+
 /// Where a route can be answered.
 pub(super) struct Target {
     /// `provider/model`.
@@ -52,6 +63,8 @@ struct Health {
     paused_until_ms: u64,
     /// Why the last attempt failed; none after one that did not.
     reason: Option<Error>,
+    /// When the last attempt that shows the provider's health ended, and its outcome.
+    last_seen: Option<(u64, &'static str)>,
 }
 
 impl Target {
@@ -70,6 +83,7 @@ impl Target {
             breaker: Breaker::new(config, seed),
             paused_until_ms: 0,
             reason: None,
+            last_seen: None,
         };
         Self {
             name,
@@ -127,6 +141,16 @@ impl Target {
         lock(&self.health).reason = reason.cloned();
     }
 
+    /// None until it was asked.
+    pub(super) fn health(&self, now_ms: u64) -> Option<TargetHealth> {
+        let (at_ms, outcome) = lock(&self.health).last_seen?;
+        Some(TargetHealth {
+            target: self.name.clone(),
+            outcome,
+            age_ms: now_ms.saturating_sub(at_ms),
+        })
+    }
+
     /// Why the last attempt failed.
     pub(super) fn reason(&self) -> Option<Error> {
         lock(&self.health).reason.clone()
@@ -142,6 +166,25 @@ pub(super) struct Ticket {
 impl Ticket {
     pub(super) fn name(&self) -> &str {
         &self.target.name
+    }
+
+    /// Records how the attempt ended, unless the request itself was at fault.
+    pub(super) fn note_health(&self, error: Option<&Error>, now_ms: u64) {
+        let is_providers = |error: &Error| {
+            error.retryable()
+                || matches!(
+                    error.kind,
+                    ErrorKind::Auth
+                        | ErrorKind::Quota
+                        | ErrorKind::Retired
+                        | ErrorKind::Misdirected
+                )
+        };
+        if self.target.provider.is_metered() && error.is_none_or(is_providers) {
+            lock(&self.target.health).last_seen = Some((now_ms, error.map_or("ok", Error::code)));
+            ::metrics::gauge!(metrics::TARGET_UP, "target" => self.target.name.clone())
+                .set(f64::from(error.is_none()));
+        }
     }
 
     pub(super) fn succeeded(mut self, now_ms: u64) {

@@ -65,6 +65,7 @@ impl HttpProvider {
 impl Attempt {
     /// The body as the model is known to take it.
     pub(super) fn amended(&self, body: Bytes) -> Bytes {
+        let body = self.dialect.body_for(&self.base_url, body);
         match lock(&self.learned.lessons).get(&self.model) {
             Some(lessons) => lessons.apply(self.dialect, body, self.own_words),
             None => body,

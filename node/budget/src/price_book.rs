@@ -1,17 +1,15 @@
-//! What the team has agreed on beside its budgets: prices with their history, and who is in which team. Kept in the cluster's
-//! register.
+//! Prices with their history, kept in the cluster's registry, and the copy of prices and teams that calls go by.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use aiex_coordinator::{Handle, RegistryEntry};
 use serde::{Deserialize, Serialize};
 
-use crate::{Error, Price, Unpriced};
+use crate::{Error, Memberships, Price, Unpriced};
 
 /// Name space of prices in the cluster's register.
 const PRICES: &str = "prices";
-/// Name space of the users' teams: the user is the key, the team the value.
-pub const TEAMS: &str = "teams";
 /// Name space of budgets that refuse models without a price, by the budget's name.
 const PRICED_ONLY: &str = "budgets-priced-only";
 /// Most prices of one model that are remembered.
@@ -20,7 +18,7 @@ const PRICES_KEPT: usize = 64;
 const TRIES: usize = 8;
 
 /// A price, and from when on it counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DatedPrice {
     /// Counts from 1 for each model.
     pub version: u64,
@@ -30,22 +28,12 @@ pub struct DatedPrice {
     pub price: Price,
 }
 
-/// A team and who is in it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Team {
-    /// Its name.
-    pub name: String,
-    /// Users; each is in one team at most.
-    pub members: BTreeSet<String>,
-}
-
 /// A copy for the time of a few calls.
 #[derive(Debug, Default)]
 pub(crate) struct Book {
     /// By `provider/model`.
-    prices: BTreeMap<String, Price>,
-    /// By user.
-    teams: BTreeMap<String, String>,
+    prices: BTreeMap<String, Arc<Price>>,
+    pub(crate) teams: Memberships,
     /// Budgets that refuse what has no price.
     priced_only: BTreeSet<String>,
 }
@@ -54,28 +42,24 @@ impl Book {
     /// Reads it as this node has it.
     pub(crate) async fn here(cluster: &Handle) -> Result<Self, Error> {
         let prices = cluster.registry_list_local(PRICES).await?;
-        let teams = cluster.registry_list_local(TEAMS).await?;
+        let teams = Memberships::local(cluster).await?;
         let priced_only = cluster.registry_list_local(PRICED_ONLY).await?;
-        let price = |entry: &RegistryEntry| Some((text(&entry.key), history(entry).last()?.price));
-        let team = |entry: &RegistryEntry| (text(&entry.key), text(&entry.value));
+        let price =
+            |entry: &RegistryEntry| Some((text(&entry.key), Arc::new(history(entry).pop()?.price)));
         Ok(Self {
             prices: prices.iter().filter_map(price).collect(),
-            teams: teams.iter().map(team).collect(),
+            teams,
             priced_only: priced_only.iter().map(|entry| text(&entry.key)).collect(),
         })
     }
 
-    pub(crate) fn price(&self, target: &str) -> Option<Price> {
-        self.prices.get(target).copied()
+    pub(crate) fn price(&self, target: &str) -> Option<Arc<Price>> {
+        self.prices.get(target).cloned()
     }
 
     /// Returns true if the budget refuses models without a price.
     pub(crate) fn is_priced_only(&self, budget: &str) -> bool {
         self.priced_only.contains(budget)
-    }
-
-    pub(crate) fn team(&self, user: &str) -> Option<&str> {
-        self.teams.get(user).map(String::as_str)
     }
 }
 
@@ -89,7 +73,7 @@ pub(crate) async fn set_price(
     for _ in 0..TRIES {
         let entry = cluster.registry_get(PRICES, target.as_bytes()).await?;
         let mut history = entry.as_ref().map(history).unwrap_or_default();
-        let last = history.last().copied();
+        let last = history.last();
         if let Some(last) = last.filter(|last| last.price == price) {
             return Ok(last.version);
         }
@@ -97,7 +81,7 @@ pub(crate) async fn set_price(
         history.push(DatedPrice {
             version,
             since_unix_ms: now_unix_ms,
-            price,
+            price: price.clone(),
         });
         history.drain(..history.len().saturating_sub(PRICES_KEPT));
         // Numbers always have a text.
@@ -147,45 +131,14 @@ pub(crate) async fn priced_only(cluster: &Handle) -> Result<BTreeSet<String>, Er
     Ok(entries.iter().map(|entry| text(&entry.key)).collect())
 }
 
-/// Puts a user into a team, or out of the one they are in.
-pub(crate) async fn set_team(
-    cluster: &Handle,
-    user: &str,
-    team: Option<&str>,
-) -> Result<(), Error> {
-    let (key, request) = (user.as_bytes(), request_id());
-    match team {
-        Some(team) => {
-            let put = cluster.registry_put(TEAMS, key, None, team.as_bytes(), &request);
-            put.await?;
-        }
-        None => {
-            let deleted = cluster.registry_delete(TEAMS, key, None, &request);
-            deleted.await?;
-        }
-    }
-    Ok(())
-}
-
-/// Every team that has members, by name.
-pub(crate) async fn teams(cluster: &Handle) -> Result<Vec<Team>, Error> {
-    let mut teams: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for entry in cluster.registry_list(TEAMS).await? {
-        let members = teams.entry(text(&entry.value)).or_default();
-        members.insert(text(&entry.key));
-    }
-    let team = |(name, members)| Team { name, members };
-    Ok(teams.into_iter().map(team).collect())
-}
-
 fn history(entry: &RegistryEntry) -> Vec<DatedPrice> {
     serde_json::from_slice(&entry.value).unwrap_or_default()
 }
 
-fn text(bytes: &[u8]) -> String {
+pub(crate) fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-fn request_id() -> String {
+pub(crate) fn request_id() -> String {
     uuid::Uuid::now_v7().to_string()
 }
