@@ -245,7 +245,13 @@ mod tests {
             receiver.take(8, 1, &chunk(&["c"])).unwrap_err(),
         ];
         let refusals = refusals.map(|refusal| refusal.to_string());
-        let expected = ["damaged", "chunk 1", "order", "order", "another transfer"];
+        let expected = [
+            "damaged",
+            "chunk 1",
+            "order",
+            "order",
+            "another snapshot transfer",
+        ];
         for (refusal, expected) in refusals.iter().zip(expected) {
             assert!(refusal.contains(expected), "{refusal}");
         }

@@ -51,7 +51,7 @@ impl ClientTls {
             match tokio::task::spawn_blocking(move || files.read()).await {
                 Ok(Ok(acceptor)) => drop(self.current.send_replace(acceptor)),
                 Ok(Err(error)) => {
-                    tracing::warn!(%error, "could not reload the TLS certificate; keeping the current one")
+                    tracing::warn!(%error, "could not reload the TLS certificate; keeping the current one");
                 }
                 Err(_stopping) => return,
             }

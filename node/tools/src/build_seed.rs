@@ -140,7 +140,7 @@ impl BuildSeed {
                 Ok(()) => renameat(&staged, name, &lib, name).map_err(|it| failed(it.into()))?,
                 // the developer's Mix is at work there; ours compiles it
                 Err(error) => {
-                    tracing::warn!(%error, name, "could not reuse a compiled application; it will be recompiled")
+                    tracing::warn!(%error, name, "could not reuse a compiled application; it will be recompiled");
                 }
             }
         }

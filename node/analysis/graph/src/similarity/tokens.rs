@@ -32,7 +32,7 @@ pub(super) fn tokens(text: &str, own_name: &str) -> Vec<CodeToken> {
             && (matches!(before, b"." | b"@") || rest.starts_with(b"("));
         match token {
             [b'"' | b'\'' | b'~', _, ..] => {
-                found.extend(token.split(|it| *it == b'\n').map(line_of_text))
+                found.extend(token.split(|it| *it == b'\n').map(line_of_text));
             }
             _ => found.push(classified(
                 if is_head { b"do" } else { token },
