@@ -2,9 +2,10 @@
 
 use crate::approval::{Approvals, among, refusal_of_terms};
 use crate::deed::{Deed, Risk};
+use crate::patterns::{command_matches, path_rules};
 use crate::rules::{AccessKind, PolicyRule, RuleEffect, TeamPolicy};
-use crate::schedule::is_within;
-use aiex_contract::{GrantRule, PathRule, Restrictions, path_matches, wildcard_matches};
+use crate::schedule::{is_morning_after, is_within};
+use aiex_contract::{GrantRule, PathRule, Restrictions, wildcard_matches};
 use aiex_tool_calls::{FetchPage, RunCommand};
 use serde::{Deserialize, Serialize};
 
@@ -100,8 +101,8 @@ impl TeamPolicy {
             }
             // a call may reach a file that its arguments do not name
             match (rule.action, hit) {
-                (AccessKind::Read, None) => restrictions.unreadable.push(rule.for_executor()),
-                (AccessKind::Write, None) => restrictions.unwritable.push(rule.for_executor()),
+                (AccessKind::Read, None) => restrictions.unreadable.extend(rule.for_executor()),
+                (AccessKind::Write, None) => restrictions.unwritable.extend(rule.for_executor()),
                 (AccessKind::Grant, _) => restrictions.ungranted.push(GrantRule {
                     grants: rule.on.clone(),
                     except: rule.except.clone(),
@@ -131,14 +132,32 @@ impl TeamPolicy {
                 .iter()
                 .any(|subject| any_matches(subjects, subject))
         };
-        (rule.who.is_empty() || is_among(&rule.who))
+        // A rule that allows is read literally, so that a stored policy opens no more than it did.
+        let restricts = rule.effect != RuleEffect::Allow;
+        let is_address_among = |subject: &String| {
+            subject.contains('@')
+                && rule
+                    .who
+                    .iter()
+                    .any(|it| wildcard_matches(&it.to_lowercase(), &subject.to_lowercase()))
+        };
+        let is_project = if restricts {
+            project_matches_in_any_case
+        } else {
+            project_matches
+        };
+        let now = request.at_unix_ms;
+        (rule.who.is_empty()
+            || is_among(&rule.who)
+            || restricts && request.who.iter().any(is_address_among))
             && !is_among(&rule.except_who)
             && (rule.projects.is_empty()
                 || rule
                     .projects
                     .iter()
-                    .any(|pattern| project_matches(pattern, &request.project)))
-            && is_within(&rule.days, rule.hours, self.utc_offset, request.at_unix_ms)
+                    .any(|it| is_project(it, &request.project)))
+            && (is_within(&rule.days, rule.hours, self.utc_offset, now)
+                || restricts && is_morning_after(&rule.days, rule.hours, self.utc_offset, now))
     }
 }
 
@@ -157,12 +176,21 @@ impl PolicyRule {
         if let Some(risk) = self.first_risk(request) {
             return Some(format!("a call that counts among {}", risk.plural()));
         }
-        let fits = match self.action {
-            Read | Write => path_matches,
-            Project => project_matches,
-            _ => wildcard_matches,
+        let files = std::cell::LazyCell::new(|| self.for_executor());
+        let names = |name: &str| match self.action {
+            Read | Write => files.iter().any(|rule| rule.covers(name)),
+            Project => {
+                self.on
+                    .iter()
+                    .any(|it| project_matches_in_any_case(it, name))
+                    && !self.except.iter().any(|it| project_matches(it, name))
+            }
+            Command => {
+                self.on.iter().any(|it| command_matches(it, name))
+                    && !any_matches(&self.except, name)
+            }
+            _ => any_matches(&self.on, name) && !any_matches(&self.except, name),
         };
-        let any = |patterns: &[String], name| patterns.iter().any(|pattern| fits(pattern, name));
         let project = (!request.project.is_empty()).then_some((Project, &*request.project));
         let mut accesses = request
             .deed
@@ -173,7 +201,7 @@ impl PolicyRule {
         let (kind, name) = accesses.find(|(kind, name)| {
             // a change shows the file
             let is_meant = *kind == self.action || (*kind, self.action) == (Write, Read);
-            is_meant && any(&self.on, name) && !any(&self.except, name)
+            is_meant && names(name)
         })?;
         let verb = match kind {
             Read => "reading",
@@ -209,7 +237,7 @@ impl PolicyRule {
                 .all(|(_, line)| self.commands.is_empty() || any_matches(&self.commands, line))
     }
 
-    fn for_executor(&self) -> PathRule {
+    fn for_executor(&self) -> Vec<PathRule> {
         let explanation = match self.effect {
             RuleEffect::Approve => format!(
                 "{} wants approvals; edit the file under its full path",
@@ -217,11 +245,7 @@ impl PolicyRule {
             ),
             _ => format!("denied by {}", self.explanation()),
         };
-        PathRule {
-            paths: self.on.clone(),
-            except: self.except.clone(),
-            explanation,
-        }
+        path_rules(&self.on, &self.except, explanation)
     }
 }
 
@@ -232,9 +256,13 @@ fn any_matches(patterns: &[String], text: &str) -> bool {
 }
 
 /// A repository's name also stands for the projects in its folders (`#`), and for its checkouts without an origin (`@`).
-fn project_matches(pattern: &str, name: &str) -> bool {
+pub fn project_matches(pattern: &str, name: &str) -> bool {
     name.match_indices(['#', '@'])
         .map(|(at, _)| &name[..at])
         .chain([name])
         .any(|name| wildcard_matches(pattern, name))
+}
+
+fn project_matches_in_any_case(pattern: &str, name: &str) -> bool {
+    project_matches(&pattern.to_lowercase(), &name.to_lowercase())
 }

@@ -7,12 +7,15 @@
 mod approval;
 mod decide;
 mod deed;
+mod patterns;
+mod review;
 mod rules;
 mod schedule;
 #[cfg(test)]
 mod tests;
 
 pub use approval::{ApprovalSetting, Approvals, check_approver, refusal_of_terms};
-pub use decide::{AccessRequest, PolicyDecision, Ruling};
+pub use decide::{AccessRequest, PolicyDecision, Ruling, project_matches};
 pub use deed::{Deed, Risk};
+pub use review::RuleChanges;
 pub use rules::{AccessKind, Error, POLICY_BYTES_MAX, TeamPolicy};

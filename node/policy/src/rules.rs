@@ -2,6 +2,7 @@
 
 use crate::approval::{ApprovalSetting, check_approver};
 use crate::deed::Risk;
+use crate::patterns::{is_new_syntax, is_path};
 use crate::schedule::{Hours, UtcOffset, Weekday};
 use serde::{Deserialize, Serialize};
 
@@ -51,7 +52,7 @@ pub(crate) enum RuleEffect {
 }
 
 /// An empty list of conditions holds always.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PolicyRule {
     pub(crate) name: String,
@@ -122,11 +123,11 @@ impl TeamPolicy {
         self
     }
 
-    /// True when a rule has `risk`, `from` or `within_ms`, which nodes before 0.3.0 cannot read.
+    /// True when a rule has `risk`, `from`, `within_ms` or a form of path that nodes before 0.3.0 cannot read.
     pub fn names_terms(&self) -> bool {
-        self.rules
-            .iter()
-            .any(|rule| rule.action == AccessKind::Risk || rule.has_terms())
+        self.rules.iter().any(|rule| {
+            rule.action == AccessKind::Risk || rule.has_terms() || rule.paths().any(is_new_syntax)
+        })
     }
 
     /// Names of tools in its rules that fit none of `known`. Patterns are not judged.
@@ -159,6 +160,18 @@ impl TeamPolicy {
 }
 
 impl PolicyRule {
+    pub(crate) const fn is_about_files(&self) -> bool {
+        matches!(self.action, AccessKind::Read | AccessKind::Write)
+    }
+
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
+        self.on
+            .iter()
+            .chain(&self.except)
+            .filter(|_| self.is_about_files())
+            .map(String::as_str)
+    }
+
     fn unknown_subject(&self, roles: &[&str]) -> Option<String> {
         let is_subject = |subject: &&String| match subject.split_once(':') {
             Some(("role", role)) => roles.contains(&role),
@@ -225,7 +238,7 @@ impl PolicyRule {
             ),
             (
                 matches!(self.action, Read | Write) && !all(is_path),
-                "a path is relative to the project, without `.` and `..`; its only wildcard is a single `*`, which also crosses `/`",
+                "a path is relative to the project, without `..`; its only wildcards are `*`, which also crosses `/`, and up to three `**/`",
             ),
             (
                 self.action == AccessKind::Grant && !all(is_grant),
@@ -265,13 +278,6 @@ fn is_grant(pattern: &str) -> bool {
         "check ",
     ];
     pattern == "*" || begins.iter().any(|begin| pattern.starts_with(begin))
-}
-
-fn is_path(pattern: &str) -> bool {
-    let mut names = pattern.strip_suffix('/').unwrap_or(pattern).split('/');
-    !pattern.contains(['\\', '?', '{', '['])
-        && !pattern.contains("**")
-        && names.all(|name| !matches!(name, "" | "." | ".."))
 }
 
 fn is_host(pattern: &str) -> bool {

@@ -17,11 +17,11 @@ pub(crate) enum Weekday {
 }
 
 /// Minutes of the day, from and before; may pass midnight.
-#[derive(Debug, Clone, Copy, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub(crate) struct Hours(i64, i64);
 
-#[derive(Debug, Clone, Copy, Default, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub(crate) struct UtcOffset(i64);
 
@@ -39,6 +39,24 @@ pub(crate) fn is_within(
             true => (from..before).contains(&minute),
             false => !(before..from).contains(&minute),
         })
+}
+
+/// True after midnight, in hours that began on one of the days.
+pub(crate) fn is_morning_after(
+    days: &[Weekday],
+    hours: Option<Hours>,
+    offset: UtcOffset,
+    at_unix_ms: i64,
+) -> bool {
+    hours.is_some_and(|Hours(from, before)| {
+        (1..=from).contains(&before)
+            && is_within(
+                days,
+                Some(Hours(0, before)),
+                offset,
+                at_unix_ms - DAY_MINUTES * 60_000,
+            )
+    })
 }
 
 impl TryFrom<String> for Hours {

@@ -27,7 +27,11 @@ const CASES: &[(&str, &str, i64, crate::AccessKind, &str, &str)] = &[
     ("user:ci", "shop", 17, Tool, "run_command", "denied"),
     ("user:ci", "shop", 30, Tool, "run_command", "denied"),
     ("user:ci", "shop", 31, Tool, "run_command", "allowed"),
-    ("user:ci", "shop", 48, Tool, "run_command", "allowed"),
+    ("user:ci", "shop", 48, Tool, "run_command", "denied"),
+    ("user:ci", "shop", 66, Tool, "run_command", "allowed"),
+    ("user:ci", "shop", 72, Tool, "run_command", "allowed"),
+    ("user:ci", "shop", 96, Tool, "run_command", "denied"),
+    ("role:lead", "Acme/Billing", 12, Tool, "verify", "denied"),
 ];
 
 #[test]
@@ -130,8 +134,8 @@ fn grants_are_forbidden_by_pattern() {
 fn a_rule_that_cannot_work_is_refused() {
     for (sound, wrong, told) in [
         ("role:lead", "role:led", "is not user:NAME"),
-        ("*.pem", "**/*.pem", "its only wildcard"),
-        ("config/prod.exs", "./config", "relative to the project"),
+        ("*.pem", "*.{pem,key}", "its only wildcard"),
+        ("config/prod.exs", "../config", "relative to the project"),
         ("\"allow\"", "\"deny\"", "used together"),
         ("repo.hex.pm", "https://repo.hex.pm", "takes HOST"),
         ("local/*", "large", "PROVIDER/MODEL"),
@@ -142,4 +146,16 @@ fn a_rule_that_cannot_work_is_refused() {
         let error = TeamPolicy::parse(&EXAMPLE.replace(sound, wrong), &ROLES).unwrap_err();
         assert!(error.to_string().contains(told), "{error}");
     }
+}
+
+#[test]
+fn an_address_is_restricted_in_any_case() {
+    let policy =
+        TeamPolicy::parse(&EXAMPLE.replace("user:ci", "user:ci@example.com"), &ROLES).unwrap();
+    let request = AccessRequest {
+        who: vec!["user:CI@Example.com".into()],
+        deed: vec![(Tool, "run_command".into())].into(),
+        ..AccessRequest::default()
+    };
+    assert_eq!(policy.decide(request).summary(), "denied");
 }
