@@ -27,6 +27,7 @@ mod create_token;
 mod decommission_node;
 mod doctor;
 mod drain_node;
+pub(crate) mod erase_sessions;
 mod erasure;
 mod explain_code;
 mod export_audit;
@@ -92,6 +93,7 @@ mod start_local;
 mod stop_local;
 mod test_measurement;
 mod undo;
+mod unknown_names;
 mod update_session;
 mod update_tests;
 mod verify_audit;
@@ -160,7 +162,10 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Refactor(args) => match args.what {
             RefactorWhat::Code(code) => refactor_code::run(invocation, code.how),
         },
-        Command::Create(what) => create(invocation, what),
+        Command::Create(what) => {
+            let names = unknown_names::named_by(&what);
+            create(invocation, what).inspect(|_| unknown_names::warn(invocation, names))
+        }
         Command::Update(UpdateWhat::Tests(args)) => update_tests::run(invocation, args),
         Command::Review(ReviewWhat::Changes(args)) => review_changes::run(invocation, &args),
         Command::Review(ReviewWhat::Tests(args)) => review_tests::run(invocation, &args),
@@ -189,6 +194,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Revoke(RevokeWhat::Grant(args)) => grants::revoke(invocation, &args),
         Command::Revoke(RevokeWhat::Rule { id }) => approval_rules::revoke(invocation, &id),
         Command::Revoke(RevokeWhat::Token { id }) => revoke_token::run(invocation, id),
+        Command::Revoke(RevokeWhat::Tokens { user }) => revoke_token::of_user(invocation, &user),
         Command::Revoke(RevokeWhat::Key { name }) => revoke_key::run(invocation, name),
         Command::Rotate(RotateWhat::Keys(args)) => rotate_keys::run(invocation, &args),
         Command::Drain(DrainWhat::Node(args)) => drain_node::run(invocation, args),
@@ -215,6 +221,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Erase(EraseWhat::Session { id, reason, yes }) => {
             erasure::erase(invocation, &id, reason, yes)
         }
+        Command::Erase(EraseWhat::Sessions(args)) => erase_sessions::run(invocation, &args),
         Command::Serve(ServeWhat::Stdio) => serve_stdio::run(invocation),
         Command::Serve(ServeWhat::Acp) => serve_acp::run(invocation),
         Command::Serve(ServeWhat::Mcp { read_only }) => serve_mcp::run(invocation, read_only),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use crate::{
-    Config, blob_repair, disk_maintenance, local_node::LocalNode,
+    Config, blob_repair, clone_watch, disk_maintenance, local_node::LocalNode,
     membership_reconciler::MembershipReconciler, placement_loop, quota,
     replica_reconciler::ReplicaReconciler,
 };
@@ -22,6 +22,7 @@ pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>, config: &Config) ->
     tasks.spawn(quota::run_ledger_clock(Arc::clone(local)));
     tasks.spawn(disk_maintenance::scrub(Arc::clone(local)));
     if local.peers.is_some() {
+        tasks.spawn(clone_watch::fail_if_cloned(Arc::clone(local)));
         tasks.spawn(disk_maintenance::publish_disk_space(Arc::clone(local)));
         tasks.spawn(placement_loop::run_placement_loop(Arc::clone(local)));
         tasks.spawn(ReplicaReconciler::new(Arc::clone(local)).run());

@@ -31,6 +31,8 @@ pub struct Config {
     pub peers: Option<PeerSettings>,
     /// Makes the new cluster of a backup when the directory is empty; ignored later.
     pub restore: Option<Restore>,
+    /// Why an empty directory must not become a new cluster; it may still join one, or be restored.
+    pub sign_of_earlier_cluster: Option<String>,
     /// What a simulation puts in the place of the machine.
     pub simulated: Option<Simulated>,
 }
@@ -68,6 +70,7 @@ impl Config {
             metadata_settings: RaftTiming::METADATA,
             peers: None,
             restore: None,
+            sign_of_earlier_cluster: None,
             simulated: None,
         }
     }

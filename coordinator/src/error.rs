@@ -130,6 +130,22 @@ pub enum Error {
         "this node was admitted to a cluster but never heard from it; set cluster.secret and cluster.join"
     )]
     NoWayBack,
+    /// An empty directory would have become a second cluster.
+    #[error("the data directory is empty, but {sign}; no new cluster was created")]
+    ClusterExists {
+        /// What shows that there is one.
+        sign: String,
+    },
+    /// Another process has run under this node's id for longer.
+    #[error(
+        "duplicate node id: {node} already runs at {original}, so this data directory is a copy"
+    )]
+    Cloned {
+        /// The id.
+        node: NodeId,
+        /// The gossip address of the other process.
+        original: std::net::SocketAddr,
+    },
     /// A change of the placement is not possible.
     #[error(transparent)]
     Placement(#[from] aiex_placement::Error),

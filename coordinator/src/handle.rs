@@ -284,6 +284,15 @@ impl Handle {
         }
     }
 
+    /// Lets this node lead again after [`Self::hand_over`].
+    pub async fn lead_again(&self) {
+        if let Ok(local) = self.local()
+            && let Some(peers) = &local.peers
+        {
+            let _fails_only_when_stopping = peers.gossip.set_draining(false).await;
+        }
+    }
+
     /// Returns the way to the client services of another node, for calls that are relayed there.
     ///
     /// # Errors

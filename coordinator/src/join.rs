@@ -3,7 +3,13 @@
 //! Where all nodes have the same settings, the founder asks too, and founds a cluster only when every other node has said
 //! that it has none. Silence is no such answer, so a founder that lost its disk never makes a second cluster.
 
-use std::{io, net::SocketAddr, path::Path, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::SocketAddr,
+    path::Path,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use aiex_consensus::{Error as AskError, HandlerFuture, PeerRequestHandler, ask_member};
 use aiex_placement::{NodeFacts, NodeId};
@@ -34,9 +40,17 @@ pub const JOIN_HINT: &str = "check that cluster.join names a running member and 
 const NO_CLUSTER: &str = "it has no cluster yet";
 
 /// Answers on the peer port while the data directory is empty.
-pub(crate) struct NoCluster;
+#[derive(Default)]
+pub(crate) struct NoCluster {
+    /// The first member of a cluster that has looked for one of its nodes here.
+    pub(crate) dialled_by: OnceLock<NodeId>,
+}
 
 impl PeerRequestHandler for NoCluster {
+    fn refused(&self, peer: NodeId) {
+        self.dialled_by.get_or_init(|| peer);
+    }
+
     fn handle(&self, _: Option<NodeId>, _: Bytes) -> HandlerFuture<'_> {
         let reason = NO_CLUSTER.to_owned();
         let refusal = PeerResponse::Refused(PeerError::Unavailable { reason });

@@ -9,6 +9,7 @@ mod backup;
 mod blob_repair;
 mod blobs;
 mod change_records;
+mod clone_watch;
 mod config;
 mod coordinator;
 mod disk_maintenance;

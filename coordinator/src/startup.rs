@@ -3,14 +3,15 @@
 //! An empty directory is filled by joining a cluster, when members are named, or by founding one. A crash on the way is
 //! harmless: the next start finds what is there and goes on.
 
+mod peer_port;
+
 use std::{
     collections::BTreeMap,
-    path::Path,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
-use aiex_consensus::{PeerConfig, PeerLink, PeerListener, PeerSecurity, StateMachine};
+use aiex_consensus::StateMachine;
 use aiex_membership::{
     AuthenticatedUdp, Environment, Readiness, Service, SystemClock, Timing, UdpTransport,
 };
@@ -35,6 +36,8 @@ use crate::{
     restore::{self, CheckedBackup},
 };
 
+pub(crate) use peer_port::PeerPort;
+
 /// The id of the node that founds a cluster.
 pub const FOUNDER: NodeId = NodeId(1);
 /// The newest kind of entry and request that this program knows. Raised by the first change of a release
@@ -44,83 +47,8 @@ pub const FEATURE_LEVEL: u32 = 4;
 pub const SECURITY_LEVEL: u32 = 3;
 /// Longest that a founder waits for the groups that it has just made.
 const FOUND_TIMEOUT: Duration = Duration::from_secs(60);
-/// Longest wait for the connections of a node that had no cluster.
-const LINGER: Duration = Duration::from_secs(1);
 
 type Tables = watch::Receiver<Arc<PlacementTable>>;
-
-/// The peer port, bound before anything else: a taken port fails at once, and a new node must know its own address.
-pub(crate) struct PeerPort {
-    settings: PeerSettings,
-    listener: PeerListener,
-    address: String,
-}
-
-impl PeerPort {
-    pub(crate) async fn open(settings: PeerSettings) -> Result<Self, Error> {
-        let failed = |e: &std::io::Error| Error::Port {
-            address: settings.listen.to_string(),
-            reason: e.to_string(),
-        };
-        let listener = settings.security.listen(settings.listen).await;
-        let listener = listener.map_err(|e| failed(&e))?;
-        let bound = listener.local_addr().map_err(|e| failed(&e))?;
-        let address = match &settings.advertise {
-            Some(named) => named
-                .strip_suffix(":0")
-                .map_or_else(|| named.clone(), |host| format!("{host}:{}", bound.port())),
-            None => bound.to_string(),
-        };
-        Ok(Self {
-            settings,
-            listener,
-            address,
-        })
-    }
-
-    /// Asks to be admitted, and meanwhile tells whoever asks that there is no cluster here.
-    async fn join_or_found(
-        &self,
-        directory: &Path,
-        facts: &NodeFacts,
-    ) -> Result<Option<JoinResponse>, Error> {
-        let listener = self.listener.try_clone().map_err(|e| Error::Port {
-            address: self.address.clone(),
-            reason: e.to_string(),
-        })?;
-        // Of no cluster and no node, so that every member's own connections are refused.
-        let nobody = PeerConfig {
-            cluster: [0; 16],
-            node: NodeId(0),
-            security: self.settings.security.clone(),
-        };
-        let link = PeerLink::start(nobody, listener)?;
-        link.set_request_handler(Arc::new(join::NoCluster));
-        let admitted = join::ask(&self.settings, directory, facts).await;
-        // It accepts nothing from now on; a connection that lingers holds nobody up.
-        let _ = tokio::time::timeout(LINGER, link.shutdown()).await;
-        admitted
-    }
-
-    /// Lets the groups of this node and those of others reach each other.
-    fn link(
-        mut self,
-        data: &DataDir,
-        tables: Arc<OnceLock<Tables>>,
-    ) -> Result<(PeerLink, PeerSettings), Error> {
-        if let PeerSecurity::Minted(minted) = &mut self.settings.security {
-            *minted = minted.of_node(NodeId(data.marker.node_id), move || {
-                tables.get().is_some_and(is_secured)
-            });
-        }
-        let config = PeerConfig {
-            cluster: data.marker.cluster_uuid,
-            node: NodeId(data.marker.node_id),
-            security: self.settings.security.clone(),
-        };
-        Ok((PeerLink::start(config, self.listener)?, self.settings))
-    }
-}
 
 /// A start in progress.
 pub(crate) struct Startup<'a> {
@@ -187,6 +115,14 @@ impl<'a> Startup<'a> {
             }
             _ => None,
         };
+        if self.admitted.is_none() && self.config.restore.is_none() {
+            if let Some(sign) = self.config.sign_of_earlier_cluster.clone() {
+                return Err(Error::ClusterExists { sign });
+            }
+            if let Some(port) = &self.peer_port {
+                port.listen_for_members().await?;
+            }
+        }
         if let (None, Some(restore)) = (&self.admitted, self.config.restore.clone()) {
             let planned_nodes = self.config.planned_nodes;
             let checked = blocking(move || {

@@ -4,9 +4,10 @@ use crate::args::Args;
 use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::config::{Config, NodeConfig, is_everywhere};
 use crate::data_dir::DataDir;
+use crate::first_token::FirstTokens;
 use crate::security::{self, NodeSecrets};
 use crate::shutdown::{self, StopSignals};
-use crate::{first_token, llm_gateway, open_files, peer_settings, restore, secrets, tasks};
+use crate::{llm_gateway, open_files, peer_settings, restore, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
 use aiex_api::{ClientTls, Life, Operations, Readiness, Services};
 use aiex_budget::Budgets;
@@ -68,7 +69,7 @@ impl App {
 
         let ports = Ports::bind(&config.node, &telemetry).await?;
         let client_tls = client_tls(&config.node)?;
-        let given = secrets::optional(config.cluster.first_token.as_deref(), secrets::first_token)?;
+        let first_tokens = FirstTokens::new(args, &config)?;
         let client_address = ports.clients_find(&config.node)?;
         let layout = DataDir::at(&config.node.data_dir);
         let master_keys = security::master_keys(&config, &layout);
@@ -76,7 +77,7 @@ impl App {
         let shared = ClusterSecretWatch::open(&config.cluster).map_err(anyhow::Error::msg)?;
         let keys = (shared.as_ref(), &master_keys);
         let (handle, coordinator) =
-            start_coordinator(&config, &layout, &ports, restore.clone(), keys).await?;
+            start_coordinator(&config, &first_tokens, &ports, restore.clone(), keys).await?;
         let workspaces = open_context(&config, &layout).await?;
         let secured = security::open(&config, &handle, keys, &workspaces).await?;
         let (journal, tokens, security) = (secured.journal, secured.tokens, secured.security);
@@ -96,7 +97,7 @@ impl App {
         // One that waits for the others, or for a slow disk, looks for the first token when it has them.
         let is_whole = !awaits_copies && handle.ready(FIRST_LOOK).await.is_ok();
         if is_whole {
-            first_token::make(&tokens, args, given.as_ref()).await?;
+            first_tokens.make(&tokens).await?;
         }
         let services = Arc::new(Services {
             agent,
@@ -122,7 +123,7 @@ impl App {
         let app = Self::serve(services, coordinator, ports, telemetry, &config.node)?;
         match is_whole {
             true => app.services.readiness.set(Life::Ready),
-            false => tasks::ready_when_whole(&app.services, args.clone(), given, awaits_copies),
+            false => tasks::ready_when_whole(&app.services, first_tokens, awaits_copies),
         }
         tasks::collect_garbage(&app.services);
         tasks::sweep_workspaces(&app.services, config.workspaces.sweep_every());
@@ -282,12 +283,13 @@ fn in_cluster(dependencies: Dependencies, handle: &Handle) -> Dependencies {
 
 async fn start_coordinator(
     config: &Config,
-    layout: &DataDir,
+    first_tokens: &FirstTokens,
     ports: &Ports,
     restore: Option<Restore>,
     (shared, master_keys): NodeSecrets<'_>,
 ) -> anyhow::Result<(Handle, Coordinator)> {
-    let mut settings = aiex_coordinator::Config::new(&layout.cluster);
+    let mut settings = aiex_coordinator::Config::new(DataDir::at(&config.node.data_dir).cluster);
+    settings.sign_of_earlier_cluster = first_tokens.sign_of_earlier_cluster().await;
     settings.planned_nodes = u32::from(config.node.planned_nodes);
     settings.client_address = ports.clients_find(&config.node)?;
     env!("CARGO_PKG_VERSION").clone_into(&mut settings.version);

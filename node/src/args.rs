@@ -37,10 +37,13 @@ pub(crate) struct Args {
     /// Print one JSON line with the bound addresses on stdout
     #[arg(long)]
     pub(crate) print_addresses: bool,
-    /// Write the first administrator token here (mode 0600) when the cluster has no token yet
+    /// Write the first administrator token here (mode 0600) when the cluster has no token yet; never overwrites a token
     #[arg(long, value_name = "FILE")]
     pub(crate) bootstrap_token_file: Option<PathBuf>,
-    /// Name of the user the first token belongs to
+    /// Create another administrator token in this new file, when all others are lost; recorded in the audit log
+    #[arg(long, value_name = "FILE")]
+    pub(crate) new_admin_token: Option<PathBuf>,
+    /// Name of the user that the first or the new administrator token belongs to
     #[arg(long, value_name = "NAME", default_value = "admin")]
     pub(crate) bootstrap_user: String,
     /// Restore this full or incremental backup (or the newest in a folder) as a new cluster, if the data directory is empty

@@ -157,6 +157,10 @@ impl Config {
 
     fn check(&self) -> Result<(), ConfigError> {
         addresses::check(self)?;
+        self.telemetry.check().map_err(|error| ConfigError {
+            message: format!("telemetry.{error}"),
+            hint: error.hint().to_owned(),
+        })?;
         let checked = self
             .check_security()
             .and_then(|()| Ok(self.workspaces.check()?));

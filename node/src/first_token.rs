@@ -2,13 +2,19 @@
 //!
 //! Its file is written before the token opens anything, so a start that cannot write it leaves nothing behind. One that
 //! was written and never used may have been lost with its file, and is replaced when the file is gone.
+//! A file with content is never overwritten, except inside the data directory, where the private node keeps its own.
 
 use crate::args::Args;
+use crate::config::Config;
+use crate::secrets;
 use aiex_api::{Entrance, TokenDirectory};
-use aiex_security::{AccessRole, NewToken, PresentedToken, write_secret_file};
+use aiex_security::{AccessRole, MintedToken, NewToken, PresentedToken, write_secret_file};
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
 use std::path::{Path, PathBuf};
+
+const NOT_ACCEPTED: &str =
+    "the token was written, but may not be valid; delete its file and start the node again";
 
 /// The file for the first token cannot be written.
 #[derive(Debug, thiserror::Error)]
@@ -18,45 +24,112 @@ pub(crate) struct Unwritable {
     reason: String,
 }
 
-/// When nobody can enter the cluster: takes the token that is `given`, or makes one if a file for it is named.
-///
-/// # Errors
-/// [`Unwritable`], or the register's.
-pub(crate) async fn make(
-    tokens: &TokenDirectory,
-    args: &Args,
-    given: Option<&PresentedToken>,
-) -> anyhow::Result<()> {
-    let administrator = NewToken {
-        user: args.bootstrap_user.clone(),
-        roles: vec![AccessRole::Admin, AccessRole::Lead, AccessRole::Operator],
-        scopes: Vec::new(),
-        label: "first token".to_owned(),
-        lifetime_ms: 0,
-    };
-    let mut entrance = tokens.entrance().await?;
-    if let (Entrance::Closed, Some(given)) = (&entrance, given) {
-        tokens.accept_given(given, administrator.clone()).await?;
-        entrance = tokens.entrance().await?;
+/// What a start was told about administrators' tokens.
+pub(crate) struct FirstTokens {
+    user: String,
+    given: Option<PresentedToken>,
+    file: Option<PathBuf>,
+    recovery_file: Option<PathBuf>,
+    data_dir: PathBuf,
+}
+
+impl FirstTokens {
+    pub(crate) fn new(args: &Args, config: &Config) -> anyhow::Result<Self> {
+        Ok(Self {
+            user: args.bootstrap_user.clone(),
+            given: secrets::optional(config.cluster.first_token.as_deref(), secrets::first_token)?,
+            file: args.bootstrap_token_file.clone(),
+            recovery_file: args.new_admin_token.clone(),
+            data_dir: config.node.data_dir.clone(),
+        })
     }
-    let Some(file) = args.bootstrap_token_file.clone() else {
-        if entrance == Entrance::Closed {
-            tracing::warn!(
-                "no valid admin token exists; start once with --bootstrap-token-file FILE"
-            );
+
+    /// A token file from before this start shows that its command has made a cluster already.
+    pub(crate) async fn sign_of_earlier_cluster(&self) -> Option<String> {
+        let file = self.file.as_ref()?;
+        self.must_keep(file)
+            .await
+            .then(|| format!("the token file {} already exists", file.display()))
+    }
+
+    /// Makes the tokens that are due.
+    ///
+    /// # Errors
+    /// [`Unwritable`], or the registry's.
+    pub(crate) async fn make(&self, tokens: &TokenDirectory) -> anyhow::Result<()> {
+        self.recover(tokens).await?;
+        let administrator = self.administrator("first token");
+        let mut entrance = tokens.entrance().await?;
+        if let (Entrance::Closed, Some(given)) = (&entrance, &self.given) {
+            tokens.accept_given(given, administrator.clone()).await?;
+            entrance = tokens.entrance().await?;
         }
-        return Ok(());
-    };
-    let kept = file.clone();
-    let is_there = tokio::task::spawn_blocking(move || holds(&kept, &entrance)).await?;
-    if is_there {
-        return Ok(());
+        let Some(file) = &self.file else {
+            if entrance == Entrance::Closed {
+                tracing::warn!(
+                    "no valid admin token exists; start once with --bootstrap-token-file FILE"
+                );
+            }
+            return Ok(());
+        };
+        let kept = file.clone();
+        if tokio::task::spawn_blocking(move || holds(&kept, &entrance)).await? {
+            return Ok(());
+        }
+        if self.must_keep(file).await {
+            tracing::warn!(file = %file.display(), "the token file has no valid admin token, and is not overwritten; move it away and start again");
+            return Ok(());
+        }
+        let minted = tokens.mint_first(administrator)?;
+        save(file, &minted).await?;
+        let accepted = tokens.accept_first(&minted.record).await;
+        accepted.context(NOT_ACCEPTED)
     }
-    let minted = tokens.mint_first(administrator)?;
+
+    async fn recover(&self, tokens: &TokenDirectory) -> anyhow::Result<()> {
+        let Some(file) = &self.recovery_file else {
+            return Ok(());
+        };
+        // A service manager repeats the command line.
+        if has_content(file).await {
+            tracing::warn!(file = %file.display(), "--new-admin-token is ignored: its file already exists");
+            return Ok(());
+        }
+        let minted = tokens.mint_first(self.administrator("recovery token"))?;
+        save(file, &minted).await?;
+        tokens
+            .accept_recovered(minted.record)
+            .await
+            .context(NOT_ACCEPTED)?;
+        tracing::warn!(file = %file.display(), "created an administrator token; revoke the lost one with: aiex revoke token ID");
+        Ok(())
+    }
+
+    async fn must_keep(&self, file: &Path) -> bool {
+        file.parent() != Some(self.data_dir.as_path()) && has_content(file).await
+    }
+
+    fn administrator(&self, label: &str) -> NewToken {
+        NewToken {
+            user: self.user.clone(),
+            roles: vec![AccessRole::Admin, AccessRole::Lead, AccessRole::Operator],
+            scopes: Vec::new(),
+            label: label.to_owned(),
+            lifetime_ms: 0,
+        }
+    }
+}
+
+async fn has_content(file: &Path) -> bool {
+    tokio::fs::metadata(file)
+        .await
+        .is_ok_and(|found| found.is_file() && found.len() > 0)
+}
+
+async fn save(file: &Path, minted: &MintedToken) -> anyhow::Result<()> {
+    let file = file.to_owned();
     let text = format!("{}\n", minted.text.expose_secret());
-    tokio::task::spawn_blocking(move || write(&file, text.as_bytes())).await??;
-    let accepted = tokens.accept_first(&minted.record).await;
-    accepted.context("the first token was written, but is not valid yet; start the node again")
+    Ok(tokio::task::spawn_blocking(move || write(&file, text.as_bytes())).await??)
 }
 
 /// Returns true if `file` need not be written: an administrator is there, or it has the token that waits for its first use.
@@ -67,7 +140,7 @@ fn holds(file: &Path, entrance: &Entrance) -> bool {
             if !file.exists() {
                 tracing::info!(
                     file = %file.display(),
-                    "the cluster has an administrator already, so no first token is written; create more with: aiex create token"
+                    "the cluster has an administrator already, so no first token is written; if all are lost, start once with --new-admin-token FILE"
                 );
             }
             true
@@ -79,7 +152,7 @@ fn holds(file: &Path, entrance: &Entrance) -> bool {
     }
 }
 
-/// Writes the token in the place of one of an earlier cluster, which opens nothing any more.
+/// Replaces a regular file.
 fn write(file: &Path, text: &[u8]) -> Result<(), Unwritable> {
     let refuse = |reason: String| Unwritable {
         path: file.to_owned(),

@@ -26,6 +26,7 @@ use config::Config;
 use std::process::ExitCode;
 use std::time::Duration;
 use terminal::{report, say};
+use tokio::signal::unix::{SignalKind, signal};
 
 /// Exit code for a configuration that cannot be used (`EX_CONFIG`).
 const EXIT_CONFIG: u8 = 78;
@@ -76,7 +77,11 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             report(&format!("{error:#}"), startup_hints::of(&error));
-            ExitCode::FAILURE
+            if startup_hints::needs_operator(&error) {
+                ExitCode::from(EXIT_CONFIG)
+            } else {
+                ExitCode::FAILURE
+            }
         }
     }
 }
@@ -93,6 +98,7 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
         .build()?;
     let ended = runtime.block_on(async {
         let mut signals = shutdown::StopSignals::listen()?;
+        let hangups = signal(SignalKind::hangup())?;
         // Boxed, so that it can be left as it is: parts half built may wait for a disk or the network when they are dropped.
         let mut building = Box::pin(app::App::build(config, args));
         let app = tokio::select! {
@@ -104,6 +110,12 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
                 return Ok(());
             }
         };
+        tasks::reload_log_filter(
+            &app.services,
+            hangups,
+            args.clone(),
+            app.telemetry.log_filter(),
+        );
         match args.restore_only {
             true => shutdown::run(app, signals).await,
             false => app.run(signals).await,

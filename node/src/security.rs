@@ -123,6 +123,9 @@ pub(crate) fn make_keys_private(keys: &MasterKeyStore) {
 pub(crate) fn record_start(security: &Security, config: &Config, restored: Option<&Restore>) {
     let record = |action| AuditRecord::new(action, SystemClock.now_unix_ms());
     if let Some(restore) = restored {
+        tracing::warn!(
+            "restored the backup, so later changes are undone: revoke tokens and erase sessions again, repeat changes to holds, policy, budgets and keys, and start a new audit sink"
+        );
         security.trail.note(AuditRecord {
             resource: restore.file.display().to_string(),
             ..record("cluster.restored")

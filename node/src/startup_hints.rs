@@ -3,6 +3,15 @@
 use crate::first_token::Unwritable;
 use crate::restore::KeyNotTaken;
 
+/// True when a service manager should not start the node again.
+pub(crate) fn needs_operator(error: &anyhow::Error) -> bool {
+    use aiex_coordinator::Error as E;
+    matches!(
+        error.downcast_ref(),
+        Some(E::ClusterExists { .. } | E::Cloned { .. })
+    )
+}
+
 /// What a person can do about a failed start, by what failed.
 pub(crate) fn of(error: &anyhow::Error) -> &'static str {
     use aiex_coordinator::Error as E;
@@ -35,6 +44,12 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         Some(E::Storage { .. }) => return "check node.data_dir and the space left on its disk",
         Some(E::NotAdmitted { .. } | E::NoWayBack) => {
             return aiex_coordinator::JOIN_HINT;
+        }
+        Some(E::ClusterExists { .. }) => {
+            return "check --data-dir. After a lost disk, add --join with a member's peer address, or --restore a backup. For a new cluster, stop the old nodes and move the token file away";
+        }
+        Some(E::Cloned { .. }) => {
+            return "give this node an empty data directory and --join; it then gets its own id";
         }
         Some(E::Format { .. }) => {
             return "start the release that wrote it (docs/operations.md), or name another directory with --data-dir";

@@ -2,14 +2,17 @@
 
 use crate::args::Args;
 use crate::cluster_secret_watch::ClusterSecretWatch;
-use crate::{first_token, readiness};
+use crate::config::Config;
+use crate::first_token::FirstTokens;
+use crate::readiness;
 use aiex_api::{Life, Operations, Services};
 use aiex_coordinator::{Owner, ShardId, turn_of_week};
 use aiex_journal::{GARBAGE_AGE, SessionStore};
-use aiex_security::PresentedToken;
+use aiex_telemetry::LogFilter;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::net::TcpListener;
+use tokio::signal::unix::Signal;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, interval_at};
 use tokio_util::sync::CancellationToken;
@@ -39,8 +42,7 @@ pub(crate) fn operations_port(
 /// A cluster that nobody can enter gets its first token before.
 pub(crate) fn ready_when_whole(
     services: &Arc<Services>,
-    args: Args,
-    given: Option<PresentedToken>,
+    first_tokens: FirstTokens,
     awaits_copies: bool,
 ) {
     let (stopping, waiting) = (services.stopping.clone(), Arc::clone(services));
@@ -54,7 +56,7 @@ pub(crate) fn ready_when_whole(
             if let Err(error) = readiness::caught_up(&waiting.coordinator).await {
                 tracing::warn!(%error, "serving although not every shard can be reached");
             }
-            if let Err(error) = first_token::make(&waiting.tokens, &args, given.as_ref()).await {
+            if let Err(error) = first_tokens.make(&waiting.tokens).await {
                 tracing::error!(
                     error = format!("{error:#}"),
                     "could not create the first token"
@@ -156,4 +158,39 @@ pub(crate) fn follow_cluster_secret(services: &Services, secrets: Option<Cluster
                 .run_until_cancelled_owned(following),
         );
     }
+}
+
+/// Reads `telemetry.log_filter` again at each SIGHUP. Owner: the services. Ends: with the node.
+pub(crate) fn reload_log_filter(
+    services: &Services,
+    mut hangups: Signal,
+    args: Args,
+    filter: LogFilter,
+) {
+    let reload = Arc::new(move || {
+        let directives = Config::load(&args)?.telemetry.log_filter;
+        filter.set(&directives)?;
+        anyhow::Ok(directives)
+    });
+    let reloading = async move {
+        while hangups.recv().await.is_some() {
+            let reload = Arc::clone(&reload);
+            let reloaded = tokio::task::spawn_blocking(move || reload()).await;
+            match reloaded.unwrap_or_else(|aborted| Err(aborted.into())) {
+                Ok(log_filter) => tracing::info!(
+                    log_filter,
+                    "reloaded the log filter; other settings need a restart"
+                ),
+                Err(error) => {
+                    tracing::error!(%error, "could not reload the log filter; keeping the current one");
+                }
+            }
+        }
+    };
+    services.tracker.spawn(
+        services
+            .stopping
+            .clone()
+            .run_until_cancelled_owned(reloading),
+    );
 }

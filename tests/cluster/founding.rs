@@ -9,10 +9,10 @@ use std::path::Path;
 use std::process::Child;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(180);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(180);
 
 /// Nodes must know each other's addresses before they start, so each has a loopback address of this process alone.
-fn address(node: usize, port: u16) -> String {
+pub(crate) fn address(node: usize, port: u16) -> String {
     let [_, high, middle, low] = ((std::process::id() << 2) + node as u32).to_be_bytes();
     format!("127.{high}.{middle}.{low}:{}", 20_000 + port)
 }
@@ -22,7 +22,7 @@ fn token() -> String {
 }
 
 /// A node that is killed when it is dropped.
-struct Pod(Child);
+pub(crate) struct Pod(pub(crate) Child);
 
 impl Drop for Pod {
     fn drop(&mut self) {

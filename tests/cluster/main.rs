@@ -6,5 +6,6 @@ mod inspection;
 mod joining;
 mod note_stream;
 mod operators;
+mod recovery;
 mod relay;
 mod upgrade;

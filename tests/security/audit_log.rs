@@ -246,8 +246,16 @@ fn every_kind_of_sink_gets_checkpoints_beside_one_that_hangs() -> Result<()> {
     let (outside, hanging) = (tempfile::tempdir()?, TcpListener::bind("127.0.0.1:0")?);
     let (folder, silent) = (outside.path().display(), hanging.local_addr()?);
     std::fs::write(outside.path().join("secret"), "of-the-test")?;
-    let [(syslog, lines), (hook, posts), (store, objects)] =
-        [receiver()?, receiver()?, receiver()?];
+    std::fs::write(
+        outside.path().join("role"),
+        r#"{"AccessKeyId": "i", "SecretAccessKey": "s", "SessionToken": "t1"}"#,
+    )?;
+    let [
+        (syslog, lines),
+        (hook, posts),
+        (store, objects),
+        (locked, signed),
+    ] = [receiver()?, receiver()?, receiver()?, receiver()?];
     let company = Company::start(
         1,
         &format!(
@@ -259,6 +267,7 @@ fn every_kind_of_sink_gets_checkpoints_beside_one_that_hangs() -> Result<()> {
           {{ kind = "syslog", address = "{syslog}" }},
           {{ kind = "webhook", url = "http://{hook}/in", secret = "file:{folder}/secret" }},
           {{ kind = "s3", url = "http://{store}", bucket = "b", region = "r", access_key_id = "i", secret = "file:{folder}/secret" }},
+          {{ kind = "s3", url = "http://{locked}", bucket = "b", region = "r", prefix = "eu", credentials_file = "{folder}/role" }},
         ]"#
         ),
     )?;
@@ -271,6 +280,23 @@ fn every_kind_of_sink_gets_checkpoints_beside_one_that_hangs() -> Result<()> {
         assert_has(&got, mark);
         company.write(&format!("kept/{name}"), got)?;
     }
+    let put = signed.recv_timeout(WITHIN)?;
+    for part in [
+        "PUT /b/eu/aiex/",
+        "X-Amz-Security-Token=t1",
+        "host%3Bx-amz-checksum-sha256",
+        "x-amz-checksum-sha256: ",
+    ] {
+        assert_has(&put, part);
+    }
+    let shown = || company.admin.run(["show", "cluster"]);
+    wait_until("the failing sink shows", WITHIN, || {
+        Ok(shown()?.stdout.contains("audit.sink[0]"))
+    })?;
+    assert_eq!(
+        aiex_tests::http_get(&company.cluster.nodes[0].operations, "/readyz")?.0,
+        200
+    );
     wait_until("the file has one", WITHIN, || {
         Ok(std::fs::copy(
             outside.path().join("kept"),
@@ -285,6 +311,18 @@ fn every_kind_of_sink_gets_checkpoints_beside_one_that_hangs() -> Result<()> {
             .json("verify audit all --keys all/keys --against kept")?["earlier_checkpoints"]
             .as_u64()
             >= Some(4)
+    );
+    Ok(())
+}
+
+#[test]
+fn a_file_that_was_added_to_an_export_is_named() -> Result<()> {
+    let company = Company::start(1, "")?;
+    company.admin.ends(0, "export audit all")?;
+    company.write("all/1/records/.more", "{}")?;
+    assert_eq!(
+        company.admin.json("verify audit all --keys all/keys")?["uncovered_files"],
+        serde_json::json!(["1/records/.more"])
     );
     Ok(())
 }

@@ -8,6 +8,7 @@ mod incremental_backup;
 mod key_rotation;
 mod policy;
 mod redaction;
+mod setters;
 mod shard_split;
 mod shared_forks;
 mod sign_on;

@@ -222,6 +222,12 @@ pub(crate) enum RevokeWhat {
         #[arg(value_name = "ID")]
         id: String,
     },
+    /// Revoke all tokens and logins of one person
+    Tokens {
+        /// The user, as shown by 'aiex list tokens'
+        #[arg(long, value_name = "NAME")]
+        user: String,
+    },
     /// Remove a provider's key from the cluster
     Key {
         /// Name of the key, as shown by 'aiex list keys'

@@ -99,6 +99,7 @@ pub(crate) enum EraseWhat {
         #[arg(long, short)]
         yes: bool,
     },
+    Sessions(crate::commands::erase_sessions::EraseSessions),
 }
 
 /// Set the policy that restricts roles by file, tool, command, model, host, project and time

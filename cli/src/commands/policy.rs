@@ -1,6 +1,6 @@
 //! `aiex set policy` and `aiex show policy`.
 
-use super::saved_file;
+use super::{saved_file, unknown_names};
 use crate::args::SetPolicy;
 use crate::environment::{now_unix_ms, time_zone};
 use crate::error::Error;
@@ -8,6 +8,7 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::printable;
 use crate::present::table::{table, time};
+use aiex_policy::{RuleChanges, TeamPolicy};
 use aiex_proto::v1::{GetPolicyRequest, PolicyInfo, SetPolicyRequest, TryPolicyRequest};
 use serde_json::{Value, json};
 
@@ -19,21 +20,69 @@ pub(super) fn set(invocation: &Invocation, args: &SetPolicy) -> Result<Exit, Err
         Some(file) => saved_file::text(&invocation.environment.cwd.join(file), SOURCE_BYTES_MAX)?,
         None => get(invocation, args.back_to)?.source,
     };
+    // The cluster says what is wrong with a policy that cannot be read here; it may also be newer than this program.
+    let wanted = TeamPolicy::read(&source).ok();
+    let current = TeamPolicy::read(&get(invocation, None)?.source).ok();
+    if let Some(file) = &args.file
+        && !args.dry_run
+        && wanted.as_ref().is_some_and(TeamPolicy::is_empty)
+        && !current.as_ref().is_some_and(TeamPolicy::is_empty)
+    {
+        return Err(Error::usage(
+            format!(
+                "{} has no rules; the policy was not changed",
+                file.display()
+            ),
+            "to remove all rules: aiex set policy --back-to 0",
+        ));
+    }
+    let changes = wanted
+        .as_ref()
+        .zip(current)
+        .map(|(wanted, current)| wanted.changes_from(&current));
     if args.dry_run {
-        return dry_run(
+        let since_unix_ms = now_unix_ms().saturating_sub_unsigned(args.since);
+        dry_run(
             invocation,
             TryPolicyRequest {
                 source,
-                since_unix_ms: now_unix_ms().saturating_sub_unsigned(args.since),
+                since_unix_ms,
             },
-        );
+        )?;
+    } else {
+        let set = invocation
+            .call(async |client| Ok(client.set_policy(SetPolicyRequest { source }).await?))?;
+        let mut document = document(&set);
+        document["rules"] = json!(changes);
+        invocation.output.either(&document, |_| {
+            format!("version {} of the policy is active", set.version)
+        })?;
     }
-    let set = invocation
-        .call(async |client| Ok(client.set_policy(SetPolicyRequest { source }).await?))?;
-    invocation.output.either(&document(&set), |_| {
-        format!("version {} of the policy is active", set.version)
-    })?;
+    if let Some(changes) = changes {
+        invocation.output.note(&printable(&described(&changes)));
+    }
+    if let Some(wanted) = wanted {
+        for doubt in wanted.doubts() {
+            invocation.output.warn(&printable(&doubt));
+        }
+        unknown_names::warn(invocation, Vec::from_iter(wanted.names()));
+    }
     Ok(Exit::Done)
+}
+
+fn described(changes: &RuleChanges) -> String {
+    let kinds = [
+        ("new", &changes.added),
+        ("changed", &changes.changed),
+        ("removed", &changes.removed),
+    ];
+    let lines = kinds
+        .iter()
+        .filter(|(_, names)| !names.is_empty())
+        .map(|(kind, names)| format!("{kind} rules: {}", names.join(", ")));
+    lines
+        .reduce(|all, line| format!("{all}\n{line}"))
+        .unwrap_or_else(|| "the rules are the same as before".to_owned())
 }
 
 pub(super) fn show(invocation: &Invocation, version: Option<u32>) -> Result<Exit, Error> {

@@ -1,9 +1,11 @@
-//! `aiex revoke token ID`
+//! `aiex revoke token ID` and `aiex revoke tokens --user NAME`
 
+use super::unknown_names;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use aiex_proto::v1::RevokeTokenRequest;
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{ListTokensRequest, RevokeTokenRequest, WhoAmIRequest};
 use serde_json::json;
 
 pub(super) fn run(invocation: &Invocation, token_id: String) -> Result<Exit, Error> {
@@ -16,5 +18,44 @@ pub(super) fn run(invocation: &Invocation, token_id: String) -> Result<Exit, Err
         .either(&json!({"revoked": token_id}), |_| {
             format!("revoked {token_id}")
         })?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn of_user(invocation: &Invocation, user: &str) -> Result<Exit, Error> {
+    let revoked = invocation.call(async |client| {
+        let own = client.who_am_i(WhoAmIRequest {}).await?.token_id;
+        let mut tokens = client.list_tokens(ListTokensRequest {}).await?.tokens;
+        tokens.retain(|it| {
+            !it.revoked
+                && (it.user == user || user.contains('@') && it.user.eq_ignore_ascii_case(user))
+        });
+        // The caller's own token is needed until the end.
+        tokens.sort_by_key(|it| it.token_id == own);
+        for token in &tokens {
+            client
+                .revoke_token(RevokeTokenRequest {
+                    token_id: token.token_id.clone(),
+                })
+                .await?;
+        }
+        Ok(tokens)
+    })?;
+    if revoked.is_empty() {
+        unknown_names::warn(invocation, vec![format!("user:{user}")]);
+        return Err(Error::refused(
+            ErrorCode::NotFound,
+            format!("found no token of {user:?} to revoke"),
+            "see: aiex list tokens; only the role admin can revoke those of others",
+        ));
+    }
+    let ids = Vec::from_iter(revoked.iter().map(|it| it.token_id.as_str()));
+    invocation
+        .output
+        .either(&json!({"user": user, "revoked": ids}), |_| {
+            format!("revoked {}", ids.join(", "))
+        })?;
+    if revoked.iter().any(|it| it.renewable_until_unix_ms > 0) {
+        invocation.output.note("this person can log in again until the identity provider removes them from their groups");
+    }
     Ok(Exit::Done)
 }

@@ -1,5 +1,7 @@
 //! `aiex verify audit` and `aiex prove audit`. Neither asks a cluster.
 
+mod kept_checkpoints;
+
 use super::export_audit::OWN_KEYS;
 use super::list_audit::{NumberedRecord, shown};
 use super::saved_file;
@@ -8,12 +10,15 @@ use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
-use crate::output::Output;
+use crate::output::{Output, printable};
 use crate::present::table::{pairs, time};
-use aiex_audit::{RecordId, SignedHead, TrustedKeys, Verifier, verify_proof};
+use aiex_audit::{RecordId, SignedHead, TrustedKeys, Verified, Verifier, verify_proof};
 use aiex_proto::code::ErrorCode;
-use serde_json::{Value, json};
-use std::path::Path;
+use kept_checkpoints::kept_checkpoints;
+use serde_json::json;
+use std::cell::RefCell;
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
 
 const KEYS_BYTES_MAX: u64 = 1 << 20;
 const FILE_BYTES_MAX: u64 = 1 << 30;
@@ -26,7 +31,7 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
         return Ok(Exit::Done);
     }
     let mut earlier = Vec::new();
-    let verified = with_export(&path, &keys, |export| {
+    let (verified, uncovered) = with_export(&path, &keys, |export| {
         let later = args
             .later_keys
             .as_ref()
@@ -39,13 +44,22 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
             }
             earlier.extend(kept.into_iter().map(|signed| signed.head));
         }
-        Ok(Verifier {
+        let export = Verifier {
             cosigners: args.cosigners,
             earlier: &earlier,
             ..export
-        }
-        .verify(|_| {})?)
+        };
+        verify(&path, export)
     })?;
+    report(output, &verified, earlier.len(), &uncovered)
+}
+
+fn report(
+    output: &Output,
+    verified: &Verified,
+    earlier: usize,
+    uncovered: &[String],
+) -> Result<Exit, Error> {
     let times = verified
         .checkpoints
         .iter()
@@ -58,7 +72,7 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
         .map(|s| (*s as i64).saturating_mul(1000));
     let document = json!({
         "records": verified.records, "destroyed": verified.destroyed, "logs": verified.checkpoints.len(),
-        "cosigners": cosigners, "as_of_unix_ms": as_of, "earlier_checkpoints": earlier.len(),
+        "cosigners": cosigners, "as_of_unix_ms": as_of, "earlier_checkpoints": earlier, "uncovered_files": uncovered,
     });
     output.either(&document, |theme| {
         let rows = [
@@ -76,11 +90,16 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
                 "as of",
                 as_of.map_or_else(|| "unknown".to_owned(), |at| time(at, &time_zone())),
             ),
-            ("earlier checkpoints", earlier.len().to_string()),
+            ("earlier checkpoints", earlier.to_string()),
         ];
         pairs(&rows, theme)
     })?;
-    if earlier.is_empty() {
+    for file in uncovered {
+        output.warn(&printable(&format!(
+            "{file} is not part of the signed log, and was not verified"
+        )));
+    }
+    if earlier == 0 {
         output.note(
             "without --against, this does not prove that the cluster has not rewritten its earlier history",
         );
@@ -192,44 +211,45 @@ fn trusted(file: &Path) -> Result<TrustedKeys, Error> {
     })
 }
 
-/// The checkpoints of an export, or in the lines that sinks got, whatever a syslog has put before them.
-fn kept_checkpoints(place: &Path, keys: &TrustedKeys) -> Result<Vec<SignedHead>, Error> {
-    let (is_export, mut notes) = (place.join("0/checkpoint").is_file(), Vec::new());
-    for entry in ignore::WalkBuilder::new(place)
+/// The files below `root`, also hidden ones.
+fn files_below(root: &Path, depth_max: Option<usize>) -> Result<Vec<PathBuf>, Error> {
+    let mut files = Vec::new();
+    for entry in ignore::WalkBuilder::new(root)
         .standard_filters(false)
-        .max_depth(is_export.then_some(2))
+        .max_depth(depth_max)
+        .sort_by_file_path(Path::cmp)
         .build()
     {
-        let file = entry
-            .map_err(|error| Error::usage(error.to_string(), "check the path"))?
-            .into_path();
-        if file.is_dir() {
-            continue;
-        }
-        let text = saved_file::text(&file, FILE_BYTES_MAX)?;
-        let note = |line: &str| {
-            Some(serde_json::from_str::<Value>(&line[line.rfind("{\"checkpoint\"")?..]).ok()?["checkpoint"].as_str()?.to_owned())
-        };
-        match file.ends_with("checkpoint") {
-            true => notes.push(text),
-            false => notes.extend(text.lines().filter_map(note)),
+        let entry = entry.map_err(|error| Error::usage(error.to_string(), "check the path"))?;
+        if !entry.file_type().is_some_and(|kind| kind.is_dir()) {
+            files.push(entry.into_path());
         }
     }
-    if notes.is_empty() {
-        return Err(Error::usage(
-            format!("{} contains no checkpoint", place.display()),
-            "name an export, or the output of an audit sink",
-        ));
-    }
-    let foreign = |error| {
-        Error::refused(
-            ErrorCode::VerificationFailed,
-            format!("a checkpoint in {}: {error}", place.display()),
-            "it may be from another cluster; if the keys were rotated since, pass the current ones with --later-keys",
-        )
+    Ok(files)
+}
+
+/// Verifies an export, and lists the files in it that the verification did not read.
+fn verify(root: &Path, export: Verifier<'_>) -> Result<(Verified, Vec<String>), Error> {
+    let covered = RefCell::new(HashSet::from([OWN_KEYS.to_owned()]));
+    let read = |path: &str| {
+        covered.borrow_mut().insert(path.to_owned());
+        (export.read)(path)
     };
-    notes
+    let verified = Verifier {
+        read: &read,
+        ..export
+    }
+    .verify(|_| {})?;
+    let covered = covered.into_inner();
+    let files = files_below(root, None)?;
+    let names = files
         .iter()
-        .map(|note| SignedHead::open(note, keys, 0).map_err(foreign))
-        .collect()
+        .flat_map(|file| file.strip_prefix(root))
+        .map(|name| name.display().to_string());
+    Ok((
+        verified,
+        names
+            .filter(|name| !name.is_empty() && !covered.contains(name))
+            .collect(),
+    ))
 }

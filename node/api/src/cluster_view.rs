@@ -17,6 +17,7 @@ pub(crate) struct Vitals {
     pub(crate) rss_bytes: u64,
     /// True until it serves for the first time.
     pub(crate) starting: bool,
+    pub(crate) problems: Vec<String>,
 }
 
 /// One look at the cluster.
@@ -185,6 +186,7 @@ impl ClusterView {
             shards_total: count(&holds),
             state: self.state(entry, vitals.starting).to_owned(),
             rss_bytes: vitals.rss_bytes,
+            problems: vitals.problems,
             zone: entry.facts.zone.clone(),
             peer_address: entry.facts.peer_address.clone(),
             lag: self.lag(entry.id, shards),
@@ -246,6 +248,13 @@ fn health(cluster: &v1::ClusterStatus) -> (String, Vec<String>) {
     let waits = !reasons.is_empty();
     let silent = cluster.nodes.iter().filter(|node| is_silent(node));
     reasons.extend(silent.map(|node| format!("{} does not answer", node.node_id)));
+    for node in &cluster.nodes {
+        reasons.extend(
+            node.problems
+                .iter()
+                .map(|it| format!("{}: {it}", node.node_id)),
+        );
+    }
     if !cluster.shards_under_replicated.is_empty() {
         let shards = counted(
             cluster.shards_under_replicated.len(),

@@ -14,6 +14,7 @@ mod http;
 mod inspection;
 mod layers;
 mod metrics;
+mod node_problems;
 mod owner_routing;
 mod peers;
 mod relay;
@@ -26,6 +27,7 @@ mod status_metrics;
 mod tasks;
 mod templates;
 mod tokens;
+mod unknown_names;
 mod workspace_replication;
 
 pub use client_tls::ClientTls;

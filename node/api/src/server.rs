@@ -66,6 +66,7 @@ pub async fn serve_clients(
     services.coordinator.serve_to_peers(routes);
     services.spawn(cluster_settings_watch::follow(Arc::clone(&services)));
     services.spawn(cluster_settings_watch::rotate(Arc::clone(&services)));
+    services.spawn(crate::node_problems::check_regularly(Arc::clone(&services)));
     security::start(&services);
     let contract = client_router(Arc::clone(&services)).await?;
     let tls = services.client_tls.clone();

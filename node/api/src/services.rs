@@ -2,6 +2,7 @@
 
 use crate::client_tls::ClientTls;
 use crate::cluster_view::Vitals;
+use crate::node_problems::NodeProblems;
 use crate::owner_routing::OwnerSearch;
 use crate::peers::Peers;
 use crate::relay::Caller;
@@ -52,6 +53,7 @@ pub struct Services {
 #[derive(Clone, Default)]
 pub struct Readiness {
     state: Arc<std::sync::atomic::AtomicU8>,
+    pub(crate) problems: NodeProblems,
 }
 
 /// Where a node is in its life.
@@ -121,6 +123,7 @@ impl Services {
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             rss_bytes: resident_bytes(),
             starting: self.readiness.get() == Life::Starting,
+            problems: self.readiness.problems.described(),
         }
     }
 }

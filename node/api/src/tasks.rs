@@ -7,7 +7,7 @@
 //! | copy of an upload | the upload | the other node has answered |
 //! | backup | the call | with the backup, or when the client is gone |
 //! | answer over plain HTTP | the request | with the turn, or soon after the client is gone |
-//! | cluster settings, key rotation, certificate | the services | never by themselves; a rotation may be cut between any two steps |
+//! | cluster settings, key rotation, certificate, the node's problems | the services | never by themselves; a rotation may be cut between any two steps |
 //! | audit spool, sinks, retention and admissions, freshness of tokens, key service | the services | never by themselves |
 //! | sealing of older files of projects | the services | when all are sealed |
 //! | health notice | the services | when watchers were told that the node drains |

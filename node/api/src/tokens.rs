@@ -217,6 +217,16 @@ impl TokenDirectory {
         accepted.map_err(|refusal| crate::Error::FirstToken(refusal.message))
     }
 
+    /// Makes a token valid for whoever has a node's data directory.
+    ///
+    /// # Errors
+    /// The registry's; the text is for the log.
+    pub async fn accept_recovered(&self, mut record: TokenRecord) -> Result<(), crate::Error> {
+        record.unused_on.clear();
+        let stored = self.store_recorded("token.recovered", &record, 0).await;
+        stored.map_err(|refusal| crate::Error::FirstToken(refusal.message))
+    }
+
     /// Makes a token valid that the operator gave. One that was revoked stays so.
     ///
     /// # Errors

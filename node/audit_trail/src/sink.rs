@@ -1,17 +1,22 @@
 //! Places outside the cluster that keep its checkpoints, so that it cannot tell another history later.
 
+mod s3;
+mod syslog;
+
 use crate::Error;
 use aiex_audit::TreeHead;
-use rusty_s3::{Bucket, Credentials, S3Action as _, UrlStyle};
+use s3::{S3Config, S3Sink};
 use secrecy::{ExposeSecret as _, SecretString};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::time::Duration;
+use syslog::SyslogSink;
 use tokio::io::AsyncWriteExt as _;
 use url::Url;
 
 const SENT_WITHIN: Duration = Duration::from_secs(5);
-const SIGNED_FOR: Duration = Duration::from_secs(900);
+
+type SendError = Box<dyn std::error::Error + Send + Sync>;
 
 /// One `[[audit.sink]]`. A `secret` is `env:NAME` or `file:PATH`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -23,6 +28,8 @@ pub enum SinkConfig {
     /// RFC 5424 over TCP, `host:port`.
     Syslog {
         address: String,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        tls: bool,
     },
     /// POST; the secret is a bearer token.
     Webhook {
@@ -30,13 +37,7 @@ pub enum SinkConfig {
         secret: Option<String>,
     },
     /// An object for each checkpoint.
-    S3 {
-        url: String,
-        bucket: String,
-        region: String,
-        access_key_id: String,
-        secret: String,
-    },
+    S3(S3Config),
 }
 
 impl SinkConfig {
@@ -44,7 +45,7 @@ impl SinkConfig {
     pub const fn secret(&mut self) -> Option<&mut String> {
         match self {
             Self::Webhook { secret, .. } => secret.as_mut(),
-            Self::S3 { secret, .. } => Some(secret),
+            Self::S3(config) => config.secret.as_mut(),
             Self::File { .. } | Self::Syslog { .. } => None,
         }
     }
@@ -53,9 +54,9 @@ impl SinkConfig {
 /// A sink that is ready. Each gets the same line, `{"checkpoint": NOTE}`.
 pub enum CheckpointSink {
     File(PathBuf),
-    Syslog(String),
+    Syslog(SyslogSink),
     Webhook(reqwest::Client, Url, Option<SecretString>),
-    S3(reqwest::Client, Bucket, Credentials),
+    S3(reqwest::Client, S3Sink),
 }
 
 impl CheckpointSink {
@@ -75,23 +76,12 @@ impl CheckpointSink {
         };
         Ok(match config {
             SinkConfig::File { path } => Self::File(path),
-            SinkConfig::Syslog { address } => Self::Syslog(address),
+            SinkConfig::Syslog { address, tls } => Self::Syslog(SyslogSink::new(address, tls)?),
             SinkConfig::Webhook { url, .. } => Self::Webhook(client()?, parsed(&url)?, secret),
-            SinkConfig::S3 {
-                url,
-                bucket,
-                region,
-                access_key_id,
-                ..
-            } => {
-                let bucket =
-                    Bucket::new(parsed(&url)?, UrlStyle::Path, bucket, region).map_err(failed)?;
-                Self::S3(
-                    client()?,
-                    bucket,
-                    Credentials::new(access_key_id, secret.unwrap_or_default().expose_secret()),
-                )
-            }
+            SinkConfig::S3(config) => Self::S3(
+                client()?,
+                S3Sink::new(parsed(&config.url)?, config, secret)?,
+            ),
         })
     }
 
@@ -114,11 +104,7 @@ impl CheckpointSink {
             })
     }
 
-    async fn send_line(
-        &self,
-        head: &TreeHead,
-        line: String,
-    ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+    async fn send_line(&self, head: &TreeHead, line: String) -> Result<(), SendError> {
         let request = match self {
             Self::File(path) => {
                 let mut file = tokio::fs::File::options()
@@ -130,29 +116,12 @@ impl CheckpointSink {
                 file.flush().await?;
                 return Ok(file.sync_data().await?);
             }
-            Self::Syslog(address) => {
-                // facility "log audit", severity "informational"
-                let message = format!("<110>1 - - aiex - checkpoint - {line}");
-                return Ok(tokio::net::TcpStream::connect(address)
-                    .await?
-                    .write_all(message.as_bytes())
-                    .await?);
-            }
+            Self::Syslog(server) => return server.send(&line).await,
             Self::Webhook(client, url, None) => client.post(url.clone()),
             Self::Webhook(client, url, Some(token)) => {
                 client.post(url.clone()).bearer_auth(token.expose_secret())
             }
-            Self::S3(client, bucket, credentials) => {
-                // a second history must not overwrite the first
-                let name = format!(
-                    "{}/{}-{:012}-{}.json",
-                    head.name,
-                    head.log,
-                    head.size,
-                    uuid::Uuid::new_v4().simple()
-                );
-                client.put(bucket.put_object(Some(credentials), &name).sign(SIGNED_FOR))
-            }
+            Self::S3(client, bucket) => bucket.request(client, head, &line).await?,
         };
         let answer = request
             .header("content-type", "application/json")

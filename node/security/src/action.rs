@@ -91,7 +91,7 @@ actions! {
     /// Sets budgets, prices and teams.
     BudgetSet = "budget.set" ["Budgets/SetBudget", "Budgets/RemoveBudget", "Budgets/SetPrice", "Budgets/SetTeam"];
     /// Sees budgets, prices and what was used.
-    BudgetRead = "budget.read" ["Budgets/ListBudgets", "Budgets/ListPrices", "Budgets/ListTeams", "Budgets/ShowUsage"];
+    BudgetRead = "budget.read" ["Budgets/ListBudgets", "Budgets/ListPrices", "Budgets/ListTeams", "Budgets/ShowUsage", "Policies/CheckNames"];
     /// Gives and removes the keys of providers, never reads them.
     KeyWrite = "key.write" ["Keys/SetKey", "Keys/RemoveKey"];
     /// Sees which keys there are and what is sealed under which.
@@ -109,7 +109,7 @@ actions! {
     /// Replaces the keys that sign audit checkpoints.
     AuditKeyReplace = "audit_key.write" ["Keys/ReplaceAuditKeys"];
     /// Destroys a session's key.
-    SessionErase = "session.erase" ["Audit/EraseSession"];
+    SessionErase = "session.erase" ["Audit/EraseSession", "Audit/ListOwnedSessions"];
     /// Searches the audit log.
     AuditRead = "audit.read" ["Audit/ListAudit", "Audit/ShowAudit"];
     /// Takes the whole audit log out.

@@ -19,6 +19,15 @@ pub enum LogFormat {
     Text,
 }
 
+/// How traces are sent; the names are OpenTelemetry's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+pub enum TraceProtocol {
+    #[serde(rename = "grpc")]
+    Grpc,
+    #[serde(rename = "http/protobuf", alias = "http")]
+    Http,
+}
+
 /// Settings of the telemetry section.
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
@@ -26,8 +35,10 @@ pub struct Config {
     pub log_format: LogFormat,
     /// Directives as `info,aiex_llm=debug`.
     pub log_filter: String,
-    /// OTLP over gRPC, as `http://127.0.0.1:4317`. Without it no trace leaves the process.
+    /// An OTLP receiver, as `http://127.0.0.1:4317` or `https://…`. Without it no trace leaves the process.
     pub trace_endpoint: Option<String>,
+    /// Default: HTTP for an endpoint with a path or the port 4318, else gRPC.
+    pub trace_protocol: Option<TraceProtocol>,
     /// Directives for spans and events that go into traces.
     pub trace_filter: String,
     /// Share of new traces that are sampled, 0 to 1; a caller's decision goes first.
@@ -40,6 +51,7 @@ impl Default for Config {
             log_format: LogFormat::Json,
             log_filter: "info".into(),
             trace_endpoint: None,
+            trace_protocol: None,
             trace_filter: "info".into(),
             trace_ratio: 1.0,
         }

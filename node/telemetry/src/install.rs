@@ -16,23 +16,46 @@ use tracing::level_filters::LevelFilter;
 use tracing::{Dispatch, Level};
 use tracing_subscriber::filter::{EnvFilter, FilterExt as _, filter_fn};
 use tracing_subscriber::layer::SubscriberExt as _;
-use tracing_subscriber::{Layer as _, Registry};
+use tracing_subscriber::{Layer as _, Registry, reload};
 
 /// The longest that [`Guard::shutdown`] takes.
 pub const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
 
 /// Spans and events of the exporter's own stack must not feed the exporter.
-const TRACE_SILENCED: &str = "h2=off,hyper=off,hyper_util=off,tonic=off,tower=off,opentelemetry=off,opentelemetry_sdk=off,opentelemetry_otlp=off";
+const TRACE_SILENCED: &str = "h2=off,hyper=off,hyper_util=off,tonic=off,tower=off,reqwest=off,opentelemetry=off,opentelemetry_sdk=off,opentelemetry_otlp=off";
 const LOG_QUIETED: &str = "h2=warn,hyper=warn,hyper_util=warn,tonic=warn,tower=warn,openraft=error,opentelemetry=error,rmcp=error";
+
+/// Changes which lines are logged while the process runs.
+#[derive(Clone)]
+pub struct LogFilter(Arc<dyn Fn(EnvFilter) + Send + Sync>);
+
+impl LogFilter {
+    /// Takes directives as in [`Config::log_filter`].
+    pub fn set(&self, directives: &str) -> Result<(), Error> {
+        filter("log_filter", LOG_QUIETED, directives).map(&*self.0)
+    }
+
+    fn of<S: 'static>(first: EnvFilter) -> (reload::Layer<EnvFilter, S>, Self) {
+        let (layer, handle) = reload::Layer::new(first);
+        // It fails only when nothing is logged any more.
+        (layer, Self(Arc::new(move |next| _ = handle.reload(next))))
+    }
+}
 
 /// Keeps telemetry running. Hold it until the end of the process.
 pub struct Guard {
+    log_filter: LogFilter,
     metrics: MetricsText,
     provider: Option<SdkTracerProvider>,
     upkeep: Upkeep,
 }
 
 impl Guard {
+    /// Gives the handle that changes the log level.
+    pub fn log_filter(&self) -> LogFilter {
+        self.log_filter.clone()
+    }
+
     /// Gives the renderer for `GET /metrics`.
     pub fn metrics(&self) -> MetricsText {
         self.metrics.clone()
@@ -87,20 +110,31 @@ pub(crate) fn build(config: &Config, process: &Process, sink: Sink) -> Result<Bu
         unexported_ratio: provider.is_none().then_some(config.trace_ratio),
     };
     let subscriber = Registry::default();
-    let dispatch = match &provider {
-        None => Dispatch::new(subscriber.with(logs.with_filter(log_filter.or(spans)))),
+    let (dispatch, log_filter) = match &provider {
+        None => {
+            let (lines, handle) = LogFilter::of(log_filter);
+            (
+                Dispatch::new(subscriber.with(logs.with_filter(lines.or(spans)))),
+                handle,
+            )
+        }
         Some(provider) => {
             let traces = tracing_opentelemetry::layer()
                 .with_tracer(provider.tracer("aiex"))
                 .with_location(false)
                 .with_threads(false);
             let subscriber = subscriber.with(traces.with_filter(trace_filter));
-            Dispatch::new(subscriber.with(logs.with_filter(log_filter.or(spans))))
+            let (lines, handle) = LogFilter::of(log_filter);
+            (
+                Dispatch::new(subscriber.with(logs.with_filter(lines.or(spans)))),
+                handle,
+            )
         }
     };
 
     let upkeep = Upkeep::start(&runtime, metrics.clone(), lines);
     let guard = Guard {
+        log_filter,
         metrics,
         provider,
         upkeep,

@@ -18,9 +18,9 @@ mod tasks;
 mod traces;
 mod unexported_trace;
 
-pub use config::{Config, LogFormat, Process, Redact};
+pub use config::{Config, LogFormat, Process, Redact, TraceProtocol};
 pub use error::Error;
-pub use install::{Guard, SHUTDOWN_LIMIT, install};
+pub use install::{Guard, LogFilter, SHUTDOWN_LIMIT, install};
 pub use log_line::CARRIED_FIELDS;
 pub use prometheus::MetricsText;
 pub use propagation::{adopt_parent, inject, trace_id};

@@ -1,9 +1,11 @@
 //! Traces: a provider that samples, redacts, queues, and drops rather than waits.
 
-use crate::{Config, Error, Process, Redact};
+use crate::{Config, Error, Process, Redact, TraceProtocol};
+use http::Uri;
 use opentelemetry::trace::Status;
 use opentelemetry::{Array, KeyValue, StringValue, Value};
-use opentelemetry_otlp::WithExportConfig;
+use opentelemetry_otlp::tonic_types::transport::ClientTlsConfig;
+use opentelemetry_otlp::{WithExportConfig as _, WithTonicConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{
@@ -14,7 +16,9 @@ use std::time::Duration;
 const QUEUE_SPANS_MAX: usize = 4_096;
 const BATCH_SPANS_MAX: usize = 512;
 const EXPORT_PERIOD: Duration = Duration::from_millis(1_000);
-const EXPORT_LIMIT: Duration = Duration::from_millis(1_000);
+const EXPORT_LIMIT: Duration = Duration::from_secs(10);
+const HTTP_PORT: u16 = 4318;
+const HTTP_PATH: &str = "/v1/traces";
 
 /// Says what is wrong with the settings, without connecting.
 pub(crate) fn check(config: &Config) -> Result<(), Error> {
@@ -23,13 +27,21 @@ pub(crate) fn check(config: &Config) -> Result<(), Error> {
             ratio: config.trace_ratio,
         });
     }
-    match &config.trace_endpoint {
-        Some(endpoint) if !endpoint.starts_with("http://") => Err(Error::Endpoint {
-            endpoint: endpoint.clone(),
-            reason: "only http:// is supported".into(),
-        }),
-        _ => Ok(()),
-    }
+    config
+        .trace_endpoint
+        .as_deref()
+        .map(parse)
+        .transpose()
+        .map(drop)
+}
+
+fn parse(endpoint: &str) -> Result<Uri, Error> {
+    let uri = endpoint.parse::<Uri>().ok();
+    uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")))
+        .ok_or_else(|| Error::Endpoint {
+            endpoint: endpoint.to_owned(),
+            reason: "it is not an http:// or https:// URL".into(),
+        })
 }
 
 /// Builds the provider; none without an endpoint.
@@ -50,7 +62,7 @@ pub(crate) fn provider(
             resource.with_attribute(KeyValue::new("service.instance.id", process.node.clone()));
     }
     let exporter = RedactingExporter {
-        inner: otlp(endpoint)?,
+        inner: otlp(endpoint, config.trace_protocol)?,
         redact: process.redact,
     };
     let builder = SdkTracerProvider::builder()
@@ -61,17 +73,38 @@ pub(crate) fn provider(
 }
 
 /// Connects lazily: an absent collector is no error.
-fn otlp(endpoint: &str) -> Result<opentelemetry_otlp::SpanExporter, Error> {
-    let refuse = |reason: String| Error::Endpoint {
-        endpoint: endpoint.to_owned(),
-        reason,
+fn otlp(
+    endpoint: &str,
+    protocol: Option<TraceProtocol>,
+) -> Result<opentelemetry_otlp::SpanExporter, Error> {
+    let uri = parse(endpoint)?;
+    let usual = if uri.path() != "/" || uri.port_u16() == Some(HTTP_PORT) {
+        TraceProtocol::Http
+    } else {
+        TraceProtocol::Grpc
     };
-    opentelemetry_otlp::SpanExporter::builder()
-        .with_tonic()
-        .with_endpoint(endpoint)
-        .with_timeout(EXPORT_LIMIT)
-        .build()
-        .map_err(|error| refuse(error.to_string()))
+    let builder = opentelemetry_otlp::SpanExporter::builder();
+    let built = match protocol.unwrap_or(usual) {
+        TraceProtocol::Grpc => {
+            let mut builder = builder.with_tonic().with_endpoint(endpoint);
+            if uri.scheme_str() == Some("https") {
+                builder = builder.with_tls_config(ClientTlsConfig::new().with_native_roots());
+            }
+            builder.with_timeout(EXPORT_LIMIT).build()
+        }
+        TraceProtocol::Http => {
+            let base = endpoint.trim_end_matches('/').trim_end_matches(HTTP_PATH);
+            builder
+                .with_http()
+                .with_endpoint(format!("{base}{HTTP_PATH}"))
+                .with_timeout(EXPORT_LIMIT)
+                .build()
+        }
+    };
+    built.map_err(|error| Error::Endpoint {
+        endpoint: endpoint.to_owned(),
+        reason: error.to_string(),
+    })
 }
 
 /// Exports from a thread of its own; when its queue is full, new spans are dropped.
@@ -190,7 +223,7 @@ mod tests {
             version: "0".into(),
             redact,
         };
-        for endpoint in ["", "127.0.0.1:4317", "https://collector:4317", "http://a b"] {
+        for endpoint in ["", "127.0.0.1:4317", "grpc://collector:4317", "http://a b"] {
             let config = Config {
                 trace_endpoint: Some(endpoint.into()),
                 ..Config::default()

@@ -82,6 +82,8 @@ updates = [];
 await editor(async (agent) => {
   const listed = async () => (await agent.request("session/list", { cwd: place.cwd })).sessions.map((it) => it.sessionId);
   assert.deepEqual(await listed(), [sessionId]);
+  const everywhere = (await agent.request("session/list", {})).sessions;
+  assert.equal(everywhere.find((it) => it.sessionId === sessionId)?.cwd, place.cwd);
   await agent.request(v1 ? "session/load" : "session/resume", { ...place, sessionId, replayFrom: { type: "start" } });
   assert.equal(said("user_message_chunk"), "be generous in @lib/shop/price.ex [image]");
 

@@ -20,6 +20,10 @@ unary! {
     once AuditClient.set_hold(SetHoldRequest) -> SetHoldReply;
     /// Destroys a session's key.
     copying AuditClient.erase_session(EraseSessionRequest) -> EraseSessionReply;
+    /// Lists the ids of a person's sessions, to erase them.
+    idempotent AuditClient.list_owned_sessions(ListOwnedSessionsRequest) -> ListOwnedSessionsReply;
+    /// Says which names match nothing that the cluster knows.
+    idempotent PoliciesClient.check_names(CheckNamesRequest) -> CheckNamesReply;
     /// Reads a version of the policy.
     idempotent PoliciesClient.get_policy(GetPolicyRequest) -> PolicyInfo;
     /// Adds one.

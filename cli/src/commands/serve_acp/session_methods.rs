@@ -9,15 +9,19 @@ use crate::custom_commands::CustomCommands;
 use crate::default_session;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
+use crate::project::Project;
 use crate::session_calls::{is_running, request_id};
 use crate::session_history;
 use crate::turn::check_project;
 use aiex_client::Client;
 use aiex_contract::{AttachedImage, Content};
 use aiex_executor::mcp_servers::{self, McpTransport};
-use aiex_proto::v1::{ArchiveSessionRequest, CreateSessionRequest, ListModelsRequest};
+use aiex_proto::v1::{
+    ArchiveSessionRequest, CreateSessionRequest, FindSessionsRequest, ListModelsRequest,
+};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
+use std::collections::HashMap;
 use std::path::Path;
 
 const LISTED_MAX: u32 = 200;
@@ -55,7 +59,10 @@ pub(super) fn answer(
     invocation.call(async |client| {
         let mut result = json!({});
         let session_id = match method {
-            "session/list" => return list(&client, invocation, &workplace).await,
+            "session/list" => {
+                let project = (!params["cwd"].is_null()).then_some(&workplace.project);
+                return list(&client, invocation, project, params).await;
+            }
             "session/delete" => {
                 let session_id = text(params, "sessionId")?.to_owned();
                 sessions.remove(
@@ -156,21 +163,36 @@ async fn reopen(
     Ok(session_id.to_owned())
 }
 
+/// One page of a project's sessions; without a project, of all that have a checkout on this machine.
 async fn list(
     client: &Client,
     invocation: &Invocation,
-    workplace: &Workplace,
+    project: Option<&Project>,
+    params: &Value,
 ) -> Result<Value, Error> {
-    let wanted = default_session::of_project(&workplace.project, LISTED_MAX);
-    let sessions = session_history::find(client, wanted).await?.0.sessions;
-    let cwd = invocation.environment.cwd.to_string_lossy();
-    let listed = sessions.iter().map(|it| {
-        let changed = jiff::Timestamp::from_millisecond(it.updated_unix_ms)
-            .ok()
-            .map(|at| at.to_string());
-        json!({"sessionId": it.session_id, "cwd": cwd, "title": it.title, "updatedAt": changed})
+    let wanted = FindSessionsRequest {
+        limit: LISTED_MAX,
+        cursor: params["cursor"].as_str().unwrap_or_default().to_owned(),
+        ..project
+            .map(|it| default_session::of_project(it, LISTED_MAX))
+            .unwrap_or_default()
+    };
+    let page = session_history::find(client, wanted).await?.0;
+    let environment = &invocation.environment;
+    let mut roots = HashMap::new();
+    let listed = page.sessions.iter().filter_map(|it| {
+        let cwd = match project {
+            Some(_) => &environment.cwd,
+            None => roots.entry(&it.project).or_insert_with(|| Project::checkouts(environment, &it.project)).first()?,
+        };
+        let changed = jiff::Timestamp::from_millisecond(it.updated_unix_ms).ok().map(|at| at.to_string());
+        Some(json!({"sessionId": it.session_id, "cwd": cwd.to_string_lossy(), "title": it.title, "updatedAt": changed}))
     });
-    Ok(json!({"sessions": listed.collect::<Value>()}))
+    let mut result = json!({"sessions": listed.collect::<Value>()});
+    if !page.next_cursor.is_empty() {
+        result["nextCursor"] = page.next_cursor.as_str().into();
+    }
+    Ok(result)
 }
 
 /// Pins the editor's MCP servers when they are first seen, or started otherwise than before.

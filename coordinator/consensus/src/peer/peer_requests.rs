@@ -40,6 +40,9 @@ pub type HandlerFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, String>> 
 pub trait PeerRequestHandler: Send + Sync + 'static {
     /// Handles `request` and returns the response, or why it was refused; `from` is `None` for a node that is not admitted yet.
     fn handle(&self, from: Option<NodeId>, request: Bytes) -> HandlerFuture<'_>;
+
+    /// Learns that a node with the same secret was refused, because it expects another cluster or node at this address.
+    fn refused(&self, _peer: NodeId) {}
 }
 
 /// Handlers that are set after the link has started.

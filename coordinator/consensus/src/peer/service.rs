@@ -55,6 +55,9 @@ impl v1::peers_server::Peers for PeerService {
         let hello = read_hello(request.metadata()).ok_or_else(unproved)?;
         if let Some(problem) = hello_problem(&hello, &self.cluster, self.node, None) {
             tracing::warn!(peer = hello.from, %problem, "refused a connection from a peer");
+            if let Some(handler) = self.services.answers() {
+                handler.refused(NodeId(hello.from));
+            }
             return Err(Status::permission_denied(problem));
         }
         let (out, answers) = tokio::sync::mpsc::channel(QUEUE_MESSAGES);

@@ -183,6 +183,8 @@ impl From<aiex_coordinator::Error> for Refusal {
             | E::Port { .. }
             | E::NotAdmitted { .. }
             | E::NoWayBack
+            | E::ClusterExists { .. }
+            | E::Cloned { .. }
             | E::Backup { .. }
             | E::Storage { .. } => {
                 tracing::error!(%message, "storage failed");
@@ -221,7 +223,11 @@ impl From<aiex_context::Error> for Refusal {
             | E::PathRefused { .. }
             | E::ContentMissing { .. }
             | E::NoPrompt { .. } => ErrorCode::InvalidArgument,
-            E::Tokenizer | E::File { .. } | E::Indexing { .. } => {
+            E::File { .. } => {
+                tracing::error!(%error, "could not use this node's disk for project files");
+                ErrorCode::Unavailable
+            }
+            E::Tokenizer | E::Indexing { .. } => {
                 tracing::error!(%error, "could not index the project or build the prompt");
                 ErrorCode::Internal
             }

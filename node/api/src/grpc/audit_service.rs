@@ -13,12 +13,14 @@ use aiex_proto::v1::{self, audit_server::Audit};
 use aiex_security::{
     AccessRole, Action, AuditExport, AuditHold, AuditRead, Scope, SessionErase, reach_of,
 };
-use aiex_session::SessionId;
+use aiex_session::{EventStore as _, SessionId, SessionQuery};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
+/// Most ids of one person's sessions in a reply.
+const OWNED_MAX: usize = 20_000;
 const LISTED_MAX: u32 = 1_000;
 const TEXT_BYTES_MAX: usize = 256;
 
@@ -121,7 +123,15 @@ impl Audit for AuditService {
         let session = if session.is_empty() {
             session
         } else {
-            session_id(&session)?.to_string()
+            let session = session_id(&session)?;
+            if !lift {
+                self.0
+                    .journal
+                    .summary(session)
+                    .await
+                    .map_err(Refusal::from)?;
+            }
+            session.to_string()
         };
         audit::about(&name, json!({"lift": lift}));
         let (cluster, key, id) = (
@@ -159,6 +169,36 @@ impl Audit for AuditService {
         };
         changed.map_err(Refusal::from)?;
         Ok(Response::new(v1::SetHoldReply {}))
+    }
+
+    async fn list_owned_sessions(
+        &self,
+        request: Request<v1::ListOwnedSessionsRequest>,
+    ) -> Result<Response<v1::ListOwnedSessionsReply>, Status> {
+        permit(&request, SessionErase)?;
+        let user = request.into_inner().user;
+        audit::describe(|record| record.action = "session.list".to_owned());
+        audit::about(&user, json!({}));
+        let mut session_ids = Vec::new();
+        let mut after = None;
+        loop {
+            let query = SessionQuery {
+                subjects: vec![format!("user:{user}")],
+                after,
+                limit: 1_000,
+                ..SessionQuery::default()
+            };
+            let page = self.0.journal.find(query).await.map_err(Refusal::from)?;
+            let owned = page.sessions.iter().filter(|(_, it)| it.owner == user);
+            session_ids.extend(owned.map(|(session, _)| session.to_string()));
+            after = page.next;
+            if after.is_none() || session_ids.len() >= OWNED_MAX {
+                return Ok(Response::new(v1::ListOwnedSessionsReply {
+                    session_ids,
+                    partial: after.is_some(),
+                }));
+            }
+        }
     }
 
     async fn erase_session(

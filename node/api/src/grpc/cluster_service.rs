@@ -256,6 +256,7 @@ fn vitals_to_wire(vitals: &Vitals) -> v1::NodeStatus {
     v1::NodeStatus {
         uptime_ms: vitals.uptime_ms,
         rss_bytes: vitals.rss_bytes,
+        problems: vitals.problems.clone(),
         state: if vitals.starting { "starting" } else { "up" }.to_owned(),
         ..v1::NodeStatus::default()
     }
@@ -265,6 +266,7 @@ fn vitals_from_wire(node: &v1::NodeStatus) -> Vitals {
     Vitals {
         uptime_ms: node.uptime_ms,
         rss_bytes: node.rss_bytes,
+        problems: node.problems.clone(),
         starting: node.state == "starting",
     }
 }

@@ -15,7 +15,9 @@ use aiex_mcp::code_tools;
 use aiex_policy::{AccessKind, ApprovalSetting, Deed, TeamPolicy};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, policies_server::Policies};
-use aiex_security::{PolicyRead, PolicyWrite, Scope, SessionRead, WorkspaceRead, WorkspaceWrite};
+use aiex_security::{
+    BudgetRead, PolicyRead, PolicyWrite, Scope, SessionRead, WorkspaceRead, WorkspaceWrite,
+};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -135,6 +137,21 @@ impl Policies for PolicyService {
         Ok(Response::new(reply))
     }
 
+    async fn check_names(
+        &self,
+        request: Request<v1::CheckNamesRequest>,
+    ) -> Result<Response<v1::CheckNamesReply>, Status> {
+        // Whoever sees everybody's usage knows these names already.
+        let warnings = if permit(&request, BudgetRead)?.scope() == Scope::Any {
+            let sees_projects =
+                permit(&request, SessionRead).is_ok_and(|permit| permit.scope() == Scope::Any);
+            crate::unknown_names::warnings(&self.0, &request.get_ref().names, sees_projects).await?
+        } else {
+            vec!["names were not checked: your role may not list users".to_owned()]
+        };
+        Ok(Response::new(v1::CheckNamesReply { warnings }))
+    }
+
     async fn decide_call(
         &self,
         request: Request<v1::DecideCallRequest>,
@@ -211,7 +228,9 @@ fn need_level_for_terms(table: &PlacementTable) -> Result<(), Refusal> {
     }
     Err(Refusal::new(
         ErrorCode::Conflict,
-        format!("rules with `risk`, `from` or `within_ms` need feature level {TERMS_LEVEL}"),
+        format!(
+            "rules with `risk`, `from`, `within_ms`, or paths with `**` or a leading `/` need feature level {TERMS_LEVEL}"
+        ),
         format!(
             "once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {TERMS_LEVEL}"
         ),

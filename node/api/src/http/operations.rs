@@ -49,7 +49,7 @@ impl Operations {
             Life::Draining => "draining",
             _ if is_leaving && !table.is_holding(here) => "decommissioned",
             Life::Starting => "starting",
-            Life::Ready => "ready",
+            Life::Ready => services.readiness.problems.blocking().unwrap_or("ready"),
         }
     }
 }
@@ -69,7 +69,7 @@ pub(super) fn routes() -> Vec<HttpRoute<Operations>> {
         HttpRoute::get("/startupz", "The node has started; else 503", started),
         HttpRoute::get(
             "/readyz",
-            "The node has its data and is not stopping; else 503",
+            "The node has its data, can write to its disk and is not stopping; else 503",
             ready,
         ),
         HttpRoute::get("/metrics", "Metrics for Prometheus", scrape),

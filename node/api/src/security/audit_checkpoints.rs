@@ -2,6 +2,7 @@
 
 use super::now_unix_ms;
 use crate::convert::error::Refusal;
+use crate::node_problems::NodeProblem;
 use crate::services::Services;
 use aiex_audit::{Signer, TreeHead};
 use aiex_proto::peer::v1::node_keys_client::NodeKeysClient;
@@ -153,10 +154,20 @@ async fn send_news(
     let mut heads = heads(services, services.journal.own_audit_logs()).await?;
     heads.retain(|head| head.size > sent.get(&head.log).copied().unwrap_or(0));
     if heads.is_empty() {
+        // Another node may lead the logs that could not be sent.
+        services
+            .readiness
+            .problems
+            .set(NodeProblem::AuditSink(sink), false);
         return Ok(());
     }
     for (head, note) in heads.iter().zip(sign(services, &heads).await?.notes) {
-        services.security.sinks[sink].send(head, &note).await?;
+        let delivered = services.security.sinks[sink].send(head, &note).await;
+        services
+            .readiness
+            .problems
+            .set(NodeProblem::AuditSink(sink), delivered.is_err());
+        delivered?;
         sent.insert(head.log, head.size);
     }
     Ok(())

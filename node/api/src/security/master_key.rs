@@ -3,6 +3,7 @@
 
 use super::now_unix_ms;
 use crate::convert::error::Refusal;
+use crate::node_problems::NodeProblem;
 use crate::services::Services;
 use aiex_audit::AuditRecord;
 use aiex_proto::code::ErrorCode;
@@ -149,6 +150,10 @@ pub(super) async fn follow_key_service(services: Arc<Services>) {
             _ => {}
         }
         was_failing = followed.is_err();
+        services
+            .readiness
+            .problems
+            .set(NodeProblem::KeyService, was_failing);
         tokio::time::sleep(STATUS_EVERY).await;
     }
 }

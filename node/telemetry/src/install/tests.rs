@@ -315,3 +315,36 @@ async fn wrong_filters_are_refused_by_name() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn spans_are_sent_over_http_and_over_tls() {
+    use tokio::io::AsyncReadExt as _;
+    const TLS_HANDSHAKE: &[u8] = &[22, 3];
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    for (scheme, path, begins) in [
+        ("http", "/otlp", &b"POST /otlp/v1/traces "[..]),
+        ("http", "/v1/traces", b"POST /v1/traces "),
+        ("https", "/otlp", TLS_HANDSHAKE),
+        ("https", "", TLS_HANDSHAKE),
+    ] {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let (built, _) = built(&Config {
+            trace_endpoint: Some(format!("{scheme}://{address}{path}")),
+            ..Config::default()
+        });
+        tracing::dispatcher::with_default(&built.dispatch, || drop(info_span!("call").entered()));
+        let accepted = tokio::time::timeout(Duration::from_secs(60), listener.accept()).await;
+        let mut got = vec![0; begins.len()];
+        accepted
+            .unwrap()
+            .unwrap()
+            .0
+            .read_exact(&mut got)
+            .await
+            .unwrap();
+        assert_eq!(got, begins, "{scheme} {path}");
+        drop(listener);
+        built.guard.shutdown().await;
+    }
+}

@@ -1,0 +1,84 @@
+//! `aiex erase sessions --user NAME`
+
+use super::unknown_names;
+use crate::approval::confirm;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::printable;
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::{EraseSessionRequest, ListOwnedSessionsRequest};
+use serde_json::json;
+
+/// Erase all sessions that one person owns; needs the role admin
+///
+/// Their messages in other people's sessions and forks, exports and earlier backups are not erased.
+#[derive(Debug, clap::Args)]
+pub(crate) struct EraseSessions {
+    /// The owner, as shown by 'aiex list tokens'
+    #[arg(long, value_name = "NAME")]
+    user: String,
+    /// The reason; recorded in the audit log
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+    /// Erase without asking
+    #[arg(long, short)]
+    yes: bool,
+}
+
+pub(super) fn run(invocation: &Invocation, args: &EraseSessions) -> Result<Exit, Error> {
+    let user = printable(&args.user);
+    let request = ListOwnedSessionsRequest {
+        user: args.user.clone(),
+    };
+    let owned = invocation.call(async |client| Ok(client.list_owned_sessions(request).await?))?;
+    let count = owned.session_ids.len();
+    if count == 0 {
+        unknown_names::warn(invocation, vec![format!("user:{user}")]);
+        return Err(Error::refused(
+            ErrorCode::NotFound,
+            format!("{user} owns no sessions"),
+            "see the users in: aiex list tokens",
+        ));
+    }
+    let preview = format!("All sessions of {user} ({count}) will be permanently unreadable.");
+    if !args.yes && !confirm(invocation, "erase", &preview)? {
+        return Err(Error::refused(
+            ErrorCode::ApprovalDenied,
+            "nothing was erased",
+            "an erasure cannot be undone; confirm with --yes",
+        ));
+    }
+    let mut erased = 0;
+    invocation.call(async |client| {
+        for id in &owned.session_ids {
+            let request = EraseSessionRequest {
+                session_id: id.clone(),
+                reason: args.reason.clone(),
+            };
+            match client.erase_session(request).await.map_err(Error::from) {
+                Ok(_) => erased += 1,
+                Err(held) if held.code() == ErrorCode::Conflict.as_str() => invocation
+                    .output
+                    .warn(&printable(&format!("session {id} is not erased: {held}"))),
+                Err(error) => {
+                    invocation.output.warn(&format!(
+                        "stopped after erasing {erased} of {count} sessions"
+                    ));
+                    return Err(error);
+                }
+            }
+        }
+        Ok(())
+    })?;
+    if erased < count || owned.partial {
+        return Err(Error::refused(
+            ErrorCode::Conflict,
+            format!("some sessions of {user} remain; erased: {erased}"),
+            "run this again when no legal hold protects them; see: aiex show audit",
+        ));
+    }
+    let document = json!({"user": args.user, "erased": owned.session_ids});
+    invocation.output.either(&document, |_| format!("all sessions of {user} ({count}) are erased; other people's sessions and forks, exports and earlier backups are not"))?;
+    Ok(Exit::Done)
+}
