@@ -66,17 +66,19 @@ fix: ## apply formatting and the lints' own fixes; render k8s/
 
 test: ## everything CI runs
 	@tests/setup test
+	@tests/source_times before $(CARGO_TARGET_DIR)
 	@$(MAKE) --no-print-directory check
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
 		tests/{rocksdb,prebuilt_rocksdb,actionlint,platforms} node/tools/src/executor/commands/*.sh
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
-		tests/supply_chain/advisories
+		tests/supply_chain/advisories tests/source_times
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
 	mix format --check-formatted packaging/*.exs node/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
 		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/mix/stored/*.ex
 	cargo build --workspace --all-targets --locked
+	@tests/source_times after $(CARGO_TARGET_DIR)
 	@tests/suite
 
 advisories: ## known flaws of the crates in use; needs GitHub, or DATABASE=DIR, a clone of RustSec's
