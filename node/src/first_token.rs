@@ -46,6 +46,9 @@ impl FirstTokens {
 
     /// A token file from before this start shows that its command has made a cluster already.
     pub(crate) async fn sign_of_earlier_cluster(&self) -> Option<String> {
+        if self.recovery_file.is_some() {
+            return Some("--new-admin-token is for an existing cluster".to_owned());
+        }
         let file = self.file.as_ref()?;
         self.must_keep(file)
             .await

@@ -132,6 +132,9 @@ fn a_node_with_a_full_disk_is_not_ready_and_leads_nothing_until_it_has_room() ->
 fn whoever_has_the_data_directory_gets_one_recorded_admin_token() -> Result<()> {
     let home = tempfile::tempdir()?;
     let home = home.path();
+    let too_early = ["--new-admin-token", "/dev/null"].map(AsRef::as_ref);
+    let refused = Node::start_as(&binary("aiex-node")?, home, None, &too_early);
+    ensure!(refused.is_err_and(|it| it.to_string().contains("no new cluster")));
     let mut node = Node::start(home, None)?;
     CommandLine::new(home, home, Some(&node))?
         .run(["list", "tokens"])?
@@ -176,7 +179,7 @@ fn a_hangup_reloads_the_log_filter() -> Result<()> {
     let mut node = Node::start(home.path(), Some(&settings("error")))?;
     let pid = node.pid().context("no process")?.to_string();
     for (filter, logged) in [
-        ("aiex=loud", "could not reload"),
+        ("inof", "could not reload"),
         ("info", "reloaded the log filter"),
     ] {
         ensure!(!node.log()?.contains("INFO"));

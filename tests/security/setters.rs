@@ -16,6 +16,8 @@ fn unknown_names_and_removed_rules_are_reported() -> Result<()> {
             .ends(0, "create team platform --member deploy")?
             .contains("warning")
     );
+    let by_route = admin.ends(0, "create budget requests 9 --per day --model offline")?;
+    assert!(!by_route.contains("warning"), "{by_route}");
     let rule = |name: &str, more: &str| {
         format!("[[rule]]\nname = '{name}'\neffect = 'deny'\naction = 'read'\n{more}\n")
     };
@@ -94,6 +96,8 @@ fn one_persons_tokens_and_sessions_go_and_nobody_elses() -> Result<()> {
         items(&company.admin.json("list sessions")?["sessions"]).len(),
         1
     );
+    admin.ends(1, "revoke tokens --user root")?;
+    assert_eq!(admin.json(erase)?["erased"], json!([]));
     assert_eq!(company.admin.last_session()?, shared);
     Ok(())
 }

@@ -106,7 +106,7 @@ fn a_refactoring_keeps_to_the_policy_and_is_undone_whole() -> Result<()> {
             "{effect} {action}: {said}"
         );
     }
-    world.set_policy("")?;
+    world.run(&["set", "policy", "--back-to", "0"])?.expect(0)?;
     world.ask(&["rename"])?.expect(5)?;
     world.ask(&["--yes", "rename"])?.expect(0)?;
     ensure!(world.read(&caller_path(7))?.contains("Price.add"));

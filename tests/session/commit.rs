@@ -69,7 +69,7 @@ fn the_policy_forbids_it_and_a_signature_is_never_left_out() -> Result<()> {
     world.set_policy("[[rule]]\nname = \"by-hand\"\neffect = \"deny\"\naction = \"command\"\non = [\"git commit*\"]\n")?;
     world.ask(&["--yes", "commit"])?;
     check_results(&world.last_results()?, &[("denied", "by-hand")])?;
-    world.set_policy("")?;
+    world.run(&["set", "policy", "--back-to", "0"])?.expect(0)?;
     world.git(&["config", "--global", "commit.gpgsign", "true"])?;
     world.ask(&["--yes", "commit"])?;
     check_results(&world.last_results()?, &[("failed", "commit.gpgsign")])?;

@@ -35,11 +35,11 @@ pub(super) fn run(invocation: &Invocation, args: &EraseSessions) -> Result<Exit,
     let count = owned.session_ids.len();
     if count == 0 {
         unknown_names::warn(invocation, vec![format!("user:{user}")]);
-        return Err(Error::refused(
-            ErrorCode::NotFound,
-            format!("{user} owns no sessions"),
-            "see the users in: aiex list tokens",
-        ));
+        let document = json!({"user": args.user, "erased": []});
+        invocation
+            .output
+            .either(&document, |_| format!("{user} owns no sessions"))?;
+        return Ok(Exit::Done);
     }
     let preview = format!("All sessions of {user} ({count}) will be permanently unreadable.");
     if !args.yes && !confirm(invocation, "erase", &preview)? {

@@ -29,8 +29,11 @@ pub(super) fn of_user(invocation: &Invocation, user: &str) -> Result<Exit, Error
             !it.revoked
                 && (it.user == user || user.contains('@') && it.user.eq_ignore_ascii_case(user))
         });
-        // The caller's own token is needed until the end.
-        tokens.sort_by_key(|it| it.token_id == own);
+// It may be the last one of an administrator.
+if tokens.iter().any(|it| it.token_id == own) {
+    tokens.retain(|it| it.token_id != own);
+    invocation.output.warn(&format!("the token that you are using stays valid; to revoke it too: aiex revoke token {own}"));
+}
         for token in &tokens {
             client
                 .revoke_token(RevokeTokenRequest {

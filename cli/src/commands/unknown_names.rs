@@ -14,7 +14,7 @@ pub(super) fn named_by(what: &CreateWhat) -> Vec<String> {
                 ("team", &it.team),
                 ("user", &it.user),
                 ("token", &it.token),
-                ("model", &it.model),
+                ("route", &it.model),
             ];
             subjects
                 .into_iter()

@@ -101,7 +101,7 @@ fn report(
     }
     if earlier == 0 {
         output.note(
-            "without --against, this does not prove that the cluster has not rewritten its earlier history",
+            "no earlier checkpoint was compared (--against), so this does not prove that the cluster has not rewritten its earlier history",
         );
     }
     Ok(Exit::Done)

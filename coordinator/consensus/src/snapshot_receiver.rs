@@ -13,7 +13,7 @@ pub(crate) enum ReceiveError {
     Replaced,
     #[error("the Raft group is stopping")]
     Closed,
-    #[error("chunk {0} was expected")]
+    #[error("chunk {0} of the Raft snapshot was expected, but another arrived")]
     Gap(u64),
     #[error("its keys are out of order")]
     Disorder,

@@ -10,7 +10,7 @@ use aiex_consensus::{PeerConfig, PeerLink, PeerListener, PeerSecurity};
 use aiex_placement::{NodeFacts, NodeId};
 use aiex_storage::DataDir;
 
-use super::{Tables, is_secured};
+use super::{FOUNDER, Tables, is_secured};
 use crate::{Error, PeerSettings, join, peer_protocol::JoinResponse};
 
 /// Longest wait for the connections of a node that had no cluster.
@@ -54,24 +54,26 @@ impl PeerPort {
         facts: &NodeFacts,
     ) -> Result<Option<JoinResponse>, Error> {
         let asking = join::ask(&self.settings, directory, facts);
-        self.without_cluster(Arc::default(), asking).await?
+        self.without_cluster(self.settings.security.clone(), Arc::default(), asking)
+            .await?
     }
 
-    /// Fails when the members of a cluster still look for one of their nodes at this address.
+    /// Fails when the members of a cluster still look for their founder at this address.
     pub(super) async fn listen_for_members(&self) -> Result<(), Error> {
-        // Only a shared secret proves who dials. Nobody knows a random port, and a named founder has asked all others.
-        let is_needed = matches!(self.settings.security, PeerSecurity::Minted(_))
-            && self.settings.listen.port() != 0
-            && self.settings.founder.is_none();
-        if !is_needed {
+        // Only a shared secret proves who dials.
+        let PeerSecurity::Minted(minted) = &self.settings.security else {
+            return Ok(());
+        };
+        // Nobody knows a random port, and a named founder has asked all others.
+        if self.settings.listen.port() == 0 || self.settings.founder.is_some() {
             return Ok(());
         }
+        // Members hang up before they identify themselves, unless the certificate names the node that they dial.
+        let security = PeerSecurity::Minted(minted.of_node(FOUNDER, || false));
         let handler = Arc::new(join::NoCluster::default());
-        self.without_cluster(
-            Arc::clone(&handler),
-            tokio::time::sleep(MEMBERS_DIAL_WITHIN),
-        )
-        .await?;
+        let waiting = tokio::time::sleep(MEMBERS_DIAL_WITHIN);
+        self.without_cluster(security, Arc::clone(&handler), waiting)
+            .await?;
         handler.dialled_by.get().map_or(Ok(()), |member| {
             let sign = format!(
                 "node {member} of a running cluster expects a member at {}",
@@ -83,6 +85,7 @@ impl PeerPort {
 
     async fn without_cluster<T>(
         &self,
+        security: PeerSecurity,
         handler: Arc<join::NoCluster>,
         meanwhile: impl Future<Output = T>,
     ) -> Result<T, Error> {
@@ -94,7 +97,7 @@ impl PeerPort {
         let nobody = PeerConfig {
             cluster: [0; 16],
             node: NodeId(0),
-            security: self.settings.security.clone(),
+            security,
         };
         let link = PeerLink::start(nobody, listener)?;
         link.set_request_handler(handler);

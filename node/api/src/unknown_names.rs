@@ -20,7 +20,10 @@ enum NameKind {
     User,
     Team,
     Token,
+    /// `provider/model`.
     Model,
+    /// That, or the name that clients ask for.
+    Route,
     Project,
 }
 
@@ -50,6 +53,7 @@ pub(crate) async fn warnings(
                 NameKind::Team => format!("there is no team {name:?}"),
                 NameKind::Token => format!("there is no token {name:?}"),
                 NameKind::Model => format!("no route has the target {name:?}"),
+                NameKind::Route => format!("there is no model {name:?}"),
                 NameKind::Project => format!("no recent session belongs to the project {name:?}"),
             };
             if kind != NameKind::Token
@@ -78,11 +82,12 @@ fn by_kind(names: &[String]) -> Result<BTreeMap<NameKind, Vec<&str>>, Refusal> {
             Some(("team", name)) => (NameKind::Team, name),
             Some(("token", name)) => (NameKind::Token, name),
             Some(("model", name)) => (NameKind::Model, name),
+            Some(("route", name)) => (NameKind::Route, name),
             Some(("project", name)) => (NameKind::Project, name),
             _ => {
                 return Err(Refusal::invalid(
                     format!("{text:?} is not KIND:NAME"),
-                    "the kinds are user, team, token, model and project",
+                    "the kinds are user, team, token, model, route and project",
                 ));
             }
         };
@@ -114,12 +119,17 @@ async fn known(services: &Services, kind: NameKind) -> Result<BTreeSet<String>, 
             .into_iter()
             .map(|it| it.name)
             .collect(),
-        NameKind::Model => services
-            .gateway
-            .models()
-            .iter()
-            .flat_map(|it| it.targets.clone())
-            .collect(),
+        NameKind::Model | NameKind::Route => {
+            let routes = services.gateway.models();
+            let names = routes
+                .iter()
+                .map(|it| &it.model)
+                .filter(|_| kind == NameKind::Route);
+            names
+                .chain(routes.iter().flat_map(|it| &it.targets))
+                .cloned()
+                .collect()
+        }
         NameKind::Project => {
             let newest = SessionQuery {
                 limit: SESSIONS_READ,
@@ -140,8 +150,8 @@ async fn known(services: &Services, kind: NameKind) -> Result<BTreeSet<String>, 
 fn nearest<'a>(name: &str, known: &'a BTreeSet<String>) -> Option<&'a String> {
     let name = name.to_lowercase();
     let similarity = |other: &str| {
-        if other.ends_with(&format!("/{name}")) {
-            1.0
+        if other.ends_with(&format!("/{name}")) || strsim::osa_distance(&name, other) == 1 {
+            0.99
         } else {
             strsim::jaro_winkler(&name, other)
         }

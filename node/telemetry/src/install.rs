@@ -32,6 +32,16 @@ pub struct LogFilter(Arc<dyn Fn(EnvFilter) + Send + Sync>);
 impl LogFilter {
     /// Takes directives as in [`Config::log_filter`].
     pub fn set(&self, directives: &str) -> Result<(), Error> {
+        // A mistyped level is read as a module's name, which silences all others.
+        if directives.chars().all(char::is_alphabetic)
+            && directives != "aiex"
+            && let Err(error) = directives.parse::<LevelFilter>()
+        {
+            return Err(Error::Filter {
+                setting: "log_filter",
+                reason: error.to_string(),
+            });
+        }
         filter("log_filter", LOG_QUIETED, directives).map(&*self.0)
     }
 

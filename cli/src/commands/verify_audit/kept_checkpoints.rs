@@ -69,15 +69,16 @@ fn in_text(text: &str, notes: &mut Vec<String>) {
         return in_json(&document, notes);
     }
     for line in text.lines().filter(|line| line.contains("checkpoint")) {
-        let starts = [line.rfind("{\"checkpoint\""), line.find('{')];
-        let value_at = |at: usize| {
-            serde_json::Deserializer::from_str(&line[at..])
-                .into_iter()
-                .next()?
-                .ok()
-        };
-        if let Some(value) = starts.into_iter().flatten().find_map(value_at) {
-            in_json(&value, notes);
+        // Syslog over TLS ends no lines, so one may hold many messages.
+        let mut rest = line;
+        while let Some(start) = rest.find('{') {
+            let mut values = serde_json::Deserializer::from_str(&rest[start..]).into_iter();
+            let mut length = 1;
+            if let Some(Ok(value)) = values.next() {
+                in_json(&value, notes);
+                length = values.byte_offset();
+            }
+            rest = &rest[start + length..];
         }
     }
 }
@@ -127,5 +128,15 @@ mod tests {
             in_text(&read(&file).unwrap(), &mut notes);
             assert_eq!(notes, [note], "{kept}");
         }
+    }
+
+    #[test]
+    fn every_checkpoint_of_a_line_is_found() {
+        let mut notes = Vec::new();
+        in_text(
+            r#"9 {x} {"checkpoint":"a"}9 - {"checkpoint":"b"}"#,
+            &mut notes,
+        );
+        assert_eq!(notes, ["a", "b"]);
     }
 }

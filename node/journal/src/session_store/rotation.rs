@@ -151,7 +151,9 @@ impl SessionStore {
                     Ok(Some(after)) => anew.push((session, record, after)),
                     Ok(None) => {}
                     // its old key stays in the ring, and the count says so
-                    Err(error) => tracing::error!(%error, "could not re-wrap a session's key"),
+                    Err(error) => {
+                        tracing::error!(%error, "could not re-encrypt a session's key during a key rotation");
+                    }
                 }
             }
             let wrapped = anew.iter().map(|(session, before, after)| Wrapped {
