@@ -20,6 +20,21 @@ const PEER_FILES: [&str; 3] = [
     "aiex/peer/v1/workspace.proto",
 ];
 
+/// Messages whose JSON is the output of `aiex --json`, so their field names are promised, too.
+const AS_JSON: &str = "SessionSummary NodeStatus ShardStatus ClusterStatus MemoryPart SlowCall TokenInfo Budget KeyInfo \
+    ClusterKeyReply ClusterKeyVersion KeyAge NodeKeysInfo TemplateInfo";
+/// Fields that this JSON never has, or only when they are set.
+const LEFT_OUT: [(&str, &str); 2] = [
+    (
+        "skip",
+        "SessionSummary.awaited_calls NodeStatus.problems TokenInfo.renewable_until_unix_ms Budget.unpriced",
+    ),
+    (
+        "skip_serializing_if = \"crate::is_default\"",
+        "TemplateInfo.source",
+    ),
+];
+
 #[allow(
     clippy::disallowed_methods,
     reason = "cargo tells a build script where to write by a variable"
@@ -31,8 +46,17 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(out.join("aiex.v1.bin"), contract.encode_to_vec())?;
     let everything = CLIENT_FILES.iter().chain(&PEER_FILES);
     let everything = protox::compile(everything, ["proto"])?;
-    tonic_prost_build::configure()
-        .bytes(".aiex")
-        .compile_fds(everything)?;
+    let mut builder = tonic_prost_build::configure().bytes(".aiex");
+    for message in AS_JSON.split(' ') {
+        builder =
+            builder.message_attribute(format!(".aiex.v1.{message}"), "#[derive(serde::Serialize)]");
+    }
+    for (rule, fields) in LEFT_OUT {
+        for field in fields.split(' ') {
+            builder =
+                builder.field_attribute(format!(".aiex.v1.{field}"), format!("#[serde({rule})]"));
+        }
+    }
+    builder.compile_fds(everything)?;
     Ok(())
 }

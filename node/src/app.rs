@@ -9,10 +9,11 @@ use crate::security::{self, NodeSecrets};
 use crate::shutdown::{self, StopSignals};
 use crate::{llm_gateway, open_files, peer_settings, restore, tasks};
 use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
-use aiex_api::{ClientTls, Life, Operations, Readiness, Services};
+use aiex_api::{ClientTls, Life, Operations, Services};
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Coordinator, FOUNDER, Handle, Restore, ShardSplit};
+use aiex_governance::{NodeParts, NodeProblems};
 use aiex_journal::SessionMachine;
 use anyhow::Context as _;
 use std::net::SocketAddr;
@@ -22,7 +23,6 @@ use std::time::{Duration, Instant};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 /// Longest that a start waits for its groups to have leaders; after that it serves, and says that it is not ready.
 const FIRST_LOOK: Duration = Duration::from_millis(500);
@@ -99,7 +99,7 @@ impl App {
         if is_whole {
             first_tokens.make(&tokens).await?;
         }
-        let services = Arc::new(Services {
+        let parts = NodeParts {
             agent,
             gateway,
             budgets,
@@ -108,15 +108,14 @@ impl App {
             coordinator: handle,
             journal,
             tokens,
-            metrics: telemetry.metrics(),
-            readiness: Readiness::default(),
-            stopping: CancellationToken::new(),
-            last_call: CancellationToken::new(),
-            tracker: TaskTracker::new(),
-            started,
             security,
+            problems: NodeProblems::default(),
+        };
+        let services = Arc::new(Services {
+            started,
             client_address,
             client_tls,
+            ..Services::new(parts, telemetry.metrics())
         });
         tasks::keep_books(&services);
         tasks::follow_cluster_secret(&services, shared);

@@ -7,7 +7,7 @@
 use crate::args::Args;
 use crate::config::Config;
 use crate::secrets;
-use aiex_api::{Entrance, TokenDirectory};
+use aiex_governance::{Entrance, TokenDirectory};
 use aiex_security::{AccessRole, MintedToken, NewToken, PresentedToken, write_secret_file};
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;

@@ -3,9 +3,9 @@
 use crate::config::ConfigError;
 use crate::secrets;
 use aiex_agent::AnalysisEngine;
-use aiex_api::{AuditedMeter, Security};
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
+use aiex_governance::{AuditedMeter, Security};
 use aiex_llm::{Config, Error, ErrorKind, Gateway, ModelRequest, OfflineEngine, Reply};
 use anyhow::Context as _;
 use std::sync::Arc;

@@ -5,11 +5,13 @@ use crate::config::{Config, ConfigError};
 use crate::data_dir::DataDir;
 use crate::secrets;
 use aiex_agent::{Clock, SystemClock};
-use aiex_api::{KmsPlugin, OwnKeys, PolicyInForce, Security, TokenDirectory, TokenFreshness};
 use aiex_audit::AuditRecord;
 use aiex_audit_trail::{AuditTrail, CheckpointSink};
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Handle, Restore};
+use aiex_governance::{
+    KmsPlugin, OwnKeys, PolicyInForce, Security, TokenDirectory, TokenFreshness,
+};
 use aiex_identity::RelyingParty;
 use aiex_journal::SessionStore;
 use aiex_security::{KeyWrapper, MasterKeyStore};

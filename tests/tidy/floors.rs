@@ -55,9 +55,12 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-budget", Side::Node, 3, false),
     ("aiex-client", Side::People, 4, false),
     ("aiex-executor", Side::People, 7, false),
-    ("aiex-api", Side::Node, 7, false),
+    ("aiex-code-map", Side::Node, 0, true),
+    ("aiex-display", Side::Node, 2, true),
+    ("aiex-governance", Side::Node, 7, false),
+    ("aiex-api", Side::Node, 8, false),
     ("aiex", Side::People, 8, false),
-    ("aiex-node", Side::Node, 8, false),
+    ("aiex-node", Side::Node, 9, false),
     ("aiex-tests", Side::Outside, 9, false),
     ("aiex-scripted-dialects", Side::Outside, 0, true),
     ("aiex-scripted-provider", Side::Outside, 0, false),
@@ -69,6 +72,8 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
 
 /// What the terminal program may see of our own crates.
 const PEOPLE_MAY_SEE: &[&str] = &[
+    "aiex-code-map",
+    "aiex-display",
     "aiex-contract",
     "aiex-proto",
     "aiex-client",
@@ -139,6 +144,7 @@ const DOORS: &[(&str, &[&str])] = &[
         "tonic",
         &[
             "aiex-api",
+            "aiex-governance",
             "aiex-client",
             "aiex-consensus",
             "aiex-proto",

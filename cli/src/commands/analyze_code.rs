@@ -1,6 +1,5 @@
 //! `aiex analyze code PATH`: structure, metrics and findings, on this machine alone.
 
-mod dependency_diagram;
 mod folders;
 mod page;
 mod page_file;

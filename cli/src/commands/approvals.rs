@@ -12,17 +12,13 @@ use crate::present::team_events::{name, needed};
 use crate::theme::Theme;
 use crate::{session_calls, session_history};
 use aiex_client::Client;
-use aiex_contract::{
-    CallPlan, Event, OpenApproval, Participant, PlannedEffect, SessionAccess, SessionChange,
-    SessionRole,
-};
+use aiex_contract::{OpenApproval, Participant, SessionChange};
+use aiex_display::{ShownPlan, pending_calls};
 use aiex_proto::code::ErrorCode;
-use aiex_proto::v1::{SessionSummary, WhoAmIRequest};
-use aiex_tool_calls::needs_approval;
+use aiex_proto::v1::WhoAmIRequest;
 use aiex_tools::ToolCall;
 use serde::Serialize;
 use serde_json::json;
-use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// A call that waits for the caller's word.
 #[derive(Debug, Serialize)]
@@ -37,14 +33,6 @@ struct WaitingCall {
     approval: Option<OpenApproval>,
     #[serde(flatten)]
     plan: Option<ShownPlan>,
-}
-
-#[derive(Debug, Clone, Serialize)]
-struct ShownPlan {
-    #[serde(rename = "plan")]
-    digest: String,
-    /// `None` for one of a later version.
-    effect: Option<PlannedEffect>,
 }
 
 pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
@@ -178,77 +166,22 @@ async fn waiting_in(
 ) -> Result<Vec<WaitingCall>, Error> {
     let recent = session_history::since_turn(client, session_id, None).await?;
     let (session, events) = (recent.summary, recent.events);
-    let mut access = SessionAccess::default();
-    // with whether a plan is still to come
-    let mut calls: Vec<(ToolCall, bool)> = Vec::new();
-    let (mut plans, mut decided) = (HashMap::new(), HashSet::new());
-    for (_, event) in events {
-        access.apply(&session.owner, &event);
-        match event {
-            Event::ToolCallIntended {
-                call_id,
-                name,
-                arguments,
-                awaits_plan,
-                ..
-            } => calls.push((
-                ToolCall {
-                    call_id,
-                    name,
-                    arguments,
-                },
-                awaits_plan,
-            )),
-            Event::CallPlanned {
-                call_id,
-                digest,
-                plan,
-                ..
-            } => {
-                let effect = serde_json::from_str::<CallPlan>(&plan.shown())
-                    .ok()
-                    .map(|it| it.effect);
-                decided.remove(&call_id);
-                plans.insert(call_id, ShownPlan { digest, effect });
-            }
-            Event::ApprovalDecided { call_id, .. } => drop(decided.insert(call_id)),
-            Event::ToolCallFinished { call_id, .. } => {
-                calls.retain(|(call, _)| call.call_id != call_id);
-            }
-            Event::TurnFinished { .. } => calls.clear(),
-            _ => {}
-        }
-    }
-    access.members = members(&session);
-    let waiting = calls.into_iter().filter_map(|(call, awaits_plan)| {
-        let (plan, approval) = (
-            plans.remove(&call.call_id),
-            access.approvals.get(&call.call_id).cloned(),
-        );
-        let is_asked =
-            (needs_approval(&call.name) || approval.is_some()) && !decided.contains(&call.call_id);
-        let is_ready = plan.is_some() || !awaits_plan;
-        (is_asked && is_ready && access.may_decide(&session.owner, &call.call_id, person)).then(
-            || WaitingCall {
-                session_id: session_id.to_owned(),
-                title: session.title.clone(),
-                project: session.project.clone(),
-                driver: access.driver(&session.owner).to_owned(),
-                approval,
-                plan,
-                call,
-            },
-        )
-    });
-    Ok(waiting.collect())
-}
-
-/// By the summary: a session may have been shared long before the events that were read.
-fn members(session: &SessionSummary) -> BTreeMap<String, SessionRole> {
-    let member = |(subject, role): (&String, &String)| {
-        Some((subject.clone(), serde_json::from_value(json!(role)).ok()?))
-    };
-    session.members.iter().filter_map(member).collect()
+    let events = events.into_iter().map(|(_, event)| event);
+    let (calls, access) = pending_calls(&session.owner, &session.members, events);
+    let waiting = calls
+        .into_iter()
+        .filter(|it| access.may_decide(&session.owner, &it.call.call_id, person));
+    Ok(waiting
+        .map(|it| WaitingCall {
+            session_id: session_id.to_owned(),
+            title: session.title.clone(),
+            project: session.project.clone(),
+            driver: access.driver(&session.owner).to_owned(),
+            approval: it.approval,
+            plan: it.plan,
+            call: it.call,
+        })
+        .collect())
 }
 
 fn text(waiting: &WaitingCall, theme: Theme) -> String {

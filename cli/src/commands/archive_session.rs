@@ -17,7 +17,7 @@ pub(super) fn run(invocation: &Invocation, args: &SessionId) -> Result<Exit, Err
     let archived = invocation.call(async |client| Ok(client.archive(request).await?))?;
     invocation
         .output
-        .either(&json_replies::session(&archived), |_| {
+        .either(&json_replies::derived(&archived), |_| {
             format!("archived {}", archived.session_id)
         })?;
     Ok(Exit::Done)

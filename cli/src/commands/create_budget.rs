@@ -20,7 +20,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
     } else if args.subject.user.is_some() && args.subject.model.is_some() {
         output.warn("this budget binds nothing until the nodes are upgraded");
     }
-    let mut document = json_replies::budget(&budget);
+    let mut document = json_replies::derived(&budget);
     if args.measure == "money" {
         document["without_price"] = set.without_price.clone().into();
     }

@@ -30,9 +30,11 @@ pub(super) fn run(invocation: &Invocation, args: CreateKey) -> Result<Exit, Erro
     })?;
     let request = SetKeyRequest { name, key };
     let kept = invocation.call(async |client| Ok(client.set_key(request).await?))?;
-    invocation.output.either(&json_replies::key(&kept), |_| {
-        format!("{} is stored for all nodes", kept.name)
-    })?;
+    invocation
+        .output
+        .either(&json_replies::derived(&kept), |_| {
+            format!("{} is stored for all nodes", kept.name)
+        })?;
     let note = format!("providers use it with: key = \"cluster:{}\"", kept.name);
     invocation.output.note(&note);
     Ok(Exit::Done)

@@ -26,7 +26,7 @@ pub(super) fn run(invocation: &Invocation, args: CreateToken) -> Result<Exit, Er
         Ok(client.create_token(request).await?)
     })?;
     let info = reply.info.unwrap_or_default();
-    let document = json!({"token": reply.token, "info": json_replies::token(&info)});
+    let document = json!({"token": reply.token, "info": json_replies::derived(&info)});
     invocation
         .output
         .either(&document, |_| reply.token.clone())?;

@@ -19,7 +19,7 @@ pub(super) fn run(invocation: &Invocation, args: ForkSession) -> Result<Exit, Er
     let fork = invocation.call(async |client| Ok(client.fork(request).await?))?;
     invocation
         .output
-        .either(&json_replies::session(&fork), |_| fork.session_id.clone())?;
+        .either(&json_replies::derived(&fork), |_| fork.session_id.clone())?;
     invocation.output.note(&format!(
         "continue it with: aiex ask --session {} TEXT",
         fork.session_id

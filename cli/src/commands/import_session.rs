@@ -29,7 +29,7 @@ pub(super) fn run(invocation: &Invocation, args: &ImportSession) -> Result<Exit,
     let summary = invocation.call(async |client| Ok(client.import(chunks).await?))?;
     invocation
         .output
-        .either(&json_replies::session(&summary), |_| {
+        .either(&json_replies::derived(&summary), |_| {
             summary.session_id.clone()
         })?;
     Ok(Exit::Done)

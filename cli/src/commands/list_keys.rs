@@ -13,7 +13,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let listed =
         invocation.call(async |client| Ok(client.list_keys(ListKeysRequest {}).await?))?;
     let keys = listed.keys;
-    let document = json!({"keys": keys.iter().map(json_replies::key).collect::<Vec<_>>()});
+    let document = json!({"keys": keys.iter().map(json_replies::derived).collect::<Vec<_>>()});
     invocation.output.either(&document, |theme| {
         let zone = time_zone();
         let row = |key: &aiex_proto::v1::KeyInfo| {

@@ -13,7 +13,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let nodes = invocation
         .call(async |client| Ok(client.list_nodes(ListNodesRequest {}).await?))?
         .nodes;
-    let document = json!({"nodes": nodes.iter().map(json_replies::node).collect::<Vec<_>>()});
+    let document = json!({"nodes": nodes.iter().map(json_replies::derived).collect::<Vec<_>>()});
     invocation
         .output
         .either(&document, |theme| node_table(&nodes, theme))?;

@@ -33,7 +33,7 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
         invocation.call(async |client| session_history::find(&client, wanted).await)?;
     let sessions = page.sessions;
     let mut document =
-        json!({"sessions": sessions.iter().map(json_replies::session).collect::<Vec<_>>()});
+        json!({"sessions": sessions.iter().map(json_replies::derived).collect::<Vec<_>>()});
     if !page.next_cursor.is_empty() {
         document["next_cursor"] = page.next_cursor.clone().into();
     }

@@ -12,7 +12,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let shards = invocation
         .call(async |client| Ok(client.list_shards(ListShardsRequest {}).await?))?
         .shards;
-    let document = json!({"shards": shards.iter().map(json_replies::shard).collect::<Vec<_>>()});
+    let document = json!({"shards": shards.iter().map(json_replies::derived).collect::<Vec<_>>()});
     invocation.output.either(&document, |theme| {
         let rows: Vec<[String; 7]> = shards.iter().map(row).collect();
         table(

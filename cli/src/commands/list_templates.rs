@@ -12,7 +12,7 @@ use serde_json::json;
 pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let asked = ListTemplatesRequest {};
     let listed = invocation.call(async |client| Ok(client.list_templates(asked).await?))?;
-    let shown = listed.templates.iter().map(json_replies::template);
+    let shown = listed.templates.iter().map(json_replies::derived);
     let document = json!({"templates": shown.collect::<Vec<_>>()});
     invocation.output.either(&document, |theme| {
         let zone = time_zone();

@@ -13,7 +13,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let tokens = invocation
         .call(async |client| Ok(client.list_tokens(ListTokensRequest {}).await?))?
         .tokens;
-    let document = json!({"tokens": tokens.iter().map(json_replies::token).collect::<Vec<_>>()});
+    let document = json!({"tokens": tokens.iter().map(json_replies::derived).collect::<Vec<_>>()});
     invocation.output.either(&document, |theme| {
         let zone = time_zone();
         let rows: Vec<[String; 6]> = tokens

@@ -53,6 +53,6 @@ async fn collect(client: &Client, output: &Output) -> Result<Value, Error> {
     }
     Ok(json!({
         "taken": jiff::Timestamp::now().to_string(), "client": version::document(), "nodes": nodes,
-        "cluster": json_replies::cluster(&cluster), "shards": shards.iter().map(json_replies::shard).collect::<Value>(),
+        "cluster": json_replies::derived(&cluster), "shards": shards.iter().map(json_replies::derived).collect::<Value>(),
     }))
 }

@@ -28,7 +28,7 @@ pub(super) fn run(invocation: &Invocation, args: SetTemplate) -> Result<Exit, Er
     let set = invocation.call(async |client| Ok(client.set_template(request).await?))?;
     invocation
         .output
-        .either(&json_replies::template(&set), |_| {
+        .either(&json_replies::derived(&set), |_| {
             format!("version {} of {} is active", set.version, set.name)
         })?;
     Ok(Exit::Done)

@@ -17,7 +17,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         invocation.call(async |client| Ok(client.show_cluster(ShowClusterRequest {}).await?))?;
     invocation
         .output
-        .either(&json_replies::cluster(&cluster), |theme| {
+        .either(&json_replies::derived(&cluster), |theme| {
             text(&cluster, theme)
         })?;
     Ok(exit(&cluster))

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     let asked = ShowClusterKeyRequest {};
     let counted = invocation.call(async |client| Ok(client.show_cluster_key(asked).await?))?;
-    let document = json_replies::cluster_key(&counted);
+    let document = json_replies::derived(&counted);
     invocation
         .output
         .either(&document, |theme| shown(&counted, theme))?;

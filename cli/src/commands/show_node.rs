@@ -15,7 +15,7 @@ pub(super) fn run(invocation: &Invocation, id: Option<String>) -> Result<Exit, E
     let node = invocation.call(async |client| Ok(client.show_node(request).await?))?;
     invocation
         .output
-        .either(&json_replies::node(&node), |theme| {
+        .either(&json_replies::derived(&node), |theme| {
             let mut rows = vec![
                 ("node", node.node_id.clone()),
                 ("cluster", node.cluster_id.clone()),

@@ -80,7 +80,7 @@ fn document(summary: &SessionSummary, events: &[SessionEvent], lists_events: boo
         file_changes.apply_without_texts(&recorded);
     }
     let mut document = json!({
-        "session": json_replies::session(summary),
+        "session": json_replies::derived(summary),
         "transcript": transcript,
         "usage": usage,
         "file_changes": file_changes,

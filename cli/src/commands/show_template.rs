@@ -14,7 +14,7 @@ pub(super) fn run(invocation: &Invocation, args: ShowTemplate) -> Result<Exit, E
         version: args.at,
     };
     let template = invocation.call(async |client| Ok(client.get_template(asked).await?))?;
-    let document = json_replies::template(&template);
+    let document = json_replies::derived(&template);
     invocation.output.either(&document, |_| {
         printable(&template.source).trim_end().to_owned()
     })?;

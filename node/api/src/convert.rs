@@ -1,5 +1,4 @@
 //! Between the wire and the services behind it.
 
 pub(crate) mod budget;
-pub(crate) mod error;
 pub(crate) mod event;

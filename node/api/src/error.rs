@@ -7,8 +7,6 @@ pub enum Error {
     Serve(#[source] std::io::Error),
     #[error("could not load the gRPC reflection descriptors")]
     Reflection(#[source] tonic_reflection::server::Error),
-    #[error("could not create the first token: {0}")]
-    FirstToken(String),
     #[error("could not set up TLS on the client port: {0}")]
     Tls(String),
 }

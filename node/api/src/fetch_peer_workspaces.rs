@@ -2,9 +2,9 @@
 //!
 //! Called on blocking threads, by the store of workspaces.
 
-use crate::peers::Peers;
 use aiex_context::{ContentHash, Elsewhere, ManifestEntry, WorkspaceFiles};
 use aiex_coordinator::NodeId;
+use aiex_governance::Peers;
 use aiex_proto::peer::v1::workspace_copies_client::WorkspaceCopiesClient;
 use aiex_proto::peer::v1::{ReadContentsRequest, ReadFilesRequest};
 use aiex_proto::v1;

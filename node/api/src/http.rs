@@ -6,8 +6,9 @@ pub(crate) mod operations;
 mod route_builder;
 pub(crate) mod turns;
 
-use crate::layers::audit::{CallAuditor, audit};
+use crate::layers::audit::audit;
 use crate::services::Services;
+use aiex_governance::call_audit::CallAuditor;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state, map_response};

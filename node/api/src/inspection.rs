@@ -1,8 +1,8 @@
 //! A look inside this node for an operator: profiles, memory by part, slow calls, metrics.
 
-use crate::convert::error::Refusal;
 use crate::services::Services;
 use crate::{slow_calls, status_metrics};
+use aiex_governance::Refusal;
 use aiex_profile::{CpuProfiler, Stacks};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1;

@@ -5,10 +5,10 @@
 //! sees a pause and no error. It ends with an answer, with a refusal that repeating would not change, or when
 //! [`TRIES_MAX`] tries or the [`RETRY_WINDOW`] are used up. Only for calls that may be repeated.
 
-use crate::convert::error::Refusal;
-use crate::peers::Peers;
 use crate::relay::{Caller, Relay};
 use aiex_coordinator::{Owner, ShardId};
+use aiex_governance::Peers;
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_session::RETRY_WINDOW;
 use std::time::Duration;

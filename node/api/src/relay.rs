@@ -4,11 +4,11 @@
 //! its log lines carry the same ids. A relayed call is marked and never relayed again: two nodes that each believe the
 //! other to be the owner must not play ball with it.
 
-use crate::convert::error::Refusal;
 use crate::layers::authenticate::bearer;
 use crate::layers::trace::REQUEST_ID_HEADER;
 use crate::server::MESSAGE_BYTES_MAX;
 use aiex_coordinator::NodeId;
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::cluster_client::ClusterClient;
 use aiex_proto::v1::sessions_client::SessionsClient;

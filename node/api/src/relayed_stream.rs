@@ -4,8 +4,8 @@
 //! When the owner goes away the client gets one retryable end and attaches again after the last event it has seen.
 //! When the client goes away the owner sees its stream close.
 
-use crate::convert::error::Refusal;
 use crate::relay::Relay;
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1;
 use futures_util::future::ready;

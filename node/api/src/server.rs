@@ -23,7 +23,7 @@ use crate::layers::authenticate::authenticate;
 use crate::layers::trace::trace;
 use crate::services::Services;
 use crate::workspace_replication::Copies;
-use crate::{cluster_settings_watch, connections, security, tasks};
+use crate::{connections, tasks};
 use aiex_proto::FILE_DESCRIPTOR_SET;
 use aiex_proto::peer::v1::node_keys_server::{self, NodeKeysServer};
 use aiex_proto::peer::v1::workspace_copies_server::{SERVICE_NAME, WorkspaceCopiesServer};
@@ -64,10 +64,10 @@ pub async fn serve_clients(
 ) -> Result<(), crate::Error> {
     let routes = peer_routes(Arc::clone(&services)).await?;
     services.coordinator.serve_to_peers(routes);
-    services.spawn(cluster_settings_watch::follow(Arc::clone(&services)));
-    services.spawn(cluster_settings_watch::rotate(Arc::clone(&services)));
     services.spawn(crate::node_problems::check_regularly(Arc::clone(&services)));
-    security::start(&services);
+    for work in aiex_governance::background_work(&services.parts) {
+        services.spawn(work);
+    }
     let contract = client_router(Arc::clone(&services)).await?;
     let tls = services.client_tls.clone();
     if let Some(tls) = &tls {

@@ -2,19 +2,10 @@
 
 use crate::client_tls::ClientTls;
 use crate::cluster_view::Vitals;
-use crate::node_problems::NodeProblems;
 use crate::owner_routing::OwnerSearch;
-use crate::peers::Peers;
 use crate::relay::Caller;
-use crate::security::Security;
 use crate::tasks;
-use crate::tokens::TokenDirectory;
-use aiex_agent::Agent;
-use aiex_budget::Budgets;
-use aiex_context::WorkspaceStore;
-use aiex_coordinator::Handle;
-use aiex_journal::SessionStore;
-use aiex_llm::Gateway;
+use aiex_governance::NodeParts;
 use aiex_session::SessionId;
 use std::sync::Arc;
 use std::time::Instant;
@@ -24,16 +15,7 @@ use tokio_util::task::TaskTracker;
 
 /// The parts of a node that the edge speaks to.
 pub struct Services {
-    pub agent: Agent,
-    pub gateway: Arc<Gateway>,
-    pub budgets: Budgets,
-    pub workspaces: Arc<WorkspaceStore>,
-    pub coordinator: Handle,
-    /// The cluster's keys, and what is sealed under them.
-    pub journal: Arc<SessionStore>,
-    /// The other nodes; the coordinator's own handle outside of tests.
-    pub peers: Arc<dyn Peers>,
-    pub tokens: Arc<TokenDirectory>,
+    pub parts: Arc<NodeParts>,
     pub metrics: aiex_telemetry::MetricsText,
     pub readiness: Readiness,
     /// Cancelled when the node stops: streams end with a hint to attach again.
@@ -42,18 +24,24 @@ pub struct Services {
     pub last_call: CancellationToken,
     pub tracker: TaskTracker,
     pub started: Instant,
-    pub security: Security,
     /// Address clients reach this node at; empty when nobody knows.
     pub client_address: String,
     /// `None`: the client port speaks in the clear.
     pub client_tls: Option<ClientTls>,
 }
 
+impl std::ops::Deref for Services {
+    type Target = NodeParts;
+
+    fn deref(&self) -> &NodeParts {
+        &self.parts
+    }
+}
+
 /// What a node says of itself to probes.
 #[derive(Clone, Default)]
 pub struct Readiness {
     state: Arc<std::sync::atomic::AtomicU8>,
-    pub(crate) problems: NodeProblems,
 }
 
 /// Where a node is in its life.
@@ -94,6 +82,21 @@ fn resident_bytes() -> u64 {
 }
 
 impl Services {
+    /// For a node that is starting, without TLS and without a known address.
+    pub fn new(parts: NodeParts, metrics: aiex_telemetry::MetricsText) -> Self {
+        Self {
+            parts: Arc::new(parts),
+            metrics,
+            readiness: Readiness::default(),
+            stopping: CancellationToken::new(),
+            last_call: CancellationToken::new(),
+            tracker: TaskTracker::new(),
+            started: Instant::now(),
+            client_address: String::new(),
+            client_tls: None,
+        }
+    }
+
     /// Starts work that ends at the latest when the node stops; [`tasks`] lists it.
     pub(crate) fn spawn(&self, work: impl Future + Send + 'static) -> JoinHandle<()> {
         tasks::spawn_until(&self.tracker, self.stopping(), Box::pin(work))
@@ -123,7 +126,7 @@ impl Services {
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             rss_bytes: resident_bytes(),
             starting: self.readiness.get() == Life::Starting,
-            problems: self.readiness.problems.described(),
+            problems: self.problems.described(),
         }
     }
 }

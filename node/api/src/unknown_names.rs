@@ -1,8 +1,8 @@
 //! Compares names in rules, budgets and teams with what the cluster knows. An unknown one may exist later, so it only warns.
 
-use crate::convert::error::Refusal;
 use crate::services::Services;
 use aiex_contract::wildcard_matches;
+use aiex_governance::Refusal;
 use aiex_policy::project_matches;
 use aiex_session::{EventStore as _, SessionQuery};
 use std::collections::{BTreeMap, BTreeSet};

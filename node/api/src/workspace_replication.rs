@@ -3,10 +3,10 @@
 //! Nobody waits for this longer than the named times. A node that was left out brings what it lacks when it needs it
 //! (`peer_workspaces`).
 
-use crate::peers::Peers;
 use crate::relay::{Caller, Relay};
 use crate::services::Services;
 use aiex_coordinator::NodeId;
+use aiex_governance::Peers;
 use aiex_proto::v1;
 use bytes::Bytes;
 use futures_util::future::join_all;

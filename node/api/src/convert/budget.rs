@@ -1,11 +1,10 @@
 //! Budgets, prices and usage between the wire and `aiex-budget`.
 
-use crate::convert::error::Refusal;
 use aiex_budget::{
-    BudgetStatus, DatedPrice, Error, Measure, Price, Rates, Team, Unpriced, UsageRow, day_text,
+    BudgetStatus, DatedPrice, Measure, Price, Rates, Team, Unpriced, UsageRow, day_text,
 };
 use aiex_coordinator::IsolationPolicy;
-use aiex_proto::code::ErrorCode;
+use aiex_governance::Refusal;
 use aiex_proto::v1;
 
 /// Reads a policy; `None` for the usual one.
@@ -138,36 +137,5 @@ pub(crate) fn usage_to_wire(usage: UsageRow) -> v1::UsageRow {
         uncertain_calls: figures.uncertain_calls,
         uncertain_micro_usd: figures.uncertain_micro_usd,
         margin_micro_usd: figures.margin_micro_usd,
-    }
-}
-
-impl From<Error> for Refusal {
-    fn from(error: Error) -> Self {
-        let message = error.to_string();
-        match error {
-            Error::Name { .. } | Error::Window { .. } => {
-                Self::invalid(message, "see: aiex create budget --help")
-            }
-            Error::Price(_) => Self::invalid(message, "see: aiex create price --help"),
-            Error::FeatureLevel { level } => Self::invalid(
-                message,
-                format!("upgrade every node, then: aiex set cluster --feature-level {level}"),
-            ),
-            Error::UsedUp { .. } => {
-                Self::new(ErrorCode::BudgetReached, message, "see: aiex list budgets")
-            }
-            Error::Unpriced { target, .. } => {
-                let hint = format!("see: aiex create price {target} --help");
-                Self::new(ErrorCode::BudgetReached, message, hint)
-            }
-            Error::Silent { .. } => Self::new(ErrorCode::Unavailable, message, "try again"),
-            Error::Contended => Self::new(ErrorCode::Conflict, message, "try again"),
-            Error::TooMuch => Self::new(
-                ErrorCode::LimitReached,
-                message,
-                "see: aiex show usage --help",
-            ),
-            Error::Cluster(error) => error.into(),
-        }
     }
 }

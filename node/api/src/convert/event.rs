@@ -1,7 +1,7 @@
 //! Events and frames, to and from the wire.
 
-use crate::convert::error::Refusal;
 use aiex_agent::{DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, Prompt};
+use aiex_governance::Refusal;
 use aiex_proto::v1;
 use aiex_session::{Recorded, Task};
 

@@ -1,12 +1,12 @@
 //! Tokens on the wire.
 
-use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
-use crate::layers::audit;
-use crate::layers::audit::StreamAuditor;
 use crate::services::Services;
 use crate::status_metrics;
 use aiex_coordinator::BackupLink;
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
+use aiex_governance::call_audit::StreamAuditor;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, admin_server::Admin};
 use aiex_security::{

@@ -1,12 +1,12 @@
 //! The audit log on the wire, with legal holds and erasure.
 
-use crate::convert::error::Refusal;
 use crate::grpc::caller::{permit, session_id};
-use crate::layers::audit;
-use crate::security::legal_holds::{HOLDS, hold_of, holds};
-use crate::security::{audit_checkpoints, audit_search, need_level};
 use crate::services::Services;
 use aiex_audit::{AuditRecord, OK, RecordId, TILE_WIDTH};
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
+use aiex_governance::legal_holds::{HOLDS, hold_of, holds};
+use aiex_governance::{audit_checkpoints, audit_search, need_level};
 use aiex_journal::LoggedRecord;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, audit_server::Audit};

@@ -4,12 +4,12 @@ use crate::convert::budget::{
     policy_from_wire, price_from_wire, price_to_wire, standing_to_wire, team_to_wire,
     unpriced_from_wire, usage_to_wire,
 };
-use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
-use crate::layers::audit;
 use crate::services::Services;
 use aiex_budget::{BudgetStatus, Measure, Name, Subject, folded_user};
 use aiex_coordinator::NodeId;
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, budgets_server::Budgets};
 use aiex_security::{BudgetRead, BudgetSet, ClusterOperate, Permit};

@@ -1,7 +1,7 @@
 //! Who makes a call, as the authentication layer left it.
 
-use crate::convert::error::Refusal;
-use crate::layers::audit;
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Marker, Permit, Principal, authorize};
 use aiex_session::SessionId;

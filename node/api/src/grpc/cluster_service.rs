@@ -3,13 +3,13 @@
 //! Looking needs no quorum. Each look asks all nodes anew and is bounded in time.
 
 use crate::cluster_view::{ClusterView, Vitals};
-use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
 use crate::inspection::inspect;
-use crate::layers::audit;
 use crate::relay::{Caller, Relay};
 use crate::services::Services;
 use aiex_coordinator::NodeId;
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, cluster_server::Cluster};
 use aiex_security::{ClusterOperate, ClusterRead, ModelList};

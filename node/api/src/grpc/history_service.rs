@@ -1,10 +1,10 @@
 //! Lists of sessions and ranges of events on the wire, page by page.
 
-use crate::convert::error::Refusal;
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::permit;
 use crate::grpc::session_service::SessionService;
 use aiex_agent::{EventRange, LIST_SESSIONS_MAX, participant};
+use aiex_governance::Refusal;
 use aiex_proto::v1::{self, find_sessions_request::Relation, history_server::History};
 use aiex_security::{Permit, SessionList, SessionRead};
 use aiex_session::{ListPlace, SessionQuery, SessionSummary, SummaryFilter};

@@ -1,11 +1,11 @@
 //! The cluster's keys on the wire. No answer, message or log line holds a key.
 
-use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
-use crate::layers::audit;
-use crate::security::{audit_checkpoints, master_key, node_keys};
 use crate::services::Services;
 use aiex_agent::{Clock, SystemClock};
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
+use aiex_governance::{audit_checkpoints, master_key, node_keys};
 use aiex_journal::KeyUse;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, keys_server::Keys};

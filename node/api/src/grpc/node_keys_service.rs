@@ -1,7 +1,7 @@
 //! What this node does for the others with its own keys. Stands on the peer port only.
 
-use crate::security::{audit_checkpoints, master_key};
 use crate::services::Services;
+use aiex_governance::{audit_checkpoints, master_key};
 use aiex_proto::peer::v1::node_keys_server::NodeKeys;
 use aiex_proto::peer::v1::{CosignReply, CosignRequest, MasterKeyBytes, Nothing};
 use aiex_proto::v1::NodeKeysInfo;
@@ -40,7 +40,7 @@ impl NodeKeys for NodeKeysService {
     ) -> Result<Response<MasterKeyBytes>, Status> {
         let ring = self.0.journal.cluster_keys().ring();
         let record =
-            aiex_audit::AuditRecord::new("master_key.handed_out", crate::security::now_unix_ms());
+            aiex_audit::AuditRecord::new("master_key.handed_out", aiex_governance::now_unix_ms());
         self.0.security.trail.note(record);
         Ok(Response::new(MasterKeyBytes {
             key: ring.master().expose().to_vec().into(),

@@ -3,14 +3,14 @@
 //! A stream has no task: its notes go on while its answers are read. It ends when the client's half has, or the token, or
 //! the node stops; notes that were taken by then are answered first.
 
-use crate::convert::error::Refusal;
 use crate::convert::event::stream_error;
 use crate::grpc::caller::{permit, session_id};
-use crate::layers::audit::StreamAuditor;
 use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::services::Services;
 use aiex_agent::{Note, NoteAdded};
+use aiex_governance::Refusal;
+use aiex_governance::call_audit::StreamAuditor;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, note_answer::Outcome, notes_server::Notes};
 use aiex_security::{Action, Permit, SessionWrite, authorize};

@@ -1,15 +1,15 @@
 //! The team's policy on the wire, its dry run, and its decisions about tool calls outside of sessions.
 
-use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
-use crate::layers::audit;
-use crate::security::policy_in_force::{StoredPolicy, parse, unusable};
-use crate::security::{audit_search, need_level, now_unix_ms};
 use crate::services::Services;
 use aiex_agent::PolicyEnforcer as _;
 use aiex_audit_trail::Durability;
 use aiex_contract::ToolOutcome;
 use aiex_coordinator::{NodeState, PlacementTable};
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
+use aiex_governance::policy_in_force::{StoredPolicy, parse, unusable};
+use aiex_governance::{audit_search, need_level, now_unix_ms};
 use aiex_journal::files_of_call;
 use aiex_mcp::code_tools;
 use aiex_policy::{AccessKind, ApprovalSetting, Deed, TeamPolicy};

@@ -1,15 +1,15 @@
 //! Sessions on the wire.
 
-use crate::convert::error::Refusal;
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::{derived_session_id, permit, session_id};
 use crate::grpc::{history_service, note_service, session_stream};
-use crate::layers::audit;
 use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::server::MESSAGE_BYTES_MAX;
 use crate::services::Services;
 use aiex_agent::{ContextQuestion, SessionView, participant};
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
 use aiex_proto::v1::{self, sessions_server::Sessions};
 use aiex_security::{
     Marker, Permit, SessionArchive, SessionCreate, SessionExport, SessionFork, SessionImport,

@@ -3,7 +3,6 @@
 //! One task per attachment reads the client's frames and hands them to the session; the reply stream is the attachment
 //! itself. Either end may go away at any time: the session does not notice.
 
-use crate::convert::error::Refusal;
 use crate::convert::event::{
     executor_from_wire, incoming_from_wire, outgoing_to_wire, refusal_to_wire,
 };
@@ -14,6 +13,7 @@ use crate::relay::Caller;
 use crate::relayed_stream::RelayedStream;
 use crate::services::Services;
 use aiex_agent::{Attachment, AttachmentSender, Incoming};
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1;
 use aiex_security::{Permit, SessionWrite};
@@ -56,10 +56,12 @@ pub(crate) async fn attach(
         .policy
         .open_session(&permit.principal().user, session)
         .await?;
-    layers::audit::shows_content();
+    aiex_governance::call_audit::shows_content();
     if let Some(executor) = &open.executor {
         let sandbox = format!("{:.32}", executor.sandbox_tier);
-        layers::audit::describe(|record| record.add(serde_json::json!({"sandbox": sandbox})));
+        aiex_governance::call_audit::describe(|record| {
+            record.add(serde_json::json!({"sandbox": sandbox}));
+        });
     }
     let relayed = caller.relayed();
     let mut search = services.owner_search(session, caller);
@@ -99,7 +101,7 @@ pub(crate) async fn attach(
 
 /// Records each frame of the client that it may not send. On the node that took the call, whichever one denies it.
 pub(crate) fn with_denials_recorded(frames: Frames) -> Frames {
-    let auditor = layers::audit::StreamAuditor::of_call();
+    let auditor = aiex_governance::call_audit::StreamAuditor::of_call();
     let record = move |frame: &Result<v1::ServerFrame, Status>| {
         if let Ok(v1::ServerFrame {
             frame: Some(v1::server_frame::Frame::Error(error)),

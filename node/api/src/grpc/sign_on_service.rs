@@ -3,11 +3,11 @@
 //! The caller carries what lies between two calls, sealed. So the provider's tokens are stored nowhere in the cluster,
 //! and are of no use without it.
 
-use crate::convert::error::Refusal;
-use crate::layers::audit;
-use crate::security::{need_level, now_unix_ms};
 use crate::services::Services;
 use aiex_audit::AuditRecord;
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
+use aiex_governance::{need_level, now_unix_ms};
 use aiex_identity::{Identity, PendingSignOn, RelyingParty, SignOnStep};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, sign_on_server::SignOn};

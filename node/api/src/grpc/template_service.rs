@@ -1,11 +1,11 @@
 //! Templates on the wire.
 
-use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
-use crate::layers::audit;
 use crate::services::Services;
-use crate::templates::{TemplateShelf, Version, Versions, unknown};
 use aiex_agent::{Clock, SystemClock};
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
+use aiex_governance::templates::{TemplateShelf, Version, Versions, unknown};
 use aiex_llm::Templates as BuiltIn;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, templates_server::Templates};

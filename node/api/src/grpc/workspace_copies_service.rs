@@ -1,9 +1,10 @@
 //! What this node tells the others about projects' files. Stands on the peer port only.
 
-use crate::convert::error::Refusal;
-use crate::grpc::workspace_service::{blocking, hash_from_wire, list_to_wire};
+use crate::grpc::workspace_service::{hash_from_wire, list_to_wire};
 use crate::services::Services;
 use aiex_context::FILES_MAX;
+use aiex_governance::Refusal;
+use aiex_governance::blocking;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::peer::v1::workspace_copies_server::WorkspaceCopies;
 use aiex_proto::peer::v1::{ReadContentsRequest, ReadFilesRequest};

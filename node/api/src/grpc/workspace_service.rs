@@ -1,12 +1,13 @@
 //! Projects' files on the wire.
 
-use crate::convert::error::Refusal;
 use crate::grpc::caller::permit;
-use crate::layers::audit;
 use crate::relay::Caller;
 use crate::services::Services;
 use crate::workspace_replication::Copies;
 use aiex_context::{FILES_MAX, ManifestEntry, Question, WorkspaceFiles};
+use aiex_governance::Refusal;
+use aiex_governance::blocking;
+use aiex_governance::call_audit as audit;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, workspaces_server::Workspaces};
 use aiex_security::{Permit, WorkspaceRead, WorkspaceWrite};
@@ -262,24 +263,6 @@ fn leave_out(files: &mut Vec<v1::FileEntry>, unreadable: &[PathRule]) -> Option<
         size_bytes: content.len() as u64,
     });
     Some(v1::FileContent { hash, content })
-}
-
-/// Runs file and analysis work off the async workers.
-pub(crate) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, aiex_context::Error> + Send + 'static,
-) -> Result<Result<T, Refusal>, Refusal> {
-    // what it asks other nodes belongs to the same trace
-    let span = tracing::Span::current();
-    let work = tokio::task::spawn_blocking(move || span.in_scope(work));
-    let done = work.await.map_err(|error| {
-        tracing::error!(%error, "a background job on uploaded project files was aborted");
-        Refusal::new(
-            ErrorCode::Internal,
-            "the task was aborted",
-            "see the node's log",
-        )
-    })?;
-    Ok(done.map_err(Refusal::from))
 }
 
 pub(crate) fn list_to_wire(list: WorkspaceFiles) -> v1::SyncRequest {

@@ -49,7 +49,7 @@ impl Operations {
             Life::Draining => "draining",
             _ if is_leaving && !table.is_holding(here) => "decommissioned",
             Life::Starting => "starting",
-            Life::Ready => services.readiness.problems.blocking().unwrap_or("ready"),
+            Life::Ready => services.problems.blocking().unwrap_or("ready"),
         }
     }
 }

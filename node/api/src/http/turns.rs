@@ -8,10 +8,10 @@ mod lines;
 
 use super::gateway::body;
 use super::route_builder::{self, HttpRoute};
-use crate::convert::error::Refusal;
 use crate::layers::authenticate::bearer;
 use crate::services::Services;
 use aiex_dialect::RefusalKind;
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_security::Action;
 use aiex_session::Task;

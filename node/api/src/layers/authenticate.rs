@@ -2,9 +2,9 @@
 //!
 //! Stands before everything but the trace because limits, audit and permission all need to know who calls.
 
-use super::audit;
-use crate::convert::error::Refusal;
 use crate::services::Services;
+use aiex_governance::Refusal;
+use aiex_governance::call_audit as audit;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Action, Principal, ceiling};
 use axum::extract::{Request, State};

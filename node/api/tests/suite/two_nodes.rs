@@ -1,14 +1,12 @@
 //! Two nodes in one process: real ports and real services over one log of events. Who owns the sessions is set by hand.
 
 use aiex_agent::{Agent, AnalysisEngine, Dependencies, SystemClock};
-use aiex_api::{
-    Life, Peers, PolicyInForce, Readiness, Security, Services, TokenDirectory, TokenFreshness,
-    peer_routes, serve_clients,
-};
+use aiex_api::{Life, Readiness, Services, peer_routes, serve_clients};
 use aiex_audit_trail::AuditTrail;
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Coordinator, Error, Handle, NodeId, Owner, ShardId};
+use aiex_governance::{NodeParts, Peers, PolicyInForce, Security, TokenDirectory, TokenFreshness};
 use aiex_journal::{SessionMachine, SessionStore};
 use aiex_llm::Gateway;
 use aiex_security::{AccessRole, MasterKey, MasterKeyStore, NewToken};
@@ -241,8 +239,8 @@ fn services(
         trail.clone(),
         Vec::new(),
     );
-    Arc::new(Services {
-        client_tls: None,
+    let parts = NodeParts {
+        problems: Default::default(),
         agent: Agent::new(dependencies),
         gateway,
         budgets: Budgets::open(handle.clone(), Arc::new(|| 0), &dir.join("calls")).unwrap(),
@@ -251,23 +249,22 @@ fn services(
         journal,
         coordinator: handle,
         peers,
-        metrics: metrics(),
-        readiness,
-        stopping: CancellationToken::new(),
-        last_call: CancellationToken::new(),
-        tracker: TaskTracker::new(),
-        started: Instant::now(),
         security: Security {
             trail,
             audit,
             sinks: Vec::new(),
-            own_keys: aiex_api::OwnKeys::open(NodeId(1), dir.join("cosigner.key"), None).unwrap(),
+            own_keys: aiex_governance::OwnKeys::open(NodeId(1), dir.join("cosigner.key"), None)
+                .unwrap(),
             policy: Arc::new(policy),
             sign_on: None,
             master_keys: Arc::new(MasterKeyStore::new(dir.join("master.key"), None)),
             freshness: TokenFreshness::new(std::time::Duration::MAX),
         },
+    };
+    Arc::new(Services {
+        readiness,
         client_address,
+        ..Services::new(parts, metrics())
     })
 }
 

@@ -2,17 +2,13 @@
 
 use super::cycles;
 use super::module_ranking::Listing;
-use crate::commands::analyze_code::dependency_diagram::collapse_namespaces::{
-    Namespace, between, groups,
-};
-use crate::commands::analyze_code::dependency_diagram::cycles::{named, parts};
-use crate::commands::analyze_code::dependency_diagram::{Arrow, Node, Picture};
 use crate::present::html_escape::{count, escape};
 use aiex_analysis::dependencies::Dependency;
+use aiex_code_map::collapse_namespaces::{Namespace, between, groups};
+use aiex_code_map::cycles::named;
+use aiex_code_map::{Arrow, BOXES_MAX, Node, Picture, arrows_of};
 use std::collections::BTreeSet;
 
-/// Boxes that can still be read in one picture; more modules are joined by namespace.
-const BOXES_MAX: usize = 60;
 /// Modules without arrows that are named.
 const ALONE_MAX: usize = 60;
 
@@ -35,27 +31,8 @@ impl<'a> DependencySection<'a> {
         let shown = dependencies
             .iter()
             .filter(|it| is_shown(&it.from) && is_shown(&it.to));
-        let shown: Vec<&Dependency> = shown.collect();
-        let ends = shown
-            .iter()
-            .flat_map(|it| [it.from.as_str(), it.to.as_str()]);
-        let mut names: Vec<&str> = ends.collect();
-        names.sort_unstable();
-        names.dedup();
-        let place = |name: &str| names.binary_search(&name).unwrap_or_default();
-        let mut arrows: Vec<Arrow> = shown
-            .iter()
-            .map(|it| Arrow {
-                from: place(&it.from),
-                to: place(&it.to),
-                lines: it.lines,
-                ..Arrow::default()
-            })
-            .collect();
-        let part = parts(names.len(), &arrows);
-        for arrow in &mut arrows {
-            arrow.in_cycle = part[arrow.from] == part[arrow.to];
-        }
+        let (names, arrows) =
+            arrows_of(shown.map(|it| (it.from.as_str(), it.to.as_str(), it.lines)));
         let cycles = named(names.len(), &arrows);
         let cycles = cycles
             .iter()

@@ -1,9 +1,9 @@
 //! Who may call, and whether there is room.
 
-use crate::convert::error::Refusal as Declined;
 use crate::layers::authenticate::bearer;
 use crate::services::Services;
 use aiex_dialect::{Refusal, RefusalKind};
+use aiex_governance::Refusal as Declined;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Marker, Permit, authorize};
 use http::HeaderMap;

@@ -2,8 +2,8 @@
 
 use super::TurnRequest;
 use super::lines::{AnswerLines, Heard};
-use crate::convert::error::Refusal;
 use crate::server::MESSAGE_BYTES_MAX;
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::sessions_client::SessionsClient;
 use aiex_proto::v1::workspaces_client::WorkspacesClient;

@@ -1,6 +1,6 @@
 //! From the frames of a session to the lines of an answer: those of `aiex serve stdio`, without an id.
 
-use crate::convert::error::Refusal;
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::client_frame::Frame as Reply;
 use aiex_proto::v1::delta::Kind;

@@ -1,6 +1,6 @@
 //! The cluster's own templates of prompts: every change is a version of its own in the register.
 
-use crate::convert::error::Refusal;
+use crate::Refusal;
 use aiex_coordinator::{Handle, RegistryEntry};
 use aiex_llm::Templates;
 use aiex_proto::code::ErrorCode;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Name space of templates in the cluster's register.
-pub(crate) const NAMESPACE: &str = "templates";
+pub const NAMESPACE: &str = "templates";
 /// Versions of a template that are kept, the one in force among them.
 const VERSIONS_KEPT: u32 = 5;
 /// Between the name and the version in a key; no name has it.
@@ -16,18 +16,18 @@ const SEPARATOR: u8 = 0;
 
 /// One version of a template.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Version {
+pub struct Version {
     /// Absent: the built-in one is used again.
-    pub(crate) source: Option<String>,
-    pub(crate) set_by: String,
-    pub(crate) set_unix_ms: i64,
+    pub source: Option<String>,
+    pub set_by: String,
+    pub set_unix_ms: i64,
 }
 
 /// Every kept version by name and number.
-pub(crate) type Versions = BTreeMap<String, BTreeMap<u32, Version>>;
+pub type Versions = BTreeMap<String, BTreeMap<u32, Version>>;
 
 /// Reads entries of the register; what a newer release wrote differently is left out.
-pub(crate) fn all(entries: &[RegistryEntry]) -> Versions {
+pub fn all(entries: &[RegistryEntry]) -> Versions {
     let mut all = Versions::new();
     for entry in entries {
         let read = || {
@@ -44,7 +44,7 @@ pub(crate) fn all(entries: &[RegistryEntry]) -> Versions {
 }
 
 /// The sources that stand in the place of built-in ones.
-pub(crate) fn in_force(all: &Versions) -> BTreeMap<String, String> {
+pub fn in_force(all: &Versions) -> BTreeMap<String, String> {
     let newest = all.iter().filter_map(|(name, versions)| {
         let (_, newest) = versions.last_key_value()?;
         Some((name.clone(), newest.source.clone()?))
@@ -53,21 +53,21 @@ pub(crate) fn in_force(all: &Versions) -> BTreeMap<String, String> {
 }
 
 /// Reads and changes the templates of a cluster.
-pub(crate) struct TemplateShelf {
+pub struct TemplateShelf {
     coordinator: Handle,
 }
 
 impl TemplateShelf {
-    pub(crate) const fn new(coordinator: Handle) -> Self {
+    pub const fn new(coordinator: Handle) -> Self {
         Self { coordinator }
     }
 
-    pub(crate) async fn versions(&self) -> Result<Versions, Refusal> {
+    pub async fn versions(&self) -> Result<Versions, Refusal> {
         Ok(all(&self.coordinator.registry_list(NAMESPACE).await?))
     }
 
     /// Puts a new version in force and gives its number. Who was a moment slower than somebody else is refused.
-    pub(crate) async fn set(&self, name: &str, version: Version) -> Result<u32, Refusal> {
+    pub async fn set(&self, name: &str, version: Version) -> Result<u32, Refusal> {
         let versions = self.versions().await?;
         let mut sources = in_force(&versions);
         match &version.source {
@@ -109,7 +109,7 @@ impl TemplateShelf {
     }
 }
 
-pub(crate) fn unknown(name: &str) -> Refusal {
+pub fn unknown(name: &str) -> Refusal {
     let known: Vec<_> = Templates::names().collect();
     Refusal::new(
         ErrorCode::NotFound,

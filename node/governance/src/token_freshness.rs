@@ -1,9 +1,9 @@
 //! Bounds how long a node that is cut off believes its own copy of tokens and policy.
 
+use crate::NodeParts;
+use crate::Refusal;
+use crate::call_audit as audit;
 use crate::cluster_settings_watch;
-use crate::convert::error::Refusal;
-use crate::layers::audit;
-use crate::services::Services;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Action, Principal};
 use std::sync::Arc;
@@ -52,13 +52,9 @@ impl TokenFreshness {
     }
 }
 
-impl Services {
+impl NodeParts {
     /// Tells who presents a token for `action`, and tells the call's audit record.
-    pub(crate) async fn authenticate(
-        &self,
-        token: &str,
-        action: Action,
-    ) -> Result<Principal, Refusal> {
+    pub async fn authenticate(&self, token: &str, action: Action) -> Result<Principal, Refusal> {
         // operators must see what is wrong
         if self.journal.is_audited()
             && !matches!(
@@ -75,7 +71,7 @@ impl Services {
 }
 
 /// Never ends by itself.
-pub(crate) async fn keep_fresh(services: Arc<Services>) {
+pub(crate) async fn keep_fresh(services: Arc<NodeParts>) {
     let freshness = &services.security.freshness;
     let mut learnt = None;
     loop {

@@ -1,7 +1,7 @@
 //! Walks all audit logs at once, from their newest records back. There is no index; an export answers large questions.
 
-use crate::convert::error::Refusal;
-use crate::services::Services;
+use crate::NodeParts;
+use crate::Refusal;
 use aiex_audit::{AuditRecord, Leaf, RecordId, TILE_WIDTH};
 use aiex_journal::LoggedRecord;
 use std::collections::BinaryHeap;
@@ -13,8 +13,8 @@ const SEARCH_FOR: Duration = Duration::from_secs(20);
 
 /// Shows `visit` the records from `since_unix_ms` on; it may answer with a later time before which nothing matters any
 /// more. True when the search ran out of time.
-pub(crate) async fn search(
-    services: &Services,
+pub async fn search(
+    services: &NodeParts,
     mut since_unix_ms: i64,
     mut visit: impl FnMut(LoggedRecord, AuditRecord) -> Option<i64>,
 ) -> Result<bool, Refusal> {

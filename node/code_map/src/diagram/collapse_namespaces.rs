@@ -7,18 +7,18 @@ use std::ops::Bound;
 /// First parts of names that are drawn, even if they are more than there should be.
 const FIRST_PARTS_MAX: usize = 100;
 /// What is left when even the first parts of the names are too many.
-pub(in super::super) const OTHERS: &str = "others";
+pub const OTHERS: &str = "others";
 
 /// Several modules, or one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(in super::super) struct Namespace {
+pub struct Namespace {
     /// `Shop.Cart.*`, or the name of the only module.
-    pub(in super::super) name: String,
-    pub(in super::super) members: Vec<usize>,
+    pub name: String,
+    pub members: Vec<usize>,
 }
 
 /// Makes at most `max` groups of the named modules; `arrows` tell which are connected most.
-pub(in super::super) fn groups(names: &[&str], arrows: &[Arrow], max: usize) -> Vec<Namespace> {
+pub fn groups(names: &[&str], arrows: &[Arrow], max: usize) -> Vec<Namespace> {
     let mut groups: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (module, name) in names.iter().enumerate() {
         groups.entry(name).or_default().push(module);
@@ -122,7 +122,7 @@ fn rest<'a>(
 }
 
 /// The arrows between groups.
-pub(in super::super) fn between(groups: &[Namespace], arrows: &[Arrow]) -> Vec<Arrow> {
+pub fn between(groups: &[Namespace], arrows: &[Arrow]) -> Vec<Arrow> {
     let mut group_of = BTreeMap::new();
     for (group, members) in groups.iter().map(|group| &group.members).enumerate() {
         group_of.extend(members.iter().map(|member| (*member, group)));

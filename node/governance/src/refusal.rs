@@ -6,18 +6,14 @@ use tonic::{Code, Status};
 
 /// What a client is told. The chain behind it is logged where it is made.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Refusal {
-    pub(crate) code: ErrorCode,
-    pub(crate) message: String,
-    pub(crate) hint: String,
+pub struct Refusal {
+    pub code: ErrorCode,
+    pub message: String,
+    pub hint: String,
 }
 
 impl Refusal {
-    pub(crate) fn new(
-        code: ErrorCode,
-        message: impl Into<String>,
-        hint: impl Into<String>,
-    ) -> Self {
+    pub fn new(code: ErrorCode, message: impl Into<String>, hint: impl Into<String>) -> Self {
         Self {
             code,
             message: message.into(),
@@ -25,12 +21,12 @@ impl Refusal {
         }
     }
 
-    pub(crate) fn invalid(message: impl Into<String>, hint: impl Into<String>) -> Self {
+    pub fn invalid(message: impl Into<String>, hint: impl Into<String>) -> Self {
         Self::new(ErrorCode::InvalidArgument, message, hint)
     }
 
     /// A defect or damage, which is logged and not told.
-    pub(crate) fn internal(error: impl std::fmt::Display) -> Self {
+    pub fn internal(error: impl std::fmt::Display) -> Self {
         tracing::error!(%error, "a call failed");
         Self::new(
             ErrorCode::Internal,
@@ -40,7 +36,7 @@ impl Refusal {
     }
 
     /// Reads what another node refused; `None` when it said nothing in the contract's terms, as when the link broke.
-    pub(crate) fn of_status(status: &Status) -> Option<Self> {
+    pub fn of_status(status: &Status) -> Option<Self> {
         let code = status.metadata().get(CODE_HEADER)?.to_str().ok()?;
         let hint = status.metadata().get_bin(HINT_HEADER);
         let hint = hint.and_then(|hint| hint.to_bytes().ok());
@@ -54,7 +50,7 @@ impl Refusal {
     }
 
     /// True when the same request may work in a moment.
-    pub(crate) const fn retryable(&self) -> bool {
+    pub const fn retryable(&self) -> bool {
         matches!(self.code, ErrorCode::Unavailable)
     }
 }
@@ -250,6 +246,38 @@ impl From<aiex_audit_trail::Error> for Refusal {
                 error.to_string(),
                 "use another node, and look at this one's disk and log",
             ),
+        }
+    }
+}
+
+impl From<aiex_budget::Error> for Refusal {
+    fn from(error: aiex_budget::Error) -> Self {
+        use aiex_budget::Error;
+        let message = error.to_string();
+        match error {
+            Error::Name { .. } | Error::Window { .. } => {
+                Self::invalid(message, "see: aiex create budget --help")
+            }
+            Error::Price(_) => Self::invalid(message, "see: aiex create price --help"),
+            Error::FeatureLevel { level } => Self::invalid(
+                message,
+                format!("upgrade every node, then: aiex set cluster --feature-level {level}"),
+            ),
+            Error::UsedUp { .. } => {
+                Self::new(ErrorCode::BudgetReached, message, "see: aiex list budgets")
+            }
+            Error::Unpriced { target, .. } => {
+                let hint = format!("see: aiex create price {target} --help");
+                Self::new(ErrorCode::BudgetReached, message, hint)
+            }
+            Error::Silent { .. } => Self::new(ErrorCode::Unavailable, message, "try again"),
+            Error::Contended => Self::new(ErrorCode::Conflict, message, "try again"),
+            Error::TooMuch => Self::new(
+                ErrorCode::LimitReached,
+                message,
+                "see: aiex show usage --help",
+            ),
+            Error::Cluster(error) => error.into(),
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Signs checkpoints, has the other replicas cosign them, and hands them to the sinks.
 
 use super::now_unix_ms;
-use crate::convert::error::Refusal;
+use crate::NodeParts;
+use crate::Refusal;
 use crate::node_problems::NodeProblem;
-use crate::services::Services;
 use aiex_audit::{Signer, TreeHead};
 use aiex_proto::peer::v1::node_keys_client::NodeKeysClient;
 use aiex_proto::peer::v1::{CosignReply, CosignRequest};
@@ -18,14 +18,14 @@ use tokio::time::{sleep, timeout};
 const COSIGNED_WITHIN: Duration = Duration::from_secs(3);
 
 /// Signed notes, and the keys of all who were asked and answered.
-pub(crate) struct SignedNotes {
-    pub(crate) notes: Vec<String>,
-    pub(crate) keys: Vec<String>,
-    pub(crate) replaced_keys: Vec<String>,
+pub struct SignedNotes {
+    pub notes: Vec<String>,
+    pub keys: Vec<String>,
+    pub replaced_keys: Vec<String>,
 }
 
-pub(crate) async fn heads(
-    services: &Services,
+pub async fn heads(
+    services: &NodeParts,
     wanted: impl IntoIterator<Item = u32>,
 ) -> Result<Vec<TreeHead>, Refusal> {
     let signer = &log_signer(&*services.journal.cluster_keys().data_keys().await?)?;
@@ -42,7 +42,7 @@ pub(crate) async fn heads(
     try_join_all(wanted.into_iter().map(head)).await
 }
 
-pub(crate) async fn sign(services: &Services, heads: &[TreeHead]) -> Result<SignedNotes, Refusal> {
+pub async fn sign(services: &NodeParts, heads: &[TreeHead]) -> Result<SignedNotes, Refusal> {
     let keys = services.journal.cluster_keys().data_keys().await?;
     let (signer, request) = (
         log_signer(&keys)?,
@@ -86,7 +86,7 @@ pub(crate) async fn sign(services: &Services, heads: &[TreeHead]) -> Result<Sign
 }
 
 /// Signs what this node's own replicas bear out.
-pub(crate) async fn cosign(services: &Services, request: &CosignRequest) -> CosignReply {
+pub async fn cosign(services: &NodeParts, request: &CosignRequest) -> CosignReply {
     let (cosigner, logs) = (
         &services.security.own_keys.cosigner(),
         services.journal.audit_logs(),
@@ -127,7 +127,7 @@ pub(crate) async fn cosign(services: &Services, request: &CosignRequest) -> Cosi
 }
 
 /// Each sink has a task, so that none holds up another. Nothing is buffered: a later checkpoint covers the earlier.
-pub(super) async fn feed_sink(services: Arc<Services>, number: usize) {
+pub(super) async fn feed_sink(services: Arc<NodeParts>, number: usize) {
     let (mut sent, mut was_failing) = (HashMap::new(), false);
     loop {
         sleep(Duration::from_millis(services.security.audit.checkpoint_ms)).await;
@@ -146,7 +146,7 @@ pub(super) async fn feed_sink(services: Arc<Services>, number: usize) {
 }
 
 async fn send_news(
-    services: &Services,
+    services: &NodeParts,
     sink: usize,
     sent: &mut HashMap<u32, u64>,
 ) -> Result<(), Refusal> {
@@ -155,16 +155,12 @@ async fn send_news(
     heads.retain(|head| head.size > sent.get(&head.log).copied().unwrap_or(0));
     if heads.is_empty() {
         // Another node may lead the logs that could not be sent.
-        services
-            .readiness
-            .problems
-            .set(NodeProblem::AuditSink(sink), false);
+        services.problems.set(NodeProblem::AuditSink(sink), false);
         return Ok(());
     }
     for (head, note) in heads.iter().zip(sign(services, &heads).await?.notes) {
         let delivered = services.security.sinks[sink].send(head, &note).await;
         services
-            .readiness
             .problems
             .set(NodeProblem::AuditSink(sink), delivered.is_err());
         delivered?;
@@ -174,7 +170,7 @@ async fn send_news(
 }
 
 /// Replaces the key of the logs and begins a rotation, in which each node replaces its own.
-pub(crate) async fn replace_keys(services: &Services) -> Result<Arc<KeyRing>, Refusal> {
+pub async fn replace_keys(services: &NodeParts) -> Result<Arc<KeyRing>, Refusal> {
     super::need_level(services)?;
     let keys = services.journal.cluster_keys();
     keys.data_keys().await?;

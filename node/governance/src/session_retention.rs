@@ -4,8 +4,8 @@
 
 use super::legal_holds::hold_of;
 use super::now_unix_ms;
-use crate::convert::error::Refusal;
-use crate::services::Services;
+use crate::NodeParts;
+use crate::Refusal;
 use aiex_audit::AuditRecord;
 use aiex_coordinator::Owner;
 use aiex_session::{Actor, EventStore, ListPlace, SessionId, SessionQuery};
@@ -22,7 +22,7 @@ const FIRST_LOOK_AFTER: Duration = Duration::from_secs(20);
 const PAGE_SESSIONS: usize = 1_000;
 
 /// Looks soon after the start and then once an hour, more often for an age below a day. Ends at once when sessions are kept for ever.
-pub(super) async fn retire_old_sessions(services: Arc<Services>) {
+pub(super) async fn retire_old_sessions(services: Arc<NodeParts>) {
     let config = services.agent.config();
     let (archive_days, erase_days) = (config.archive_after_days, config.erase_archived_after_days);
     let set = [archive_days, erase_days]
@@ -48,7 +48,7 @@ pub(super) async fn retire_old_sessions(services: Arc<Services>) {
     }
 }
 
-async fn archive(services: &Services, days: f64) -> Result<(), Refusal> {
+async fn archive(services: &NodeParts, days: f64) -> Result<(), Refusal> {
     for session in own_older_than(services, days, "idle")
         .await?
         .into_iter()
@@ -62,7 +62,7 @@ async fn archive(services: &Services, days: f64) -> Result<(), Refusal> {
     Ok(())
 }
 
-async fn erase(services: &Services, days: f64) -> Result<(), Refusal> {
+async fn erase(services: &NodeParts, days: f64) -> Result<(), Refusal> {
     if !services.journal.is_audited() {
         return Ok(());
     }
@@ -75,7 +75,7 @@ async fn erase(services: &Services, days: f64) -> Result<(), Refusal> {
     Ok(())
 }
 
-async fn erase_one(services: &Services, session: SessionId, days: f64) -> Result<(), Refusal> {
+async fn erase_one(services: &NodeParts, session: SessionId, days: f64) -> Result<(), Refusal> {
     // anew for each, and after copying: either may take long, and an erasure cannot be undone
     let is_due = async || {
         let is_held = hold_of(services, session).await?.is_some();
@@ -98,7 +98,7 @@ async fn erase_one(services: &Services, session: SessionId, days: f64) -> Result
 }
 
 async fn own_older_than(
-    services: &Services,
+    services: &NodeParts,
     days: f64,
     state: &'static str,
 ) -> Result<Vec<SessionId>, Refusal> {

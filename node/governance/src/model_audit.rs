@@ -2,7 +2,7 @@
 
 use super::now_unix_ms;
 use super::policy_in_force::PolicyInForce;
-use crate::layers::audit;
+use crate::call_audit as audit;
 use aiex_audit::{AuditRecord, OK};
 use aiex_audit_trail::{AuditTrail, Durability};
 use aiex_budget::{Budgets, UnwrittenAttempt};

@@ -2,15 +2,15 @@
 
 use super::legal_holds::holds;
 use super::now_unix_ms;
-use crate::convert::error::Refusal;
-use crate::services::Services;
+use crate::NodeParts;
+use crate::Refusal;
 use std::sync::Arc;
 use std::time::Duration;
 
 const HOUR_MS: f64 = 3_600_000.0;
 
 /// Looks once an hour, more often for a retention below a day. Ends at once when records are kept for ever.
-pub(super) async fn expire_old_records(services: Arc<Services>) {
+pub(super) async fn expire_old_records(services: Arc<NodeParts>) {
     let days = services.security.audit.retain_days;
     if days <= 0.0 {
         return;
@@ -34,7 +34,7 @@ pub(super) async fn expire_old_records(services: Arc<Services>) {
     }
 }
 
-async fn expire(services: &Services, before_unix_ms: i64) -> Result<(), Refusal> {
+async fn expire(services: &NodeParts, before_unix_ms: i64) -> Result<(), Refusal> {
     for log in services.journal.own_audit_logs() {
         // any hold stops all: who read a session may stand in any log
         while holds(services).await?.is_empty()

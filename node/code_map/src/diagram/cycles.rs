@@ -4,7 +4,7 @@ use super::Arrow;
 use std::collections::{BTreeSet, VecDeque};
 
 /// Numbers the strongly connected parts: two modules have one number if each leads to the other.
-pub(in super::super) fn parts(count: usize, arrows: &[Arrow]) -> Vec<usize> {
+pub fn parts(count: usize, arrows: &[Arrow]) -> Vec<usize> {
     let (ahead, back) = neighbours(count, arrows);
     let mut finished = Vec::new();
     let mut seen = vec![false; count];
@@ -54,7 +54,7 @@ fn neighbours(count: usize, arrows: &[Arrow]) -> (Vec<Vec<usize>>, Vec<Vec<usize
 /// Finds arrows without which no cycle is left, those of few lines first: they are the easiest to remove.
 ///
 /// Puts the modules of each part in a row, users first, as Eades, Lin and Smyth do; what points back closes a cycle.
-pub(in super::super) fn closing(count: usize, arrows: &[Arrow]) -> Vec<bool> {
+pub fn closing(count: usize, arrows: &[Arrow]) -> Vec<bool> {
     let part = parts(count, arrows);
     let inside: Vec<&Arrow> = arrows
         .iter()
@@ -109,7 +109,7 @@ pub(in super::super) fn closing(count: usize, arrows: &[Arrow]) -> Vec<bool> {
 }
 
 /// For each arrow that closes a cycle, the shortest cycle through it; it begins where that arrow ends. Short ones first.
-pub(in super::super) fn named(count: usize, arrows: &[Arrow]) -> Vec<Vec<usize>> {
+pub fn named(count: usize, arrows: &[Arrow]) -> Vec<Vec<usize>> {
     let (ahead, _) = neighbours(count, arrows);
     let closing = closing(count, arrows);
     let closers = arrows.iter().zip(closing).filter(|(_, closes)| *closes);

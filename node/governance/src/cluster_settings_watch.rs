@@ -2,10 +2,10 @@
 //!
 //! Each node follows the register and takes a change in as soon as it has heard of it. Nothing is decided here.
 
-use crate::convert::error::Refusal;
-use crate::security::{master_key, node_keys};
-use crate::services::Services;
+use crate::NodeParts;
+use crate::Refusal;
 use crate::templates;
+use crate::{master_key, node_keys};
 use aiex_journal::Rotation;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 const ROTATION_PAUSE: Duration = Duration::from_secs(1);
 
 /// Takes every change in. Ends with the node.
-pub(crate) async fn follow(services: Arc<Services>) {
+pub(crate) async fn follow(services: Arc<NodeParts>) {
     let changed = Notify::new();
     // apart, so that no revocation waits for a disk or a key service
     let hearing = async {
@@ -40,7 +40,7 @@ pub(crate) async fn follow(services: Arc<Services>) {
 }
 
 /// Reads this node's copy of the register; false when it does not know the policy afterwards.
-pub(crate) async fn learn(services: &Services) -> bool {
+pub(crate) async fn learn(services: &NodeParts) -> bool {
     // an older look must not overwrite a newer one
     let mut lacks_keys = services.security.freshness.lacks_keys.lock().await;
     let policy = services
@@ -65,7 +65,7 @@ pub(crate) async fn learn(services: &Services) -> bool {
     policy.is_ok()
 }
 
-async fn learn_keys(services: &Services) -> Result<(), Refusal> {
+async fn learn_keys(services: &NodeParts) -> Result<(), Refusal> {
     let ring = master_key::local_ring(services).await?;
     let mut keys = BTreeMap::new();
     for kept in ring.secrets() {
@@ -83,7 +83,7 @@ async fn learn_keys(services: &Services) -> Result<(), Refusal> {
     master_key::promote(services, &ring).await
 }
 
-async fn learn_templates(services: &Services) -> Result<(), String> {
+async fn learn_templates(services: &NodeParts) -> Result<(), String> {
     let entries = services
         .coordinator
         .registry_list_local(templates::NAMESPACE);
@@ -94,7 +94,7 @@ async fn learn_templates(services: &Services) -> Result<(), String> {
 }
 
 /// Does this node's part of every rotation. Never ends by itself.
-pub(crate) async fn rotate(services: Arc<Services>) {
+pub(crate) async fn rotate(services: Arc<NodeParts>) {
     let journal = &services.journal;
     let mut keys = journal.cluster_keys().watch();
     loop {
@@ -119,7 +119,7 @@ pub(crate) async fn rotate(services: Arc<Services>) {
 }
 
 /// The oldest data key among the nodes that answer. Who does not holds nothing up: its files are copies, and it drops them.
-async fn followed_by_all(services: &Services) -> u32 {
+async fn followed_by_all(services: &NodeParts) -> u32 {
     let nodes = node_keys::of_all_nodes(services).await;
     let answering = nodes.iter().filter(|node| node.answers);
     answering.map(|node| node.data_key).min().unwrap_or(0)

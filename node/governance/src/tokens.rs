@@ -6,8 +6,8 @@
 
 mod people;
 
-use crate::convert::error::Refusal;
-use crate::layers::audit;
+use crate::Refusal;
+use crate::call_audit as audit;
 use aiex_agent::Clock;
 use aiex_coordinator::Handle;
 use aiex_journal::SessionStore;
@@ -29,6 +29,11 @@ const LIFE_LOOKED_AT: Duration = Duration::from_secs(60);
 const USE_NOTED_WITHIN: Duration = Duration::from_millis(500);
 /// Most records remembered at once.
 const BELIEVED_MAX: usize = 4096;
+
+/// Why a node could not give its cluster an administrator.
+#[derive(Debug, thiserror::Error)]
+#[error("could not create the first token: {0}")]
+pub struct FirstTokenError(String);
 
 /// Whether an administrator can enter the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,12 +73,12 @@ impl TokenDirectory {
     }
 
     /// Notes that the register has changed: nothing is believed from memory any more.
-    pub(crate) fn hear(&self, change: u64) {
+    pub fn hear(&self, change: u64) {
         self.heard.send_replace(change);
     }
 
     /// Tells who presents a token.
-    pub(crate) async fn authenticate(&self, text: &str) -> Result<Principal, Refusal> {
+    pub async fn authenticate(&self, text: &str) -> Result<Principal, Refusal> {
         let presented = PresentedToken::parse(text).map_err(unbelieved)?;
         let record = self.record(presented.id()).await?;
         let mut principal = verify(&record, &presented, self.clock.now_unix_ms());
@@ -115,7 +120,7 @@ impl TokenDirectory {
     }
 
     /// Resolves when a token that was believed has ended, with what to tell its owner.
-    pub(crate) async fn ended(&self, token_id: &str) -> Refusal {
+    pub async fn ended(&self, token_id: &str) -> Refusal {
         let (mut heard, mut roles) = (self.heard.subscribe(), None);
         loop {
             // Marked as seen before the look: a change during the look wakes us again.
@@ -181,9 +186,9 @@ impl TokenDirectory {
     ///
     /// # Errors
     /// Unacceptable fields; the text is for the log.
-    pub fn mint_first(&self, request: NewToken) -> Result<MintedToken, crate::Error> {
+    pub fn mint_first(&self, request: NewToken) -> Result<MintedToken, FirstTokenError> {
         let minted = mint(request, self.clock.now_unix_ms());
-        let mut minted = minted.map_err(|error| crate::Error::FirstToken(error.to_string()))?;
+        let mut minted = minted.map_err(|error| FirstTokenError(error.to_string()))?;
         minted.record.unused_on = self.coordinator.node_id().to_string();
         Ok(minted)
     }
@@ -192,7 +197,7 @@ impl TokenDirectory {
     ///
     /// # Errors
     /// The register's; the text is for the log.
-    pub async fn accept_first(&self, record: &TokenRecord) -> Result<(), crate::Error> {
+    pub async fn accept_first(&self, record: &TokenRecord) -> Result<(), FirstTokenError> {
         let accepted = async {
             let lost = self.list().await?;
             self.store_recorded("token.first", record, 0).await?;
@@ -214,17 +219,17 @@ impl TokenDirectory {
             Ok::<_, Refusal>(())
         };
         let accepted = accepted.await;
-        accepted.map_err(|refusal| crate::Error::FirstToken(refusal.message))
+        accepted.map_err(|refusal| FirstTokenError(refusal.message))
     }
 
     /// Makes a token valid for whoever has a node's data directory.
     ///
     /// # Errors
     /// The registry's; the text is for the log.
-    pub async fn accept_recovered(&self, mut record: TokenRecord) -> Result<(), crate::Error> {
+    pub async fn accept_recovered(&self, mut record: TokenRecord) -> Result<(), FirstTokenError> {
         record.unused_on.clear();
         let stored = self.store_recorded("token.recovered", &record, 0).await;
-        stored.map_err(|refusal| crate::Error::FirstToken(refusal.message))
+        stored.map_err(|refusal| FirstTokenError(refusal.message))
     }
 
     /// Makes a token valid that the operator gave. One that was revoked stays so.
@@ -235,20 +240,20 @@ impl TokenDirectory {
         &self,
         token: &PresentedToken,
         request: NewToken,
-    ) -> Result<(), crate::Error> {
+    ) -> Result<(), FirstTokenError> {
         let record = token.record(request, self.clock.now_unix_ms());
-        let record = record.map_err(|error| crate::Error::FirstToken(error.to_string()))?;
+        let record = record.map_err(|error| FirstTokenError(error.to_string()))?;
         match self.store_recorded("token.first", &record, 0).await {
             // Every node has it, and one of them is first.
             Err(refusal) if !matches!(self.find(token.id()).await, Ok(Some(_))) => {
-                Err(crate::Error::FirstToken(refusal.message))
+                Err(FirstTokenError(refusal.message))
             }
             _ => Ok(()),
         }
     }
 
     /// Makes a token and stores its record. Gives the secret text, the only copy.
-    pub(crate) async fn create(&self, request: NewToken) -> Result<(String, TokenRecord), Refusal> {
+    pub async fn create(&self, request: NewToken) -> Result<(String, TokenRecord), Refusal> {
         let minted = mint(request, self.clock.now_unix_ms()).map_err(|error| {
             Refusal::invalid(error.to_string(), "see: aiex create token --help")
         })?;
@@ -261,9 +266,9 @@ impl TokenDirectory {
     ///
     /// # Errors
     /// The register's; the text is for the log.
-    pub async fn entrance(&self) -> Result<Entrance, crate::Error> {
+    pub async fn entrance(&self) -> Result<Entrance, FirstTokenError> {
         let records = self.list().await;
-        let records = records.map_err(|refusal| crate::Error::FirstToken(refusal.message))?;
+        let records = records.map_err(|refusal| FirstTokenError(refusal.message))?;
         let now = self.clock.now_unix_ms();
         // an administrator whose login has expired signs on again
         let opens = |record: &&TokenRecord| {
@@ -280,7 +285,7 @@ impl TokenDirectory {
         })
     }
 
-    pub(crate) async fn list(&self) -> Result<Vec<TokenRecord>, Refusal> {
+    pub async fn list(&self) -> Result<Vec<TokenRecord>, Refusal> {
         let entries = self
             .coordinator
             .registry_list(NAMESPACE)
@@ -289,7 +294,7 @@ impl TokenDirectory {
         entries.iter().map(|entry| decode(&entry.value)).collect()
     }
 
-    pub(crate) async fn find(&self, token_id: &str) -> Result<Option<(TokenRecord, u64)>, Refusal> {
+    pub async fn find(&self, token_id: &str) -> Result<Option<(TokenRecord, u64)>, Refusal> {
         let entry = self
             .coordinator
             .registry_get(NAMESPACE, token_id.as_bytes())
@@ -301,7 +306,7 @@ impl TokenDirectory {
         }
     }
 
-    pub(crate) async fn revoke(&self, token_id: &str, by: &str) -> Result<(), Refusal> {
+    pub async fn revoke(&self, token_id: &str, by: &str) -> Result<(), Refusal> {
         let (mut record, version) = self.find(token_id).await?.ok_or_else(|| {
             Refusal::new(
                 ErrorCode::NotFound,

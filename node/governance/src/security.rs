@@ -1,19 +1,14 @@
 //! The parts of a node that say who somebody is, what they may do, and what they did.
 
-pub(crate) mod audit_checkpoints;
-mod audit_retention;
-pub(crate) mod audit_search;
-pub(crate) mod kms_plugin;
-pub(crate) mod legal_holds;
-pub(crate) mod master_key;
-pub(crate) mod model_audit;
-pub(crate) mod node_keys;
-pub(crate) mod policy_in_force;
-mod session_retention;
-pub(crate) mod token_freshness;
-
-use crate::convert::error::Refusal;
-use crate::services::Services;
+use crate::NodeParts;
+use crate::Refusal;
+use crate::node_keys::OwnKeys;
+use crate::policy_in_force::PolicyInForce;
+use crate::token_freshness::TokenFreshness;
+use crate::{
+    audit_checkpoints, audit_retention, cluster_settings_watch, master_key, node_keys,
+    session_retention, token_freshness,
+};
 use aiex_agent::{Clock, SystemClock};
 use aiex_audit::AuditRecord;
 use aiex_audit_trail::{AuditTrail, CheckpointSink};
@@ -21,10 +16,8 @@ use aiex_coordinator::SECURITY_LEVEL;
 use aiex_identity::RelyingParty;
 use aiex_proto::code::ErrorCode;
 use aiex_security::MasterKeyStore;
-use node_keys::OwnKeys;
-use policy_in_force::PolicyInForce;
+use futures_util::future::{BoxFuture, FutureExt};
 use std::sync::Arc;
-use token_freshness::TokenFreshness;
 
 /// Wired once at start.
 pub struct Security {
@@ -38,23 +31,29 @@ pub struct Security {
     pub freshness: TokenFreshness,
 }
 
-/// Starts what runs beside the calls.
-pub(crate) fn start(services: &Arc<Services>) {
+/// What has to run beside the calls, until the node stops.
+pub fn background_work(services: &Arc<NodeParts>) -> Vec<BoxFuture<'static, ()>> {
     let trail = Arc::clone(&services.security.trail);
-    services.spawn(async move { trail.forward().await });
-    services.spawn(record_admissions(Arc::clone(services)));
-    services.spawn(token_freshness::keep_fresh(Arc::clone(services)));
-    services.spawn(audit_retention::expire_old_records(Arc::clone(services)));
-    services.spawn(session_retention::retire_old_sessions(Arc::clone(services)));
-    services.spawn(master_key::follow_key_service(Arc::clone(services)));
-    services.spawn(node_keys::follow(Arc::clone(services)));
+    let parts = || Arc::clone(services);
+    let mut work = vec![
+        cluster_settings_watch::follow(parts()).boxed(),
+        cluster_settings_watch::rotate(parts()).boxed(),
+        async move { trail.forward().await }.boxed(),
+        record_admissions(parts()).boxed(),
+        token_freshness::keep_fresh(parts()).boxed(),
+        audit_retention::expire_old_records(parts()).boxed(),
+        session_retention::retire_old_sessions(parts()).boxed(),
+        master_key::follow_key_service(parts()).boxed(),
+        node_keys::follow(parts()).boxed(),
+    ];
     for sink in 0..services.security.sinks.len() {
-        services.spawn(audit_checkpoints::feed_sink(Arc::clone(services), sink));
+        work.push(audit_checkpoints::feed_sink(parts(), sink).boxed());
     }
+    work
 }
 
 /// Who is admitted gets the master key, and cannot be relied on to say so. Ends with the node.
-async fn record_admissions(services: Arc<Services>) {
+async fn record_admissions(services: Arc<NodeParts>) {
     let mut tables = services.coordinator.watch_table();
     let mut known = Arc::clone(&tables.borrow_and_update());
     while tables.changed().await.is_ok() {
@@ -75,7 +74,7 @@ async fn record_admissions(services: Arc<Services>) {
 }
 
 /// Refuses what a node of an older release would not keep to.
-pub(crate) fn need_level(services: &Services) -> Result<(), Refusal> {
+pub fn need_level(services: &NodeParts) -> Result<(), Refusal> {
     services.journal.is_audited().then_some(()).ok_or_else(|| {
         Refusal::new(
             ErrorCode::Conflict,
@@ -85,6 +84,6 @@ pub(crate) fn need_level(services: &Services) -> Result<(), Refusal> {
     })
 }
 
-pub(crate) fn now_unix_ms() -> i64 {
+pub fn now_unix_ms() -> i64 {
     SystemClock.now_unix_ms()
 }

@@ -1,8 +1,8 @@
 //! What a node keeps by itself and must carry through a rotation: projects' files, and the key of its cosignatures.
 
 use super::now_unix_ms;
-use crate::convert::error::Refusal;
-use crate::services::Services;
+use crate::NodeParts;
+use crate::Refusal;
 use aiex_audit::{AuditRecord, Signer};
 use aiex_context::{ContentHash, FileSealer};
 use aiex_coordinator::NodeId;
@@ -56,7 +56,7 @@ impl OwnKeys {
         Arc::clone(&self.cosigner.borrow().1)
     }
 
-    pub(crate) fn describe(&self) -> NodeKeysInfo {
+    pub fn describe(&self) -> NodeKeysInfo {
         let names = |held: &watch::Receiver<ClusterSecrets>| {
             held.borrow().fingerprints().map(str::to_owned)
         };
@@ -87,7 +87,7 @@ fn load_cosigner(
 }
 
 /// Asks every node, this one too; in the order of their ids.
-pub(crate) async fn of_all_nodes(services: &Services) -> Vec<NodeKeysInfo> {
+pub async fn of_all_nodes(services: &NodeParts) -> Vec<NodeKeysInfo> {
     let ask = |node: NodeId| async move {
         let asked = async {
             let mut client = NodeKeysClient::new(services.peers.client_channel(node).ok()?);
@@ -109,13 +109,13 @@ pub(crate) async fn of_all_nodes(services: &Services) -> Vec<NodeKeysInfo> {
 }
 
 /// Seals what is written from now on, under whichever data key is the newest then. Needs a ring that has one.
-pub(crate) fn seal_project_files(services: &Services) {
+pub fn seal_project_files(services: &NodeParts) {
     let sealer = ProjectFiles(services.journal.cluster_keys().watch());
     services.workspaces.seal_with(&(Arc::new(sealer) as _));
 }
 
 /// Follows every new data key and audit key. Never ends by itself.
-pub(super) async fn follow(services: Arc<Services>) {
+pub(super) async fn follow(services: Arc<NodeParts>) {
     let mut rings = services.journal.cluster_keys().watch();
     loop {
         let keys = rings.borrow_and_update().1.data_keys();
@@ -138,7 +138,7 @@ pub(super) async fn follow(services: Arc<Services>) {
 }
 
 /// Blocks.
-fn catch_up(services: &Services, keys: &DataKeys) -> Result<(), Refusal> {
+fn catch_up(services: &NodeParts, keys: &DataKeys) -> Result<(), Refusal> {
     let (own, version) = (&services.security.own_keys, keys.signer().version);
     if own.cosigner.borrow().0 < version {
         let new = load_cosigner(own.node, &own.cosigner_file, version);

@@ -1,9 +1,9 @@
 //! The team's policy and people's teams as this node has heard of them. Every version stays in the register.
 
 use super::now_unix_ms;
-use crate::convert::error::Refusal;
-use crate::grpc::workspace_service::blocking;
-use crate::layers::audit;
+use crate::Refusal;
+use crate::blocking;
+use crate::call_audit as audit;
 use crate::tokens::TokenDirectory;
 use aiex_agent::PolicyEnforcer;
 use aiex_audit::{AuditRecord, OK};
@@ -30,11 +30,11 @@ const NAMESPACE: &str = "policy";
 
 /// One version as the register keeps it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct StoredPolicy {
-    pub(crate) version: u32,
-    pub(crate) source: String,
-    pub(crate) set_by: String,
-    pub(crate) set_unix_ms: i64,
+pub struct StoredPolicy {
+    pub version: u32,
+    pub source: String,
+    pub set_by: String,
+    pub set_unix_ms: i64,
 }
 
 /// Decides, and records what it decided.
@@ -45,7 +45,7 @@ pub struct PolicyInForce {
     workspaces: Arc<WorkspaceStore>,
     pub(super) trail: Arc<AuditTrail>,
     /// This node's `[[agent.approval]]`, which count among the rules of every version.
-    pub(crate) settings: Vec<ApprovalSetting>,
+    pub settings: Vec<ApprovalSetting>,
     policy: watch::Sender<(u32, TeamPolicy)>,
     teams: watch::Sender<Memberships>,
 }
@@ -74,7 +74,7 @@ impl PolicyInForce {
     }
 
     /// Reads this node's copy of the register.
-    pub(crate) async fn learn(&self) -> Result<(), Refusal> {
+    pub async fn learn(&self) -> Result<(), Refusal> {
         let teams = Memberships::local(&self.coordinator).await?;
         self.teams.send_replace(teams);
         while let Some(entry) = self
@@ -87,7 +87,7 @@ impl PolicyInForce {
         Ok(())
     }
 
-    pub(crate) async fn stored(&self, version: u32) -> Result<Option<StoredPolicy>, Refusal> {
+    pub async fn stored(&self, version: u32) -> Result<Option<StoredPolicy>, Refusal> {
         if version == 0 {
             return Ok(Some(StoredPolicy::default()));
         }
@@ -98,7 +98,7 @@ impl PolicyInForce {
         entry.map(|entry| decode(&entry.value)).transpose()
     }
 
-    pub(crate) async fn newest_version(&self) -> Result<u32, Refusal> {
+    pub async fn newest_version(&self) -> Result<u32, Refusal> {
         while let Some(newer) = self.stored(self.version() + 1).await? {
             self.adopt(&newer)?;
         }
@@ -106,7 +106,7 @@ impl PolicyInForce {
     }
 
     /// Fails when somebody else has taken that version.
-    pub(crate) async fn store(&self, next: &StoredPolicy) -> Result<(), Refusal> {
+    pub async fn store(&self, next: &StoredPolicy) -> Result<(), Refusal> {
         let (value, request) = (json!(next).to_string(), uuid::Uuid::now_v7().to_string());
         self.coordinator
             .registry_put(
@@ -120,7 +120,7 @@ impl PolicyInForce {
         self.adopt(next)
     }
 
-    pub(crate) fn team_of(&self, user: &str) -> Option<String> {
+    pub fn team_of(&self, user: &str) -> Option<String> {
         self.teams_of(user).next()
     }
 
@@ -130,7 +130,7 @@ impl PolicyInForce {
     }
 
     /// Decides, and records a denial.
-    pub(crate) fn require(
+    pub fn require(
         &self,
         user: &str,
         project: &str,
@@ -149,11 +149,7 @@ impl PolicyInForce {
     }
 
     /// Refuses a session of a project that is closed to the user.
-    pub(crate) async fn check_session(
-        &self,
-        user: &str,
-        session: SessionId,
-    ) -> Result<(), Refusal> {
+    pub async fn check_session(&self, user: &str, session: SessionId) -> Result<(), Refusal> {
         if !self.guards_projects() {
             return Ok(());
         }
@@ -162,7 +158,7 @@ impl PolicyInForce {
     }
 
     /// The same, and tells the call's record also while no rule is about projects: a dry run of the first one needs it.
-    pub(crate) async fn open_session(&self, user: &str, session: SessionId) -> Result<(), Refusal> {
+    pub async fn open_session(&self, user: &str, session: SessionId) -> Result<(), Refusal> {
         let project = match self.project_of(session).await {
             // who reads the session says better what is wrong with it
             Err(refusal) if !refusal.retryable() && !self.guards_projects() => return Ok(()),
@@ -185,16 +181,12 @@ impl PolicyInForce {
         })
     }
 
-    pub(crate) fn is_closed(&self, user: &str, project: &str) -> bool {
+    pub fn is_closed(&self, user: &str, project: &str) -> bool {
         self.decide(user, project, Deed::default()).decision != PolicyDecision::Allow
     }
 
     /// Who knows a workspace's id may still not see more of it than of its project.
-    pub(crate) async fn check_workspace(
-        &self,
-        user: &str,
-        workspace_id: &str,
-    ) -> Result<(), Refusal> {
+    pub async fn check_workspace(&self, user: &str, workspace_id: &str) -> Result<(), Refusal> {
         if workspace_id.is_empty() || !self.guards_projects() {
             return Ok(());
         }
@@ -202,11 +194,7 @@ impl PolicyInForce {
     }
 
     /// The same whatever the rules are about; gives the workspace's project.
-    pub(crate) async fn open_project(
-        &self,
-        user: &str,
-        workspace_id: &str,
-    ) -> Result<String, Refusal> {
+    pub async fn open_project(&self, user: &str, workspace_id: &str) -> Result<String, Refusal> {
         let (workspaces, workspace_id) =
             (Arc::clone(&self.workspaces), format!("{workspace_id:.80}"));
         let listed = blocking(move || {
@@ -230,7 +218,7 @@ impl PolicyInForce {
     }
 
     /// A record with all that is needed to decide again.
-    pub(crate) fn record_of(&self, action: &str, ruling: &Ruling) -> AuditRecord {
+    pub fn record_of(&self, action: &str, ruling: &Ruling) -> AuditRecord {
         let request = &ruling.request;
         let is_denied = matches!(ruling.decision, PolicyDecision::Deny { .. });
         let mut record = AuditRecord {
@@ -345,11 +333,11 @@ impl PolicyEnforcer for PolicyInForce {
     }
 }
 
-pub(crate) fn parse(source: &str) -> Result<TeamPolicy, Refusal> {
+pub fn parse(source: &str) -> Result<TeamPolicy, Refusal> {
     TeamPolicy::parse(source, &AccessRole::ALL.map(AccessRole::name)).map_err(unusable)
 }
 
-pub(crate) fn unusable(reason: impl std::fmt::Display) -> Refusal {
+pub fn unusable(reason: impl std::fmt::Display) -> Refusal {
     Refusal::invalid(
         format!("the policy cannot be used: {reason}"),
         "see docs/policy.md",

@@ -2,9 +2,9 @@
 //! node puts it in the place of its `master.key`.
 
 use super::now_unix_ms;
-use crate::convert::error::Refusal;
+use crate::NodeParts;
+use crate::Refusal;
 use crate::node_problems::NodeProblem;
-use crate::services::Services;
 use aiex_audit::AuditRecord;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::peer::v1::node_keys_client::NodeKeysClient;
@@ -18,7 +18,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 /// How often a key service is asked whether its key has changed.
 const STATUS_EVERY: Duration = Duration::from_secs(10);
 
-pub(crate) fn from_wire(bytes: &[u8]) -> Result<Arc<MasterKey>, Refusal> {
+pub fn from_wire(bytes: &[u8]) -> Result<Arc<MasterKey>, Refusal> {
     let bytes = bytes.try_into().map_err(|_| {
         Refusal::invalid(
             "a master key must be 32 bytes",
@@ -31,10 +31,7 @@ pub(crate) fn from_wire(bytes: &[u8]) -> Result<Arc<MasterKey>, Refusal> {
 }
 
 /// A repeat changes nothing.
-pub(crate) async fn replace(
-    services: &Services,
-    key: Arc<MasterKey>,
-) -> Result<Arc<KeyRing>, Refusal> {
+pub async fn replace(services: &NodeParts, key: Arc<MasterKey>) -> Result<Arc<KeyRing>, Refusal> {
     super::need_level(services)?;
     let keys = services.journal.cluster_keys();
     let is_new = |ring: &KeyRing| ring.master().id() != key.id();
@@ -74,7 +71,7 @@ pub(crate) async fn replace(
         .await?)
 }
 
-pub(crate) async fn stage(services: &Services, key: Arc<MasterKey>) -> Result<(), Refusal> {
+pub async fn stage(services: &NodeParts, key: Arc<MasterKey>) -> Result<(), Refusal> {
     let staged = Arc::clone(&key);
     let is_kept = on_disk(services, move |files| {
         if files.was_retired(&staged) {
@@ -94,7 +91,7 @@ pub(crate) async fn stage(services: &Services, key: Arc<MasterKey>) -> Result<()
 }
 
 /// Gives the ring as this node has heard of it.
-pub(crate) async fn local_ring(services: &Services) -> Result<Arc<KeyRing>, Refusal> {
+pub async fn local_ring(services: &NodeParts) -> Result<Arc<KeyRing>, Refusal> {
     let keys = services.journal.cluster_keys();
     if let Err(aiex_journal::Error::Keys(Error::OtherMasterKey { wrapped_by, .. })) =
         keys.refresh_here().await
@@ -105,7 +102,7 @@ pub(crate) async fn local_ring(services: &Services) -> Result<Arc<KeyRing>, Refu
 }
 
 /// Sees to it that `master.key` opens the ring.
-pub(crate) async fn promote(services: &Services, ring: &KeyRing) -> Result<(), Refusal> {
+pub async fn promote(services: &NodeParts, ring: &KeyRing) -> Result<(), Refusal> {
     let master = Arc::clone(ring.master());
     if on_disk(services, move |files| files.promote(&master)).await? {
         services.security.trail.note(AuditRecord {
@@ -117,7 +114,7 @@ pub(crate) async fn promote(services: &Services, ring: &KeyRing) -> Result<(), R
 }
 
 /// A node that joined during a replacement was given the old key.
-async fn fetch(services: &Services, id: &str) -> Result<(), Refusal> {
+async fn fetch(services: &NodeParts, id: &str) -> Result<(), Refusal> {
     for node in services.peers.others() {
         let mut client = NodeKeysClient::new(services.peers.client_channel(node)?);
         if let Ok(Ok(reply)) = timeout(ANSWER_WITHIN, client.read_master_key(Nothing {})).await
@@ -131,7 +128,7 @@ async fn fetch(services: &Services, id: &str) -> Result<(), Refusal> {
 }
 
 /// Keeps `master.key` under the newest key of the key service, if there is one. Nothing else needs the service now.
-pub(super) async fn follow_key_service(services: Arc<Services>) {
+pub(super) async fn follow_key_service(services: Arc<NodeParts>) {
     let mut was_failing = false;
     // an earlier release cannot read a wrapped key, and may come back until the level is raised
     let mut tables = services.coordinator.watch_table();
@@ -150,16 +147,13 @@ pub(super) async fn follow_key_service(services: Arc<Services>) {
             _ => {}
         }
         was_failing = followed.is_err();
-        services
-            .readiness
-            .problems
-            .set(NodeProblem::KeyService, was_failing);
+        services.problems.set(NodeProblem::KeyService, was_failing);
         tokio::time::sleep(STATUS_EVERY).await;
     }
 }
 
 async fn on_disk<T: Send + 'static>(
-    services: &Services,
+    services: &NodeParts,
     work: impl FnOnce(&MasterKeyStore) -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Refusal> {
     let files = Arc::clone(&services.security.master_keys);

@@ -1,15 +1,15 @@
 //! Legal holds, and which sessions they keep from being erased.
 
-use crate::convert::error::Refusal;
-use crate::services::Services;
+use crate::NodeParts;
+use crate::Refusal;
 use aiex_proto::v1::Hold;
 use aiex_session::{EventStore, SessionId, StoreError};
 use std::collections::HashSet;
 
 /// In the register: by the name of a hold, its session or nothing.
-pub(crate) const HOLDS: &str = "holds";
+pub const HOLDS: &str = "holds";
 
-pub(crate) async fn holds(services: &Services) -> Result<Vec<Hold>, Refusal> {
+pub async fn holds(services: &NodeParts) -> Result<Vec<Hold>, Refusal> {
     let text = |bytes| String::from_utf8(bytes).unwrap_or_default();
     let entries = services.coordinator.registry_list(HOLDS).await?;
     Ok(entries
@@ -23,10 +23,7 @@ pub(crate) async fn holds(services: &Services) -> Result<Vec<Hold>, Refusal> {
 
 /// A hold on all sessions, on this one, or on one that was forked from it: the audit records of a fork's earlier turns are
 /// its parent's.
-pub(crate) async fn hold_of(
-    services: &Services,
-    session: SessionId,
-) -> Result<Option<Hold>, Refusal> {
+pub async fn hold_of(services: &NodeParts, session: SessionId) -> Result<Option<Hold>, Refusal> {
     // an imported document can name any parent
     let mut seen = HashSet::new();
     for hold in holds(services).await? {

@@ -1,8 +1,8 @@
 //! What the tokens say about their owners: their roles, and which account of the identity provider has a name.
 
 use super::{NAMESPACE, TokenDirectory, decode};
-use crate::convert::error::Refusal;
-use crate::layers::audit;
+use crate::Refusal;
+use crate::call_audit as audit;
 use aiex_audit::AuditRecord;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{AccessRole, SignOnRecord, TokenRecord};
@@ -20,7 +20,7 @@ const WORKLOAD_SUBJECT: &str = "aiex:workload";
 
 impl TokenDirectory {
     /// The roles of a person's valid tokens together; without any, those of the last. A turn outlives its token.
-    pub(crate) fn roles_of(&self, user: &str) -> BTreeSet<AccessRole> {
+    pub fn roles_of(&self, user: &str) -> BTreeSet<AccessRole> {
         let (people, now) = (self.people.borrow(), self.clock.now_unix_ms());
         let tokens = people.get(user).into_iter().flatten();
         let roles: BTreeSet<_> = tokens
@@ -35,7 +35,7 @@ impl TokenDirectory {
     }
 
     /// Reads this node's copy of the register.
-    pub(crate) async fn learn_people(&self) -> Result<(), Refusal> {
+    pub async fn learn_people(&self) -> Result<(), Refusal> {
         let mut people: HashMap<_, Vec<_>> = HashMap::new();
         for token in self
             .coordinator
@@ -61,7 +61,7 @@ impl TokenDirectory {
     }
 
     /// Refuses a name that another account has signed on with, and makes room for one more login.
-    pub(crate) async fn prepare_sign_on(&self, user: &str, subject: &str) -> Result<(), Refusal> {
+    pub async fn prepare_sign_on(&self, user: &str, subject: &str) -> Result<(), Refusal> {
         let mut logins = self.logins_of(user, subject).await?;
         logins.sort_by_key(|token| (token.revoked, -token.expires_unix_ms));
         for old in logins.iter().skip(LOGINS_MAX - 1) {
@@ -71,7 +71,7 @@ impl TokenDirectory {
     }
 
     /// Stores the token of a CI job, and removes expired ones of the same user.
-    pub(crate) async fn store_for_workload(
+    pub async fn store_for_workload(
         &self,
         mut token: TokenRecord,
         subject: &str,
@@ -140,7 +140,7 @@ impl TokenDirectory {
     }
 
     /// Stores a token that no caller with a token asked for, with its own audit record.
-    pub(crate) async fn store_recorded(
+    pub async fn store_recorded(
         &self,
         action: &str,
         token: &TokenRecord,

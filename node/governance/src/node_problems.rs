@@ -1,0 +1,64 @@
+//! The one list of what is wrong with this node. `/readyz`, `show cluster` and the transfer of leadership read it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use tokio::sync::watch;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum NodeProblem {
+    DiskFull,
+    AuditSpoolFull,
+    KeyService,
+    /// By its place in the settings.
+    AuditSink(usize),
+}
+
+impl NodeProblem {
+    /// The word for `/readyz`, if the node cannot serve. An outside service fails for all nodes at once, and stops none.
+    const fn readiness(self) -> Option<&'static str> {
+        match self {
+            Self::DiskFull => Some("disk_full"),
+            Self::AuditSpoolFull => Some("audit_spool_full"),
+            Self::KeyService | Self::AuditSink(_) => None,
+        }
+    }
+}
+
+impl fmt::Display for NodeProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::DiskFull => f.write_str("its disk is full"),
+            Self::AuditSpoolFull => {
+                f.write_str("its audit spool is full, so reads and model calls fail")
+            }
+            Self::KeyService => f.write_str("its key service fails, so it could not restart"),
+            Self::AuditSink(number) => {
+                write!(f, "it cannot send to audit.sink[{number}]; see its log")
+            }
+        }
+    }
+}
+
+#[derive(Clone, Default)]
+pub struct NodeProblems(watch::Sender<BTreeSet<NodeProblem>>);
+
+impl NodeProblems {
+    pub fn set(&self, problem: NodeProblem, is_present: bool) {
+        self.0.send_if_modified(|all| {
+            if is_present {
+                all.insert(problem)
+            } else {
+                all.remove(&problem)
+            }
+        });
+    }
+
+    /// Why the node cannot serve, in one word.
+    pub fn blocking(&self) -> Option<&'static str> {
+        self.0.borrow().iter().find_map(|it| it.readiness())
+    }
+
+    pub fn described(&self) -> Vec<String> {
+        self.0.borrow().iter().map(ToString::to_string).collect()
+    }
+}
