@@ -28,7 +28,7 @@ REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
-.PHONY: install shipped check-platforms
+.PHONY: install shipped check-platforms console-pictures console-assets
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -69,7 +69,11 @@ test: ## everything CI runs
 	@tests/source_times before $(CARGO_TARGET_DIR)
 	@$(MAKE) --no-print-directory check
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
-		tests/{rocksdb,prebuilt_rocksdb,actionlint,platforms} node/tools/src/executor/commands/*.sh
+		tests/{rocksdb,prebuilt_rocksdb,actionlint,platforms} node/tools/src/executor/commands/*.sh \
+		tests/console/with_clock node/console/assets/renew
+	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
+	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console
+	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
 		tests/supply_chain/advisories tests/source_times
@@ -172,3 +176,13 @@ screens: ## draw docs/screens anew, from a real chat in tmux
 	cargo build --workspace --bins --examples --locked
 	export AIEX_SCREENS=$$(mktemp -d); trap 'rm -r "$$AIEX_SCREENS"' EXIT; \
 		cargo test --workspace --locked --test session -- ten_steps working_day; tests/screens "$$AIEX_SCREENS" docs/screens
+
+console-pictures: ## take the pictures of the console anew, in Chromium
+	@tests/setup test
+	cargo build --workspace --bins --examples --locked
+	export AIEX_PICTURES=$$(mktemp -d); trap 'rm -r "$$AIEX_PICTURES"' EXIT; \
+		cargo test --workspace --locked --test security -- in_chromium; \
+		for name in overview session approval-phone; do cp "$$AIEX_PICTURES/$$name.png" docs/screens/console-$$name.png; done
+
+console-assets: ## fetch htmx and uPlot anew, in the versions that node/console/assets/renew names
+	node/console/assets/renew

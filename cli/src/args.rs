@@ -160,6 +160,10 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Show(ShowWhat),
     #[command(subcommand)]
+    Open(crate::commands::open_console::OpenWhat),
+    #[command(subcommand)]
+    Watch(crate::commands::watch_session::WatchWhat),
+    #[command(subcommand)]
     Attach(AttachWhat),
     #[command(subcommand)]
     Share(ShareWhat),

@@ -44,6 +44,7 @@ mod list_keys;
 mod list_models;
 mod list_nodes;
 mod list_prices;
+pub(crate) mod list_refusals;
 mod list_sessions;
 mod list_shards;
 mod list_teams;
@@ -53,6 +54,7 @@ mod login;
 mod man;
 mod mcp_servers;
 mod new_file;
+pub(crate) mod open_console;
 mod policy;
 mod refactor_code;
 mod release_budgets;
@@ -83,6 +85,7 @@ mod show_context;
 mod show_cost;
 mod show_keys;
 mod show_local;
+pub(crate) mod show_metrics;
 mod show_node;
 mod show_node_profile;
 mod show_session;
@@ -98,6 +101,7 @@ mod update_session;
 mod update_tests;
 mod verify_audit;
 mod version;
+pub(crate) mod watch_session;
 
 use crate::args::{
     AnalyzeWhat, ArchiveWhat, AttachWhat, CancelWhat, Command, CompactWhat, CompareWhat,
@@ -169,6 +173,8 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Update(UpdateWhat::Tests(args)) => update_tests::run(invocation, args),
         Command::Review(ReviewWhat::Changes(args)) => review_changes::run(invocation, &args),
         Command::Review(ReviewWhat::Tests(args)) => review_tests::run(invocation, &args),
+        Command::Open(what) => open_console::run(invocation, what),
+        Command::Watch(what) => watch_session::run(invocation, what),
         Command::Undo(args) => undo::run(invocation, &args),
         Command::List(what) => list(invocation, what),
         Command::Show(what) => show(invocation, what),
@@ -265,6 +271,7 @@ fn list(invocation: &Invocation, what: ListWhat) -> Result<Exit, Error> {
         ListWhat::Grants => grants::list(invocation),
         ListWhat::Rules => approval_rules::list(invocation),
         ListWhat::Servers => mcp_servers::list(invocation),
+        ListWhat::Refusals(args) => list_refusals::run(invocation, &args),
         ListWhat::Models => list_models::run(invocation),
         ListWhat::Nodes => list_nodes::run(invocation),
         ListWhat::Shards => list_shards::run(invocation),
@@ -294,7 +301,8 @@ fn show(invocation: &Invocation, what: ShowWhat) -> Result<Exit, Error> {
         ShowWhat::Node(args) => show_node::run(invocation, args.id),
         ShowWhat::Checkpoint { checkpoint } => checkpoints::show(invocation, &checkpoint),
         ShowWhat::Status(turn) => show_status::run(invocation, turn.model.as_deref()),
-        ShowWhat::Cost => show_cost::run(invocation),
+        ShowWhat::Cost { steps } => show_cost::run(invocation, steps),
+        ShowWhat::Metrics(args) => show_metrics::run(invocation, &args),
         ShowWhat::Cluster => show_cluster::run(invocation),
         ShowWhat::Local => show_local::run(invocation),
         ShowWhat::Budget { name } => show_budget::run(invocation, &name),

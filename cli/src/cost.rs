@@ -1,4 +1,4 @@
-//! What replies of models cost, at today's prices. Unknown is not zero.
+//! What replies of models cost: as recorded, or else at today's prices. Unknown is not zero.
 
 use crate::present::amounts::{dollars, short};
 use aiex_client::Client;
@@ -28,6 +28,9 @@ impl PriceList {
     /// Millionths of a dollar; `None` when a model has no price, or a provider told no usage.
     pub(crate) fn of(&self, replies: &Replies) -> Option<u64> {
         let costs = replies.usage.iter().map(|((route, provider), usage)| {
+            if usage.micro_usd.is_some() {
+                return usage.micro_usd;
+            }
             let route = self.routes.iter().find(|it| it.name == *route)?;
             let target = route
                 .targets

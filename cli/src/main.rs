@@ -4,6 +4,7 @@
 
 mod approval;
 mod args;
+mod browser;
 mod chat;
 mod code_target;
 mod commands;

@@ -181,6 +181,14 @@ impl Handle {
         Ok(self.group(shard)?.applied())
     }
 
+    /// Returns what gossip says of each node, without asking any; nothing while this node is stopping.
+    pub fn liveness(&self) -> Vec<(NodeId, crate::Liveness)> {
+        self.local()
+            .iter()
+            .flat_map(|local| local.liveness())
+            .collect()
+    }
+
     /// Returns the blobs.
     ///
     /// # Errors

@@ -14,7 +14,8 @@ const CLIENT_FILES: [&str; 9] = [
     "aiex/v1/settings.proto",
 ];
 /// What only nodes say, to each other and to a key service.
-const PEER_FILES: [&str; 3] = [
+const PEER_FILES: [&str; 4] = [
+    "aiex/peer/v1/metrics.proto",
     "kms/v2/service.proto",
     "aiex/peer/v1/keys.proto",
     "aiex/peer/v1/workspace.proto",
@@ -22,16 +23,17 @@ const PEER_FILES: [&str; 3] = [
 
 /// Messages whose JSON is the output of `aiex --json`, so their field names are promised, too.
 const AS_JSON: &str = "SessionSummary NodeStatus ShardStatus ClusterStatus MemoryPart SlowCall TokenInfo Budget KeyInfo \
-    ClusterKeyReply ClusterKeyVersion KeyAge NodeKeysInfo TemplateInfo";
+    ClusterKeyReply ClusterKeyVersion KeyAge NodeKeysInfo TemplateInfo SessionCost HealthProblem RefusalRow \
+    ShowMetricsReply MetricPoint ClusterChange ProviderMetrics";
 /// Fields that this JSON never has, or only when they are set.
 const LEFT_OUT: [(&str, &str); 2] = [
     (
         "skip",
-        "SessionSummary.awaited_calls NodeStatus.problems TokenInfo.renewable_until_unix_ms Budget.unpriced",
+        "SessionSummary.awaited_calls NodeStatus.problems TokenInfo.renewable_until_unix_ms Budget.unpriced ClusterStatus.shards",
     ),
     (
         "skip_serializing_if = \"crate::is_default\"",
-        "TemplateInfo.source",
+        "TemplateInfo.source SessionSummary.cost ClusterStatus.problems",
     ),
 ];
 

@@ -15,6 +15,7 @@ use aiex_context::WorkspaceStore;
 use aiex_coordinator::{Coordinator, FOUNDER, Handle, Restore, ShardSplit};
 use aiex_governance::{NodeParts, NodeProblems};
 use aiex_journal::SessionMachine;
+use aiex_recent_metrics::RecentMetrics;
 use anyhow::Context as _;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -112,6 +113,9 @@ impl App {
             problems: NodeProblems::default(),
         };
         let services = Arc::new(Services {
+            recent: tokio::task::spawn_blocking(|| RecentMetrics::open(layout.recent_metrics))
+                .await?,
+            console: config.console,
             started,
             client_address,
             client_tls,

@@ -28,6 +28,7 @@ pub(crate) struct Config {
     pub(crate) agent: aiex_agent::Config,
     pub(crate) workspaces: aiex_context::Config,
     pub(crate) audit: aiex_audit_trail::Config,
+    pub(crate) console: aiex_console::Config,
     pub(crate) sign_on: Option<aiex_identity::Config>,
 }
 

@@ -14,6 +14,8 @@ pub(crate) struct DataDir {
     pub(crate) model_calls: PathBuf,
     /// The same for audit records.
     pub(crate) audit_spool: PathBuf,
+    /// The last 14 days of its metrics; may be deleted.
+    pub(crate) recent_metrics: PathBuf,
     /// This node's own key for audit checkpoints.
     pub(crate) cosigner_key: PathBuf,
 }
@@ -25,6 +27,7 @@ impl DataDir {
             master_key: root.join("keys").join("master.key"),
             audit_spool: root.join("audit-spool"),
             cosigner_key: root.join("keys").join("cosigner.key"),
+            recent_metrics: root.join("recent-metrics.jsonl"),
             workspaces: root.join("workspaces"),
             model_calls: root.join("model-calls.journal"),
         }

@@ -97,7 +97,7 @@ impl Rpc {
         // an attachment has no end
         curl.args([
             "--max-time",
-            if self.0.ends_with("/Attach") {
+            if self.0.ends_with("/Attach") || self.0.ends_with("/Watch") {
                 "3"
             } else {
                 "60"

@@ -26,11 +26,15 @@ pub(crate) struct Company {
 
 impl Company {
     pub(crate) fn start(nodes: usize, config: &str) -> Result<Self> {
+        Self::start_as(&aiex_tests::binary("aiex-node")?, nodes, config)
+    }
+
+    pub(crate) fn start_as(program: &Path, nodes: usize, config: &str) -> Result<Self> {
         let _turn = (nodes > 1).then(|| TURN.lock().unwrap_or_else(PoisonError::into_inner));
         let home = tempfile::tempdir()?;
         let (project, cluster) = (
             mix_project(home.path(), "shop")?,
-            Cluster::start(home.path(), nodes, Some(config))?,
+            Cluster::start_as(program, home.path(), nodes, Some(config))?,
         );
         let admin = CommandLine::new(home.path(), &project, cluster.nodes.first())?;
         aiex_tests::wait_until("every node has every shard", WITHIN, || {

@@ -284,3 +284,9 @@ fn a_ci_job_exchanges_its_id_token_for_a_short_one() -> Result<()> {
     assert_has(&exchange("twin")?.stderr, "another account");
     Ok(())
 }
+
+#[test]
+fn a_browser_signs_on_renews_and_signs_out() -> Result<()> {
+    let (_provider, company) = IdentityProvider::start(1, "token_ms = 10000")?;
+    crate::console::in_browser(&company, "sign_on.mjs", &[])
+}

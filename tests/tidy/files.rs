@@ -215,3 +215,15 @@ fn tasks_are_spawned_in_one_file_per_crate() -> Result<()> {
     );
     Ok(())
 }
+
+#[test]
+fn pages_escape_everything() -> Result<()> {
+    for name in rust_files()?.iter().filter(|name| !is_test_code(name)) {
+        let text = read(name)?;
+        assert!(
+            !text.contains("PreEscaped") && !text.contains("fn render_to"),
+            "{name} writes unescaped HTML"
+        );
+    }
+    Ok(())
+}

@@ -1,9 +1,11 @@
 //! The client: one connection to some node, and a method for every unary call of the contract.
 
 mod backup_calls;
+mod console_calls;
 mod security_calls;
 
 pub use backup_calls::BackupEnd;
+pub use console_calls::WatchedSession;
 
 use crate::call::CallIds;
 use crate::endpoints::Endpoints;

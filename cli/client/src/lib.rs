@@ -17,7 +17,7 @@ mod tasks;
 #[cfg(test)]
 mod tests;
 
-pub use client::{BackupEnd, Client, Config, UPLOAD_BATCH_BYTES_MAX};
+pub use client::{BackupEnd, Client, Config, UPLOAD_BATCH_BYTES_MAX, WatchedSession};
 pub use credentials::Token;
 pub use endpoints::{ENDPOINTS_MAX, Endpoints};
 pub use error::Error;

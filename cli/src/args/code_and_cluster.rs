@@ -118,6 +118,7 @@ pub(crate) enum ListWhat {
     Servers,
     /// List the available models
     Models,
+    Refusals(crate::commands::list_refusals::ListRefusals),
     /// List the nodes of the cluster
     Nodes,
     /// List the shards and their leaders
@@ -146,7 +147,12 @@ pub(crate) enum ShowWhat {
     Session(ShowSession),
     Context(ShowContext),
     /// Show the tokens and the cost of a session, turn by turn
-    Cost,
+    Cost {
+        /// List each model call instead of each turn
+        #[arg(long)]
+        steps: bool,
+    },
+    Metrics(crate::commands::show_metrics::ShowMetrics),
     /// Show the changes recorded in a checkpoint
     Checkpoint {
         /// Number or tag

@@ -11,7 +11,7 @@ const HEADINGS: [(&str, &str); 7] = [
         "chat ask explain analyze refactor create update review run",
     ),
     ("Undo and checkpoints", "undo rewind restore compare tag"),
-    ("Inspect", "list show"),
+    ("Inspect", "list show open watch"),
     (
         "Sessions",
         "resume rename fork compact archive unarchive export import replay erase",

@@ -83,7 +83,7 @@ impl Command {
                 | Self::Compact(_)
         );
         let reads = match self {
-            Self::Show(what) => matches!(what, ShowWhat::Cost),
+            Self::Show(what) => matches!(what, ShowWhat::Cost { .. }),
             Self::Review(_) => self.has_session(),
             _ => false,
         };
@@ -102,6 +102,7 @@ impl Command {
             | Self::Run(_)
             | Self::Rewind(_)
             | Self::Attach(_)
+            | Self::Watch(_)
             | Self::Share(_)
             | Self::Steer(_)
             | Self::Cancel(_)
@@ -126,7 +127,7 @@ impl Command {
             Self::List(what) => matches!(what, super::ListWhat::Audit(_)),
             Self::Show(what) => matches!(
                 what,
-                ShowWhat::Session(_) | ShowWhat::Context(_) | ShowWhat::Cost
+                ShowWhat::Session(_) | ShowWhat::Context(_) | ShowWhat::Cost { .. }
             ),
             Self::Review(what) => {
                 matches!(what, super::ReviewWhat::Changes(it) if it.is_of_session())

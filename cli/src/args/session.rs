@@ -155,6 +155,12 @@ pub(crate) struct ListSessions {
     /// Include archived sessions
     #[arg(long)]
     pub(crate) archived: bool,
+    /// The most expensive first
+    #[arg(long)]
+    pub(crate) by_cost: bool,
+    /// The most expensive of one UTC day first, as 2026-12-17
+    #[arg(long, value_name = "DATE")]
+    pub(crate) day: Option<String>,
     /// Maximum number of sessions
     #[arg(long, value_name = "NUMBER", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) limit: u32,

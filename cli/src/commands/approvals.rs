@@ -128,9 +128,17 @@ pub(super) fn request(
             "see: aiex list approvals",
         ));
     }
-    let document = json!({"session_id": session_id, "calls": calls});
+    let console = invocation.call(async |client| super::open_console::console_url(&client).await);
+    let url = console
+        .ok()
+        .map(|it| format!("{it}/approvals/{session_id}"));
+    let document = json!({"session_id": session_id, "calls": calls, "url": url});
     invocation.output.either(&document, |_| {
-        "they will see it in their chat, or with: aiex list approvals".to_owned()
+        let link = url
+            .as_ref()
+            .map(|it| format!("\nor in a browser: {}", printable(it)))
+            .unwrap_or_default();
+        format!("they will see it in their chat, or with: aiex list approvals{link}")
     })?;
     Ok(Exit::Done)
 }

@@ -26,6 +26,8 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
         words: args.search.clone(),
         include_archived: args.archived,
         limit: args.limit,
+        by_cost: args.by_cost,
+        cost_day: args.day.clone().unwrap_or_default(),
         cursor: args.after.clone().unwrap_or_default(),
         ..of_project.unwrap_or_default()
     };
@@ -38,6 +40,9 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
         document["next_cursor"] = page.next_cursor.clone().into();
     }
     invocation.output.either(&document, |theme| {
+        if args.by_cost || args.day.is_some() {
+            return costs(&sessions, args.day.as_ref(), theme);
+        }
         let zone = time_zone();
         let rows: Vec<[String; 5]> = sessions
             .iter()
@@ -75,4 +80,29 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
         invocation.output.note("there may be more: nodes older than 0.3.0 have no paging and search only their newest 1,000 sessions");
     }
     Ok(Exit::Done)
+}
+
+fn costs(
+    sessions: &[aiex_proto::v1::SessionSummary],
+    day: Option<&String>,
+    theme: crate::theme::Theme,
+) -> String {
+    let rows = sessions.iter().map(|session| {
+        let cost = session
+            .cost
+            .as_ref()
+            .and_then(|it| day.map_or(Some(&it.micro_usd), |day| it.days.get(day)));
+        [
+            session.session_id.clone(),
+            crate::cost::amount(cost.copied()),
+            session.owner.clone(),
+            session.title.clone(),
+        ]
+    });
+    table(
+        ["SESSION", "COST", "OWNER", "TITLE"],
+        &Vec::from_iter(rows),
+        "no session has a recorded cost",
+        theme,
+    )
 }

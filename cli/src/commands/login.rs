@@ -16,7 +16,6 @@ use aiex_proto::v1::{
 use browser_callback::BrowserCallback;
 use serde_json::json;
 use std::io::Read as _;
-use std::process::Stdio;
 use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(600);
@@ -173,17 +172,7 @@ async fn in_browser(invocation: &Invocation, client: &Client) -> Result<Login, E
         printable(&begun.url)
     ));
     if invocation.environment.stdin_is_terminal && begun.url.starts_with("https://") {
-        let mut opener = tokio::process::Command::new(if cfg!(target_os = "macos") {
-            "open"
-        } else {
-            "xdg-open"
-        });
-        let _the_address_was_shown = opener
-            .arg(&begun.url)
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
+        crate::browser::open(&begun.url);
     }
     let request = FinishSignOnRequest {
         code: callback.code(&begun.code).await?,

@@ -23,8 +23,11 @@ struct TurnCost {
     is_complete: bool,
 }
 
-pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
+pub(super) fn run(invocation: &Invocation, by_step: bool) -> Result<Exit, Error> {
     let session_id = invocation.session_id(None)?;
+    if by_step {
+        return steps(invocation, &session_id);
+    }
     let (turns, prices) = invocation.call(async |client| {
         Ok((
             turns(&client, &session_id).await?,
@@ -51,7 +54,17 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         let rows = Vec::from_iter(turns.iter().map(row));
         let why = total.map_or(
             "; a price or token count is missing, see: aiex list prices",
-            |_| ", at today's prices",
+            |_| {
+                if turns
+                    .iter()
+                    .flat_map(|it| it.replies.usage.values())
+                    .all(|it| it.micro_usd.is_some())
+                {
+                    ""
+                } else {
+                    ", at today's prices"
+                }
+            },
         );
         let table = table(
             ["TURN", "IN", "OUT", "COST", "REQUEST"],
@@ -61,6 +74,45 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         );
         format!("{table}\n\ntotal: {}{why}", amount(total))
     })?;
+    Ok(Exit::Done)
+}
+
+fn steps(invocation: &Invocation, session_id: &str) -> Result<Exit, Error> {
+    let (_, events) = invocation.call(async |client| whole(&client, session_id, 0).await)?;
+    let mut listed = Vec::new();
+    let mut rows = Vec::new();
+    for (seq, event) in known(&events) {
+        if let Event::ModelReplied {
+            turn,
+            usage,
+            provider,
+            ..
+        } = event
+            && provider != "offline"
+        {
+            listed.push(
+                json!({"seq": seq, "turn": turn, "usage": usage, "micro_dollars": usage.micro_usd}),
+            );
+            rows.push([
+                turn.to_string(),
+                seq.to_string(),
+                usage.input_tokens.to_string(),
+                usage.output_tokens.to_string(),
+                amount(usage.micro_usd),
+            ]);
+        }
+    }
+    invocation.output.either(
+        &json!({"session_id": session_id, "steps": listed}),
+        |theme| {
+            table(
+                ["TURN", "EVENT", "IN", "OUT", "COST"],
+                &rows,
+                "no model calls",
+                theme,
+            )
+        },
+    )?;
     Ok(Exit::Done)
 }
 

@@ -75,9 +75,10 @@ impl ClusterView {
             paused: table.paused,
             answered_by: self.here.to_string(),
             nodes,
+            shards,
             ..v1::ClusterStatus::default()
         };
-        (cluster.health, cluster.reasons) = health(&cluster);
+        crate::cluster_health::assess(&mut cluster);
         cluster
     }
 
@@ -228,52 +229,6 @@ fn names<'a>(nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {
 
 fn is_silent(node: &v1::NodeStatus) -> bool {
     matches!(node.state.as_str(), "suspect" | "dead")
-}
-
-/// One word for the cluster, and a sentence for each reason, the worst first.
-fn health(cluster: &v1::ClusterStatus) -> (String, Vec<String>) {
-    let mut reasons = Vec::new();
-    if !cluster.quorum {
-        let node = &cluster.answered_by;
-        reasons.push(format!("{node} cannot reach a majority of the nodes"));
-    }
-    if !cluster.shards_without_leader.is_empty() {
-        let shards = counted(
-            cluster.shards_without_leader.len(),
-            "shard has",
-            "shards have",
-        );
-        reasons.push(format!("{shards} no leader: sessions there are blocked"));
-    }
-    let waits = !reasons.is_empty();
-    let silent = cluster.nodes.iter().filter(|node| is_silent(node));
-    reasons.extend(silent.map(|node| format!("{} does not answer", node.node_id)));
-    for node in &cluster.nodes {
-        reasons.extend(
-            node.problems
-                .iter()
-                .map(|it| format!("{}: {it}", node.node_id)),
-        );
-    }
-    if !cluster.shards_under_replicated.is_empty() {
-        let shards = counted(
-            cluster.shards_under_replicated.len(),
-            "shard has",
-            "shards have",
-        );
-        reasons.push(format!("{shards} too few live replicas"));
-    }
-    let word = match (waits, reasons.is_empty()) {
-        (true, _) => "unavailable",
-        (_, false) => "degraded",
-        _ => "healthy",
-    };
-    (word.to_owned(), reasons)
-}
-
-fn counted(count: usize, one: &str, more: &str) -> String {
-    let what = if count == 1 { one } else { more };
-    format!("{count} {what}")
 }
 
 #[cfg(test)]

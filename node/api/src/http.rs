@@ -1,5 +1,6 @@
 //! Plain HTTP: what probes and scrapers ask, what people's own tools ask models, and questions without gRPC.
 
+mod console;
 pub(crate) mod gateway;
 mod mcp;
 pub(crate) mod operations;
@@ -22,13 +23,16 @@ use tower::ServiceExt;
 /// Everything that the client port answers. `contract` is the router of the client contract, with its layers.
 pub(crate) fn client_port(services: Arc<Services>, contract: Router) -> Router {
     let auditor = CallAuditor::new(&services);
+    let console = console::router(&services, contract.clone(), Arc::clone(&auditor));
     let bodies = gateway::room_for_bodies();
     let questions = turns::router(Arc::clone(&services), contract.clone(), Arc::clone(&bodies));
     let plain = questions
         .merge(mcp::router(Arc::clone(&services)))
         .merge(gateway::router(services, bodies));
-    by_protocol(contract, plain.layer(map_response(not_for_browsers)))
-        .layer(from_fn_with_state(auditor, audit))
+    console.merge(
+        by_protocol(contract, plain.layer(map_response(not_for_browsers)))
+            .layer(from_fn_with_state(auditor, audit)),
+    )
 }
 
 /// Describes plain HTTP on both ports, as OpenAPI 3.1.

@@ -3,6 +3,7 @@
 //! Converts and authorizes; decides nothing. Inner services are reached through their handles only.
 
 mod client_tls;
+mod cluster_health;
 mod cluster_view;
 mod connections;
 mod convert;
@@ -13,6 +14,7 @@ mod http;
 mod inspection;
 mod layers;
 mod metrics;
+mod metrics_recording;
 mod node_problems;
 mod owner_routing;
 mod relay;

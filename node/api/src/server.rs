@@ -10,6 +10,7 @@ use crate::grpc::cluster_service::ClusterService;
 use crate::grpc::history_service::HistoryService;
 use crate::grpc::key_service::KeyService;
 use crate::grpc::node_keys_service::NodeKeysService;
+use crate::grpc::node_metrics_service::NodeMetricsService;
 use crate::grpc::note_service::NoteService;
 use crate::grpc::policy_service::PolicyService;
 use crate::grpc::session_service::SessionService;
@@ -26,6 +27,7 @@ use crate::workspace_replication::Copies;
 use crate::{connections, tasks};
 use aiex_proto::FILE_DESCRIPTOR_SET;
 use aiex_proto::peer::v1::node_keys_server::{self, NodeKeysServer};
+use aiex_proto::peer::v1::node_metrics_server::{self, NodeMetricsServer};
 use aiex_proto::peer::v1::workspace_copies_server::{SERVICE_NAME, WorkspaceCopiesServer};
 use aiex_proto::v1::admin_server::AdminServer;
 use aiex_proto::v1::audit_server::AuditServer;
@@ -68,6 +70,10 @@ pub async fn serve_clients(
     for work in aiex_governance::background_work(&services.parts) {
         services.spawn(work);
     }
+    tasks::spawn(
+        &services.tracker,
+        crate::metrics_recording::record(Arc::clone(&services)),
+    );
     let contract = client_router(Arc::clone(&services)).await?;
     let tls = services.client_tls.clone();
     if let Some(tls) = &tls {
@@ -109,6 +115,10 @@ pub async fn peer_routes(services: Arc<Services>) -> Result<Routes, crate::Error
     let path = format!("/{SERVICE_NAME}/{{*call}}");
     let copies = Router::new()
         .route_service(&path, copies)
+        .route_service(
+            &format!("/{}/{{*call}}", node_metrics_server::SERVICE_NAME),
+            NodeMetricsServer::new(NodeMetricsService(Arc::clone(&services))),
+        )
         .route_service(
             &format!("/{}/{{*call}}", node_keys_server::SERVICE_NAME),
             NodeKeysServer::new(NodeKeysService(Arc::clone(&services))),

@@ -17,6 +17,8 @@ use tokio_util::task::TaskTracker;
 pub struct Services {
     pub parts: Arc<NodeParts>,
     pub metrics: aiex_telemetry::MetricsText,
+    pub recent: aiex_recent_metrics::RecentMetrics,
+    pub console: aiex_console::Config,
     pub readiness: Readiness,
     /// Cancelled when the node stops: streams end with a hint to attach again.
     pub stopping: CancellationToken,
@@ -87,6 +89,8 @@ impl Services {
         Self {
             parts: Arc::new(parts),
             metrics,
+            recent: Default::default(),
+            console: Default::default(),
             readiness: Readiness::default(),
             stopping: CancellationToken::new(),
             last_call: CancellationToken::new(),

@@ -9,7 +9,8 @@ use tracing::Span;
 const SLOW_FROM_MS: u64 = 500;
 const KEPT: usize = 32;
 /// Calls that last for as long as their caller wants.
-const LONG_BY_NATURE: [&str; 5] = [
+const LONG_BY_NATURE: [&str; 6] = [
+    "History/Watch",
     "Sessions/Attach",
     "Notes/Add",
     "Admin/Backup",

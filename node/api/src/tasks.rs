@@ -10,6 +10,7 @@
 //! | cluster settings, key rotation, certificate, the node's problems | the services | never by themselves; a rotation may be cut between any two steps |
 //! | audit spool, sinks, retention and admissions, freshness of tokens, key service | the services | never by themselves |
 //! | sealing of older files of projects | the services | when all are sealed |
+//! | recording of metrics, signals for the console | the services | never by themselves |
 //! | health notice | the services | when watchers were told that the node drains |
 
 use std::future::Future;

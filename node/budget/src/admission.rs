@@ -33,6 +33,7 @@ struct Admission {
     /// The budgets that bind it.
     names: Vec<(Vec<u8>, Name)>,
     quote: Quote,
+    has_price: bool,
     /// See [`Reservation::output_limit`].
     output_limit: Option<u64>,
 }
@@ -57,6 +58,25 @@ impl Meter for Budgets {
 }
 
 impl Budgets {
+    /// Counts a call of a route if a budget or the policy refused it.
+    pub fn count_refusal(&self, user: &str, team: String, route: &str, error: &aiex_llm::Error) {
+        let mut figures = Figures::default();
+        match error.kind {
+            ErrorKind::Budget { .. } | ErrorKind::Limit { .. } => figures.refused_by_budget = 1,
+            ErrorKind::Forbidden => figures.refused_by_policy = 1,
+            _ => return,
+        }
+        let row = Row {
+            day: day_number((self.inner.now_unix_ms)()),
+            user: user.to_owned(),
+            team,
+            model: route.to_owned(),
+            target: String::new(),
+        };
+        self.inner.journal.add(row, figures);
+        self.inner.ended.notify_one();
+    }
+
     /// As [`Meter::reserve`], for a caller that has a thread for files and writes the attempt's line there.
     ///
     /// # Errors
@@ -78,6 +98,7 @@ impl Budgets {
                 return Err(unpriced::refused(name, &intent.target));
             }
         }
+        let has_price = price.is_some();
         let quote = Quote::new(price.unwrap_or_default(), &intent);
         let (reserved, output_limit) = self.reserve_most(&intent, &names, &quote).await?;
         let row = Row {
@@ -97,6 +118,7 @@ impl Budgets {
             held: Some((reserved, entry)),
             names,
             quote,
+            has_price,
             output_limit,
         };
         Ok((Box::new(admission), line))
@@ -207,6 +229,11 @@ impl Budgets {
 }
 
 impl Reservation for Admission {
+    fn cost(&self, bill: &Bill) -> Option<u64> {
+        self.has_price
+            .then(|| self.quote.figures(bill, 0).micro_usd)
+    }
+
     fn output_limit(&self) -> Option<u64> {
         self.output_limit
     }

@@ -91,6 +91,15 @@ impl Journal {
         lock(&self.0.unwritten).push(JournalLine::Closed { id, row, figures });
     }
 
+    /// Counts something that was no attempt. No attempt has the id 0.
+    pub(crate) fn add(&self, row: Row, figures: Figures) {
+        lock(&self.0.unwritten).push(JournalLine::Closed {
+            id: 0,
+            row,
+            figures,
+        });
+    }
+
     /// Returns what the cluster should hear next, once it is safe on this disk.
     pub(crate) async fn next_report(&self) -> Option<Addition> {
         let file = Arc::clone(&self.0);

@@ -41,6 +41,15 @@ pub struct Figures {
     pub uncertain_micro_usd: u64,
     /// What they may have cost beyond the estimate, at most.
     pub margin_micro_usd: u64,
+    /// Calls that were never sent. They have rows of their own, without a target.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub refused_by_budget: u64,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub refused_by_policy: u64,
+}
+
+const fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 /// One row of what was used.
@@ -100,6 +109,8 @@ impl Figures {
             self.uncertain_calls,
             self.uncertain_micro_usd,
             self.margin_micro_usd,
+            self.refused_by_budget,
+            self.refused_by_policy,
         ];
         (row.key(), figures.to_vec())
     }
@@ -115,6 +126,8 @@ impl Figures {
             uncertain_calls: figure(5),
             uncertain_micro_usd: figure(6),
             margin_micro_usd: figure(7),
+            refused_by_budget: figure(8),
+            refused_by_policy: figure(9),
         }
     }
 }
@@ -130,6 +143,8 @@ impl AddAssign for Figures {
             (&mut self.uncertain_calls, more.uncertain_calls),
             (&mut self.uncertain_micro_usd, more.uncertain_micro_usd),
             (&mut self.margin_micro_usd, more.margin_micro_usd),
+            (&mut self.refused_by_budget, more.refused_by_budget),
+            (&mut self.refused_by_policy, more.refused_by_policy),
         ] {
             *sum = sum.saturating_add(figure);
         }
@@ -168,6 +183,8 @@ mod tests {
             uncertain_calls: 6,
             uncertain_micro_usd: 7,
             margin_micro_usd: 8,
+            refused_by_budget: 9,
+            refused_by_policy: 10,
         };
         let usage = UsageRow {
             row: row(20_439, "ana"),

@@ -85,13 +85,28 @@ pub struct Usage {
     pub cache_write_tokens: u64,
     #[serde(default)]
     pub thinking_tokens: u64,
+    /// What it cost at the prices of its time. `None`: the model had no price, or a release before 0.3.0 made the call.
+    /// Without tokens it is an estimate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub micro_usd: Option<u64>,
 }
 
 impl Usage {
-    /// Sums two calls; saturates instead of wrapping.
+    /// False when the provider reported nothing.
+    pub const fn has_tokens(&self) -> bool {
+        self.input_tokens > 0 || self.output_tokens > 0
+    }
+
+    /// Sums two calls; saturates instead of wrapping. The cost is known only if that of both is.
     #[must_use]
     pub const fn plus(self, other: Self) -> Self {
         Self {
+            micro_usd: match (self.micro_usd, other.micro_usd) {
+                (Some(one), Some(other)) => Some(one.saturating_add(other)),
+                (None, cost) if !self.has_tokens() => cost,
+                (cost, None) if !other.has_tokens() => cost,
+                _ => None,
+            },
             input_tokens: self.input_tokens.saturating_add(other.input_tokens),
             output_tokens: self.output_tokens.saturating_add(other.output_tokens),
             cache_read_tokens: self

@@ -31,6 +31,11 @@ struct PermittedTarget {
 }
 
 impl Meter for AuditedMeter {
+    fn failed(&self, payer: &Payer, route: &str, error: &Error) {
+        let team = self.policy.team_of(&payer.user).unwrap_or_default();
+        self.budgets.count_refusal(&payer.user, team, route, error);
+    }
+
     fn permit(&self, payer: &Payer, target: &str) -> Result<Option<Box<dyn Meter>>, Error> {
         Ok(Some(Box::new(self.decide(payer, target)?)))
     }
@@ -173,6 +178,10 @@ impl AuditedAttempt {
 }
 
 impl Reservation for AuditedAttempt {
+    fn cost(&self, bill: &Bill) -> Option<u64> {
+        self.reservation.as_ref()?.cost(bill)
+    }
+
     fn output_limit(&self) -> Option<u64> {
         self.reservation.as_ref()?.output_limit()
     }

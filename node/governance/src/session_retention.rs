@@ -104,7 +104,7 @@ async fn own_older_than(
 ) -> Result<Vec<SessionId>, Refusal> {
     let (mut found, moment) = (Vec::new(), moment_before(days));
     let mut after = (days > 0.0).then(|| ListPlace {
-        updated_unix_ms: Reverse(moment),
+        rank: Reverse(moment),
         session: SessionId::from_bytes([0; 16]),
     });
     while after.is_some() {

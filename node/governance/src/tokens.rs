@@ -4,6 +4,7 @@
 //! whatever runs in a token's name is looked at again, too. A node that is cut off hears when it is connected again:
 //! until then nothing is written through it, and after `cluster.isolation_ms_max` it believes no token.
 
+mod console;
 mod people;
 
 use crate::Refusal;
@@ -77,15 +78,22 @@ impl TokenDirectory {
         self.heard.send_replace(change);
     }
 
+    /// A number that grows with every change of tokens, policy or teams.
+    pub fn revision(&self) -> u64 {
+        *self.heard.borrow()
+    }
+
     /// Tells who presents a token.
     pub async fn authenticate(&self, text: &str) -> Result<Principal, Refusal> {
         let presented = PresentedToken::parse(text).map_err(unbelieved)?;
         let record = self.record(presented.id()).await?;
         let mut principal = verify(&record, &presented, self.clock.now_unix_ms());
         // another node may have renewed it a moment ago
-        if let (Err(aiex_security::Error::TokenUnknown), Some(_)) = (&principal, &record.sign_on)
+        if matches!(principal, Err(aiex_security::Error::TokenUnknown))
+            && (record.sign_on.is_some() || record.parent.is_some())
             && let Some((newest, _)) = Box::pin(self.find(presented.id())).await?
         {
+            let newest = Box::pin(self.within_parent(newest)).await?;
             principal = verify(&newest, &presented, self.clock.now_unix_ms());
         }
         let principal = principal.map_err(|error| {
@@ -156,12 +164,14 @@ impl TokenDirectory {
         }
     }
 
-    async fn record(&self, token_id: &str) -> Result<TokenRecord, Refusal> {
+    /// The record of a token as this node believes it.
+    pub async fn record(&self, token_id: &str) -> Result<TokenRecord, Refusal> {
         let heard = *self.heard.borrow();
         if let Some(record) = self.remembered(token_id, heard) {
             return Ok(record);
         }
         let record = Box::pin(self.look_up(token_id)).await?;
+        let record = Box::pin(self.within_parent(record)).await?;
         self.meet(&record);
         self.remember(record.clone(), heard);
         Ok(record)
@@ -273,6 +283,7 @@ impl TokenDirectory {
         // an administrator whose login has expired signs on again
         let opens = |record: &&TokenRecord| {
             record.roles.contains(&AccessRole::Admin)
+                && record.parent.is_none()
                 && (record.still_valid(now).is_ok() || record.sign_on.is_some() && !record.revoked)
         };
         let opening: Vec<_> = records.iter().filter(opens).collect();

@@ -2,7 +2,7 @@
 //!
 //! It lives in a node's memory only: on disk, projects and owners stay sealed with the key of each session.
 
-use aiex_session::{ListPlace, SessionId, SessionQuery, SessionSummary};
+use aiex_session::{ListOrder, ListPlace, SessionId, SessionQuery, SessionSummary};
 use std::collections::{BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -20,7 +20,8 @@ pub(crate) struct SessionIndex {
 #[derive(Clone, Copy, Hash)]
 enum Activity {
     Waiting,
-    Open,
+    Running,
+    Idle,
     Archived,
 }
 
@@ -42,14 +43,28 @@ impl SessionIndex {
     pub(crate) fn candidates(&self, query: &SessionQuery) -> Vec<(SessionId, Arc<SessionSummary>)> {
         let activities: &[Activity] = match (query.only_waiting, query.include_archived) {
             (true, _) => &[Activity::Waiting],
-            (false, false) => &[Activity::Waiting, Activity::Open],
-            (false, true) => &[Activity::Waiting, Activity::Open, Activity::Archived],
+            _ if query.only_in_turn => &[Activity::Waiting, Activity::Running],
+            (false, false) => &[Activity::Waiting, Activity::Running, Activity::Idle],
+            (false, true) => &[
+                Activity::Waiting,
+                Activity::Running,
+                Activity::Idle,
+                Activity::Archived,
+            ],
         };
         let mut found = Vec::new();
-        for project in each_or_any(&query.projects) {
+        let projects = if query.order == ListOrder::LastChanged {
+            &query.projects[..]
+        } else {
+            &[]
+        };
+        for project in each_or_any(projects) {
             for subject in each_or_any(&query.subjects) {
                 for activity in activities {
-                    let under = self.under(heading(project, subject, *activity), query.after);
+                    let under = self.under(
+                        heading(project, subject, *activity, query.order),
+                        query.after,
+                    );
                     let matching =
                         under.filter(|(session, summary)| query.matches(*session, summary));
                     let page = matching.take(query.limit.saturating_add(1));
@@ -66,7 +81,7 @@ impl SessionIndex {
         from: Option<ListPlace>,
     ) -> impl Iterator<Item = (SessionId, &Arc<SessionSummary>)> {
         let first = from.unwrap_or(ListPlace {
-            updated_unix_ms: std::cmp::Reverse(i64::MAX),
+            rank: std::cmp::Reverse(i64::MAX),
             session: SessionId::from_bytes([0; 16]),
         });
         let entries = self.order.range((heading, first)..);
@@ -85,20 +100,38 @@ fn entries(session: SessionId, summary: &SessionSummary) -> Vec<(u64, ListPlace)
     let activity = match summary.state() {
         "waiting" => Activity::Waiting,
         "archived" => Activity::Archived,
-        _ => Activity::Open,
+        "running" => Activity::Running,
+        _ => Activity::Idle,
     };
-    let place = ListPlace::of(session, summary);
-    let subjects = summary.subjects().map(Some).chain([None]);
-    let of_subject = |subject: Option<String>| {
-        [None, Some(&*summary.project)]
-            .map(|project| (heading(project, subject.as_deref(), activity), place))
-    };
-    subjects.flat_map(of_subject).collect()
+    // costs are not indexed by project, which would double their memory
+    let lists = [
+        (None, ListOrder::LastChanged),
+        (Some(&*summary.project), ListOrder::LastChanged),
+        (None, ListOrder::Cost),
+    ];
+    let days = summary
+        .spending
+        .days
+        .keys()
+        .map(|day| (None, ListOrder::CostOnDay(*day)));
+    let mut entries = Vec::new();
+    for subject in summary.subjects().map(Some).chain([None]) {
+        for (project, order) in lists.into_iter().chain(days.clone()) {
+            let under = |place| (heading(project, subject.as_deref(), activity, order), place);
+            entries.extend(order.place(session, summary).map(under));
+        }
+    }
+    entries
 }
 
 /// Two headings with one hash only cost time: every candidate is held against the query.
-fn heading(project: Option<&str>, subject: Option<&str>, activity: Activity) -> u64 {
+fn heading(
+    project: Option<&str>,
+    subject: Option<&str>,
+    activity: Activity,
+    order: ListOrder,
+) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (project, subject, activity).hash(&mut hasher);
+    (project, subject, activity, order).hash(&mut hasher);
     hasher.finish()
 }

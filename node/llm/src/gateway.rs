@@ -246,7 +246,8 @@ impl Gateway {
         payer: &Payer,
     ) -> Result<(Vec<Arc<Target>>, CallMeters<'_>), Error> {
         let mut targets = self.inner.targets_of(model)?;
-        let meters = CallMeters::permit(&*self.meter, payer, &mut targets)?;
+        let meters = CallMeters::permit(&*self.meter, payer, &mut targets)
+            .inspect_err(|error| self.meter.failed(payer, model, error))?;
         Ok((targets, meters))
     }
 

@@ -101,6 +101,9 @@ pub trait Meter: Send + Sync + 'static {
         Ok(None)
     }
 
+    /// Learns of a call that no target of its route answered.
+    fn failed(&self, _payer: &Payer, _route: &str, _error: &Error) {}
+
     /// Learns of a request that is about to leave and costs nothing; an error keeps it here.
     fn announce(&self, _intent: Intent) -> BoxFuture<'_, Result<(), Error>> {
         future::ready(Ok(())).boxed()
@@ -117,6 +120,11 @@ pub trait Meter: Send + Sync + 'static {
 pub trait Reservation: Send + 'static {
     /// The output limit that a request without one must be sent with, because no more is reserved.
     fn output_limit(&self) -> Option<u64> {
+        None
+    }
+
+    /// What the bill comes to, in millionths of a dollar; `None` without a price.
+    fn cost(&self, _: &Bill) -> Option<u64> {
         None
     }
 

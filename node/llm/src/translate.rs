@@ -184,6 +184,7 @@ pub(crate) fn answer(reply: Reply) -> Result<UnnamedReply, Error> {
             cache_read_tokens: reply.usage.cache_read,
             cache_write_tokens: reply.usage.cache_write,
             thinking_tokens: reply.usage.thinking,
+            micro_usd: None,
         },
     })
 }

@@ -6,3 +6,19 @@ pub use aiex_contract::ErrorCode;
 pub const CODE_HEADER: &str = "aiex-code";
 /// Metadata key that carries the hint for the person, percent-encoded UTF-8.
 pub const HINT_HEADER: &str = "aiex-hint-bin";
+
+/// The status that a code has over plain HTTP.
+pub const fn http_status(code: ErrorCode) -> u16 {
+    match code {
+        ErrorCode::InvalidArgument => 400,
+        ErrorCode::Unauthenticated => 401,
+        ErrorCode::PermissionDenied | ErrorCode::ApprovalDenied => 403,
+        ErrorCode::NotFound => 404,
+        ErrorCode::Conflict => 409,
+        ErrorCode::VerificationFailed => 422,
+        ErrorCode::LimitReached | ErrorCode::BudgetReached => 429,
+        ErrorCode::ProviderFailed => 502,
+        ErrorCode::Unavailable => 503,
+        ErrorCode::Internal => 500,
+    }
+}

@@ -53,7 +53,7 @@ macro_rules! actions {
 
 actions! {
     /// Reads a session's content.
-    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext", "History/ReadEvents"];
+    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext", "History/ReadEvents", "History/Watch", "History/ShowCode"];
     /// Prompts, answers and tool results within a session.
     SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update", "Notes/Add"];
     /// Starts a session.
@@ -73,7 +73,7 @@ actions! {
     /// Indexes and searches a project's files.
     WorkspaceRead = "workspace.read" ["Workspaces/Index", "Workspaces/Search", "Policies/DecideCall"];
     /// Sees nodes and shards.
-    ClusterRead = "cluster.read" ["Cluster/ShowNode", "Cluster/ListNodes", "Cluster/ListShards", "Cluster/ShowCluster"];
+    ClusterRead = "cluster.read" ["Cluster/ShowNode", "Cluster/ListNodes", "Cluster/ListShards", "Cluster/ShowCluster", "Cluster/ShowMetrics"];
     /// Drains and decommissions nodes, and changes what holds for all.
     ClusterOperate = "cluster.operate" ["Cluster/DrainNode", "Cluster/DecommissionNode", "Cluster/SetCluster", "Cluster/InspectNode", "Budgets/ReleaseBudgets"];
     /// Takes a copy of the whole cluster, its contents encrypted.
@@ -120,6 +120,8 @@ actions! {
     PolicyRead = "policy.read" ["Policies/GetPolicy"];
     /// Tries and sets it.
     PolicyWrite = "policy.write" ["Policies/SetPolicy", "Policies/TryPolicy"];
+    /// Makes a one-time link to the console, or uses one.
+    ConsoleOpen = "console.open" ["Admin/CreateTicket", "Admin/RedeemTicket"];
     /// Reads metrics and diagnostics.
     OperationsRead = "operations.read" [];
 }

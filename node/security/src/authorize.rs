@@ -142,7 +142,7 @@ pub fn reach_of(role: AccessRole, action: Action) -> Option<Scope> {
         (A::TokenList, AccessRole::Auditor) => Some(Any),
         (A::TokenList | A::TokenRevoke, _) => Some(Own),
         (A::AuditRead | A::AuditHold, AccessRole::Auditor | AccessRole::Admin) => Some(Any),
-        (A::AuditRead, _) => Some(Own),
+        (A::AuditRead | A::ConsoleOpen, _) => Some(Own),
         (A::AuditExport, AccessRole::Auditor) | (A::PolicyWrite, AccessRole::Lead) => Some(Any),
         (
             A::PolicyWrite | A::SessionErase | A::MasterKeyReplace | A::AuditKeyReplace,

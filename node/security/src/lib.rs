@@ -20,7 +20,7 @@ mod xaes;
 
 pub use action::{
     Action, AuditExport, AuditHold, AuditKeyReplace, AuditRead, BudgetRead, BudgetSet,
-    ClusterBackup, ClusterOperate, ClusterRead, KeyList, KeyRotate, KeyWrite, Marker,
+    ClusterBackup, ClusterOperate, ClusterRead, ConsoleOpen, KeyList, KeyRotate, KeyWrite, Marker,
     MasterKeyReplace, ModelCall, ModelList, OperationsRead, PolicyRead, PolicyWrite, ProfileRead,
     SessionArchive, SessionCreate, SessionErase, SessionExport, SessionFork, SessionImport,
     SessionList, SessionRead, SessionWrite, TemplateRead, TemplateWrite, TokenCreate, TokenList,

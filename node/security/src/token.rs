@@ -46,6 +46,9 @@ pub struct TokenRecord {
     pub unused_on: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sign_on: Option<SignOnRecord>,
+    /// For a token of the console: the token that it was made from, and ends with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parent: Option<String>,
 }
 
 /// What a token has that an identity provider vouched for.
@@ -66,6 +69,7 @@ impl TokenRecord {
     pub fn renewed(&self, request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
         let mut next = mint_as(self.token_id.clone(), request, now_unix_ms)?;
         next.record.created_unix_ms = self.created_unix_ms;
+        next.record.parent.clone_from(&self.parent);
         let previous = Some((self.hash.clone(), self.expires_unix_ms));
         next.record.sign_on = self.sign_on.clone().map(|sign_on| SignOnRecord {
             previous,
@@ -171,6 +175,7 @@ impl PresentedToken {
             revoked: false,
             unused_on: String::new(),
             sign_on: None,
+            parent: None,
         })
     }
 

@@ -1,7 +1,7 @@
 //! The port through which sessions are kept. Implemented by the journal, and in memory for tests.
 
 use crate::projections::{Projection, SessionSummary};
-use crate::session_query::{SessionPage, SessionQuery, newest_first};
+use crate::session_query::{SessionPage, SessionQuery};
 use crate::shared_past::SharingStore;
 use aiex_audit::AuditRecord;
 use aiex_contract::{Event, Recorded, Seq, SessionId};
@@ -187,7 +187,7 @@ pub trait EventStore: Send + Sync + 'static {
                     found.push((session, summary));
                 }
             }
-            let next = newest_first(&mut found, query.limit);
+            let next = query.cut_page(&mut found);
             Ok(SessionPage {
                 sessions: found,
                 next,

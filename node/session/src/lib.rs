@@ -52,10 +52,10 @@ pub use export::{
 pub use fork::{Forking, Recorder, fork};
 pub use memory_store::MemoryStore;
 pub use projections::{
-    ChangeKind, ChangedFile, FileChanges, ModelUsage, Projection, SessionSummary, Step, TokenUsage,
-    Transcript, TranscriptNote, TurnChanges, TurnTranscript, TurnUsage, project,
+    ChangeKind, ChangedFile, FileChanges, ModelUsage, Projection, SessionSummary, Spending, Step,
+    TokenUsage, Transcript, TranscriptNote, TurnChanges, TurnTranscript, TurnUsage, project,
 };
-pub use session_query::{ListPlace, SessionPage, SessionQuery, SummaryFilter, newest_first};
+pub use session_query::{ListOrder, ListPlace, SessionPage, SessionQuery, SummaryFilter};
 pub use shared_past::{FIRST_SHARED, SharedPast, SharingStore};
 pub use snapshot::{SNAPSHOT_SCHEMA, restore_snapshot, take_snapshot};
 pub use state::{

@@ -2,12 +2,14 @@
 
 mod file_changes;
 mod session_summary;
+mod spending;
 mod token_usage;
 mod transcript;
 
 use aiex_contract::Recorded;
 pub use file_changes::{ChangeKind, ChangedFile, FileChanges, TurnChanges};
 pub use session_summary::SessionSummary;
+pub use spending::Spending;
 pub use token_usage::{ModelUsage, TokenUsage, TurnUsage};
 pub use transcript::{Step, Transcript, TranscriptNote, TurnTranscript};
 

@@ -19,6 +19,9 @@ pub struct SessionQuery {
     pub include_archived: bool,
     /// Only those with a tool call that has no outcome.
     pub only_waiting: bool,
+    /// Only those in a turn, whether or not it waits.
+    pub only_in_turn: bool,
+    pub order: ListOrder,
     pub filter: Option<SummaryFilter>,
     /// Where the page before ended.
     pub after: Option<ListPlace>,
@@ -32,6 +35,8 @@ impl Default for SessionQuery {
             subjects: Vec::new(),
             include_archived: true,
             only_waiting: false,
+            only_in_turn: false,
+            order: ListOrder::LastChanged,
             filter: None,
             after: None,
             limit: usize::MAX,
@@ -39,20 +44,36 @@ impl Default for SessionQuery {
     }
 }
 
-/// A place in the order of lists: the last changed first.
+/// What comes first in a list. An order by cost leaves out the sessions that cost nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum ListOrder {
+    LastChanged,
+    Cost,
+    /// In days since 1970, UTC.
+    CostOnDay(i64),
+}
+
+/// A place in a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ListPlace {
-    pub updated_unix_ms: Reverse<i64>,
+    /// The time of the last change, or the cost.
+    pub rank: Reverse<i64>,
     pub session: SessionId,
 }
 
-impl ListPlace {
-    /// Where a session stands.
-    pub const fn of(session: SessionId, summary: &SessionSummary) -> Self {
-        Self {
-            updated_unix_ms: Reverse(summary.updated_unix_ms),
+impl ListOrder {
+    /// Where a session stands, if it is in such a list.
+    pub fn place(self, session: SessionId, summary: &SessionSummary) -> Option<ListPlace> {
+        let of_cost = |cost: u64| (cost > 0).then(|| i64::try_from(cost).unwrap_or(i64::MAX));
+        let rank = match self {
+            Self::LastChanged => summary.updated_unix_ms,
+            Self::Cost => of_cost(summary.spending.micro_usd)?,
+            Self::CostOnDay(day) => of_cost(*summary.spending.days.get(&day)?)?,
+        };
+        Some(ListPlace {
+            rank: Reverse(rank),
             session,
-        }
+        })
     }
 }
 
@@ -65,10 +86,25 @@ pub struct SessionPage {
 }
 
 impl SessionQuery {
+    /// Sorts and cuts what was found; gives the place of the last one that stays when some were cut.
+    pub fn cut_page<S: Borrow<SessionSummary>>(
+        &self,
+        found: &mut Vec<(SessionId, S)>,
+    ) -> Option<ListPlace> {
+        let place =
+            |(session, summary): &(SessionId, S)| self.order.place(*session, summary.borrow());
+        found.sort_by_key(place);
+        found.dedup_by_key(|(session, _)| *session);
+        let is_cut = found.len() > self.limit;
+        found.truncate(self.limit);
+        found.last().filter(|_| is_cut).and_then(place)
+    }
+
     /// True for a session of this page or a later one.
     pub fn matches(&self, session: SessionId, summary: &SessionSummary) -> bool {
         let is_subject = |subject: String| self.subjects.contains(&subject);
-        self.after < Some(ListPlace::of(session, summary))
+        self.after < self.order.place(session, summary)
+            && (!self.only_in_turn || matches!(summary.state(), "running" | "waiting"))
             && (self.include_archived || summary.state() != "archived")
             && (!self.only_waiting || summary.state() == "waiting")
             && (self.projects.is_empty() || self.projects.contains(&summary.project))
@@ -86,17 +122,4 @@ impl SessionSummary {
             .chain(self.access.members.keys());
         std::iter::once(format!("user:{}", self.owner)).chain(others.cloned())
     }
-}
-
-/// Sorts and cuts what was found; gives the place of the last one that stays when some were cut.
-pub fn newest_first<S: Borrow<SessionSummary>>(
-    found: &mut Vec<(SessionId, S)>,
-    limit: usize,
-) -> Option<ListPlace> {
-    let place = |(session, summary): &(SessionId, S)| ListPlace::of(*session, summary.borrow());
-    found.sort_by_key(place);
-    found.dedup_by_key(|(session, _)| *session);
-    let is_cut = found.len() > limit;
-    found.truncate(limit);
-    found.last().filter(|_| is_cut).map(place)
 }

@@ -148,6 +148,8 @@ pub(crate) enum Measurement {
     Chat,
     /// A checkpoint beside 250,000 files
     Checkpoints,
+    /// Pages in Chromium among 100,000 sessions and events, and 200 open consoles
+    Console,
     /// Analysing files, against bare parsing
     Analysis,
     /// What broken and newly formatted files keep of their functions, of each --project or the corpus
@@ -194,6 +196,7 @@ impl fmt::Display for Measurement {
             Self::Append => "append",
             Self::Resume => "resume",
             Self::Turns => "turns",
+            Self::Console => "console",
             Self::Chat => "chat",
             Self::Checkpoints => "checkpoints",
             Self::Analysis => "analysis",

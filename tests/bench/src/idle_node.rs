@@ -57,15 +57,15 @@ async fn idle(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
 }
 
 /// What an idle node costs.
-struct Idle {
+pub(crate) struct Idle {
     /// Processor time, in percent of a core.
-    percent: f64,
+    pub(crate) percent: f64,
     /// Largest resident memory seen, in MiB.
     resident: f64,
 }
 
 /// Samples the node while nobody asks anything of it: that time passes is what is measured.
-async fn watch(node: &NodeProcess) -> anyhow::Result<Idle> {
+pub(crate) async fn watch(node: &NodeProcess) -> anyhow::Result<Idle> {
     let mut ticks = tokio::time::interval(SAMPLE_EVERY);
     for _ in 0..=SETTLE_SAMPLES {
         ticks.tick().await;

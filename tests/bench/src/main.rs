@@ -11,6 +11,7 @@ mod checkpoints;
 mod closed_loop;
 mod cluster;
 mod command_start;
+mod console;
 mod context;
 mod corpus;
 mod disk_probe;
@@ -136,6 +137,7 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Turns => turns::measure(bench, report),
         Measurement::Chat => chat::measure(bench, report),
         Measurement::Checkpoints => checkpoints::measure(bench, report),
+        Measurement::Console => console::measure(bench, report),
         Measurement::Analysis => analysis_speed::measure(bench, report),
         Measurement::Chunks => parser_damage::measure(bench, report),
         Measurement::Index => indexing::measure(bench, report),

@@ -17,6 +17,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub(crate) struct NodeProcess {
     child: Child,
     operations: String,
+    pub(crate) client: String,
 }
 
 impl NodeProcess {
@@ -63,6 +64,10 @@ impl NodeProcess {
         let node = Self {
             child,
             operations: operations.to_owned(),
+            client: addresses["client"]
+                .as_str()
+                .context("no client address")?
+                .to_owned(),
         };
         let ready = node.get("/readyz").await?;
         ensure!(ready.starts_with("HTTP/1.1 200"), "not ready: {ready}");

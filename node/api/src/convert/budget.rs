@@ -139,3 +139,27 @@ pub(crate) fn usage_to_wire(usage: UsageRow) -> v1::UsageRow {
         margin_micro_usd: figures.margin_micro_usd,
     }
 }
+
+pub(crate) fn refusals_to_wire(UsageRow { row, figures }: UsageRow) -> v1::RefusalRow {
+    v1::RefusalRow {
+        day: day_text(row.day),
+        user: row.user,
+        team: row.team,
+        model: row.model,
+        by_budget: figures.refused_by_budget,
+        by_policy: figures.refused_by_policy,
+    }
+}
+
+pub(crate) fn cost_to_wire(spending: &aiex_session::Spending) -> Option<v1::SessionCost> {
+    let days = spending
+        .days
+        .iter()
+        .filter_map(|(day, cost)| Some((day_text(u32::try_from(*day).ok()?), *cost)));
+    (spending.calls > 0).then(|| v1::SessionCost {
+        micro_usd: spending.micro_usd,
+        calls: spending.calls,
+        unpriced_calls: spending.unpriced_calls,
+        days: days.collect(),
+    })
+}

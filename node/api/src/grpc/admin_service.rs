@@ -10,8 +10,8 @@ use aiex_governance::call_audit::StreamAuditor;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, admin_server::Admin};
 use aiex_security::{
-    AccessRole, ClusterBackup, KeyVersion, NewToken, ProfileRead, TokenCreate, TokenList,
-    TokenRecord, TokenRevoke,
+    AccessRole, Action, ClusterBackup, ConsoleOpen, KeyVersion, NewToken, ProfileRead, Scope,
+    TokenCreate, TokenList, TokenRecord, TokenRevoke, ceiling,
 };
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt};
@@ -127,13 +127,54 @@ impl Admin for AdminService {
         Ok(Response::new(v1::RevokeTokenReply {}))
     }
 
+    async fn create_ticket(
+        &self,
+        request: Request<v1::TicketRequest>,
+    ) -> Result<Response<v1::TicketReply>, Status> {
+        let permit = permit(&request, ConsoleOpen)?;
+        let secret = self
+            .services
+            .tokens
+            .create_ticket(&permit.principal().token_id)
+            .await?;
+        Ok(Response::new(v1::TicketReply { secret }))
+    }
+
+    async fn redeem_ticket(
+        &self,
+        request: Request<v1::TicketRequest>,
+    ) -> Result<Response<v1::TicketReply>, Status> {
+        let permit = permit(&request, ConsoleOpen)?;
+        let secret = self
+            .services
+            .tokens
+            .redeem_ticket(&permit.principal().token_id)
+            .await?;
+        Ok(Response::new(v1::TicketReply { secret }))
+    }
+
     async fn who_am_i(
         &self,
         request: Request<v1::WhoAmIRequest>,
     ) -> Result<Response<v1::WhoAmIReply>, Status> {
         let permit = permit(&request, ProfileRead)?;
         let principal = permit.principal();
+        let record = self.services.tokens.record(&principal.token_id).await?;
+        let actions = Action::ALL.iter().filter_map(|action| {
+            let reach = match ceiling(principal, *action).ok()? {
+                Scope::Own => "own",
+                Scope::Any => "any",
+            };
+            Some((action.to_string(), reach.to_owned()))
+        });
+        let console = &self.services.console;
         Ok(Response::new(v1::WhoAmIReply {
+            actions: actions.collect(),
+            expires_unix_ms: record.expires_unix_ms,
+            is_for_console: record.parent.is_some(),
+            console_url: console
+                .enabled
+                .then(|| console.url.clone().map(String::from).unwrap_or_default()),
             user: principal.user.clone(),
             roles: principal.roles.iter().map(ToString::to_string).collect(),
             token_id: principal.token_id.clone(),

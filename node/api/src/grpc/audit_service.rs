@@ -3,6 +3,7 @@
 use crate::grpc::caller::{permit, session_id};
 use crate::services::Services;
 use aiex_audit::{AuditRecord, OK, RecordId, TILE_WIDTH};
+use aiex_budget::folded_user;
 use aiex_governance::Refusal;
 use aiex_governance::call_audit as audit;
 use aiex_governance::legal_holds::{HOLDS, hold_of, holds};
@@ -179,17 +180,20 @@ impl Audit for AuditService {
         let user = request.into_inner().user;
         audit::describe(|record| record.action = "session.list".to_owned());
         audit::about(&user, json!({}));
+        // providers spell one address in several ways
+        let is_owner: aiex_session::SummaryFilter =
+            Arc::new(move |it| folded_user(&it.owner) == folded_user(&user));
         let mut session_ids = Vec::new();
         let mut after = None;
         loop {
             let query = SessionQuery {
-                subjects: vec![format!("user:{user}")],
+                filter: Some(Arc::clone(&is_owner)),
                 after,
                 limit: 1_000,
                 ..SessionQuery::default()
             };
             let page = self.0.journal.find(query).await.map_err(Refusal::from)?;
-            let owned = page.sessions.iter().filter(|(_, it)| it.owner == user);
+            let owned = page.sessions.iter();
             session_ids.extend(owned.map(|(session, _)| session.to_string()));
             after = page.next;
             if after.is_none() || session_ids.len() >= OWNED_MAX {

@@ -1,8 +1,8 @@
 //! Budgets, prices, teams and usage on the wire.
 
 use crate::convert::budget::{
-    policy_from_wire, price_from_wire, price_to_wire, standing_to_wire, team_to_wire,
-    unpriced_from_wire, usage_to_wire,
+    policy_from_wire, price_from_wire, price_to_wire, refusals_to_wire, standing_to_wire,
+    team_to_wire, unpriced_from_wire, usage_to_wire,
 };
 use crate::grpc::caller::permit;
 use crate::services::Services;
@@ -239,8 +239,10 @@ impl Budgets for BudgetService {
             .map_err(Refusal::from)?
             .into_iter()
             .filter(|usage| permit.covers(&usage.row.user).is_ok());
+        let (refused, sent): (Vec<_>, Vec<_>) = visible.partition(|it| it.row.target.is_empty());
         Ok(Response::new(v1::ShowUsageReply {
-            rows: visible.map(usage_to_wire).collect(),
+            rows: sent.into_iter().map(usage_to_wire).collect(),
+            refusals: refused.into_iter().map(refusals_to_wire).collect(),
         }))
     }
 

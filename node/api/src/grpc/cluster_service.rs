@@ -103,8 +103,25 @@ impl Cluster for ClusterService {
         request: Request<v1::ShowClusterRequest>,
     ) -> Result<Response<v1::ClusterStatus>, Status> {
         permit(&request, ClusterRead)?;
-        let cluster = self.look(&Caller::of(&request)).await?.cluster();
+        let mut cluster = self.look(&Caller::of(&request)).await?.cluster();
+        for problem in &mut cluster.problems {
+            problem.since_unix_ms = self.services.recent.since(&problem.message);
+        }
         Ok(Response::new(cluster))
+    }
+
+    async fn show_metrics(
+        &self,
+        request: Request<v1::ShowMetricsRequest>,
+    ) -> Result<Response<v1::ShowMetricsReply>, Status> {
+        permit(&request, ClusterRead)?;
+        let mut reply =
+            super::node_metrics_service::of_cluster(&self.services, request.get_ref().minutes)
+                .await?;
+        if permit(&request, ClusterOperate).is_err() {
+            reply.slow_calls.clear();
+        }
+        Ok(Response::new(reply))
     }
 
     async fn drain_node(
@@ -176,11 +193,7 @@ impl Cluster for ClusterService {
             health: gateway
                 .health(route)
                 .into_iter()
-                .map(|it| v1::TargetHealth {
-                    target: it.target,
-                    outcome: it.outcome.to_owned(),
-                    age_ms: it.age_ms,
-                })
+                .map(super::node_metrics_service::health_to_wire)
                 .collect(),
         });
         Ok(Response::new(v1::ListModelsReply {
@@ -225,6 +238,18 @@ impl ClusterService {
             let request = relay.request(v1::ShowNodeRequest::default());
             let mut cluster = relay.cluster();
             let answer = timeout(VITALS_WITHIN, cluster.show_node(request)).await;
+            // it takes part in the cluster before it serves
+            if let Ok(Err(status)) = &answer
+                && status.message() == "the node is starting"
+            {
+                return Some((
+                    node,
+                    Vitals {
+                        starting: true,
+                        ..Vitals::default()
+                    },
+                ));
+            }
             let vitals = relay.heard(answer.ok()?).ok()?;
             Some((node, vitals_from_wire(&vitals)))
         });

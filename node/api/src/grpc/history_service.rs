@@ -3,11 +3,12 @@
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::permit;
 use crate::grpc::session_service::SessionService;
+use crate::grpc::{session_code, session_watch};
 use aiex_agent::{EventRange, LIST_SESSIONS_MAX, participant};
 use aiex_governance::Refusal;
 use aiex_proto::v1::{self, find_sessions_request::Relation, history_server::History};
-use aiex_security::{Permit, SessionList, SessionRead};
-use aiex_session::{ListPlace, SessionQuery, SessionSummary, SummaryFilter};
+use aiex_security::{Permit, SessionList, SessionRead, WorkspaceRead};
+use aiex_session::{ListOrder, ListPlace, SessionQuery, SessionSummary, SummaryFilter};
 use std::cmp::Reverse;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
@@ -20,6 +21,29 @@ pub(crate) struct HistoryService(pub(crate) SessionService);
 
 #[tonic::async_trait]
 impl History for HistoryService {
+    type WatchStream = session_watch::Updates;
+
+    async fn watch(
+        &self,
+        request: Request<v1::WatchRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
+        let permit = permit(&request, SessionRead)?;
+        Ok(Response::new(
+            session_watch::watch(self.0.clone(), permit, request.into_inner()).await?,
+        ))
+    }
+
+    async fn show_code(
+        &self,
+        request: Request<v1::ShowCodeRequest>,
+    ) -> Result<Response<v1::ShowCodeReply>, Status> {
+        permit(&request, WorkspaceRead)?;
+        let permit = permit(&request, SessionRead)?;
+        Ok(Response::new(
+            session_code::show(&self.0, &permit, request.into_inner()).await?,
+        ))
+    }
+
     async fn find_sessions(
         &self,
         request: Request<v1::FindSessionsRequest>,
@@ -64,8 +88,18 @@ pub(super) async fn find(
         return Err(Refusal::invalid(message, "name fewer"));
     }
     let (person, relation) = (participant(permit), wanted.relation());
+    let state = wanted.state.as_str();
+    if !["", "idle", "active", "running", "waiting", "archived"].contains(&state) {
+        return Err(Refusal::invalid(
+            format!("{state:.40?} is not a state"),
+            "use idle, active, running, waiting or archived",
+        ));
+    }
     let query = SessionQuery {
         subjects: match relation {
+            Relation::Unspecified if !wanted.owner.is_empty() => {
+                vec![format!("user:{}", wanted.owner)]
+            }
             Relation::Unspecified => Vec::new(),
             Relation::Involved => person.subjects(),
             Relation::Owned => vec![format!("user:{}", person.user)],
@@ -74,19 +108,21 @@ pub(super) async fn find(
             sessions.clone(),
             reader.clone(),
             (relation == Relation::Owned).then_some(person.user),
-            &wanted.words,
+            &wanted,
         )),
         after: place(&wanted.cursor)?,
         limit: match wanted.limit {
             0 => LIST_SESSIONS_MAX,
             limit => limit as usize,
         },
+        order: order(&wanted)?,
         projects: wanted.projects,
-        include_archived: wanted.include_archived,
-        only_waiting: wanted.only_waiting,
+        include_archived: wanted.include_archived || state == "archived",
+        only_waiting: wanted.only_waiting || state == "waiting",
+        only_in_turn: ["active", "running"].contains(&state),
     };
     let page = sessions.services.agent.list(permit, query).await?;
-    let cursor = |place: ListPlace| format!("{}_{}", place.updated_unix_ms.0, place.session);
+    let cursor = |place: ListPlace| format!("{}_{}", place.rank.0, place.session);
     let listed = page.sessions.iter();
     Ok(v1::FindSessionsReply {
         sessions: listed
@@ -101,9 +137,17 @@ fn filter(
     sessions: SessionService,
     reader: Option<Permit<SessionRead>>,
     owner: Option<String>,
-    words: &[String],
+    wanted: &v1::FindSessionsRequest,
 ) -> SummaryFilter {
-    let words: Vec<String> = words.iter().map(|word| word.to_lowercase()).collect();
+    let (named, state) = (wanted.owner.clone(), wanted.state.clone());
+    let is_wanted = move |it: &SessionSummary| {
+        ["", &it.owner].contains(&&*named) && ["", "active", it.state()].contains(&&*state)
+    };
+    let words: Vec<String> = wanted
+        .words
+        .iter()
+        .map(|word| word.to_lowercase())
+        .collect();
     let has_words = move |it: &SessionSummary| {
         if words.is_empty() {
             return true;
@@ -114,7 +158,26 @@ fn filter(
         has_all(&text(it.preview.as_str()))
             && (sessions.may_read(it, reader.as_ref()) || has_all(&text("")))
     };
-    Arc::new(move |it| owner.as_ref().is_none_or(|owner| *owner == it.owner) && has_words(it))
+    Arc::new(move |it| {
+        owner.as_ref().is_none_or(|owner| *owner == it.owner) && is_wanted(it) && has_words(it)
+    })
+}
+
+fn order(wanted: &v1::FindSessionsRequest) -> Result<ListOrder, Refusal> {
+    match wanted.cost_day.as_str() {
+        "" if wanted.by_cost => Ok(ListOrder::Cost),
+        "" => Ok(ListOrder::LastChanged),
+        day => {
+            let start = format!("{day}T00:00:00Z").parse::<jiff::Timestamp>();
+            let start = start.map_err(|_| {
+                Refusal::invalid(
+                    format!("{day:.40?} is not a date"),
+                    "write it as 2026-12-17",
+                )
+            })?;
+            Ok(ListOrder::CostOnDay(start.as_second() / 86_400))
+        }
+    }
 }
 
 fn place(cursor: &str) -> Result<Option<ListPlace>, Refusal> {
@@ -123,7 +186,7 @@ fn place(cursor: &str) -> Result<Option<ListPlace>, Refusal> {
     }
     let place = cursor.split_once('_').and_then(|(time, session)| {
         Some(ListPlace {
-            updated_unix_ms: Reverse(time.parse().ok()?),
+            rank: Reverse(time.parse().ok()?),
             session: session.parse().ok()?,
         })
     });

@@ -1,5 +1,6 @@
 //! Sessions on the wire.
 
+use crate::convert::budget::cost_to_wire;
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::{derived_session_id, permit, session_id};
 use crate::grpc::{history_service, note_service, session_stream};
@@ -369,6 +370,7 @@ impl SessionService {
                 .collect(),
             preview: String::new(),
             awaited_calls: Vec::new(),
+            cost: cost_to_wire(&summary.spending),
         }
     }
 

@@ -145,16 +145,6 @@ fn unread(refusal: aiex_dialect::Refusal) -> Refusal {
 }
 
 pub(crate) fn status(code: ErrorCode) -> StatusCode {
-    match code {
-        ErrorCode::InvalidArgument => StatusCode::BAD_REQUEST,
-        ErrorCode::Unauthenticated => StatusCode::UNAUTHORIZED,
-        ErrorCode::PermissionDenied | ErrorCode::ApprovalDenied => StatusCode::FORBIDDEN,
-        ErrorCode::NotFound => StatusCode::NOT_FOUND,
-        ErrorCode::Conflict => StatusCode::CONFLICT,
-        ErrorCode::VerificationFailed => StatusCode::UNPROCESSABLE_ENTITY,
-        ErrorCode::LimitReached | ErrorCode::BudgetReached => StatusCode::TOO_MANY_REQUESTS,
-        ErrorCode::ProviderFailed => StatusCode::BAD_GATEWAY,
-        ErrorCode::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
-        ErrorCode::Internal => StatusCode::INTERNAL_SERVER_ERROR,
-    }
+    StatusCode::from_u16(aiex_proto::code::http_status(code))
+        .unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
 }

@@ -33,7 +33,7 @@ fn outcome(response: &Response) -> Cow<'static, str> {
     match (code_of(response.headers()), response.status().as_u16()) {
         (_, 403) => DENIED.into(),
         (Some(code), _) => outcome_of_code(code).into(),
-        (_, 200..300) => OK.into(),
+        (_, 200..=399) => OK.into(),
         (_, 401) => "unauthenticated".into(),
         (_, status) => format!("http_{status}").into(),
     }

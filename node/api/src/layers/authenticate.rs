@@ -86,7 +86,7 @@ const fn changes_metadata(action: Action) -> bool {
         | SessionExport | SessionImport | SessionErase | WorkspaceWrite | WorkspaceRead
         | ClusterRead | ClusterBackup | ModelList | ModelCall | TokenList | BudgetRead
         | KeyList | TemplateRead | ProfileRead | AuditRead | AuditExport | PolicyRead
-        | OperationsRead => false,
+        | ConsoleOpen | OperationsRead => false,
     }
 }
 

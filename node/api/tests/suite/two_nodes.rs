@@ -15,11 +15,9 @@ use secrecy::ExposeSecret as _;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::JoinHandle;
-use std::time::Instant;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tonic::Request;
 use tonic::transport::{Channel, Endpoint, Server, server::TcpIncoming};
 

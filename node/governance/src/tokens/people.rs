@@ -22,7 +22,11 @@ impl TokenDirectory {
     /// The roles of a person's valid tokens together; without any, those of the last. A turn outlives its token.
     pub fn roles_of(&self, user: &str) -> BTreeSet<AccessRole> {
         let (people, now) = (self.people.borrow(), self.clock.now_unix_ms());
-        let tokens = people.get(user).into_iter().flatten();
+        let tokens = people
+            .get(user)
+            .into_iter()
+            .flatten()
+            .filter(|it| it.parent.is_none());
         let roles: BTreeSet<_> = tokens
             .clone()
             .filter(|token| token.still_valid(now).is_ok())
@@ -129,7 +133,7 @@ impl TokenDirectory {
         Ok(logins)
     }
 
-    async fn remove(&self, token: &TokenRecord) -> Result<(), Refusal> {
+    pub(super) async fn remove(&self, token: &TokenRecord) -> Result<(), Refusal> {
         let record = self.record_of("token.removed", token);
         let request = uuid::Uuid::now_v7().to_string();
         let removed =

@@ -11,7 +11,7 @@ use crate::sealed_blob::blocking;
 use crate::session_index::SessionIndex;
 use crate::session_keys::OpenedKeys;
 use aiex_coordinator::{ShardId, StateReader};
-use aiex_session::{Seq, SessionId, SessionPage, SessionQuery, SessionSummary, newest_first};
+use aiex_session::{Seq, SessionId, SessionPage, SessionQuery, SessionSummary};
 use futures_util::future::try_join_all;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
@@ -28,11 +28,21 @@ struct Changes {
 type HeadAndSummary = (Seq, Option<SessionSummary>);
 
 impl SessionStore {
+    /// A number that changes when any list may have; `None` below feature level 4, and before a shard's first list.
+    ///
+    /// # Errors
+    /// When a shard cannot be read.
+    pub async fn list_revision(&self) -> Result<Option<u64>, Error> {
+        let shards = (0..self.handle.table().shard_count()).map(ShardId);
+        let counts = try_join_all(shards.map(|shard| self.handle.read(shard, change_feed::count)));
+        Ok(counts.await?.into_iter().sum())
+    }
+
     pub(super) async fn find_sessions(&self, query: SessionQuery) -> Result<SessionPage, Error> {
         let shards = (0..self.handle.table().shard_count()).map(ShardId);
         let of_shards = try_join_all(shards.map(|shard| self.candidates(shard, query.clone())));
         let mut found = of_shards.await?.concat();
-        let next = newest_first(&mut found, query.limit);
+        let next = query.cut_page(&mut found);
         let heads = self
             .heads_of(found.iter().map(|(session, _)| *session).collect())
             .await?;

@@ -76,6 +76,19 @@ pub(super) async fn run<Q: Redactable>(
     targets: Vec<Arc<Target>>,
     question: &Q,
 ) -> Result<(Arc<Target>, Steps<Q>), Error> {
+    let answered = try_targets(inner, meters, targets, question).await;
+    answered.inspect_err(|error| {
+        let intent = question.intent("");
+        meters.usual.failed(&intent.payer, &intent.model, error);
+    })
+}
+
+async fn try_targets<Q: Redactable>(
+    inner: &Arc<GatewayState>,
+    meters: &CallMeters<'_>,
+    targets: Vec<Arc<Target>>,
+    question: &Q,
+) -> Result<(Arc<Target>, Steps<Q>), Error> {
     let seed = question
         .call_id()
         .bytes()
@@ -385,14 +398,14 @@ impl<Q: CallKind> Watch<Q> {
         };
         let now_ms = self.inner.clock.now_ms();
         match step {
-            Ok(step) => {
+            Ok(mut step) => {
                 if let Some(end) = Q::end(&step) {
                     let (ticket, account) = self.open.take()?;
                     if let Ok(usage) = &end {
                         count_tokens(ticket.name(), usage);
                     }
                     settle(ticket, end.as_ref().err(), now_ms);
-                    account.ended(end);
+                    Q::set_cost(&mut step, account.ended(end));
                 }
                 Some(Ok(step))
             }

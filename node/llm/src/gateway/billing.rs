@@ -60,11 +60,11 @@ impl Account {
         self.settle(usage, Outcome::Refused(error));
     }
 
-    /// Ends it as the answer ended.
-    pub(super) fn ended(mut self, end: Result<Usage, Error>) {
+    /// Ends it as the answer ended, and returns its cost.
+    pub(super) fn ended(mut self, end: Result<Usage, Error>) -> Option<u64> {
         match end {
             Ok(usage) if usage.input == 0 && usage.output == 0 => {
-                self.settle(self.estimate(), Outcome::Untold);
+                self.settle(self.estimate(), Outcome::Untold)
             }
             Ok(usage) => {
                 let guessed = [self.guessed_input, self.guessed_output()];
@@ -72,7 +72,7 @@ impl Account {
                 if !usage.is_sum && !self.intent.cost_factors.has_remote_input {
                     self.scale.learn(guessed, [usage.input, usage.output]);
                 }
-                self.settle(usage, Outcome::Answered);
+                self.settle(usage, Outcome::Answered)
             }
             Err(error) => self.settle(self.estimate(), Outcome::Broken(error)),
         }
@@ -95,10 +95,8 @@ impl Account {
         }
     }
 
-    fn settle(&mut self, usage: Usage, outcome: Outcome) {
-        let Some(reservation) = self.reservation.take() else {
-            return;
-        };
+    fn settle(&mut self, usage: Usage, outcome: Outcome) -> Option<u64> {
+        let reservation = self.reservation.take()?;
         self.span.in_scope(|| {
             tracing::info!(
                 user = self.intent.payer.user,
@@ -111,8 +109,11 @@ impl Account {
                 may_wait = true,
                 "model call"
             );
-            reservation.settle(&Bill { usage, outcome });
-        });
+            let bill = Bill { usage, outcome };
+            let cost = reservation.cost(&bill);
+            reservation.settle(&bill);
+            cost
+        })
     }
 }
 

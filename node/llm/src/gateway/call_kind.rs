@@ -51,6 +51,9 @@ pub(super) trait CallKind: Sized + Sync + 'static {
     /// How the answer ended, when this step is its last.
     fn end(step: &Self::Step) -> Option<Result<Usage, Error>>;
 
+    /// Adds the cost to the last step, for a caller that records it.
+    fn set_cost(_: &mut Self::Step, _micro_usd: Option<u64>) {}
+
     /// How many bytes of the answer the model said in this step, for the bill of one that is broken off.
     fn said_bytes(step: &Self::Step) -> u64;
 }
@@ -89,6 +92,12 @@ impl CallKind for ModelRequest {
         match step {
             StreamEvent::Finished(reply) => Some(Ok(translate::usage_of(&reply.usage))),
             _ => None,
+        }
+    }
+
+    fn set_cost(step: &mut StreamEvent, micro_usd: Option<u64>) {
+        if let StreamEvent::Finished(reply) = step {
+            reply.usage.micro_usd = micro_usd;
         }
     }
 

@@ -6,7 +6,7 @@ use crate::metering_trait::{Meter, Payer, Unlimited};
 use std::sync::Arc;
 
 pub(super) struct CallMeters<'a> {
-    usual: &'a dyn Meter,
+    pub(super) usual: &'a dyn Meter,
     /// What [`Meter::permit`] returned.
     permitted: Vec<(Arc<Target>, Box<dyn Meter>)>,
 }

@@ -43,6 +43,8 @@ pub struct TargetHealth {
     /// `ok`, or the [`Error::code`] of the failure.
     pub outcome: &'static str,
     pub age_ms: u64,
+    /// How much longer its circuit breaker or a rate limit keeps calls from it.
+    pub paused_ms: u64,
 }
 
 /// Where a route can be answered.
@@ -148,6 +150,7 @@ impl Target {
             target: self.name.clone(),
             outcome,
             age_ms: now_ms.saturating_sub(at_ms),
+            paused_ms: self.wait(now_ms).0,
         })
     }
 

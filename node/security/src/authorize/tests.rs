@@ -39,6 +39,7 @@ audit.export      - - - - A -
 audit.hold        - - - - A A
 policy.read       A A A A A A
 policy.write      - - A - - A
+console.open      o o o o o o
 operations.read   - - - A A A
 ";
 

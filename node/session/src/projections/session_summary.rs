@@ -1,6 +1,6 @@
 //! What a list of sessions shows of one.
 
-use super::Projection;
+use super::{Projection, Spending};
 use crate::event_store::Append;
 use crate::state::State;
 use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionAccess, TurnNumber};
@@ -23,6 +23,9 @@ pub struct SessionSummary {
     pub preview: String,
     #[serde(default, skip_serializing_if = "SessionAccess::is_private")]
     pub access: SessionAccess,
+    /// Without what a fork took over from its parent.
+    #[serde(default, skip_serializing_if = "Spending::is_empty")]
+    pub spending: Spending,
     archived: bool,
     running: bool,
     open_tool_calls: BTreeSet<String>,
@@ -46,6 +49,7 @@ impl SessionSummary {
             forked_from: state.forked_from,
             preview: state.for_forks.last_asked.clone(),
             access: state.access.clone(),
+            spending: Spending::default(),
             archived: false,
             running: state.turn.is_some(),
             open_tool_calls: open.map(|call| call.call_id.clone()).collect(),
@@ -103,6 +107,13 @@ impl SessionSummary {
                 if self.title.is_empty() {
                     self.title = task.headline();
                 }
+            }
+            Event::ModelReplied {
+                provider, usage, ..
+            } if provider != "offline"
+                && (self.forked_from.is_none() || at_unix_ms > self.created_unix_ms) =>
+            {
+                self.spending.add(at_unix_ms, usage);
             }
             Event::ToolCallIntended { call_id, .. } => {
                 self.open_tool_calls.insert(call_id.clone());

@@ -308,6 +308,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
             cache_read_tokens: 3,
             cache_write_tokens: 4,
             thinking_tokens: 5,
+            micro_usd: None,
         },
     };
     let failed = Event::ModelCallFailed {

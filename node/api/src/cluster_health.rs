@@ -1,0 +1,95 @@
+//! What is wrong with a cluster, the worst first, and what to do about it. Pure.
+
+use aiex_proto::v1::{ClusterStatus, HealthProblem};
+
+/// Sets `problems`, `reasons` and `health`.
+pub(crate) fn assess(cluster: &mut ClusterStatus) {
+    let mut problems = Vec::new();
+    if !cluster.quorum {
+        let message = format!(
+            "{} cannot reach a majority of the nodes",
+            cluster.answered_by
+        );
+        problems.push(problem(
+            "no_quorum",
+            message,
+            "aiex list nodes",
+            "lost-quorum",
+        ));
+    }
+    problems.extend(of_shards(
+        "no_leader",
+        &cluster.shards_without_leader,
+        "no leader: sessions there are blocked",
+        "lost-quorum",
+    ));
+    let waits = !problems.is_empty();
+    for node in &cluster.suspects {
+        problems.push(of_node(
+            "node_silent",
+            node,
+            format!("{node} does not answer"),
+            "node-down",
+        ));
+    }
+    for node in &cluster.nodes {
+        for text in &node.problems {
+            let runbook = if text.contains("disk") {
+                "grow-disks"
+            } else if text.contains("audit") {
+                "audit-log"
+            } else {
+                ""
+            };
+            problems.push(of_node(
+                "node_problem",
+                &node.node_id,
+                format!("{}: {text}", node.node_id),
+                runbook,
+            ));
+        }
+    }
+    problems.extend(of_shards(
+        "under_replicated",
+        &cluster.shards_under_replicated,
+        "too few live replicas",
+        "node-down",
+    ));
+    cluster.health = match (waits, problems.is_empty()) {
+        (true, _) => "unavailable",
+        (_, false) => "degraded",
+        _ => "healthy",
+    }
+    .to_owned();
+    cluster.reasons = problems.iter().map(|it| it.message.clone()).collect();
+    cluster.problems = problems;
+}
+
+fn problem(code: &str, message: String, command: &str, runbook: &str) -> HealthProblem {
+    HealthProblem {
+        code: code.to_owned(),
+        message,
+        command: command.to_owned(),
+        runbook: runbook.to_owned(),
+        ..HealthProblem::default()
+    }
+}
+
+fn of_node(code: &str, node: &str, message: String, runbook: &str) -> HealthProblem {
+    HealthProblem {
+        node_id: node.to_owned(),
+        ..problem(code, message, &format!("aiex show node {node}"), runbook)
+    }
+}
+
+fn of_shards(code: &str, shards: &[u32], what: &str, runbook: &str) -> Option<HealthProblem> {
+    let message = match shards.len() {
+        0 => return None,
+        1 => format!("1 shard has {what}"),
+        count => format!("{count} shards have {what}"),
+    };
+    Some(HealthProblem {
+        shards: shards.to_vec(),
+        ..problem(code, message, "aiex list shards", runbook)
+    })
+}

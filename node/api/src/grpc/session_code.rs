@@ -1,0 +1,105 @@
+//! Modules, dependencies, findings and search for the workspace of a session's last turn.
+
+use crate::grpc::session_service::SessionService;
+use aiex_agent::IndexedSources;
+use aiex_analysis::{dependencies, findings, metrics};
+use aiex_context::ProjectIndex;
+use aiex_governance::{Refusal, blocking};
+use aiex_proto::v1;
+use aiex_security::{Permit, SessionRead};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+const HITS_MAX: usize = 12;
+const HIT_LINES_MAX: u32 = 40;
+const FINDINGS_MAX: usize = 100;
+
+pub(super) async fn show(
+    sessions: &SessionService,
+    permit: &Permit<SessionRead>,
+    wanted: v1::ShowCodeRequest,
+) -> Result<v1::ShowCodeReply, Refusal> {
+    let services = &sessions.services;
+    let session = sessions.readable(permit, &wanted.session_id).await?;
+    let Some(workspace) = services
+        .agent
+        .last_workspace(permit, session)
+        .await?
+        .filter(|it| !it.is_empty())
+    else {
+        return Ok(v1::ShowCodeReply::default());
+    };
+    services
+        .security
+        .policy
+        .open_project(&permit.principal().user, &workspace)
+        .await?;
+    let workspaces = Arc::clone(&services.workspaces);
+    blocking(move || {
+        let index = workspaces.index(&workspace)?;
+        Ok(match wanted.query.trim() {
+            "" => map(&index),
+            query => search(&index, query),
+        })
+    })
+    .await?
+}
+
+fn map(index: &ProjectIndex) -> v1::ShowCodeReply {
+    let (graph, sources) = (index.graph(), IndexedSources(index));
+    let mut modules = metrics::measure(graph, &sources);
+    modules
+        .retain(|it| !it.path.ends_with(".exs") && !it.path.split('/').any(|part| part == "test"));
+    let names = BTreeSet::from_iter(modules.iter().map(|it| &it.module));
+    let mut dependencies = dependencies::between_modules(graph, &sources);
+    dependencies.retain(|it| names.contains(&it.from) && names.contains(&it.to));
+    let mut findings = findings::of_project(graph, &sources);
+    findings.sort_by_key(|it| Reverse(it.severity));
+    v1::ShowCodeReply {
+        dependencies: Vec::from_iter(dependencies.into_iter().map(|it| v1::CodeDependency {
+            from: it.from,
+            to: it.to,
+            lines: it.lines,
+        })),
+        modules: Vec::from_iter(modules.into_iter().map(|it| v1::CodeModule {
+            name: it.module,
+            lines: it.lines,
+            functions: it.functions.len() as u64,
+            uses: it.fan_out,
+            used_by: it.fan_in,
+        })),
+        findings_total: findings.len() as u64,
+        findings: Vec::from_iter(findings.into_iter().take(FINDINGS_MAX).map(|it| {
+            v1::CodeFinding {
+                severity: format!("{:?}", it.severity).to_lowercase(),
+                path: it.path,
+                line: it.line,
+                message: it.message,
+                fix: it.fix,
+            }
+        })),
+        hits: Vec::new(),
+    }
+}
+
+fn search(index: &ProjectIndex, query: &str) -> v1::ShowCodeReply {
+    let hits = index.search(query, HITS_MAX).into_iter().map(|hit| {
+        let (start_line, end_line) = (hit.span.start_line, hit.span.end_line);
+        let text = index.source(&hit.path).unwrap_or_default();
+        let lines = text
+            .split_inclusive('\n')
+            .take(end_line.min(start_line + HIT_LINES_MAX - 1) as usize);
+        v1::CodeHit {
+            source: lines.skip(start_line.saturating_sub(1) as usize).collect(),
+            title: hit.title,
+            path: hit.path,
+            start_line,
+            end_line,
+        }
+    });
+    v1::ShowCodeReply {
+        hits: hits.collect(),
+        ..Default::default()
+    }
+}

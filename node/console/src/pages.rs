@@ -1,0 +1,104 @@
+//! Which page an address means. A page reads through its viewer, then renders.
+
+mod approvals;
+mod audit;
+mod changes;
+mod cluster;
+mod code;
+pub(crate) mod downloads;
+mod event_window;
+mod overview;
+mod runbooks;
+mod session;
+mod sessions;
+mod spend;
+mod timeline;
+mod usage;
+
+use crate::live::Follows;
+use crate::problem::{Fetched, PageError};
+use crate::routes::PageUrl;
+use crate::viewer::Viewer;
+use http::StatusCode;
+use maud::{Markup, html};
+
+/// A rendered page, without the menu.
+pub(crate) struct View {
+    pub(crate) title: String,
+    pub(crate) body: Markup,
+    pub(crate) status: StatusCode,
+    pub(crate) follows: Option<Follows>,
+    /// The address of its stream, where that must remember what was shown.
+    pub(crate) pinned: Option<PageUrl>,
+    /// Approvals that were requested of the viewer.
+    pub(crate) requests: usize,
+}
+
+impl View {
+    fn new(title: &str, body: Markup) -> Self {
+        Self {
+            title: title.to_owned(),
+            body,
+            status: StatusCode::OK,
+            follows: None,
+            pinned: None,
+            requests: 0,
+        }
+    }
+
+    fn live(self, topics: &'static [crate::Topic]) -> Self {
+        Self {
+            follows: Some(Follows::Topics(topics)),
+            ..self
+        }
+    }
+
+    pub(crate) fn of_error(error: &PageError) -> Self {
+        let body = html! { h1 { (error.title()) } div.card { (error.explained()) } };
+        Self {
+            status: error.status(),
+            ..Self::new(error.title(), body)
+        }
+    }
+}
+
+pub(crate) async fn render(viewer: &Viewer, url: &PageUrl) -> View {
+    let (page, waiting) = tokio::join!(
+        Box::pin(choose(viewer, url)),
+        viewer.card("session.write", approvals::waiting_sessions(viewer))
+    );
+    let mut page = page.unwrap_or_else(|error| {
+        viewer.note(&error);
+        let page = View::of_error(&error);
+        if page.status == StatusCode::SERVICE_UNAVAILABLE {
+            page.live(&[])
+        } else {
+            page
+        }
+    });
+    page.requests = waiting
+        .iter()
+        .flatten()
+        .flat_map(|it| &it.sessions)
+        .map(|it| it.awaited_calls.len())
+        .sum();
+    page
+}
+
+async fn choose(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
+    match url.segments()[..] {
+        [] => Ok(overview::page(viewer).await),
+        ["approvals"] => approvals::list(viewer, url).await,
+        ["approvals", id] => approvals::page(viewer, url, id).await,
+        ["sessions"] => sessions::page(viewer, url).await,
+        ["sessions", id] => session::page(viewer, url, id).await,
+        ["sessions", id, "changes"] => changes::page(viewer, url, id).await,
+        ["usage"] => usage::page(viewer, url).await,
+        ["cluster"] => cluster::page(viewer, url).await,
+        ["cluster", "runbooks", name] => runbooks::page(name),
+        ["code"] => code::projects(viewer).await,
+        ["code", id] => code::page(viewer, url, id).await,
+        ["audit"] => audit::page(viewer, url).await,
+        _ => Err(PageError::not_found()),
+    }
+}

@@ -1,0 +1,219 @@
+//! A session's events as a conversation. Reads are folded; edits and failures are open.
+
+use super::changes::hunks;
+use super::event_window::EventWindow;
+use crate::html::code::{block, diff, line_counts};
+use crate::html::format::{dollars, person, time};
+use crate::html::markdown::markdown;
+use crate::html::widgets::{CHECK, WARNING, icon};
+use aiex_contract::{Event, Recorded, TurnEnd, Usage, Verdict, text_of};
+use aiex_display::{one_line, visible};
+use maud::{Markup, html};
+
+const FIELD_BYTES_MAX: usize = 8 << 10;
+/// Of a call that only read, or whose diff says more.
+const FOLDED_BYTES_MAX: usize = 1 << 10;
+const HTML_BYTES_MAX: usize = 64 << 10;
+const FILES_SHOWN_MAX: usize = 5;
+
+/// Also returns the last event that is not shown; 0 when all are.
+pub(super) fn timeline(window: &EventWindow) -> (Markup, u64) {
+    let mut entries = Vec::new();
+    let mut bytes = 0;
+    let mut before = window.before;
+    for recorded in window.events.iter().rev() {
+        let Some(entry) = entry(window, recorded) else {
+            continue;
+        };
+        bytes += entry.0.len();
+        if bytes > HTML_BYTES_MAX && !entries.is_empty() {
+            before = recorded.seq;
+            break;
+        }
+        entries.push((recorded.seq, entry));
+    }
+    (
+        html! { @for (seq, entry) in entries.iter().rev() { li id={ "e" (seq) } { (entry) } } },
+        before,
+    )
+}
+
+pub(super) fn step_cost(usage: &Usage) -> String {
+    match usage.micro_usd {
+        Some(cost) if usage.has_tokens() => dollars(cost),
+        Some(cost) => format!("about {}", dollars(cost)),
+        None => "cost unknown".to_owned(),
+    }
+}
+
+fn entry(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
+    let who = person(&recorded.actor);
+    let at = time(recorded.at_unix_ms);
+    let field =
+        |text: &str, show: fn(&str) -> Markup| cut(window, recorded, text, FIELD_BYTES_MAX, show);
+    let plain = |text: &str| html! { p.said { (visible(text)) } };
+    let said = |how: &str, text: &str| html! { p.speaker data-initial=(format!("{who:.1}")) { b { (who) } " " small { (at) (how) } } (field(text, plain)) };
+    let remark = |text: String| html! { small { (at) " · " (one_line(&format!("{:.2000}", text.trim_end_matches([':', ' '])))) } };
+    Some(match &recorded.event {
+        Event::TurnStarted { turn, task, .. } => said(&format!(" · turn {turn}"), &task.asked()),
+        Event::TurnSteered { text, .. } => said(" · steering", text),
+        Event::NoteAdded { text, .. } => said(" · note", text),
+        Event::ModelReplied {
+            content,
+            usage,
+            provider,
+            ..
+        } => html! {
+            p.speaker.ai data-initial="A" { b { "Aiex" } " " small { (at) " · " (provider) @if provider != "offline" { " · " (step_cost(usage)) } } }
+            (field(&text_of(content), markdown))
+        },
+        Event::ToolCallFinished { .. } => call(window, recorded)?,
+        Event::ToolCallIntended {
+            call_id,
+            name,
+            arguments,
+            ..
+        } => {
+            let is_over = |it: &Recorded| {
+                it.seq > recorded.seq
+                    && match &it.event {
+                        Event::ToolCallFinished { call_id: ended, .. } => ended == call_id,
+                        other => matches!(other, Event::TurnFinished { .. }),
+                    }
+            };
+            (!window.events.iter().any(is_over)).then(|| {
+                remark(format!(
+                    "no result yet: {}",
+                    aiex_tool_calls::headline(name, arguments)
+                ))
+            })?
+        }
+        Event::ApprovalGiven { by, reason, .. }
+        | Event::ApprovalDecided {
+            granted: true,
+            by,
+            reason,
+            ..
+        } => remark(format!("{} approved: {reason}", person(by))),
+        Event::ApprovalDecided { by, reason, .. } => {
+            remark(format!("{} denied: {reason}", person(by)))
+        }
+        Event::ModelCallFailed { message, .. } => {
+            html! { div.bad { (field(&format!("The model call failed: {message}"), plain)) } }
+        }
+        Event::TurnFinished { end, .. } => match end {
+            TurnEnd::Completed => return None,
+            TurnEnd::Failed { message, hint, .. } => {
+                html! { div.bad { (field(&format!("The turn failed: {message}\n{hint}"), plain)) } }
+            }
+            TurnEnd::Cancelled { reason } => remark(format!("turn cancelled: {reason}")),
+            TurnEnd::LimitReached { limit } => remark(format!("the turn reached a limit: {limit}")),
+        },
+        other => remark(session_change(other, &who)?),
+    })
+}
+
+fn session_change(event: &Event, who: &str) -> Option<String> {
+    Some(match event {
+        Event::SessionCreated {
+            owner, forked_from, ..
+        } => format!(
+            "{owner} {} the session",
+            forked_from.map_or("started", |_| "forked")
+        ),
+        Event::SessionShared { with, role } => format!(
+            "{} may {}",
+            person(with),
+            role.map_or("no longer watch", |it| it.as_str())
+        ),
+        Event::SessionRetitled { title } => format!("renamed: {title}"),
+        Event::SessionArchived => format!("archived by {who}"),
+        Event::SessionUnarchived => format!("unarchived by {who}"),
+        Event::ConversationCompacted(_) => "the conversation was compacted".to_owned(),
+        _ => return None,
+    })
+}
+
+fn call(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
+    let Event::ToolCallFinished {
+        turn,
+        call_id,
+        status,
+        output,
+        changes,
+        verdict,
+        ..
+    } = &recorded.event
+    else {
+        return None;
+    };
+    let headline = window.events.iter().find_map(|it| match &it.event {
+        Event::ToolCallIntended {
+            call_id: asked,
+            name,
+            arguments,
+            ..
+        } if asked == call_id => Some(aiex_tool_calls::headline(name, arguments)),
+        _ => None,
+    });
+    let has_failed = status != "ok"
+        || verdict
+            .as_ref()
+            .is_some_and(|it| !it.passed() || it.obstacle().is_some());
+    let diffs = Vec::from_iter(
+        changes
+            .iter()
+            .take(FILES_SHOWN_MAX)
+            .map(|it| (&it.path, hunks(it))),
+    );
+    Some(html! {
+        details.call open[has_failed || !changes.is_empty()] {
+            summary {
+                code { (one_line(headline.as_deref().unwrap_or("tool call"))) }
+                @if let [(_, hunks)] = &diffs[..] { " " (line_counts(hunks)) }
+                @if status != "ok" { " " span.bad { (status) } }
+            }
+            @for (path, hunks) in &diffs {
+                @if diffs.len() > 1 || !headline.as_ref().is_some_and(|it| it.ends_with(*path)) {
+                    p.title { code { (one_line(path)) } " " (line_counts(hunks)) }
+                }
+                (cut(window, recorded, hunks, FIELD_BYTES_MAX / diffs.len(), |it| diff(path, it)))
+            }
+            @if changes.len() > diffs.len() {
+                p.title { a href={ "/console/sessions/" (window.summary.session_id) "/changes?turn=" (turn) "&at=" (recorded.seq) } {
+                    "All " (changes.len()) " files"
+                } }
+            }
+            @if has_failed || changes.is_empty() {
+                (cut(window, recorded, &output.shown(), if has_failed { FIELD_BYTES_MAX } else { FOLDED_BYTES_MAX }, |it| block(it, false)))
+            }
+            @if let Some(verdict) = verdict { (steps(verdict)) }
+        }
+    })
+}
+
+fn steps(verdict: &Verdict) -> Markup {
+    html! { ul.row.verdict { @for step in &verdict.steps { li {
+        @match step.status.as_str() {
+            "passed" => { span.fine { (icon(CHECK)) } " " }
+            "failed" => { span.bad { (icon(WARNING)) } " " }
+            _ => {}
+        }
+        (step.name) " " small { @if step.obstacle.is_some() { "could not be checked" } @else { (step.status) } }
+    } } } }
+}
+
+fn cut(
+    window: &EventWindow,
+    recorded: &Recorded,
+    text: &str,
+    bytes_max: usize,
+    show: impl Fn(&str) -> Markup,
+) -> Markup {
+    html! {
+        @if !text.is_empty() { (show(&text[..text.floor_char_boundary(bytes_max)])) }
+        @if text.len() > bytes_max {
+            p.title { "Truncated. " a href={ "/console/sessions/" (window.summary.session_id) "/events/" (recorded.seq) } { "Download all of it" } }
+        }
+    }
+}
