@@ -64,6 +64,15 @@ export async function judge(page, name) {
   judged += 1;
 }
 
+/** Finding nothing means something only if both judges can object. */
+export async function checkJudges(page) {
+  const html = '<img src="data:,">';
+  await page.setContent(html);
+  await page.evaluate(require("axe-core").source);
+  assert((await page.evaluate(() => window.axe.run())).violations.some((it) => it.id === "image-alt"));
+  assert(!(await validator.validateString(html)).valid);
+}
+
 process.on("exit", () => {
   if (judged) console.log([`${judged} pages judged, ${findings.size} findings`, ...findings].join("\n"));
   if (findings.size) process.exitCode = 1;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { PHONE, aiex, browser, consoleOf, follow, judge, newPage, nodes, press, sees, until } from "./browser.mjs";
+import { PHONE, aiex, browser, checkJudges, consoleOf, follow, judge, newPage, nodes, press, sees, until } from "./browser.mjs";
 
 const HOSTILE = '"><img src=x class=injected>';
 const MIGRATION = "priv/repo/migrations/1_drop_rounding.exs";
@@ -45,8 +45,8 @@ writeFileSync("../policy.toml", `rule = [
 ]`);
 aiex("set policy ../policy.toml");
 aiex("create price scripted/demo-model --input 600 --output 3000");
-aiex("create budget money 400 --per month");
-aiex("create budget money 150 --per month --user cleo");
+aiex("create budget money 120 --per month");
+aiex("create budget money 60 --per month --user cleo");
 // also today, because yesterday is another day if the test runs through midnight
 for (const daysAgo of [5, 4, 3, 2, 1, 0]) {
   await travel(daysAgo);
@@ -55,6 +55,7 @@ for (const daysAgo of [5, 4, 3, 2, 1, 0]) {
 }
 
 const page = await newPage();
+await checkJudges(page);
 await page.goto(home);
 await judge(page, "sign-in");
 await page.goto(aiex("open console --print", ana).url, { waitUntil: "commit" });
@@ -116,6 +117,9 @@ await phone.goto(home);
 await follow(phone, "1 approval");
 await sees(phone, "rounding_cents");
 await judge(phone, "approval");
+await phone.goto(`${phone.url()}&plan=an-earlier-one`);
+assert.equal(await phone.getByRole("button", { name: "Approve" }).count(), 0);
+await follow(phone, "Review the new one");
 await phone.getByLabel("Reason").press("Enter");
 
 // a page on another port of the same host gets the cookie sent, and can neither read nor approve

@@ -101,3 +101,18 @@ fn one_persons_tokens_and_sessions_go_and_nobody_elses() -> Result<()> {
     assert_eq!(company.admin.last_session()?, shared);
     Ok(())
 }
+
+#[test]
+fn erasure_finds_a_person_under_every_spelling_of_their_address() -> Result<()> {
+    let company = Company::start(1, "")?;
+    for user in ["Ana@Example.com", "ana@example.com", "bo@example.com"] {
+        let person = company.person(user, "developer")?;
+        person.ends(0, "explain code lib/shop.ex")?;
+    }
+    let erase = "erase sessions --user ANA@example.com --reason asked --yes";
+    company.admin.ends(0, erase)?;
+    let left = &company.admin.json("list sessions")?["sessions"];
+    assert_eq!(left[0]["owner"], "bo@example.com");
+    assert!(left[1].is_null(), "{left}");
+    Ok(())
+}
