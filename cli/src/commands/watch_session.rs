@@ -34,6 +34,7 @@ pub(super) fn run(
     let session_id = invocation.session_id(session.id.as_deref())?;
     let output = &invocation.output;
     let mut transcript = Transcriber::new(output.theme);
+    output.note(&format!("watching session {session_id}; Ctrl-C stops"));
     let mut seen = None;
     invocation.call(async |client| {
         loop {

@@ -11,7 +11,7 @@ pub(crate) mod node_keys_service;
 pub(crate) mod node_metrics_service;
 pub(crate) mod note_service;
 pub(crate) mod policy_service;
-mod session_code;
+pub(crate) mod session_code;
 pub(crate) mod session_service;
 pub(crate) mod session_stream;
 mod session_watch;

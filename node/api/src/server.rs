@@ -132,7 +132,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
     let sessions = SessionService {
         services: Arc::clone(&services),
     };
-    let history = HistoryServer::new(HistoryService(sessions.clone()));
+    let history = HistoryServer::new(HistoryService(sessions.clone(), Default::default()));
     let sessions = SessionsServer::new(sessions)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);

@@ -52,7 +52,7 @@
       cursor: { show: false },
       scales: {
         x: { time: false, range: [-0.5, rows.length - 0.5] },
-        y: { range: (/** @type {unknown} */ _, /** @type {number} */ _min, /** @type {number} */ max) => [0, max * 1.1 || 1] },
+        y: { range: (/** @type {unknown} */ _, /** @type {number} */ _min, /** @type {number} */ max) => [0, max * 1.25 || 1] },
       },
       axes: [
         { ...axis, size: 24, space: 80, incrs: [1, 2, 5, 7, 10, 15, 30], grid: { show: false },

@@ -17,7 +17,7 @@ const PROJECTS_MAX: usize = 16;
 const WORDS_MAX: usize = 64;
 
 /// Serves `aiex.v1.History`.
-pub(crate) struct HistoryService(pub(crate) SessionService);
+pub(crate) struct HistoryService(pub(crate) SessionService, pub(crate) session_code::CodeMaps);
 
 #[tonic::async_trait]
 impl History for HistoryService {
@@ -40,7 +40,7 @@ impl History for HistoryService {
         permit(&request, WorkspaceRead)?;
         let permit = permit(&request, SessionRead)?;
         Ok(Response::new(
-            session_code::show(&self.0, &permit, request.into_inner()).await?,
+            session_code::show(&self.0, &self.1, &permit, request.into_inner()).await?,
         ))
     }
 

@@ -11,12 +11,23 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+const MAPS_KEPT_MAX: u64 = 16;
 const HITS_MAX: usize = 12;
 const HIT_LINES_MAX: u32 = 40;
 const FINDINGS_MAX: usize = 100;
 
+/// Maps by workspace, whose id names its contents. Findings take seconds in a large project.
+pub(crate) struct CodeMaps(moka::sync::Cache<String, v1::ShowCodeReply>);
+
+impl Default for CodeMaps {
+    fn default() -> Self {
+        Self(moka::sync::Cache::new(MAPS_KEPT_MAX))
+    }
+}
+
 pub(super) async fn show(
     sessions: &SessionService,
+    maps: &CodeMaps,
     permit: &Permit<SessionRead>,
     wanted: v1::ShowCodeRequest,
 ) -> Result<v1::ShowCodeReply, Refusal> {
@@ -36,10 +47,11 @@ pub(super) async fn show(
         .open_project(&permit.principal().user, &workspace)
         .await?;
     let workspaces = Arc::clone(&services.workspaces);
+    let maps = maps.0.clone();
     blocking(move || {
         let index = workspaces.index(&workspace)?;
         Ok(match wanted.query.trim() {
-            "" => map(&index),
+            "" => maps.get_with(workspace, || map(&index)),
             query => search(&index, query),
         })
     })

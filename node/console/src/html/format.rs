@@ -42,7 +42,7 @@ pub(crate) fn number(value: u64) -> String {
 /// In cents, but what costs something is never `$0.00`.
 pub(crate) fn dollars(micro: u64) -> String {
     if (1..9_900).contains(&micro) {
-        return format!("$0.{:04}", micro.div_ceil(100));
+        return format!("$0.{:04}", ((micro + 50) / 100).max(1));
     }
     let cents = micro.saturating_add(5_000) / 10_000;
     format!("${}.{:02}", number(cents / 100), cents % 100)

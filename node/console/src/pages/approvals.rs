@@ -5,7 +5,7 @@ use super::event_window::EventWindow;
 use super::sessions::link;
 use crate::Topic;
 use crate::html::code::{block, diff, line_counts};
-use crate::html::format::{person, sentence, time};
+use crate::html::format::{person, time};
 use crate::html::widgets::{action, heading};
 use crate::live::Follows;
 use crate::problem::Fetched;
@@ -85,7 +85,7 @@ pub(super) async fn list(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
     let body = html! {
         (heading("Approvals", ""))
         @match url.get("done") {
-            "approve" => { p.card.fine role="status" { "Your approval is recorded." } }
+            "approve" => { p.card.fine role="status" { "Your approval is recorded. If the files change before the call runs, it is listed here again." } }
             "deny" => { p.card role="status" { "You denied the call." } }
             _ => {}
         }
@@ -128,6 +128,9 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
         @if ["", pin].contains(&url.get("plan")) {
             form.notice.stack method="post" action=(here) {
                 @if let Some(open) = &pending.approval { (terms(open)) }
+                @if window.was_planned_again(&pending.call.call_id, u64::MAX) {
+                    p { b { "The files changed after this call was first shown. " } "It has not run, and earlier approvals no longer count." }
+                }
                 (plan(pending))
                 p { "It runs on the machine of " b { (person(access.driver(&session.owner))) } "." }
                 @if viewer.may("session.write") && access.waits_for(&session.owner, &pending.call.call_id, &viewer.person()) {
@@ -165,7 +168,7 @@ pub(super) fn terms(OpenApproval { terms, grants }: &OpenApproval) -> Markup {
                 @if !from.is_empty() { @if terms.people > 1 { ", one" } " from " (from) }
                 ". "
             }
-            (sentence(&one_line(&terms.reason))) ". "
+            "Reason: " (one_line(&terms.reason)) ". "
             @for by in grants.keys() { b { (person(by)) } " has approved. " }
             span.faint { "Without an answer it is denied at " (time(terms.expires_unix_ms)) " UTC." }
         }

@@ -62,7 +62,7 @@ fn row(entry: &v1::AuditEntry) -> [Markup; 5] {
         .get("call")
         .and_then(|it| it.as_str())
         .unwrap_or_default();
-    let about = html! { code { (one_line(&[&it.resource, &it.session, call].join(" "))) } " " small { (it.address) " · " (entry.id) } };
+    let about = html! { code { (one_line(&[&it.resource, &it.session, call].join(" "))) } " " small { (it.address) " · record " (entry.id) } };
     cells![
         utc(it.at_unix_ms).strftime("%-d %b %H:%M:%S"),
         one_line(&it.user),

@@ -71,10 +71,13 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
         html! { code { (one_line(&it.path)) ":" (it.line) } br; (it.message) br; small { (it.fix) } },
     ]);
     let body = html! {
-        (heading("Code", html! { p.faint { "As the last turn of " a href={ "/console/sessions/" (id) } { "this session" } " found it" } }))
+        (heading("Code", html! { p.faint { "The files at the start of the last turn of " a href={ "/console/sessions/" (id) } { "this session" } } }))
         form.filters { (field(url, "Search by name or by description", "q", "search")) button type="submit" { "Search" } }
         @if url.get("q").is_empty() {
-            (card("Dependencies", picture(&code, url)))
+            (card("Dependencies", html! {
+                @if !url.get("within").is_empty() { p { "Only " code { (url.get("within")) "*" } ". " a href=(url.with("within", "")) { "Show all" } } }
+                (picture(&code, url))
+            }))
             div.two {
                 (card(&counted(code.modules.len(), "module"), table(
                     "Modules", ["Largest first", ">Lines", ">Functions?", ">Uses?", ">Used by"], modules, "The session has uploaded no module.",
@@ -94,23 +97,31 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
 }
 
 fn picture(code: &v1::ShowCodeReply, url: &PageUrl) -> Markup {
+    let within = url.get("within");
     let (names, arrows) = arrows_of(
         code.dependencies
             .iter()
+            .filter(|it| it.from.starts_with(within) && it.to.starts_with(within))
             .map(|it| (it.from.as_str(), it.to.as_str(), it.lines)),
     );
     if arrows.is_empty() {
         return html! { p.faint { "No module calls or uses another one." } };
     }
     let groups = groups(&names, &arrows, BOXES_MAX);
-    let nodes = Vec::from_iter(groups.iter().map(|it| Node {
-        name: it.name.clone(),
-        joined: Some(it.members.len()).filter(|count| *count > 1),
-        link: url.with("q", &it.name).to_string(),
+    let nodes = Vec::from_iter(groups.iter().map(|it| {
+        Node {
+            name: it.name.clone(),
+            joined: Some(it.members.len()).filter(|count| *count > 1),
+            link: match it.name.strip_suffix('*').filter(|it| *it != within) {
+                Some(prefix) => url.with("within", prefix),
+                None => url.with("q", &it.name),
+            }
+            .to_string(),
+        }
     }));
     let arrows = between(&groups, &arrows);
     html! {
-        p.faint { "Each module is drawn above those that it uses. Dashed arrows are part of a cycle. Tests are left out." }
-        div.canvas-scroll { (Picture::new(&nodes, &arrows).markup("Dependencies between modules", "Each box searches for its module.", Styling::StylesheetOnly)) }
+        p.faint { "Each module is drawn above those that it uses. Dashed arrows join modules of one cycle; a frame holds modules with the same connections. Tests are left out." }
+        div.canvas-scroll { (Picture::new(&nodes, &arrows).markup("Dependencies between modules", "Each box opens its group, or searches for its module.", Styling::StylesheetOnly)) }
     }
 }

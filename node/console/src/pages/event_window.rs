@@ -82,6 +82,20 @@ impl EventWindow {
         .await
     }
 
+    pub(super) fn was_planned_again(&self, call: &str, until: u64) -> bool {
+        let is_plan = |it: &&Recorded| {
+            it.seq <= until
+                && matches!(&it.event, Event::CallPlanned { call_id, .. } if call_id == call)
+        };
+        self.events.iter().filter(is_plan).count() > 1
+    }
+
+    pub(super) fn was_decided(&self, call: &str) -> bool {
+        self.events.iter().any(
+            |it| matches!(&it.event, Event::ApprovalDecided { call_id, .. } if call_id == call),
+        )
+    }
+
     /// The calls that wait for an approval, and who may do what.
     pub(super) fn pending(&self) -> (Vec<PendingCall>, SessionAccess) {
         let (mut calls, access) = pending_calls(

@@ -46,7 +46,7 @@ pub(super) async fn page(viewer: &Viewer) -> View {
         @if let Some(Ok(status)) = &status { (cluster::health(status)) }
         dl.card.figures {
             (figure_of("Waits for you", &inbox, waiting))
-            (figure_of("Sessions in a turn", &active, |it| (
+            (figure_of("Active sessions", &active, |it| (
                 html! { a href="/console/sessions?state=active" { (it.sessions.len()) @if !it.next_cursor.is_empty() { "+" } } },
                 counted(BTreeSet::from_iter(it.sessions.iter().map(|it| &it.project)).len(), "project"),
             )))

@@ -67,7 +67,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
             }
             div.rail {
                 (card("Cost by step", cost(&window, at)))
-                (card("Changed files", files(&window, viewer)))
+                (card(if window.before > 0 { "Files changed in these steps" } else { "Changed files" }, files(&window, viewer)))
                 (card("People", people(session, &access, url, owns)))
                 (card("Continue in a terminal", html! { code.command { "aiex attach session " (id) } }))
             }
@@ -102,12 +102,12 @@ fn cost(window: &EventWindow, at: u64) -> Markup {
             }
         }
         form.slider action={ "/console/sessions/" (window.summary.session_id) } {
-            input type="range" name="at" min="1" max=(head) value=(if at == 0 { head } else { at }) aria-label="Show up to this event";
+            label { "Show up to this event" input type="range" name="at" min="1" max=(head) value=(if at == 0 { head } else { at }); }
             button type="submit" { "Show" }
         }
         dl.pairs {
             dt { "Whole session" } dd { b { (sessions::cost(&window.summary, "")) } }
-            dt { "Counted below" } dd { (counted(steps.len(), "step")) }
+            dt { "In this chart" } dd { (counted(steps.len(), "step")) }
             dt { "Tokens read" } dd { (number(sum.input_tokens)) }
             dt { "From a cache" } dd { (percent(sum.cache_read_tokens, sum.input_tokens)) }
             dt { "Tokens written" } dd { (number(sum.output_tokens)) }

@@ -13,7 +13,7 @@ use maud::{Markup, html};
 const PAGE_SESSIONS: u32 = 50;
 const STATES: [(&str, &str); 5] = [
     ("", "Any"),
-    ("active", "In a turn"),
+    ("active", "Running or waiting"),
     ("waiting", "Waiting"),
     ("idle", "Idle"),
     ("archived", "Archived"),
@@ -61,10 +61,10 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
             (field(url, "Project", "project", "text"))
             (select(url, "State", "state", &STATES))
             (select(url, "Order", "order", &[("", "Last changed"), ("cost", "Cost")]))
-            (field(url, "By cost on day (UTC)", "day", "date"))
+            (field(url, "Most expensive on", "day", "date"))
             button type="submit" { "Search" }
         }
-        div.card { (table("Sessions", columns, rows, "No session matches. Remove a filter, or start one by running aiex in a project.")) }
+        div.card { (table("Sessions", columns, rows, "No session was found. To start one, run aiex in a project.")) }
         @if !found.next_cursor.is_empty() { p { a href=(url.with("after", &found.next_cursor)) { "Next page" } } }
     };
     Ok(View::new("Sessions", body).live(&[Topic::Sessions]))

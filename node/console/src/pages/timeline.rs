@@ -6,7 +6,7 @@ use crate::html::code::{block, diff, line_counts};
 use crate::html::format::{dollars, person, time};
 use crate::html::markdown::markdown;
 use crate::html::widgets::{CHECK, WARNING, icon};
-use aiex_contract::{Event, Recorded, TurnEnd, Usage, Verdict, text_of};
+use aiex_contract::{ErrorCode, Event, Recorded, TurnEnd, Usage, Verdict, text_of};
 use aiex_display::{one_line, visible};
 use maud::{Markup, html};
 
@@ -73,44 +73,54 @@ fn entry(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
             name,
             arguments,
             ..
-        } => {
-            let is_over = |it: &Recorded| {
-                it.seq > recorded.seq
-                    && match &it.event {
-                        Event::ToolCallFinished { call_id: ended, .. } => ended == call_id,
-                        other => matches!(other, Event::TurnFinished { .. }),
-                    }
-            };
-            (!window.events.iter().any(is_over)).then(|| {
-                remark(format!(
-                    "no result yet: {}",
-                    aiex_tool_calls::headline(name, arguments)
-                ))
-            })?
-        }
+        } => (!is_shown_later(window, recorded, call_id)).then(|| {
+            remark(format!(
+                "no result yet: {}",
+                aiex_tool_calls::headline(name, arguments)
+            ))
+        })?,
         Event::ApprovalGiven { by, reason, .. }
         | Event::ApprovalDecided {
             granted: true,
             by,
             reason,
             ..
-        } => remark(format!("{} approved: {reason}", person(by))),
-        Event::ApprovalDecided { by, reason, .. } => {
-            remark(format!("{} denied: {reason}", person(by)))
-        }
+        } => remark(answered(by, "approved", reason)),
+        Event::ApprovalDecided { by, reason, .. } => remark(answered(by, "denied", reason)),
         Event::ModelCallFailed { message, .. } => {
             html! { div.bad { (field(&format!("The model call failed: {message}"), plain)) } }
         }
-        Event::TurnFinished { end, .. } => match end {
-            TurnEnd::Completed => return None,
-            TurnEnd::Failed { message, hint, .. } => {
-                html! { div.bad { (field(&format!("The turn failed: {message}\n{hint}"), plain)) } }
-            }
-            TurnEnd::Cancelled { reason } => remark(format!("turn cancelled: {reason}")),
-            TurnEnd::LimitReached { limit } => remark(format!("the turn reached a limit: {limit}")),
-        },
+        Event::TurnFinished {
+            end:
+                TurnEnd::Failed {
+                    code,
+                    message,
+                    hint,
+                },
+            ..
+        } if *code != ErrorCode::ApprovalDenied => {
+            html! { div.bad { (field(&format!("The turn failed: {message}\n{hint}"), plain)) } }
+        }
+        Event::CallPlanned { call_id, .. } if window.was_planned_again(call_id, recorded.seq) => {
+            remark("the plan changed, so earlier approvals no longer count".to_owned())
+        }
         other => remark(session_change(other, &who)?),
     })
+}
+
+fn is_shown_later(window: &EventWindow, recorded: &Recorded, call_id: &str) -> bool {
+    let is_over = |it: &Recorded| {
+        it.seq > recorded.seq
+            && match &it.event {
+                Event::ToolCallFinished { call_id: ended, .. } => ended == call_id,
+                // shown as waiting for approval
+                Event::CallPlanned {
+                    call_id: planned, ..
+                } => planned == call_id && !window.was_decided(call_id),
+                other => matches!(other, Event::TurnFinished { .. }),
+            }
+    };
+    window.events.iter().any(is_over)
 }
 
 fn session_change(event: &Event, who: &str) -> Option<String> {
@@ -126,6 +136,12 @@ fn session_change(event: &Event, who: &str) -> Option<String> {
             person(with),
             role.map_or("no longer watch", |it| it.as_str())
         ),
+        Event::TurnFinished { end, .. } => match end {
+            TurnEnd::Completed => return None,
+            TurnEnd::Failed { .. } => "the turn ended with the denial".to_owned(),
+            TurnEnd::Cancelled { reason } => format!("turn cancelled: {reason}"),
+            TurnEnd::LimitReached { limit } => format!("the turn reached a limit: {limit}"),
+        },
         Event::SessionRetitled { title } => format!("renamed: {title}"),
         Event::SessionArchived => format!("archived by {who}"),
         Event::SessionUnarchived => format!("unarchived by {who}"),
@@ -184,7 +200,7 @@ fn call(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
                     "All " (changes.len()) " files"
                 } }
             }
-            @if has_failed || changes.is_empty() {
+            @if status != "ok" || changes.is_empty() {
                 (cut(window, recorded, &output.shown(), if has_failed { FIELD_BYTES_MAX } else { FOLDED_BYTES_MAX }, |it| block(it, false)))
             }
             @if let Some(verdict) = verdict { (steps(verdict)) }
@@ -193,14 +209,35 @@ fn call(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
 }
 
 fn steps(verdict: &Verdict) -> Markup {
-    html! { ul.row.verdict { @for step in &verdict.steps { li {
-        @match step.status.as_str() {
-            "passed" => { span.fine { (icon(CHECK)) } " " }
-            "failed" => { span.bad { (icon(WARNING)) } " " }
-            _ => {}
+    html! {
+        @if let Some(obstacle) = verdict.obstacle() {
+            p.title.warn { (icon(WARNING)) " " b { "This change could not be checked: " } (format!("{:.500}", visible(&obstacle.cause))) }
         }
-        (step.name) " " small { @if step.obstacle.is_some() { "could not be checked" } @else { (step.status) } }
-    } } } }
+        ul.row.verdict { @for step in &verdict.steps { li {
+            @match step.status.as_str() {
+                "passed" => { span.fine { (icon(CHECK)) } " " (step.name) span.sr { " passed" } }
+                "failed" => { b.bad { (icon(WARNING)) " " (step.name) " failed" } }
+                _ if step.obstacle.is_some() => { span.warn { (step.name) " not checked" } }
+                _ => { span.faint { (step.name) " skipped" } }
+            }
+            @if step.obstacle.is_none() && step.status != "failed" {
+                " " small { (format!("{:.120}", one_line(step.detail.lines().next().unwrap_or_default()))) }
+            }
+        } } }
+        @for step in verdict.steps.iter().filter(|it| it.status == "failed") { (block(&format!("{:.2000}", step.detail), false)) }
+    }
+}
+
+/// The terminal's reasons begin with the verb themselves.
+fn answered(by: &str, verb: &str, reason: &str) -> String {
+    match reason.strip_prefix(verb) {
+        Some(rest) => format!(
+            "{} {verb}{}",
+            person(by),
+            rest.trim_start_matches(" by the person")
+        ),
+        None => format!("{} {verb}: {reason}", person(by)),
+    }
 }
 
 fn cut(
