@@ -23,7 +23,7 @@ use http::StatusCode;
 use maud::{Markup, html};
 
 /// A rendered page, without the menu.
-pub(crate) struct View {
+pub(crate) struct ConsolePage {
     pub(crate) title: String,
     pub(crate) body: Markup,
     pub(crate) status: StatusCode,
@@ -34,7 +34,7 @@ pub(crate) struct View {
     pub(crate) requests: usize,
 }
 
-impl View {
+impl ConsolePage {
     fn new(title: &str, body: Markup) -> Self {
         Self {
             title: title.to_owned(),
@@ -62,14 +62,14 @@ impl View {
     }
 }
 
-pub(crate) async fn render(viewer: &Viewer, url: &PageUrl) -> View {
+pub(crate) async fn render(viewer: &Viewer, url: &PageUrl) -> ConsolePage {
     let (page, waiting) = tokio::join!(
         Box::pin(choose(viewer, url)),
         viewer.card("session.write", approvals::waiting_sessions(viewer))
     );
     let mut page = page.unwrap_or_else(|error| {
         viewer.note(&error);
-        let page = View::of_error(&error);
+        let page = ConsolePage::of_error(&error);
         if page.status == StatusCode::SERVICE_UNAVAILABLE {
             page.live(&[])
         } else {
@@ -85,7 +85,7 @@ pub(crate) async fn render(viewer: &Viewer, url: &PageUrl) -> View {
     page
 }
 
-async fn choose(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
+async fn choose(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
     match url.segments()[..] {
         [] => Ok(overview::page(viewer).await),
         ["approvals"] => approvals::list(viewer, url).await,

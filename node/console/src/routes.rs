@@ -131,7 +131,7 @@ async fn change(mut viewer: Viewer, uri: Uri, form: String) -> Response {
 }
 
 fn failed(viewer: &Viewer, url: &PageUrl, error: &PageError) -> Response {
-    let mut page = pages::View::of_error(error);
+    let mut page = pages::ConsolePage::of_error(error);
     page.body = html! {
         (page.body)
         @if !url.get("text").is_empty() { div.card { h2 { "Your text was not sent" } pre.text { (url.get("text")) } } }

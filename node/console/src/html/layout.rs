@@ -4,7 +4,7 @@ use super::format::now_ms;
 use super::widgets::{CHECK, icon};
 use crate::assets::{ICON, SCRIPT, STYLE};
 use crate::live::digest;
-use crate::pages::View;
+use crate::pages::ConsolePage;
 use crate::routes::PageUrl;
 use crate::viewer::Viewer;
 use axum::response::Html;
@@ -25,7 +25,7 @@ const MENU: [(&str, &str, &str, &str); 7] = [
     ("audit", "Audit", "audit.read", "M8 2l5 2v4c0 3-2 5-5 6-3-1-5-3-5-6V4z"),
 ];
 
-pub(crate) fn document(viewer: &Viewer, url: &PageUrl, page: &View) -> Html<String> {
+pub(crate) fn document(viewer: &Viewer, url: &PageUrl, page: &ConsolePage) -> Html<String> {
     let frame = frame(viewer, url, page);
     let renew_ms = (!viewer.renewal.is_empty()).then(|| viewer.me.expires_unix_ms - now_ms());
     let body = html! {
@@ -41,7 +41,7 @@ pub(crate) fn document(viewer: &Viewer, url: &PageUrl, page: &View) -> Html<Stri
 }
 
 /// The part that a stream replaces.
-pub(crate) fn frame(viewer: &Viewer, url: &PageUrl, page: &View) -> Markup {
+pub(crate) fn frame(viewer: &Viewer, url: &PageUrl, page: &ConsolePage) -> Markup {
     let here = url.segments().first().copied().unwrap_or_default();
     html! {
         header.side {

@@ -1,6 +1,6 @@
 //! The calls that wait for the viewer, and a page for each. Nothing of a plan is cut or folded.
 
-use super::View;
+use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::sessions::link;
 use crate::Topic;
@@ -79,7 +79,7 @@ pub(super) fn headline(pending: &PendingCall) -> String {
     ))
 }
 
-pub(super) async fn list(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
+pub(super) async fn list(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
     viewer.needs("session.write")?;
     let inbox = inbox(viewer).await?;
     let body = html! {
@@ -102,11 +102,11 @@ pub(super) async fn list(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
             p.card { "Nothing waits for you. A call appears here as soon as it needs your approval." }
         }
     };
-    Ok(View::new("Approvals", body).live(&[Topic::Sessions]))
+    Ok(ConsolePage::new("Approvals", body).live(&[Topic::Sessions]))
 }
 
 /// Its stream names the call and the plan, so an update never puts another one under the reader's finger.
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<ConsolePage> {
     let window = EventWindow::last_step(viewer, id).await?;
     let (calls, access) = window.pending();
     let session = &window.summary;
@@ -118,7 +118,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
             (heading("Nothing to approve", ""))
             p.card role="status" { "This call was answered, cancelled or not approved in time. See " (link(session)) "." }
         };
-        return Ok(View::new("Nothing to approve", body));
+        return Ok(ConsolePage::new("Nothing to approve", body));
     };
     let digest = pending.plan.as_ref().map(|it| it.digest.as_str());
     let here = url_of(session, pending);
@@ -145,7 +145,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
             p.notice role="alert" { "The change is no longer the one that you were reading. " a href=(here) { "Review the new one" } "." }
         }
     };
-    Ok(View {
+    Ok(ConsolePage {
         follows: Some(Follows::Session(id.to_owned(), session.head_seq)),
         pinned: Some(
             url.with("call", &pending.call.call_id).with(
@@ -155,7 +155,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
                     .unwrap_or(pin),
             ),
         ),
-        ..View::new("Approve this call?", body)
+        ..ConsolePage::new("Approve this call?", body)
     })
 }
 

@@ -1,6 +1,6 @@
 //! The search of the audit log. Not live: each search is recorded itself.
 
-use super::View;
+use super::ConsolePage;
 use crate::html::format::{now_ms, utc};
 use crate::html::widgets::{cells, field, heading, select, table};
 use crate::problem::Fetched;
@@ -13,7 +13,7 @@ use maud::{Markup, html};
 
 const RECORDS: u32 = 100;
 
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
     let [user, action, session_id] = ["person", "what", "session"].map(|it| url.get(it).to_owned());
     let since_unix_ms = now_ms() - i64::from(url.number::<u16>("days").max(1)) * 86_400_000;
     let found = viewer
@@ -46,7 +46,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
         div.card { (table("Records", ["Time (UTC)", "Person", "Action", "Outcome", "About?"], rows, "No record that was searched matches. Remove a filter.")) }
         @if found.entries.len() >= RECORDS as usize { p.faint { "These are the newest " (RECORDS) ". For more, run " code { "aiex list audit" } "." } }
     };
-    Ok(View::new(title, body))
+    Ok(ConsolePage::new(title, body))
 }
 
 fn row(entry: &v1::AuditEntry) -> [Markup; 5] {

@@ -1,6 +1,6 @@
 //! What a session or one turn changed: every file is listed, and one is shown.
 
-use super::View;
+use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::sessions::link;
 use crate::html::code::{diff, line_counts};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 const EVENTS: usize = 2000;
 
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<ConsolePage> {
     let wanted: u32 = url.number("turn");
     let is_first = |it: &Event| matches!(it, Event::TurnStarted { turn, .. } if *turn == wanted);
     let window = EventWindow::read(viewer, id, url.number("at"), EVENTS, is_first).await?;
@@ -41,7 +41,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
             }
         } @else { p.card { "These events changed no file." } }
     };
-    Ok(View::new("Changes", body))
+    Ok(ConsolePage::new("Changes", body))
 }
 
 /// Changes that follow one another are joined, unless somebody else edited the file between them. Turn 0 means all.

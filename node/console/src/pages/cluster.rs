@@ -1,6 +1,6 @@
 //! Nodes, shards, plots and changes. All of it can be read without a quorum.
 
-use super::View;
+use super::ConsolePage;
 use crate::Topic;
 use crate::html::format::{counted, time};
 use crate::html::plot::{Stroke, plot, series};
@@ -16,7 +16,7 @@ const SHARDS_DRAWN_MAX: usize = 24;
 
 type PlotLine = (&'static str, fn(&v1::MetricPoint) -> Option<f64>);
 
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
     let wanted = v1::ShowMetricsRequest {
         minutes: url.number("minutes"),
     };
@@ -73,7 +73,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
         }
         @if viewer.may("cluster.operate") { (maintenance()) }
     };
-    Ok(View::new("Cluster", body).live(&[Topic::Cluster]))
+    Ok(ConsolePage::new("Cluster", body).live(&[Topic::Cluster]))
 }
 
 /// The worst problem as the heading, the others below it.

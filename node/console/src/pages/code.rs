@@ -1,6 +1,6 @@
 //! A project's map, findings and search, reached through a session that the viewer may read.
 
-use super::View;
+use super::ConsolePage;
 use super::sessions::link;
 use crate::html::code::{block, is_elixir};
 use crate::html::format::{counted, time};
@@ -19,7 +19,7 @@ use std::collections::HashSet;
 const SESSIONS_SEARCHED: u32 = 200;
 const ROWS_MAX: usize = 40;
 
-pub(super) async fn projects(viewer: &Viewer) -> Fetched<View> {
+pub(super) async fn projects(viewer: &Viewer) -> Fetched<ConsolePage> {
     viewer.needs("workspace.read")?;
     let found = viewer
         .find_sessions(v1::FindSessionsRequest {
@@ -46,10 +46,10 @@ pub(super) async fn projects(viewer: &Viewer) -> Fetched<View> {
             "Projects", ["Project", "As of session", ">Changed"], rows, "No recent session has code. Ask aiex something in a project.",
         )))
     };
-    Ok(View::new("Code", body))
+    Ok(ConsolePage::new("Code", body))
 }
 
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<ConsolePage> {
     let mut code = viewer
         .show_code(v1::ShowCodeRequest {
             session_id: id.to_owned(),
@@ -93,7 +93,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
             p { @if code.hits.is_empty() { "Nothing matches. Try other words. " } a href=(url.with("q", "")) { "Back to the map" } }
         }
     };
-    Ok(View::new("Code", body))
+    Ok(ConsolePage::new("Code", body))
 }
 
 fn picture(code: &v1::ShowCodeReply, url: &PageUrl) -> Markup {

@@ -1,6 +1,6 @@
 //! What is wrong, what waits, what it costs. Each card is read by itself.
 
-use super::View;
+use super::ConsolePage;
 use super::spend::{self, DailySpend};
 use super::{approvals, cluster, sessions};
 use crate::Topic;
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 const EXPENSIVE_SHOWN: u32 = 5;
 const ACTIVE_COUNTED_MAX: u32 = 200;
 
-pub(super) async fn page(viewer: &Viewer) -> View {
+pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
     let yesterday = days_from(today(), -1).to_string();
     let find = |wanted| viewer.card("session.list", viewer.find_sessions(wanted));
     let (status, metrics, usage, inbox, active, expensive) = tokio::join!(
@@ -71,7 +71,7 @@ pub(super) async fn page(viewer: &Viewer) -> View {
             }))
         }
     };
-    View::new("Overview", body).live(&Topic::ALL)
+    ConsolePage::new("Overview", body).live(&Topic::ALL)
 }
 
 fn figure_of<T>(

@@ -1,11 +1,11 @@
 //! The runbooks that health problems name, from the binary: they are needed when little else works.
 
-use super::View;
+use super::ConsolePage;
 use crate::html::markdown::markdown;
 use crate::problem::{Fetched, PageError};
 use maud::html;
 
-pub(super) fn page(name: &str) -> Fetched<View> {
+pub(super) fn page(name: &str) -> Fetched<ConsolePage> {
     let text = match name {
         "lost-quorum" => include_str!("../../../../docs/runbooks/lost-quorum.md"),
         "node-down" => include_str!("../../../../docs/runbooks/node-down.md"),
@@ -22,5 +22,5 @@ pub(super) fn page(name: &str) -> Fetched<View> {
         div.card { (markdown(rest)) }
         p.faint { "The other runbooks are in " code { "docs/runbooks" } " of the Aiex source." }
     };
-    Ok(View::new(title, body))
+    Ok(ConsolePage::new(title, body))
 }

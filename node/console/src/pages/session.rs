@@ -1,6 +1,6 @@
 //! One session: as it goes on, or as it was at an event.
 
-use super::View;
+use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::timeline::{step_cost, timeline};
 use super::{approvals, changes, sessions};
@@ -18,7 +18,7 @@ const EVENTS: usize = 200;
 const PLAN_HTML_BYTES_MAX: usize = 12 << 10;
 const FILES_LISTED_MAX: usize = 12;
 
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<ConsolePage> {
     let at = url.number("at");
     let window = EventWindow::read(viewer, id, at, EVENTS, |_| false).await?;
     let session = &window.summary;
@@ -73,9 +73,9 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Vi
             }
         }
     };
-    Ok(View {
+    Ok(ConsolePage {
         follows: (at == 0).then(|| Follows::Session(id.to_owned(), session.head_seq)),
-        ..View::new(&title, body)
+        ..ConsolePage::new(&title, body)
     })
 }
 

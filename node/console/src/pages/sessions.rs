@@ -1,6 +1,6 @@
 //! The list of sessions, with every filter in the address.
 
-use super::View;
+use super::ConsolePage;
 use crate::Topic;
 use crate::html::format::{dollars, time};
 use crate::html::widgets::{cells, field, heading, select, table};
@@ -19,7 +19,7 @@ const STATES: [(&str, &str); 5] = [
     ("archived", "Archived"),
 ];
 
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
     let [owner, state, cost_day, cursor, project] =
         ["person", "state", "day", "after", "project"].map(|it| url.get(it).to_owned());
     let wanted = v1::FindSessionsRequest {
@@ -67,7 +67,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
         div.card { (table("Sessions", columns, rows, "No session was found. To start one, run aiex in a project.")) }
         @if !found.next_cursor.is_empty() { p { a href=(url.with("after", &found.next_cursor)) { "Next page" } } }
     };
-    Ok(View::new("Sessions", body).live(&[Topic::Sessions]))
+    Ok(ConsolePage::new("Sessions", body).live(&[Topic::Sessions]))
 }
 
 pub(super) fn title(session: &v1::SessionSummary) -> String {

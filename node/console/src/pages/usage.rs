@@ -1,6 +1,6 @@
 //! Usage, budgets, refusals and providers.
 
-use super::View;
+use super::ConsolePage;
 use super::spend::{self, DailySpend, grouped};
 use crate::Topic;
 use crate::html::format::{days_from, dollars, number, percent, time, today};
@@ -13,7 +13,7 @@ use maud::{Markup, html};
 
 const ROWS_MAX: usize = 100;
 
-pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
+pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
     let (all, budgets, metrics) = tokio::join!(
         spend::read(viewer),
         viewer.card("budget.read", viewer.list_budgets(Default::default())),
@@ -67,7 +67,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<View> {
             "Refused calls", ["Day", "Person", "Model?", ">By a budget", ">By the policy"], refusals, "No refusal was counted in this period.",
         )))
     };
-    Ok(View::new(title, body).live(&[Topic::Usage, Topic::Cluster]))
+    Ok(ConsolePage::new(title, body).live(&[Topic::Usage, Topic::Cluster]))
 }
 
 pub(super) fn in_period(all: &v1::ShowUsageReply, url: &PageUrl) -> v1::ShowUsageReply {

@@ -223,7 +223,8 @@ fn by() -> Recorder {
     Recorder {
         owner: "bo".to_owned(),
         actor: "user:bo".to_owned(),
-        at_unix_ms: 77,
+        // later than every event, as a fork is: its summary tells inherited costs by their time
+        at_unix_ms: 4_000_000_000_000,
     }
 }
 
