@@ -45,8 +45,9 @@ writeFileSync("../policy.toml", `rule = [
 ]`);
 aiex("set policy ../policy.toml");
 aiex("create price scripted/demo-model --input 600 --output 3000");
-aiex("create budget money 120 --per month");
-aiex("create budget money 60 --per month --user cleo");
+// far above what is spent: each call reserves its longest answer, and a dead node keeps its share
+aiex("create budget money 2000 --per month");
+aiex("create budget money 1000 --per month --user cleo");
 // also today, because yesterday is another day if the test runs through midnight
 for (const daysAgo of [5, 4, 3, 2, 1, 0]) {
   await travel(daysAgo);
