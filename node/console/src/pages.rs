@@ -70,7 +70,9 @@ pub(crate) async fn render(viewer: &Viewer, url: &PageUrl) -> ConsolePage {
     let mut page = page.unwrap_or_else(|error| {
         viewer.note(&error);
         let page = ConsolePage::of_error(&error);
-        if page.status == StatusCode::SERVICE_UNAVAILABLE {
+        // its stream would name no plan, and could swap one for another
+        let is_approval = matches!(url.segments()[..], ["approvals", _]);
+        if page.status == StatusCode::SERVICE_UNAVAILABLE && !is_approval {
             page.live(&[])
         } else {
             page

@@ -89,7 +89,7 @@ pub(super) fn health(cluster: &v1::ClusterStatus) -> Markup {
         div.notice.health {
             span.warn { (icon(WARNING)) }
             div {
-                h2 { (said(worst)) @if cluster.health == "degraded" { "Work goes on." } }
+                h2 { (said(worst)) @if cluster.health == "degraded" && cluster.nodes.iter().all(|it| it.problems.is_empty()) { "Work goes on." } }
                 p.faint { @for it in others { (said(it)) } a href="/console/cluster" { "See each shard" } }
             }
             div.row {
