@@ -2,16 +2,20 @@
 //!
 //! It lives in a node's memory only: on disk, projects and owners stay sealed with the key of each session.
 
-use aiex_session::{ListOrder, ListPlace, SessionId, SessionQuery, SessionSummary};
-use std::collections::{BTreeSet, HashMap};
+use aiex_session::{ListOrder, ListPlace, Seq, SessionId, SessionQuery, SessionSummary};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
+
+pub(crate) type HeadAndSummary = (Seq, Option<SessionSummary>);
 
 /// The sessions of a shard, as of a place in its change feed.
 #[derive(Debug, Default)]
 pub(crate) struct SessionIndex {
     /// How many changes of the feed it has taken in; `None` when it was read without a feed.
     pub(crate) position: Option<u64>,
+    /// Sessions whose last events must be replayed before the next query.
+    pub(crate) behind: BTreeMap<SessionId, HeadAndSummary>,
     summaries: HashMap<SessionId, Arc<SessionSummary>>,
     /// Each session under every heading that it is found by.
     order: BTreeSet<(u64, ListPlace)>,
@@ -28,6 +32,7 @@ enum Activity {
 impl SessionIndex {
     /// Replaces what is known of a session; `None` forgets it.
     pub(crate) fn put(&mut self, session: SessionId, summary: Option<SessionSummary>) {
+        self.behind.remove(&session);
         if let Some(before) = self.summaries.remove(&session) {
             for entry in entries(session, &before) {
                 self.order.remove(&entry);

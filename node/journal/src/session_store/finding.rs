@@ -8,7 +8,7 @@ use crate::change_feed;
 use crate::entry::{Entry, to_bytes};
 use crate::error::Error;
 use crate::sealed_blob::blocking;
-use crate::session_index::SessionIndex;
+use crate::session_index::{HeadAndSummary, SessionIndex};
 use crate::session_keys::OpenedKeys;
 use aiex_coordinator::{ShardId, StateReader};
 use aiex_session::{Seq, SessionId, SessionPage, SessionQuery, SessionSummary};
@@ -25,7 +25,23 @@ struct Changes {
     sessions: Vec<(SessionId, Option<HeadAndSummary>)>,
 }
 
-type HeadAndSummary = (Seq, Option<SessionSummary>);
+impl Changes {
+    fn apply(self, index: &mut SessionIndex) {
+        if self.are_all {
+            *index = SessionIndex::default();
+        }
+        for (session, stored) in self.sessions {
+            match stored {
+                None => index.put(session, None),
+                Some((head, Some(summary))) if summary.head_seq == head => {
+                    index.put(session, Some(summary))
+                }
+                Some(behind) => drop(index.behind.insert(session, behind)),
+            }
+        }
+        index.position = self.position;
+    }
+}
 
 impl SessionStore {
     /// A number that changes when any list may have; `None` below feature level 4, and before a shard's first list.
@@ -67,32 +83,24 @@ impl SessionStore {
             let mut indexes = self.indexes.lock().unwrap_or_else(PoisonError::into_inner);
             Arc::clone(indexes.entry(shard).or_default())
         };
-        let mut index = index.lock_owned().await;
-        if index.position.is_none() {
+        let held = Arc::clone(&index).lock_owned().await;
+        if held.position.is_none() {
             self.begin_change_feed(shard).await;
         }
-        let position = index.position;
-        let read = move |state: &dyn StateReader, ring: &OpenedKeys| changes(state, ring, position);
-        let changes = self.read_opened(shard, read).await?;
-        let mut summaries = Vec::with_capacity(changes.sessions.len());
-        for (session, stored) in changes.sessions {
-            let summary = match stored {
-                Some((head, summary)) => Some(self.caught_up(session, summary, head).await?),
-                None => None,
-            };
-            summaries.push((session, summary));
-        }
-        blocking(move || {
-            if changes.are_all {
-                *index = SessionIndex::default();
-            }
-            for (session, summary) in summaries {
-                index.put(session, summary);
-            }
-            index.position = changes.position;
-            index.candidates(&query)
+        // The read owns the lock and stores its result, so a caller that gives up wastes none of it.
+        let held = Arc::new(std::sync::Mutex::new(held));
+        self.read_opened(shard, move |state, ring| {
+            let mut index = held.lock().unwrap_or_else(PoisonError::into_inner);
+            changes(state, ring, index.position)?.apply(&mut index);
+            Ok(())
         })
-        .await
+        .await?;
+        let mut index = index.lock_owned().await;
+        while let Some((&session, (head, summary))) = index.behind.first_key_value() {
+            let summary = self.caught_up(session, summary.clone(), *head).await?;
+            index.put(session, Some(summary));
+        }
+        blocking(move || index.candidates(&query)).await
     }
 
     /// A list works without it, only slower: the shard may take no writes.
