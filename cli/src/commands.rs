@@ -81,6 +81,7 @@ mod set_template;
 mod show_audit;
 mod show_budget;
 mod show_cluster;
+pub(crate) mod show_conflicts;
 mod show_context;
 mod show_cost;
 mod show_keys;
@@ -302,6 +303,7 @@ fn show(invocation: &Invocation, what: ShowWhat) -> Result<Exit, Error> {
         ShowWhat::Checkpoint { checkpoint } => checkpoints::show(invocation, &checkpoint),
         ShowWhat::Status(turn) => show_status::run(invocation, turn.model.as_deref()),
         ShowWhat::Cost { steps } => show_cost::run(invocation, steps),
+        ShowWhat::Conflicts(args) => show_conflicts::run(invocation, &args),
         ShowWhat::Metrics(args) => show_metrics::run(invocation, &args),
         ShowWhat::Cluster => show_cluster::run(invocation),
         ShowWhat::Local => show_local::run(invocation),

@@ -2,7 +2,8 @@
 use prost::Message as _;
 
 /// What clients see.
-const CLIENT_FILES: [&str; 9] = [
+const CLIENT_FILES: [&str; 10] = [
+    "aiex/v1/conflict.proto",
     "aiex/v1/audit.proto",
     "aiex/v1/policy.proto",
     "aiex/v1/sign_on.proto",
@@ -14,7 +15,8 @@ const CLIENT_FILES: [&str; 9] = [
     "aiex/v1/settings.proto",
 ];
 /// What only nodes say, to each other and to a key service.
-const PEER_FILES: [&str; 4] = [
+const PEER_FILES: [&str; 5] = [
+    "aiex/peer/v1/footprint.proto",
     "aiex/peer/v1/metrics.proto",
     "kms/v2/service.proto",
     "aiex/peer/v1/keys.proto",
@@ -24,12 +26,13 @@ const PEER_FILES: [&str; 4] = [
 /// Messages whose JSON is the output of `aiex --json`, so their field names are promised, too.
 const AS_JSON: &str = "SessionSummary NodeStatus ShardStatus ClusterStatus MemoryPart SlowCall TokenInfo Budget KeyInfo \
     ClusterKeyReply ClusterKeyVersion KeyAge NodeKeysInfo TemplateInfo SessionCost HealthProblem RefusalRow \
-    ShowMetricsReply MetricPoint ClusterChange ProviderMetrics";
+    ShowMetricsReply MetricPoint ClusterChange ProviderMetrics ConflictReport TreeConflict ConflictingSession";
 /// Fields that this JSON never has, or only when they are set.
 const LEFT_OUT: [(&str, &str); 2] = [
     (
         "skip",
-        "SessionSummary.awaited_calls NodeStatus.problems TokenInfo.renewable_until_unix_ms Budget.unpriced ClusterStatus.shards",
+        "SessionSummary.awaited_calls NodeStatus.problems TokenInfo.renewable_until_unix_ms Budget.unpriced ClusterStatus.shards \
+        ConflictReport.missing_paths ConflictReport.reported_unix_ms",
     ),
     (
         "skip_serializing_if = \"crate::is_default\"",

@@ -21,6 +21,7 @@ const PAGES: &str = "
 /sessions              y y y y y -
 /sessions/ID           o o y - - -
 /sessions/ID/changes   o o y - - -
+    /sessions/ID/conflicts o o y - - -
 /sessions/ID/events/2  o o y - - -
 /sessions/ID/export    o o y - - -
 /usage                 y y y y y y

@@ -1,6 +1,7 @@
 //! Audit, sign-on, policy, redaction and keys, with real programs and with judges that we did not write.
 
 mod audit_log;
+mod conflicts;
 mod console;
 mod doors;
 mod every_route;

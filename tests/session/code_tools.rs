@@ -70,7 +70,10 @@ fn callers_and_a_rename_take_a_tenth_of_the_tokens_of_reading_and_editing() -> R
         steps.push(some.iter().fold(Step::text("Reading."), read));
         let files = Vec::from_iter(some.iter().map(|it| edit(it, "plus", "add")));
         // checked at the end only, which also counts the fewest tokens for this way
-        steps.push(Step::tool("edit_files", json!({"files": files, "verify": false})));
+        steps.push(Step::tool(
+            "edit_files",
+            json!({"files": files, "verify": false}),
+        ));
     }
     let own = ["Price.", "@spec ", "def "]
         .map(|it| json!({"old": format!("{it}plus"), "new": format!("{it}add")}));

@@ -46,6 +46,7 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-quota", Side::Cluster, 0, true),
     ("aiex-storage", Side::Cluster, 0, false),
     ("aiex-context", Side::Node, 3, false),
+    ("aiex-radar", Side::Node, 3, true),
     ("aiex-llm", Side::Node, 2, false),
     ("aiex-consensus", Side::Cluster, 1, false),
     ("aiex-membership", Side::Cluster, 1, false),

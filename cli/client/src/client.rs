@@ -1,6 +1,7 @@
 //! The client: one connection to some node, and a method for every unary call of the contract.
 
 mod backup_calls;
+mod conflict_calls;
 mod console_calls;
 mod security_calls;
 

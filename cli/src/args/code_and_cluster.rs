@@ -152,6 +152,7 @@ pub(crate) enum ShowWhat {
         #[arg(long)]
         steps: bool,
     },
+    Conflicts(crate::commands::show_conflicts::ShowConflicts),
     Metrics(crate::commands::show_metrics::ShowMetrics),
     /// Show the changes recorded in a checkpoint
     Checkpoint {

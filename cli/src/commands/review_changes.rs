@@ -114,7 +114,7 @@ fn of_git(
 ) -> Result<Reviewed, Error> {
     let executor = tool_host::open(invocation.tools_place(workplace, &invocation.settings(None)?))?;
     let (changes, not_text) = executor
-        .changes_since(since.unwrap_or("HEAD"))
+        .changes_since(since.unwrap_or("HEAD"), |_| true)
         .map_err(|error| {
             let hint = match error {
                 aiex_tools::Error::NoRepository => {

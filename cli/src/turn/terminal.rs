@@ -49,6 +49,7 @@ impl Frontend for TerminalFrontend<'_> {
             } => view.reconnecting(attempt, waited_ms, reason)?,
             Notice::Progress(line) => view.output.progress(line),
             Notice::Warning(text) => view.output.warn(&printable(text)),
+            Notice::Remark(text) => view.output.note(&printable(text)),
             Notice::Decided { tool, decision } => view.approval(tool, decision)?,
             Notice::Refused { call, reason, plan } => view.refused(call, reason, plan),
             Notice::Cancelling => view.cancelling(),

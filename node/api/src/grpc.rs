@@ -5,6 +5,7 @@ pub(crate) mod audit_service;
 pub(crate) mod budget_service;
 pub(crate) mod caller;
 pub(crate) mod cluster_service;
+pub(crate) mod conflict_service;
 pub(crate) mod history_service;
 pub(crate) mod key_service;
 pub(crate) mod node_keys_service;

@@ -7,6 +7,7 @@ use crate::grpc::admin_service::AdminService;
 use crate::grpc::audit_service::AuditService;
 use crate::grpc::budget_service::BudgetService;
 use crate::grpc::cluster_service::ClusterService;
+use crate::grpc::conflict_service::ConflictService;
 use crate::grpc::history_service::HistoryService;
 use crate::grpc::key_service::KeyService;
 use crate::grpc::node_keys_service::NodeKeysService;
@@ -22,10 +23,12 @@ use crate::http;
 use crate::http::operations::{self, Operations};
 use crate::layers::authenticate::authenticate;
 use crate::layers::trace::trace;
+use crate::radar::{self, copies::FootprintCopiesService};
 use crate::services::Services;
 use crate::workspace_replication::Copies;
 use crate::{connections, tasks};
 use aiex_proto::FILE_DESCRIPTOR_SET;
+use aiex_proto::peer::v1::footprint_copies_server::{self, FootprintCopiesServer};
 use aiex_proto::peer::v1::node_keys_server::{self, NodeKeysServer};
 use aiex_proto::peer::v1::node_metrics_server::{self, NodeMetricsServer};
 use aiex_proto::peer::v1::workspace_copies_server::{SERVICE_NAME, WorkspaceCopiesServer};
@@ -33,6 +36,7 @@ use aiex_proto::v1::admin_server::AdminServer;
 use aiex_proto::v1::audit_server::AuditServer;
 use aiex_proto::v1::budgets_server::BudgetsServer;
 use aiex_proto::v1::cluster_server::ClusterServer;
+use aiex_proto::v1::conflicts_server::ConflictsServer;
 use aiex_proto::v1::history_server::HistoryServer;
 use aiex_proto::v1::keys_server::KeysServer;
 use aiex_proto::v1::notes_server::NotesServer;
@@ -67,6 +71,8 @@ pub async fn serve_clients(
     let routes = peer_routes(Arc::clone(&services)).await?;
     services.coordinator.serve_to_peers(routes);
     services.spawn(crate::node_problems::check_regularly(Arc::clone(&services)));
+    services.spawn(radar::copies::follow_peers(Arc::clone(&services)));
+    services.spawn(radar::sweep_regularly(Arc::clone(&services)));
     for work in aiex_governance::background_work(&services.parts) {
         services.spawn(work);
     }
@@ -116,6 +122,10 @@ pub async fn peer_routes(services: Arc<Services>) -> Result<Routes, crate::Error
     let copies = Router::new()
         .route_service(&path, copies)
         .route_service(
+            &format!("/{}/{{*call}}", footprint_copies_server::SERVICE_NAME),
+            FootprintCopiesServer::new(FootprintCopiesService(Arc::clone(&services))),
+        )
+        .route_service(
             &format!("/{}/{{*call}}", node_metrics_server::SERVICE_NAME),
             NodeMetricsServer::new(NodeMetricsService(Arc::clone(&services))),
         )
@@ -132,6 +142,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
     let sessions = SessionService {
         services: Arc::clone(&services),
     };
+    let conflicts = ConflictsServer::new(ConflictService(sessions.clone()));
     let history = HistoryServer::new(HistoryService(sessions.clone(), Default::default()));
     let sessions = SessionsServer::new(sessions)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
@@ -167,6 +178,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
     let router = Routes::new(sessions)
         .add_service(NotesServer::new(NoteService(Arc::clone(&services))))
         .add_service(history)
+        .add_service(conflicts.max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(workspaces)
         .add_service(cluster)
         .add_service(admin)

@@ -18,6 +18,7 @@ pub struct Services {
     pub parts: Arc<NodeParts>,
     pub metrics: aiex_telemetry::MetricsText,
     pub recent: aiex_recent_metrics::RecentMetrics,
+    pub radar: crate::RadarMemory,
     pub console: aiex_console::Config,
     pub readiness: Readiness,
     /// Cancelled when the node stops: streams end with a hint to attach again.
@@ -90,6 +91,7 @@ impl Services {
             parts: Arc::new(parts),
             metrics,
             recent: Default::default(),
+            radar: Default::default(),
             console: Default::default(),
             readiness: Readiness::default(),
             stopping: CancellationToken::new(),

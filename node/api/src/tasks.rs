@@ -11,8 +11,10 @@
 //! | audit spool, sinks, retention and admissions, freshness of tokens, key service | the services | never by themselves |
 //! | sealing of older files of projects | the services | when all are sealed |
 //! | recording of metrics, signals for the console | the services | never by themselves |
+//! | copies and expiry of footprints | the services | never by themselves |
 //! | health notice | the services | when watchers were told that the node drains |
 
+use aiex_governance::Refusal;
 use std::future::Future;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -34,4 +36,13 @@ pub(crate) fn spawn_until(
         stopping.run_until_cancelled(work).await;
     };
     tracker.spawn(work.in_current_span())
+}
+
+/// Runs work that computes for long off the async workers.
+pub(crate) async fn computing<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Refusal> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(Refusal::internal)
 }

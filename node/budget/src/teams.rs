@@ -57,6 +57,11 @@ impl Memberships {
         ))
     }
 
+    /// True when nobody is in a team.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Returns a user's teams, beginning with the one that usage is reported under.
     pub fn teams_of<'a>(&'a self, user: &str) -> impl Iterator<Item = &'a str> + use<'a> {
         self.entries(user).iter().map(|entry| entry.team.as_str())

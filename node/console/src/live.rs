@@ -34,11 +34,18 @@ pub enum Topic {
     Sessions,
     Usage,
     Cluster,
+    Conflicts,
 }
 
 impl Topic {
     /// In the order of [`Revisions`].
-    pub const ALL: [Self; 4] = [Self::Access, Self::Sessions, Self::Usage, Self::Cluster];
+    pub const ALL: [Self; 5] = [
+        Self::Access,
+        Self::Sessions,
+        Self::Usage,
+        Self::Cluster,
+        Self::Conflicts,
+    ];
 }
 
 /// For each topic, a number that grows when it may have changed.
@@ -132,6 +139,7 @@ impl LivePage {
 
     async fn changed(&mut self, known: Revisions, follows: Follows) {
         let mut topics = vec![Topic::Access];
+        topics.extend(matches!(follows, Follows::Session(..)).then_some(Topic::Conflicts));
         let mut must_retry = self.viewer.is_incomplete.swap(false, Ordering::Relaxed);
         match follows {
             Follows::Topics(more) => topics.extend(more),

@@ -5,6 +5,7 @@ mod audit;
 mod changes;
 mod cluster;
 mod code;
+mod conflicts;
 pub(crate) mod downloads;
 mod event_window;
 mod overview;
@@ -95,6 +96,7 @@ async fn choose(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
         ["sessions"] => sessions::page(viewer, url).await,
         ["sessions", id] => session::page(viewer, url, id).await,
         ["sessions", id, "changes"] => changes::page(viewer, url, id).await,
+        ["sessions", id, "conflicts"] => conflicts::page(viewer, id).await,
         ["usage"] => usage::page(viewer, url).await,
         ["cluster"] => cluster::page(viewer, url).await,
         ["cluster", "runbooks", name] => runbooks::page(name),

@@ -185,6 +185,9 @@ calls! {
         watch(WatchRequest.session_id) -> tonic::Streaming<v1::ReadEventsReply>;
         show_code(ShowCodeRequest.session_id) -> v1::ShowCodeReply;
     }
+    conflicts_client::ConflictsClient {
+        show_conflicts(ShowConflictsRequest.session_id) -> v1::ConflictReport;
+    }
     sessions_client::SessionsClient {
         update(UpdateSessionRequest) -> v1::UpdateSessionReply;
         fork(ForkSessionRequest) -> v1::SessionSummary;

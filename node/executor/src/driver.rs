@@ -3,18 +3,20 @@
 //! It does not leave a call half done: before it ends, calls that run are brought to an outcome, and the session has it.
 
 mod actions;
+mod conflicts;
 mod subtasks;
 
 use crate::calls::Calls;
 use crate::left_turns::TurnMark;
 use crate::project_state::ProjectState;
+use crate::radar_link::RadarLink;
 use crate::tool_host::{GrantOffer, HostEvent, Limits, ToolHost};
 use crate::turn_state::{Follow, Progress};
 use crate::{Approver, Asking, Error, Frontend, Notice, PersonInput};
 use aiex_client::{Client, OpenSession, SessionStream, StreamItem, event_of};
 use aiex_contract::{Event, GRANTS_TERM, PLANS_TERM, RESTRICTIONS_TERM};
 use aiex_proto::code::ErrorCode;
-use aiex_proto::v1::{Executor, Prompt, SessionEvent};
+use aiex_proto::v1::{ConflictReport, Executor, Prompt, SessionEvent};
 use aiex_tools::ToolCall;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -74,6 +76,7 @@ pub struct Driver<F> {
     pub(crate) calls: Calls,
     progress: Progress,
     mark: TurnMark,
+    radar: Option<RadarLink>,
     /// The first one is open.
     questions: VecDeque<Asking>,
     /// The check that waits for grants, by the id of its question.
@@ -98,6 +101,7 @@ enum DriverEvent {
     Item(Result<StreamItem, aiex_client::Error>),
     Tool(Option<HostEvent>),
     Input(PersonInput),
+    Radar(Result<ConflictReport, String>),
     Progress,
     CancelTimeout,
 }
@@ -154,6 +158,7 @@ impl<F: Frontend> Driver<F> {
             stream: SessionStream::open(&client, open).await?,
             mark: TurnMark::hold(&config.state, &config.session_id)?,
             progress: progress.allowing_unchecked(config.allow_unchecked),
+            radar: RadarLink::open(&client, &host, &config, config.tree.as_ref()),
             subtasks: VecDeque::new(),
             postponed: VecDeque::new(),
             questions: VecDeque::new(),
@@ -216,7 +221,10 @@ impl<F: Frontend> Driver<F> {
 
     async fn close(&mut self, ended: Result<Stop, F::Error>) -> Result<Stop, F::Error> {
         match ended {
-            Ok(Stop::InGoodOrder) => self.mark.remove(),
+            Ok(Stop::InGoodOrder) => {
+                self.mark.remove();
+                self.settle_radar().await?;
+            }
             Ok(Stop::Abandoned) => {}
             Err(_) => {
                 // the session or the terminal is lost, the files are not
@@ -247,6 +255,7 @@ impl<F: Frontend> Driver<F> {
                     item = self.stream.next() => DriverEvent::Item(item),
                     event = self.host.next() => DriverEvent::Tool(event),
                     input = self.frontend.next() => DriverEvent::Input(input),
+                    Some(answer) = RadarLink::next(self.radar.as_mut()) => DriverEvent::Radar(answer),
                     Ok(()) = progress.changed() => DriverEvent::Progress,
                     () = until(cancel_deadline) => DriverEvent::CancelTimeout,
                 },
@@ -263,7 +272,11 @@ impl<F: Frontend> Driver<F> {
                     self.frontend.show(Notice::Progress(&line))?;
                 }
                 DriverEvent::Item(item) => self.item(item.map_err(Error::from)?).await?,
-                DriverEvent::Tool(Some(event)) => self.host_event(event)?,
+                DriverEvent::Tool(Some(mut event)) => {
+                    self.consult_radar(&mut event).await?;
+                    self.host_event(event)?;
+                }
+                DriverEvent::Radar(answer) => self.tell_conflicts(answer)?,
                 DriverEvent::Tool(None) => {
                     return Err(Error::internal("the tool thread exited").into());
                 }
@@ -315,6 +328,7 @@ impl<F: Frontend> Driver<F> {
                     self.subtasks.retain(|call| call.call_id != *call_id);
                 }
                 if self.progress.apply(&event) {
+                    self.follow_with_radar(&event);
                     self.frontend.show(Notice::Event(&event, &self.progress))?;
                 }
                 self.calls.event(&event)?;

@@ -75,6 +75,8 @@ pub enum Notice<'n> {
     /// What the running program said last.
     Progress(&'n str),
     Warning(&'n str),
+    /// Less than a warning.
+    Remark(&'n str),
     Decided {
         tool: &'n str,
         decision: &'n Decision,

@@ -124,6 +124,16 @@ impl PolicyInForce {
         self.teams_of(user).next()
     }
 
+    /// True when two people share a team. A cluster without teams is one team.
+    pub fn are_colleagues(&self, one: &str, other: &str) -> bool {
+        let teams = self.teams.borrow();
+        one == other
+            || teams.is_empty()
+            || teams
+                .teams_of(one)
+                .any(|team| teams.teams_of(other).any(|it| it == team))
+    }
+
     fn teams_of(&self, user: &str) -> std::vec::IntoIter<String> {
         let teams = self.teams.borrow();
         Vec::from_iter(teams.teams_of(user).map(str::to_owned)).into_iter()

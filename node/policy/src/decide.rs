@@ -179,7 +179,7 @@ impl PolicyRule {
         let files = std::cell::LazyCell::new(|| self.for_executor());
         let names = |name: &str| match self.action {
             Read | Write => files.iter().any(|rule| rule.covers(name)),
-            Project => {
+            Project | AccessKind::Radar => {
                 self.on
                     .iter()
                     .any(|it| project_matches_in_any_case(it, name))
@@ -213,6 +213,7 @@ impl PolicyRule {
             Project => "the project",
             Grant => "the grant",
             AccessKind::Risk => "the risk",
+            AccessKind::Radar => "the conflict radar for",
         };
         Some(format!("{verb} `{name:.SHOWN_CHARS_MAX$}`"))
     }

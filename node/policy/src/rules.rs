@@ -32,6 +32,8 @@ pub enum AccessKind {
     Grant,
     /// A kind of call: see [`Risk`].
     Risk,
+    /// The conflict radar, by the name of the project.
+    Radar,
 }
 
 /// A checked policy; the default has no rules.
@@ -123,10 +125,12 @@ impl TeamPolicy {
         self
     }
 
-    /// True when a rule has `risk`, `from`, `within_ms` or a form of path that nodes before 0.3.0 cannot read.
+    /// True when a rule has `risk`, `radar`, `from`, `within_ms` or a form of path that nodes before 0.3.0 cannot read.
     pub fn names_terms(&self) -> bool {
         self.rules.iter().any(|rule| {
-            rule.action == AccessKind::Risk || rule.has_terms() || rule.paths().any(is_new_syntax)
+            matches!(rule.action, AccessKind::Risk | AccessKind::Radar)
+                || rule.has_terms()
+                || rule.paths().any(is_new_syntax)
         })
     }
 

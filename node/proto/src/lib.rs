@@ -4,6 +4,7 @@
 //! error-code table in [`code`] and the differences of file lists; conversions to and from domain types live with the crates that own them.
 
 pub mod code;
+pub mod conflicts;
 mod file_list;
 
 /// Version 1 of the contract.

@@ -53,9 +53,9 @@ macro_rules! actions {
 
 actions! {
     /// Reads a session's content.
-    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext", "History/ReadEvents", "History/Watch", "History/ShowCode"];
+    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext", "History/ReadEvents", "History/Watch", "History/ShowCode", "Conflicts/ShowConflicts"];
     /// Prompts, answers and tool results within a session.
-    SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update", "Notes/Add"];
+    SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update", "Notes/Add", "Conflicts/ReportFootprint"];
     /// Starts a session.
     SessionCreate = "session.create" ["Sessions/Create"];
     /// Lists sessions without their content.

@@ -150,6 +150,8 @@ pub(crate) enum Measurement {
     Checkpoints,
     /// Pages in Chromium among 100,000 sessions and events, and 200 open consoles
     Console,
+    /// The conflict radar on the merges of each --project; without one, among 200 live sessions
+    Radar,
     /// Analysing files, against bare parsing
     Analysis,
     /// What broken and newly formatted files keep of their functions, of each --project or the corpus
@@ -197,6 +199,7 @@ impl fmt::Display for Measurement {
             Self::Resume => "resume",
             Self::Turns => "turns",
             Self::Console => "console",
+            Self::Radar => "radar",
             Self::Chat => "chat",
             Self::Checkpoints => "checkpoints",
             Self::Analysis => "analysis",

@@ -28,6 +28,7 @@ mod machine;
 mod node_process;
 mod parser_damage;
 mod process_cost;
+mod radar;
 mod recorded_tests;
 mod refactorings;
 mod report;
@@ -138,6 +139,7 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Chat => chat::measure(bench, report),
         Measurement::Checkpoints => checkpoints::measure(bench, report),
         Measurement::Console => console::measure(bench, report),
+        Measurement::Radar => radar::measure(bench, report),
         Measurement::Analysis => analysis_speed::measure(bench, report),
         Measurement::Chunks => parser_damage::measure(bench, report),
         Measurement::Index => indexing::measure(bench, report),

@@ -229,7 +229,7 @@ fn need_level_for_terms(table: &PlacementTable) -> Result<(), Refusal> {
     Err(Refusal::new(
         ErrorCode::Conflict,
         format!(
-            "rules with `risk`, `from`, `within_ms`, or paths with `**` or a leading `/` need feature level {TERMS_LEVEL}"
+            "rules with `risk`, `radar`, `from`, `within_ms`, or paths with `**` or a leading `/` need feature level {TERMS_LEVEL}"
         ),
         format!(
             "once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {TERMS_LEVEL}"

@@ -401,7 +401,7 @@ impl SessionService {
     }
 
     /// True when the caller may read what was said in a session.
-    pub(super) fn may_read(
+    pub(crate) fn may_read(
         &self,
         summary: &SessionSummary,
         reader: Option<&Permit<SessionRead>>,

@@ -83,6 +83,7 @@ async fn fingerprint(services: &Services, topic: Topic) -> Option<String> {
                 .ok()?;
             revision.to_string()
         }
+        Topic::Conflicts => services.radar.board.borrow().revision().to_string(),
         Topic::Usage => {
             let budgets = services.budgets.list().await.ok()?;
             let budgets = Vec::from_iter(budgets.iter().map(|it| (&it.name, it.amount, it.used)));

@@ -59,9 +59,9 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
             (card_of("Model calls", &metrics, |it| lines(it, "calls", "calls", &calls)))
             (card_of("CPU", &metrics, |it| lines(it, "cpu", "%", &[("of one core, all nodes", |it| Some(it.cpu_percent))])))
             (card_of("Memory", &metrics, |it| lines(it, "memory", "MiB", &[("all nodes", |it| Some((it.rss_bytes >> 20) as f64))])))
-            (card_of("Latest changes", &metrics, |it| table(
+            (card_of("Latest changes", &metrics, |it| html! { (table(
                 "Changes", ["Time", "Change"], it.changes.iter().map(|it| cells![time(it.at_unix_ms), it.text]), "None in this period.",
-            )))
+            )) (silent_nodes(it)) }))
             @if viewer.may("cluster.operate") {
                 (card_of("Slow calls", &metrics, |it| table(
                     "Slow calls",
@@ -182,8 +182,12 @@ fn lines(metrics: &v1::ShowMetricsReply, id: &str, unit: &str, lines: &[PlotLine
     html! {
         @if all.iter().flat_map(|it| &it.values).any(Option::is_some) { (plot(id, unit, &steps, &all)) }
         @else { p.faint { "Nothing was recorded in this period." } }
-        @if !metrics.silent_nodes.is_empty() { small { "Without " (metrics.silent_nodes.join(", ")) ", which did not answer." } }
+        (silent_nodes(metrics))
     }
+}
+
+pub(super) fn silent_nodes(metrics: &v1::ShowMetricsReply) -> Markup {
+    html! { @if !metrics.silent_nodes.is_empty() { small { "Without " (metrics.silent_nodes.join(", ")) ", which did not answer." } } }
 }
 
 /// The node is typed, not picked, so that a slip of the hand does nothing.

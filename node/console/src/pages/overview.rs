@@ -71,7 +71,7 @@ pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
             }))
         }
     };
-    ConsolePage::new("Overview", body).live(&Topic::ALL)
+    ConsolePage::new("Overview", body).live(&[Topic::Sessions, Topic::Usage, Topic::Cluster])
 }
 
 fn figure_of<T>(
@@ -108,5 +108,13 @@ fn month(usage: &v1::ShowUsageReply) -> (Markup, String) {
         .forecast(today())
         .pop()
         .map(|(_, more)| format!("About {} by its end", dollars(spent + more)));
-    (html! { (dollars(spent)) }, forecast.unwrap_or_default())
+    let first = today().first_of_month().to_string();
+    let has_unpriced = usage
+        .rows
+        .iter()
+        .any(|it| it.day >= first && it.calls > 0 && it.micro_usd == 0);
+    let notes = forecast
+        .into_iter()
+        .chain(has_unpriced.then(|| "Some calls have no price".to_owned()));
+    (html! { (dollars(spent)) }, Vec::from_iter(notes).join(". "))
 }

@@ -3,7 +3,7 @@
 use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::timeline::{step_cost, timeline};
-use super::{approvals, changes, sessions};
+use super::{approvals, changes, conflicts, sessions};
 use crate::html::format::{counted, number, percent, person};
 use crate::html::widgets::{action, card, select};
 use crate::live::Follows;
@@ -28,17 +28,19 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
     let is_in_turn = at == 0 && ["running", "waiting"].contains(&&*session.state);
     let drives = viewer.may("session.write") && access.driver(&session.owner) == viewer.me.user;
     let owns = viewer.may("session.write") && session.owner == viewer.me.user;
+    let conflicts = conflicts::card(viewer, id).await;
     let body = html! {
         div.row.top {
             div { small { (session.project) } div.row { h1 { (title) } (sessions::state_pill(session)) } }
             form.row.end method="post" {
                 input type="hidden" name="at" value=(at);
                 input type="hidden" name="turn" value=(session.turns);
+                // not in the place of Stop, where a late click would hit it
+                @if owns && session.state == "idle" { (action("archive", "Archive")) }
                 a.button href="#end" { "Go to end" }
                 @if viewer.may("session.export") { a.button href={ "/console/sessions/" (id) "/export" } { "Export" } }
                 @if viewer.may("session.fork") { (action("fork", if at == 0 { "Fork" } else { "Fork here" })) }
                 @if is_in_turn && (owns || drives) { (action("stop", "Stop")) }
-                @if owns && session.state == "idle" { (action("archive", "Archive")) }
                 @if owns && session.state == "archived" { (action("unarchive", "Unarchive")) }
             }
         }
@@ -66,6 +68,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                 div id="end" {}
             }
             div.rail {
+                @if at == 0 { (conflicts) }
                 (card("Cost by step", cost(&window, at)))
                 (card(if window.before > 0 { "Files changed in these steps" } else { "Changed files" }, files(&window, viewer)))
                 (card("People", people(session, &access, url, owns)))

@@ -61,7 +61,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
         )))
         div.two {
             (card("Who spends", breakdown(&period.rows, url)))
-            (card_of("Providers, last hour", &metrics, providers))
+            (card_of("Providers, last hour", &metrics, |it| html! { (providers(it)) (super::cluster::silent_nodes(it)) }))
         }
         (card("Latest refused calls", table(
             "Refused calls", ["Day", "Person", "Model?", ">By a budget", ">By the policy"], refusals, "No refusal was counted in this period.",

@@ -4,6 +4,7 @@
 //! on with it.
 
 use super::{Beginning, Config, Driver, DriverEvent, Stop};
+use crate::radar_link::RadarLink;
 use crate::tool_host::{ToolHost, failed};
 use crate::upload_sources::{WorkingTree, send_sources};
 use crate::{Asking, Ending, Error, Frontend, Notice, PersonInput, PersonalPlaces, Progress};
@@ -86,6 +87,12 @@ impl<F: Frontend> Driver<F> {
         let mut child = Driver::attach(self.client.clone(), host, frontend, config).await?;
         // its parent's mark stands for it
         child.mark.remove();
+        child.radar = RadarLink::open(
+            &child.client,
+            &child.host,
+            &child.config,
+            self.config.tree.as_ref(),
+        );
         prompt.into_iter().for_each(|prompt| child.prompt(prompt));
         let ended = child.drive().await;
         let stop = child.close(ended).await?;
@@ -255,6 +262,7 @@ impl<F: Frontend> Frontend for SubtaskFrontend<'_, F> {
             }
             Notice::Progress(_)
             | Notice::Warning(_)
+            | Notice::Remark(_)
             | Notice::Decided { .. }
             | Notice::Refused { .. } => self.parent.show(notice),
             Notice::Waiting

@@ -34,7 +34,7 @@ impl Changes {
             match stored {
                 None => index.put(session, None),
                 Some((head, Some(summary))) if summary.head_seq == head => {
-                    index.put(session, Some(summary))
+                    index.put(session, Some(summary));
                 }
                 Some(behind) => drop(index.behind.insert(session, behind)),
             }

@@ -122,7 +122,7 @@ impl CodeGraph {
     }
 
     /// The full name of a module that a brought alias makes short.
-    pub(super) fn through_brought(&self, from: &str, written: &str) -> Option<String> {
+    pub fn through_brought(&self, from: &str, written: &str) -> Option<String> {
         let aliases = &self.brought.get(from)?.aliases;
         let full = super::template_owners::resolve(aliases, written);
         (full != written).then_some(full)

@@ -14,11 +14,15 @@ const SCRIPT: &str = include_str!("git_changes.sh");
 
 impl Executor {
     /// Gives the changes since `HEAD` parted from `base`, untracked files included, and the paths of those that are no text
-    /// or have the same text.
+    /// or have the same text. Reads only the paths that are wanted.
     ///
     /// # Errors
     /// Without a repository or a sandbox, and what Git says of `base`.
-    pub fn changes_since(&self, base: &str) -> Result<(Vec<FileChange>, Vec<String>)> {
+    pub fn changes_since(
+        &self,
+        base: &str,
+        mut is_wanted: impl FnMut(&str) -> bool,
+    ) -> Result<(Vec<FileChange>, Vec<String>)> {
         let own = self.own_directories_in_project();
         let mut words = git_query::pathspecs("", own.iter().map(String::as_str));
         base.clone_into(&mut words[0]);
@@ -30,7 +34,7 @@ impl Executor {
             .map(|it| BTreeSet::from_iter(it.split_terminator('\0')));
         let prefix = exchange.text("prefix").unwrap_or_default();
         let (mut changes, mut others) = (Vec::new(), Vec::new());
-        for path in &old | &new {
+        for path in old.union(&new).copied().filter(|it| is_wanted(it)) {
             let before = exchange.text(&format!("before/{}{path}", prefix.trim_end_matches('\n')));
             let is_text = before
                 .as_ref()

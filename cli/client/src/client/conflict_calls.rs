@@ -1,0 +1,14 @@
+//! The calls of the conflict radar.
+
+use super::{Client, service, unary};
+use crate::Error;
+use aiex_proto::v1::conflicts_client::ConflictsClient;
+use aiex_proto::v1::{ConflictReport, ReportFootprintRequest, ShowConflictsRequest};
+use tonic::transport::Channel;
+
+unary! {
+    /// Replaces a working tree's footprint, and compares it with the others of the team.
+    idempotent ConflictsClient.report_footprint(ReportFootprintRequest) -> ConflictReport;
+    /// Compares the footprint that was last reported for a session.
+    idempotent ConflictsClient.show_conflicts(ShowConflictsRequest) -> ConflictReport;
+}

@@ -1,0 +1,156 @@
+//! `aiex show conflicts`
+
+use super::json_replies;
+use crate::environment::time_zone;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::present::diff::painted;
+use crate::present::table::time;
+use crate::theme::Theme;
+use crate::{session_history, turn};
+use aiex_client::Client;
+use aiex_display::one_line;
+use aiex_executor::footprint::{UncommittedChanges, is_in_repository, or_unsupported};
+use aiex_executor::tool_host;
+use aiex_proto::v1::{
+    ConflictReport, ReportFootprintRequest, ShowConflictsRequest, TreeConflict, WhoAmIRequest,
+};
+use std::sync::Arc;
+
+/// Show where your uncommitted changes conflict with those of your team's other sessions
+///
+/// Compares this working tree; with --session, the one that the session last worked in.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ShowConflicts {
+    /// Also list the functions that one side changes and the other calls
+    #[arg(long)]
+    callers: bool,
+}
+
+pub(super) fn run(invocation: &Invocation, args: &ShowConflicts) -> Result<Exit, Error> {
+    let named = invocation.named_session()?;
+    let here = || invocation.workplace().ok()?.state.last_session();
+    let report =
+        invocation.call(
+            async |client| match named.filter(|it| Some(it) != here().as_ref()) {
+                Some(session_id) => of_session(&client, session_id).await,
+                None => of_this_tree(invocation, &client).await,
+            },
+        )?;
+    invocation
+        .output
+        .either(&json_replies::derived(&report), |theme| {
+            text(&report, args.callers, theme)
+        })?;
+    Ok(Exit::Done)
+}
+
+async fn of_session(client: &Client, session_id: String) -> Result<ConflictReport, Error> {
+    Ok(or_unsupported(
+        client
+            .show_conflicts(ShowConflictsRequest { session_id })
+            .await,
+    )?)
+}
+
+/// Also renews the footprint of the last session here.
+async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<ConflictReport, Error> {
+    let workplace = invocation.workplace()?;
+    let project = &workplace.project;
+    if !is_in_repository(&project.root) {
+        return Ok(ConflictReport {
+            not_checked: "this directory is in no Git repository".to_owned(),
+            ..Default::default()
+        });
+    }
+    let mut session_id = String::new();
+    if let Some(last) = workplace.state.last_session()
+        && let Ok(session) = session_history::summary(client, &last).await
+    {
+        // only the program that drives a turn knows the edit that waits for approval
+        if ["running", "waiting"].contains(&&*session.state) {
+            let report = of_session(client, last).await?;
+            if report.not_checked.is_empty() {
+                return Ok(report);
+            }
+        } else if session.state == "idle"
+            && session.owner == client.who_am_i(WhoAmIRequest {}).await?.user
+        {
+            session_id = last;
+        }
+    }
+    let executor =
+        tool_host::open(invocation.tools_place(&workplace, &invocation.settings(None)?))?;
+    let changes = UncommittedChanges::read(
+        Arc::new(executor),
+        &project.root,
+        &workplace.settings.exclude,
+    )
+    .await?;
+    for path in &changes.skipped {
+        invocation.output.warn(&one_line(&format!(
+            "{path} was not compared: it is too large, is no UTF-8 text, or has only another mode"
+        )));
+    }
+    let request = ReportFootprintRequest {
+        session_id,
+        project: project.name.clone(),
+        executor_id: project.executor_id.clone(),
+        workspace_id: turn::send_sources(client, &workplace, &invocation.output)
+            .await?
+            .0,
+        with_details: true,
+        files: Vec::new(),
+    };
+    Ok(changes.report(client, request).await?)
+}
+
+fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {
+    let callers = if with_callers {
+        &report.callers[..]
+    } else {
+        &[]
+    };
+    let lists = [
+        (theme.bad("conflict"), &report.conflicts[..]),
+        (theme.warning("overlap"), &report.overlaps),
+        (theme.faint("caller"), callers),
+    ];
+    let mut parts = Vec::from_iter(
+        lists
+            .iter()
+            .flat_map(|(label, list)| list.iter().map(move |it| entry(label, it, theme))),
+    );
+    let mut end = one_line(&report.summary());
+    if callers.len() < report.callers.len() {
+        end += &format!(
+            "\n--callers lists {} more, where one side changes what the other calls.",
+            report.callers.len()
+        );
+    }
+    if lists
+        .iter()
+        .flat_map(|it| it.1)
+        .any(|it| it.other.is_none())
+    {
+        end += "\nTo see who and their lines, ask your team to run: aiex share session --with YOUR_NAME";
+    }
+    parts.push(end);
+    parts.join("\n\n")
+}
+
+fn entry(label: &str, it: &TreeConflict, theme: Theme) -> String {
+    let place = theme.place(&one_line(&format!("{}:{}", it.path, it.line)));
+    let mut lines = vec![format!("{label} in {place}"), one_line(&it.message)];
+    if let Some(other) = &it.other {
+        lines.push(one_line(&format!("{}: {}", other.user, other.title)));
+        let when = time(other.reported_unix_ms, &time_zone());
+        lines.push(theme.faint(&one_line(&format!(
+            "session {}, {when}, {}",
+            other.session_id, other.path
+        ))));
+        lines.extend(painted(&other.diff, theme).lines().map(str::to_owned));
+    }
+    lines.join("\n  ")
+}

@@ -1,0 +1,151 @@
+//! The conflict radar on the wire.
+
+use crate::grpc::caller::{permit, session_id};
+use crate::grpc::session_service::SessionService;
+use crate::radar::{closed_files, intake, report};
+use crate::tasks::computing;
+use aiex_governance::{Refusal, call_audit as audit};
+use aiex_proto::code::ErrorCode;
+use aiex_proto::v1::conflicts_server::Conflicts;
+use aiex_proto::v1::{ConflictReport, ReportFootprintRequest, ShowConflictsRequest};
+use aiex_radar::{LiveTree, TreeKey};
+use aiex_security::{Permit, SessionRead, SessionWrite};
+use aiex_session::SessionId;
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+const NO_FOOTPRINT: &str = "no Git working tree has reported changes for this session; only the latest session in each has them, for a day";
+
+/// Serves `aiex.v1.Conflicts`.
+pub(crate) struct ConflictService(pub(crate) SessionService);
+
+#[tonic::async_trait]
+impl Conflicts for ConflictService {
+    async fn report_footprint(
+        &self,
+        request: Request<ReportFootprintRequest>,
+    ) -> Result<Response<ConflictReport>, Status> {
+        permit(&request, SessionWrite)?;
+        let reader = permit(&request, SessionRead)?;
+        Ok(Response::new(
+            self.take(&reader, request.into_inner()).await?,
+        ))
+    }
+
+    async fn show_conflicts(
+        &self,
+        request: Request<ShowConflictsRequest>,
+    ) -> Result<Response<ConflictReport>, Status> {
+        let (reader, services) = (permit(&request, SessionRead)?, &self.0.services);
+        let session = self
+            .0
+            .readable(&reader, &request.get_ref().session_id)
+            .await?;
+        let summary = services
+            .agent
+            .summary(&reader, session)
+            .await
+            .map_err(Refusal::from)?;
+        let is_its = |it: &&Arc<LiveTree>| it.session == Some(session);
+        let tree = services
+            .radar
+            .board
+            .borrow()
+            .trees()
+            .filter(is_its)
+            .max_by_key(|it| it.reported_unix_ms)
+            .cloned();
+        Ok(Response::new(match tree {
+            Some(tree) => report::of_tree(&self.0, &reader, tree, true).await?,
+            None => {
+                let off = closed_files(services, &reader.principal().user, &summary.project).err();
+                report::not_checked(off.unwrap_or_else(|| NO_FOOTPRINT.to_owned()))
+            }
+        }))
+    }
+}
+
+impl ConflictService {
+    async fn take(
+        &self,
+        reader: &Permit<SessionRead>,
+        mut given: ReportFootprintRequest,
+    ) -> Result<ConflictReport, Refusal> {
+        let (services, user) = (Arc::clone(&self.0.services), &reader.principal().user);
+        intake::check_limits(&given)?;
+        let closed = match closed_files(&services, user, &given.project) {
+            Ok(closed) => closed,
+            Err(reason) => return Ok(report::not_checked(reason)),
+        };
+        given
+            .files
+            .retain(|file| !closed.iter().any(|rule| rule.covers(&file.path)));
+        let key = TreeKey {
+            project: given.project.clone(),
+            user: user.clone(),
+            executor_id: given.executor_id.clone(),
+        };
+        let earlier = services.radar.board.borrow().get(&key);
+        let earlier = earlier.unwrap_or_else(|| {
+            Arc::new(LiveTree {
+                key,
+                pseudonym: rand::random(),
+                ..Default::default()
+            })
+        });
+        let missing_paths = intake::missing_paths(&given, &earlier);
+        if !missing_paths.is_empty() {
+            // the call with the texts has the record
+            audit::covered();
+            return Ok(ConflictReport {
+                missing_paths,
+                ..Default::default()
+            });
+        }
+        let (session, with_details) = (
+            self.driven(reader, &given.session_id).await?,
+            given.with_details,
+        );
+        services
+            .security
+            .policy
+            .check_workspace(user, &given.workspace_id)
+            .await?;
+        let updated = computing(move || {
+            let mut tree = LiveTree {
+                session,
+                ..Arc::unwrap_or_clone(earlier)
+            };
+            intake::update(&services, &mut tree, given)?;
+            let tree = Arc::new(tree);
+            if session.is_some() {
+                services
+                    .radar
+                    .board
+                    .send_modify(|board| board.put(Arc::clone(&tree), false));
+            }
+            Ok::<_, Refusal>(tree)
+        });
+        report::of_tree(&self.0, reader, updated.await??, with_details).await
+    }
+
+    async fn driven(
+        &self,
+        reader: &Permit<SessionRead>,
+        id: &str,
+    ) -> Result<Option<SessionId>, Refusal> {
+        if id.is_empty() {
+            return Ok(None);
+        }
+        let (session, user) = (session_id(id)?, &reader.principal().user);
+        let summary = self.0.services.agent.summary(reader, session).await?;
+        if summary.owner != *user && summary.access.driver(&summary.owner) != user {
+            return Err(Refusal::new(
+                ErrorCode::PermissionDenied,
+                "only a session's owner and driver report its changes",
+                "send no session id to compare without reporting",
+            ));
+        }
+        Ok(Some(session))
+    }
+}

@@ -1,0 +1,110 @@
+//! The footprints that this node holds for the conflict radar, and when they end.
+
+pub(crate) mod copies;
+pub(crate) mod intake;
+pub(crate) mod report;
+
+use crate::services::Services;
+use aiex_agent::PolicyEnforcer as _;
+use aiex_contract::PathRule;
+use aiex_governance::{Refusal, now_unix_ms};
+use aiex_policy::{AccessKind, PolicyDecision};
+use aiex_radar::FootprintBoard;
+use aiex_session::{EventStore as _, SessionId, SessionSummary, StoreError};
+use futures_util::stream::{self, StreamExt as _};
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::watch;
+
+const RADAR_LEVEL: u32 = 4;
+const SWEEP_EVERY: Duration = Duration::from_secs(60);
+const SWEPT_AT_ONCE: usize = 32;
+/// Changed footprints of one person between two sweeps. Invented edits could otherwise search a colleague's files.
+const CHANGES_MAX: u32 = 600;
+
+/// What a node remembers for the conflict radar. None of it is written to disk.
+#[derive(Default)]
+pub struct RadarMemory {
+    pub(crate) board: watch::Sender<FootprintBoard>,
+    changes_by_user: Mutex<HashMap<String, u32>>,
+}
+
+impl RadarMemory {
+    fn admits_change(&self, user: &str) -> bool {
+        let mut counts = self
+            .changes_by_user
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let count = counts.entry(user.to_owned()).or_default();
+        *count = count.saturating_add(1);
+        *count <= CHANGES_MAX
+    }
+}
+
+/// The files of a project that are closed to a person, or why the radar is off for them.
+pub(crate) fn closed_files(
+    services: &Services,
+    user: &str,
+    project: &str,
+) -> Result<Vec<PathRule>, String> {
+    if !is_supported(services) {
+        return Err(format!(
+            "the conflict radar needs feature level {RADAR_LEVEL}"
+        ));
+    }
+    let ruling = services.security.policy.decide(
+        user,
+        project,
+        vec![(AccessKind::Radar, project.to_owned())].into(),
+    );
+    match ruling.decision {
+        PolicyDecision::Deny { explanation } => Err(explanation),
+        PolicyDecision::Allow | PolicyDecision::Approve(_) => Ok(ruling.restrictions.unreadable),
+    }
+}
+
+fn is_supported(services: &Services) -> bool {
+    services.coordinator.table().feature_level >= RADAR_LEVEL
+}
+
+/// `None` for a session that was erased or archived, whose footprint is then forgotten.
+async fn live_summary(
+    services: &Services,
+    session: SessionId,
+) -> Result<Option<SessionSummary>, Refusal> {
+    match services.journal.summary(session).await {
+        Ok(mut summary) if summary.state() != "archived" => {
+            summary.access.expire(now_unix_ms());
+            Ok(Some(summary))
+        }
+        Err(error @ StoreError::Unavailable(_)) => Err(error.into()),
+        Ok(_) | Err(_) => {
+            services
+                .radar
+                .board
+                .send_modify(|board| board.forget(|it| it.session == Some(session)));
+            Ok(None)
+        }
+    }
+}
+
+pub(crate) async fn sweep_regularly(services: Arc<Services>) {
+    let radar = &services.radar;
+    loop {
+        tokio::time::sleep(SWEEP_EVERY).await;
+        radar
+            .changes_by_user
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clear();
+        radar.board.send_modify(|board| board.expire(now_unix_ms()));
+        let sessions = Vec::from_iter(radar.board.borrow().trees().filter_map(|it| it.session));
+        let looks = sessions.into_iter().map(|it| live_summary(&services, it));
+        // a shard that does not answer is asked again next time
+        stream::iter(looks)
+            .buffer_unordered(SWEPT_AT_ONCE)
+            .count()
+            .await;
+    }
+}

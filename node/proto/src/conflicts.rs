@@ -1,0 +1,42 @@
+//! The limits of a footprint, and the words for a report of the conflict radar.
+
+use crate::v1::{ConflictReport, TreeConflict};
+
+/// Changed files of one working tree.
+pub const FOOTPRINT_FILES_MAX: usize = 2000;
+/// Their texts, before and after.
+pub const FOOTPRINT_BYTES_MAX: usize = 24 << 20;
+/// One text.
+pub const FOOTPRINT_TEXT_BYTES_MAX: usize = 512 << 10;
+
+impl TreeConflict {
+    /// Says where and what, but not who.
+    pub fn sentence(&self) -> String {
+        format!("{}:{}: {}", self.path, self.line, self.message)
+    }
+}
+
+impl ConflictReport {
+    /// One sentence that also says how much was compared.
+    pub fn summary(&self) -> String {
+        let counted =
+            |count: usize, word| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
+        if !self.not_checked.is_empty() {
+            return format!("Not checked: {}.", self.not_checked);
+        }
+        if self.compared_trees == 0 {
+            return "Nothing to compare: no other session of your team has reported changes to this project.".to_owned();
+        }
+        let more = if self.left_out > 0 {
+            format!(" {} more are not listed.", self.left_out)
+        } else {
+            String::new()
+        };
+        format!(
+            "{} and {}; compared with {}.{more}",
+            counted(self.conflicts.len(), "conflict"),
+            counted(self.overlaps.len(), "overlap"),
+            counted(self.compared_trees as usize, "other working tree"),
+        )
+    }
+}

@@ -1,0 +1,121 @@
+//! The footprints that one node knows, in memory only. Of two reports of a tree, the later one counts.
+
+use crate::Footprint;
+use aiex_contract::SessionId;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const IDLE_MS_MAX: i64 = 24 * 3_600_000;
+/// Trees and bytes of text, of one person and of all. Beyond them the oldest reports are dropped.
+const OF_USER_MAX: (usize, usize) = (256, 64 << 20);
+const OF_ALL_MAX: (usize, usize) = (8192, 256 << 20);
+
+/// One checkout of one person. The sessions in it share its files, so they cannot conflict.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct TreeKey {
+    pub project: String,
+    pub user: String,
+    pub executor_id: String,
+}
+
+/// The last report of a working tree.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct LiveTree {
+    pub key: TreeKey,
+    /// Random. Stands for the key in ids, as a hash of the key could be guessed.
+    pub pseudonym: u64,
+    /// The one that worked there last.
+    pub session: Option<SessionId>,
+    pub reported_unix_ms: i64,
+    /// By path, what the client calls the versions that the footprint has.
+    pub digests: BTreeMap<String, String>,
+    pub footprint: Footprint,
+}
+
+#[derive(Debug, Default)]
+pub struct FootprintBoard {
+    trees: BTreeMap<TreeKey, BoardEntry>,
+    revision: u64,
+}
+
+#[derive(Debug)]
+struct BoardEntry {
+    tree: Arc<LiveTree>,
+    bytes: usize,
+    revision: u64,
+    is_copy: bool,
+}
+
+impl FootprintBoard {
+    /// Grows with every change.
+    pub const fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    pub fn get(&self, key: &TreeKey) -> Option<Arc<LiveTree>> {
+        self.trees.get(key).map(|it| Arc::clone(&it.tree))
+    }
+
+    pub fn trees(&self) -> impl Iterator<Item = &Arc<LiveTree>> {
+        self.trees.values().map(|it| &it.tree)
+    }
+
+    /// Keeps a report, unless a later one is known. `is_copy`: another node took it.
+    pub fn put(&mut self, tree: Arc<LiveTree>, is_copy: bool) {
+        if self
+            .get(&tree.key)
+            .is_some_and(|it| it.reported_unix_ms >= tree.reported_unix_ms)
+        {
+            return;
+        }
+        self.revision += 1;
+        let (key, bytes) = (tree.key.clone(), tree.footprint.text_bytes());
+        self.trees.insert(
+            key.clone(),
+            BoardEntry {
+                tree,
+                bytes,
+                revision: self.revision,
+                is_copy,
+            },
+        );
+        self.evict(|it| it.user == key.user, OF_USER_MAX);
+        self.evict(|_| true, OF_ALL_MAX);
+    }
+
+    /// What a node lacks that has heard up to `revision`: at first everything, then the reports that were made here.
+    pub fn news(&self, revision: Option<u64>) -> Vec<Arc<LiveTree>> {
+        let is_new =
+            |it: &&BoardEntry| revision.is_none_or(|heard| it.revision > heard && !it.is_copy);
+        self.trees
+            .values()
+            .filter(is_new)
+            .map(|it| Arc::clone(&it.tree))
+            .collect()
+    }
+
+    pub fn forget(&mut self, is_over: impl Fn(&LiveTree) -> bool) {
+        self.revision += self.trees.extract_if(.., |_, it| is_over(&it.tree)).count() as u64;
+    }
+
+    /// Forgets the trees that nobody has worked in for a day.
+    pub fn expire(&mut self, now_unix_ms: i64) {
+        self.forget(|it| now_unix_ms - it.reported_unix_ms > IDLE_MS_MAX);
+    }
+
+    fn evict(&mut self, counts: impl Fn(&TreeKey) -> bool, (trees_max, bytes_max): (usize, usize)) {
+        loop {
+            let counted = || self.trees.values().filter(|it| counts(&it.tree.key));
+            let is_full = counted().count() > trees_max
+                || counted().map(|it| it.bytes).sum::<usize>() > bytes_max;
+            let Some(oldest) = counted()
+                .filter(|_| is_full)
+                .min_by_key(|it| it.tree.reported_unix_ms)
+            else {
+                return;
+            };
+            self.trees.remove(&oldest.tree.key.clone());
+        }
+    }
+}
