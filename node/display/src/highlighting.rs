@@ -21,12 +21,23 @@ pub enum TokenClass {
 pub struct Highlighter {
     /// What ends the text that was begun on an earlier line.
     open: Option<&'static str>,
+    /// The line before wants a value. Otherwise quotes alone on a line may end a heredoc that began above the block.
+    wants_value: bool,
 }
 
 impl Highlighter {
     pub fn line<'a>(&mut self, line: &'a str) -> Vec<(&'a str, TokenClass)> {
         let mut spans = Vec::new();
         let mut rest = line;
+        let wants_value = [" do", "else", "=", "(", "[", ",", ":", ">"]
+            .iter()
+            .any(|it| line.ends_with(it));
+        if !std::mem::replace(&mut self.wants_value, wants_value)
+            && self.open.is_none()
+            && line.trim() == "\"\"\""
+        {
+            return vec![(line, TokenClass::Text)];
+        }
         if let Some(end) = self.open {
             let Some(at) = rest.find(end) else {
                 return vec![(line, TokenClass::Text)];
@@ -99,4 +110,22 @@ fn name(rest: &str) -> usize {
 
 fn is_name(letter: char) -> bool {
     letter.is_alphanumeric() || letter == '_'
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hunk_may_begin_inside_a_heredoc() {
+        for (before, class) in [
+            ("  Adds two amounts.", TokenClass::Keyword),
+            ("def f do", TokenClass::Text),
+        ] {
+            let mut highlighter = Highlighter::default();
+            highlighter.line(before);
+            highlighter.line("  \"\"\"");
+            assert_eq!(highlighter.line("def"), [("def", class)]);
+        }
+    }
 }

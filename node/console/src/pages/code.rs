@@ -56,6 +56,8 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
             query: url.get("q").to_owned(),
         })
         .await?;
+    code.modules
+        .retain(|it| is_within(&it.name, url.get("within")));
     code.modules.sort_by_key(|it| Reverse(it.lines));
     let modules = code.modules.iter().take(ROWS_MAX).map(|it| {
         cells![
@@ -82,7 +84,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                 (card(&counted(code.modules.len(), "module"), table(
                     "Modules", ["Largest first", ">Lines", ">Functions?", ">Uses?", ">Used by"], modules, "The session has uploaded no module.",
                 )))
-                (card(&counted(code.findings_total as usize, "finding"), table("Findings", ["Severity", "Finding"], findings, "None in the uploaded files.")))
+                (card(&format!("{} in the project", counted(code.findings_total as usize, "finding")), table("Findings", ["Severity", "Finding"], findings, "None in the uploaded files.")))
             }
             p.faint { "Each list has at most " (ROWS_MAX) " rows. For all, run " code { "aiex analyze code" } "." }
         } @else {
@@ -101,13 +103,31 @@ fn picture(code: &v1::ShowCodeReply, url: &PageUrl) -> Markup {
     let (names, arrows) = arrows_of(
         code.dependencies
             .iter()
-            .filter(|it| it.from.starts_with(within) && it.to.starts_with(within))
+            .filter(|it| is_within(&it.from, within) && is_within(&it.to, within))
             .map(|it| (it.from.as_str(), it.to.as_str(), it.lines)),
     );
     if arrows.is_empty() {
         return html! { p.faint { "No module calls or uses another one." } };
     }
-    let groups = groups(&names, &arrows, BOXES_MAX);
+    // without the prefix, or a large group would be joined into itself
+    let short = Vec::from_iter(
+        names
+            .iter()
+            .map(|it| it.strip_prefix(within).unwrap_or_default()),
+    );
+    let mut groups = groups(&short, &arrows, BOXES_MAX);
+    for group in &mut groups {
+        match group.members[..] {
+            [only] => names[only].clone_into(&mut group.name),
+            _ if group.name.ends_with('*') => group.name.insert_str(0, within),
+            _ => {}
+        }
+    }
+    if let [only] = &groups[..]
+        && let Some(prefix) = only.name.strip_suffix('*')
+    {
+        return picture(code, &url.with("within", prefix));
+    }
     let nodes = Vec::from_iter(groups.iter().map(|it| {
         Node {
             name: it.name.clone(),
@@ -123,5 +143,32 @@ fn picture(code: &v1::ShowCodeReply, url: &PageUrl) -> Markup {
     html! {
         p.faint { "Each module is drawn above those that it uses. Dashed arrows join modules of one cycle; a frame holds modules with the same connections. Tests are left out." }
         div.canvas-scroll { (Picture::new(&nodes, &arrows).markup("Dependencies between modules", "Each box opens its group, or searches for its module.", Styling::StylesheetOnly)) }
+    }
+}
+
+/// `Shop.Cart.` also has `Shop.Cart` itself.
+fn is_within(module: &str, prefix: &str) -> bool {
+    module.starts_with(prefix) || prefix.strip_suffix('.') == Some(module)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_flat_group_is_drawn_with_its_own_module() {
+        let uses = |it| v1::CodeDependency {
+            from: format!("Web.Page{it}"),
+            to: "Web".to_owned(),
+            lines: 1,
+        };
+        let code = v1::ShowCodeReply {
+            dependencies: (0..90).map(uses).collect(),
+            ..Default::default()
+        };
+        for within in ["", "Web."] {
+            let drawn = picture(&code, &PageUrl::new("/", "").with("within", within)).0;
+            assert!(drawn.contains("q=Web.Page89"), "{drawn}");
+        }
     }
 }
