@@ -1,6 +1,6 @@
 //! The conflict radar: who is told what, and for how long.
 
-use crate::console::in_browser;
+use crate::console::{fetch, in_browser};
 use crate::harness::{Background, Company, WITHIN, Words, assert_has, items};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, ScriptedModel, copy_tree, run_to_end, wait_until};
@@ -192,6 +192,14 @@ fn a_waiting_edit_counts_on_every_node_until_its_session_is_erased() -> Result<(
     sees_conflicts(&ana, 1)?;
     sees_conflicts(&ben, 1)?;
     assert_has(&company.read("../ana/shop/lib/price.ex")?, "a + b");
+    let lead = company.token("cleo", "lead")?;
+    wait_until("the approval's page warns", WITHIN, || {
+        Ok(
+            fetch(&company, &lead, &format!("/console/approvals/{hers}"), &[])?
+                .1
+                .contains(WARNING),
+        )
+    })?;
     drop(waiting);
 
     // the nodes that took the two reports

@@ -39,7 +39,12 @@ fn curl(company: &Company, token: &str, path: &str) -> Command {
 }
 
 /// The status, and the whole response.
-fn fetch(company: &Company, token: &str, path: &str, more: &[&str]) -> Result<(u16, String)> {
+pub(crate) fn fetch(
+    company: &Company,
+    token: &str,
+    path: &str,
+    more: &[&str],
+) -> Result<(u16, String)> {
     let response = run_to_end(curl(company, token, path).args(more))?.stdout;
     Ok((
         response.split(' ').nth(1).context("no response")?.parse()?,

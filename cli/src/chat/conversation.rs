@@ -92,6 +92,10 @@ impl Conversation {
         }
     }
 
+    pub(super) fn warned(&mut self, text: &str) {
+        self.told(&THEME.warning(text));
+    }
+
     pub(super) fn explained(&mut self, text: &str) {
         self.add(ChatBlock::Help(text.to_owned()));
     }

@@ -107,7 +107,8 @@ impl Chat {
     fn said(&mut self, id: u64, purpose: &Purpose, line: &Value) {
         match text(&line["type"]) {
             "progress" => self.conversation.doing(text(&line["text"])),
-            "note" | "warning" => self.conversation.told(text(&line["text"])),
+            "note" => self.conversation.told(text(&line["text"])),
+            "warning" => self.conversation.warned(text(&line["text"])),
             "question" => self.asked(line, Some(id)),
             "approval" => self.approvals.retain(|it| it.call_id != line["call_id"]),
             "session" if *purpose == Purpose::Turn => {

@@ -64,6 +64,9 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
             ..Default::default()
         });
     }
+    if project.name.contains('@') {
+        invocation.output.warn("this repository has no network remote, so its clones count as other projects; add one with: git remote add origin URL");
+    }
     let mut session_id = String::new();
     if let Some(last) = workplace.state.last_session()
         && let Ok(session) = session_history::summary(client, &last).await
@@ -134,7 +137,7 @@ fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {
         .flat_map(|it| it.1)
         .any(|it| it.other.is_none())
     {
-        end += "\nTo see who and their lines, ask your team to run: aiex share session --with YOUR_NAME";
+        end += "\nYou see who it is, and their lines, once they share that session with you (aiex share session).";
     }
     parts.push(end);
     parts.join("\n\n")

@@ -292,7 +292,7 @@ impl<F: Frontend> Driver<F> {
                     return Ok(Stop::Abandoned);
                 }
             }
-            self.act()?;
+            self.act().await?;
         }
         Ok(Stop::InGoodOrder)
     }

@@ -67,7 +67,7 @@ impl<F: Frontend> Driver<F> {
             }
             self.calls.reply(&call_id, outcome);
         }
-        self.act()?;
+        self.act().await?;
         let recorded = async {
             while !self.is_recorded() {
                 let item = self.stream.next().await.map_err(Error::from)?;

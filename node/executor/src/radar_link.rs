@@ -99,6 +99,14 @@ impl RadarLink {
         self.check();
     }
 
+    pub(crate) fn has_plan(&self) -> bool {
+        self.news
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .planned
+            .is_some()
+    }
+
     /// Ends the plan of a call, or any plan. True when files have changed that no plan announced.
     pub(crate) fn finished(&mut self, call_id: Option<&str>, changes: &[FileChange]) -> bool {
         let mut news = self.news.lock().unwrap_or_else(PoisonError::into_inner);

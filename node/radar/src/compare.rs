@@ -112,8 +112,8 @@ impl Collision {
     fn new(
         kind: CollisionKind,
         name: &impl ToString,
-        ours: FileLine<'_>,
-        theirs: FileLine<'_>,
+        ours: ChangedLine<'_>,
+        theirs: ChangedLine<'_>,
     ) -> Self {
         Self {
             kind,
@@ -142,7 +142,7 @@ impl Collision {
     }
 }
 
-type FileLine<'f> = (&'f FootprintFile, u32);
+type ChangedLine<'f> = (&'f FootprintFile, u32);
 
 /// Merges two footprints on trial. Gives the most urgent collision for each file and name.
 pub fn compare(ours: &Footprint, theirs: &Footprint) -> Vec<Collision> {
@@ -276,7 +276,7 @@ fn in_new_files(ours: &Footprint, theirs: &Footprint) -> Vec<Collision> {
 }
 
 /// Kind, scope and name, with the origin and the place of the file.
-type UniqueNames<'f> = BTreeMap<(CollisionKind, &'f str, &'f str), (&'f str, FileLine<'f>)>;
+type UniqueNames<'f> = BTreeMap<(CollisionKind, &'f str, &'f str), (&'f str, ChangedLine<'f>)>;
 
 fn claims(footprint: &Footprint) -> UniqueNames<'_> {
     let mut claims = UniqueNames::new();

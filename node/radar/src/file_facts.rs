@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// One way to call a function: default arguments make several.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Signature {
+pub(crate) struct FunctionKey {
     pub(crate) name: String,
     pub(crate) arity: u8,
     pub(crate) module: String,
@@ -32,7 +32,7 @@ pub(crate) struct ChangeFacts {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ChangedFunction {
-    pub(crate) signature: Signature,
+    pub(crate) signature: FunctionKey,
     pub(crate) spans: Vec<Span>,
     pub(crate) body_hash: String,
     pub(crate) clauses: u16,
@@ -42,7 +42,7 @@ pub(crate) struct ChangedFunction {
 /// Also one that became private.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RemovedFunction {
-    pub(crate) signature: Signature,
+    pub(crate) signature: FunctionKey,
     pub(crate) line: u32,
     /// Its file still defines or calls the bare name, so that is private, imported or in a renamed module.
     pub(crate) works_locally: bool,
@@ -51,7 +51,7 @@ pub(crate) struct RemovedFunction {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ChangedCall {
     /// A bare name has one entry for each module that may define it.
-    pub(crate) target: Signature,
+    pub(crate) target: FunctionKey,
     /// As the file alone resolves it.
     pub(crate) written_module: Option<String>,
     pub(crate) is_local: bool,
@@ -59,7 +59,7 @@ pub(crate) struct ChangedCall {
     pub(crate) line: u32,
 }
 
-impl fmt::Display for Signature {
+impl fmt::Display for FunctionKey {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             out,
@@ -181,7 +181,7 @@ pub(crate) fn analysis(path: &str, text: Option<&str>) -> FileAnalysis {
     analyze_file(path, text.filter(|_| is_elixir).unwrap_or_default())
 }
 
-fn functions(file: &FileAnalysis) -> BTreeMap<Signature, &Chunk> {
+fn functions(file: &FileAnalysis) -> BTreeMap<FunctionKey, &Chunk> {
     let mut found = BTreeMap::new();
     for chunk in file
         .chunks
@@ -190,7 +190,7 @@ fn functions(file: &FileAnalysis) -> BTreeMap<Signature, &Chunk> {
     {
         for arity in chunk.arity.0..=chunk.arity.1 {
             found.insert(
-                Signature {
+                FunctionKey {
                     name: chunk.name.clone(),
                     arity,
                     module: chunk.module.clone(),
@@ -242,7 +242,7 @@ fn targets(call: &Call, is_new: bool, graph: &CodeGraph) -> Vec<ChangedCall> {
         }
     };
     Vec::from_iter(modules.into_iter().map(|module| ChangedCall {
-        target: Signature {
+        target: FunctionKey {
             name: name.clone(),
             arity,
             module,

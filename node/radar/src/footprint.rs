@@ -1,6 +1,6 @@
 //! What one working tree has changed since its last commit.
 
-use crate::file_facts::{ChangeFacts, Signature};
+use crate::file_facts::{ChangeFacts, FunctionKey};
 use crate::renames;
 use aiex_contract::FileChange;
 use aiex_graph::CodeGraph;
@@ -140,7 +140,7 @@ impl Footprint {
             .or_else(|| self.files.values().find(|it| it.change.path == path))
     }
 
-    pub(crate) fn added(&self) -> BTreeSet<&Signature> {
+    pub(crate) fn added(&self) -> BTreeSet<&FunctionKey> {
         self.files
             .values()
             .flat_map(|it| &it.facts.added)

@@ -1,3 +1,5 @@
+//! Pairs of changes, and what each side is told.
+
 use super::*;
 use aiex_contract::FileChange;
 use aiex_graph::CodeGraph;

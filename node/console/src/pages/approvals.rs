@@ -123,6 +123,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
     let digest = pending.plan.as_ref().map(|it| it.digest.as_str());
     let here = url_of(session, pending);
     let pin = digest.unwrap_or("none");
+    let conflicts = super::conflicts::warning(viewer, id).await;
     let body = html! {
         div { small { (session.project) " / " (link(session)) } h1 { "Approve this call?" } }
         @if ["", pin].contains(&url.get("plan")) {
@@ -131,6 +132,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                 @if window.was_planned_again(&pending.call.call_id, u64::MAX) {
                     p { b { "The files changed after this call was first shown. " } "It has not run, and earlier approvals no longer count." }
                 }
+                (conflicts)
                 (plan(pending))
                 p { "It runs on the machine of " b { (person(access.driver(&session.owner))) } "." }
                 @if viewer.may("session.write") && access.waits_for(&session.owner, &pending.call.call_id, &viewer.person()) {

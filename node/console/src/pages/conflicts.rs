@@ -34,6 +34,18 @@ pub(super) async fn card(viewer: &Viewer, id: &str) -> Markup {
     })
 }
 
+/// For whoever is asked to approve; nothing when there is no conflict.
+pub(super) async fn warning(viewer: &Viewer, id: &str) -> Markup {
+    match viewer.card("session.read", read(viewer, id)).await {
+        Some(Ok(report)) if !report.conflicts.is_empty() => html! {
+            p { b { "This session's changes conflict with other work. " } a href={ "/console/sessions/" (id) "/conflicts" } { "Conflicts in detail" } }
+            @for it in report.conflicts.iter().take(ON_CARD_MAX) { (sentence(it)) }
+        },
+        Some(Err(_)) => html! { p { "Conflicts with other sessions could not be checked." } },
+        Some(Ok(_)) | None => html! {},
+    }
+}
+
 pub(super) async fn page(viewer: &Viewer, id: &str) -> Fetched<ConsolePage> {
     let report = read(viewer, id).await?;
     let lists = [

@@ -8,8 +8,9 @@ use aiex_proto::v1::{ApprovalAnswer, PlanApproval, ToolResult};
 use aiex_tools::ToolOutcome;
 
 impl<F: Frontend> Driver<F> {
-    pub(crate) fn act(&mut self) -> Result<(), F::Error> {
+    pub(crate) async fn act(&mut self) -> Result<(), F::Error> {
         for action in self.calls.actions()? {
+            self.await_radar_before(&action).await?;
             match action {
                 CallAction::Prepare(..) | CallAction::Offer(_) | CallAction::Ask(_)
                     if self.is_leaving => {}

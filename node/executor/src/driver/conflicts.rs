@@ -1,6 +1,8 @@
 //! When a turn asks the conflict radar: at the start of a conversation's turn, before each write, and at the end.
 
 use super::Driver;
+use crate::calls::CallAction;
+use crate::radar_link::RadarLink;
 use crate::tool_host::{HostEvent, Preparation};
 use crate::{Frontend, Notice};
 use aiex_contract::{Event, Task};
@@ -26,7 +28,20 @@ impl<F: Frontend> Driver<F> {
         }
     }
 
-    /// Comes before the question about a plan, and before an outcome is sent.
+    /// The check of a plan runs while the plan is recorded. Only the question, a refusal and the write wait for it.
+    pub(super) async fn await_radar_before(&mut self, action: &CallAction) -> Result<(), F::Error> {
+        let waits = match action {
+            CallAction::Ask(_) | CallAction::Refused { .. } | CallAction::Run(.., Some(_)) => true,
+            CallAction::Decided { decision, .. } => !decision.granted,
+            _ => false,
+        };
+        if waits && self.radar.as_ref().is_some_and(RadarLink::has_plan) {
+            self.settle_radar().await?;
+        }
+        Ok(())
+    }
+
+    /// Tells the radar of plans and writes, and adds the model's notice to an outcome.
     pub(super) async fn consult_radar(&mut self, event: &mut HostEvent) -> Result<(), F::Error> {
         let Some(radar) = &mut self.radar else {
             return Ok(());
@@ -38,7 +53,6 @@ impl<F: Frontend> Driver<F> {
                 let changes = prepared.changes();
                 if !changes.is_empty() {
                     radar.planned(call_id, changes);
-                    self.settle_radar().await?;
                 }
             }
             HostEvent::Finished(call) => {

@@ -111,7 +111,7 @@ fn lines(
     lines.dedup();
     if lines.len() > NAMED_MAX {
         let more = lines.split_off(NAMED_MAX).len();
-        lines.push(format!("and {more} more"));
+        lines.push(format!("and at least {more} more"));
     }
     lines
 }
