@@ -72,6 +72,7 @@ impl ConflictService {
         mut given: ReportFootprintRequest,
     ) -> Result<ConflictReport, Refusal> {
         let (services, user) = (Arc::clone(&self.0.services), &reader.principal().user);
+        let session = self.driven(reader, &given.session_id).await?;
         intake::check_limits(&given)?;
         let closed = match closed_files(&services, user, &given.project) {
             Ok(closed) => closed,
@@ -102,10 +103,7 @@ impl ConflictService {
                 ..Default::default()
             });
         }
-        let (session, with_details) = (
-            self.driven(reader, &given.session_id).await?,
-            given.with_details,
-        );
+        let with_details = given.with_details;
         services
             .security
             .policy
