@@ -78,14 +78,14 @@ async fn live_summary(
             summary.access.expire(now_unix_ms());
             Ok(Some(summary))
         }
-        Err(error @ StoreError::Unavailable(_)) => Err(error.into()),
-        Ok(_) | Err(_) => {
+        Ok(_) | Err(StoreError::NotFound) => {
             services
                 .radar
                 .board
                 .send_modify(|board| board.forget(|it| it.session == Some(session)));
             Ok(None)
         }
+        Err(error) => Err(error.into()),
     }
 }
 

@@ -4,6 +4,7 @@ use crate::Error;
 use crate::source_hashes::{is_source, overrides};
 use crate::upload_sources::blocking;
 use aiex_client::Client;
+use aiex_project_files::is_fetched_or_built;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::conflicts::{FOOTPRINT_BYTES_MAX, FOOTPRINT_FILES_MAX, FOOTPRINT_TEXT_BYTES_MAX};
 use aiex_proto::v1::{ConflictReport, FootprintEntry, ReportFootprintRequest};
@@ -158,8 +159,7 @@ impl UncommittedChanges {
     fn counts(&self, path: &str) -> bool {
         let folders = path.match_indices('/').map(|(at, _)| (&path[..at], true));
         let is_excluded = |(part, is_folder): (&str, bool)| {
-            ["deps", "_build"].contains(&part)
-                || part.ends_with("node_modules")
+            is_folder && is_fetched_or_built(&self.excluded.path().join(part), !part.contains('/'))
                 || self.excluded.matched(part, is_folder).is_ignore()
         };
         (is_source(path) || OTHER_ENDINGS.iter().any(|it| path.ends_with(it)))

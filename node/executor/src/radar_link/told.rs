@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const FILE: &str = "conflicts.json";
 const NAMED_MAX: usize = 5;
 const SESSIONS_MAX: usize = 8;
-const FOR_MODEL: &str = "Your change was made. It conflicts with a colleague's uncommitted work; say so in your answer, and do not undo it for this:";
+const FOR_MODEL: &str = "Your change was made. This working tree conflicts with other uncommitted work; say so in your answer, and undo nothing for it:";
 
 /// Ids of conflicts that were told.
 #[derive(Default, Clone, PartialEq, Serialize, Deserialize)]
