@@ -69,7 +69,7 @@ test: ## everything CI runs
 	@tests/source_times before $(CARGO_TARGET_DIR)
 	@$(MAKE) --no-print-directory check
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
-		tests/{rocksdb,prebuilt_rocksdb,actionlint,platforms} node/tools/src/executor/commands/*.sh \
+		tests/{rocksdb,prebuilt_rocksdb,actionlint,gitea,platforms} node/tools/src/executor/commands/*.sh \
 		tests/console/with_clock node/console/assets/renew
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console
