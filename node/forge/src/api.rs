@@ -1,0 +1,154 @@
+//! Sends JSON requests to one repository's REST API. It follows no redirects.
+
+use crate::error::{CHECK_TOKEN, is_transient};
+use crate::remote::{http_url, is_loopback};
+use crate::{Error, ForgeKind, ForgeRepository};
+use reqwest::{Client, RequestBuilder};
+use serde_json::Value;
+use std::time::Duration;
+
+const TIME_LIMIT: Duration = Duration::from_secs(60);
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
+
+pub(crate) struct ForgeApi<'a> {
+    repository: &'a ForgeRepository,
+    client: Client,
+    /// The repository's resource.
+    url: String,
+    pub(crate) owner: String,
+}
+
+impl<'a> ForgeApi<'a> {
+    pub(crate) fn new(repository: &'a ForgeRepository) -> Result<Self, Error> {
+        let web = http_url(&repository.url)?;
+        let path = web.path().trim_end_matches('/');
+        let origin = web.origin().ascii_serialization();
+        let default = match repository.kind {
+            ForgeKind::Github if origin == "https://github.com" => {
+                "https://api.github.com".to_owned()
+            }
+            ForgeKind::Github => format!("{origin}/api/v3"),
+            ForgeKind::Gitlab => format!("{origin}/api/v4"),
+            ForgeKind::Gitea => format!(
+                "{origin}{}/api/v1",
+                path.rsplitn(3, '/').nth(2).unwrap_or_default()
+            ),
+        };
+        let api = http_url(repository.api_url.as_ref().unwrap_or(&default))?;
+        // A forge that is served below a path has that path in both URLs.
+        let mount = api.path().rsplit_once("/api/").unwrap_or_default().0;
+        let name = path
+            .strip_prefix(&format!("{mount}/"))
+            .unwrap_or(path.trim_start_matches('/'));
+        let resource = match (repository.kind, name.split('/').count()) {
+            (ForgeKind::Gitlab, 2..) => format!("projects/{}", name.replace('/', "%2F")),
+            (ForgeKind::Github | ForgeKind::Gitea, 2) => format!("repos/{name}"),
+            _ => {
+                return Err(Error::refused(format!(
+                    "{web} is not the URL of a repository"
+                )));
+            }
+        };
+        let _installed_before = rustls::crypto::ring::default_provider().install_default();
+        let mut client = Client::builder()
+            .user_agent("aiex")
+            .timeout(TIME_LIMIT)
+            .redirect(reqwest::redirect::Policy::none());
+        if is_loopback(&api) {
+            client = client.no_proxy();
+        }
+        Ok(Self {
+            repository,
+            client: client
+                .build()
+                .map_err(|error| transport_failure(repository, &error))?,
+            url: format!("{}/{resource}", api.as_str().trim_end_matches('/')),
+            owner: name.split('/').next().unwrap_or_default().to_owned(),
+        })
+    }
+
+    pub(crate) async fn get(&self, path: &str) -> Result<Value, Error> {
+        self.send(self.client.get(format!("{}{path}", self.url)))
+            .await
+    }
+
+    pub(crate) async fn post(&self, path: &str, body: &Value) -> Result<Value, Error> {
+        self.send(self.client.post(format!("{}{path}", self.url)).json(body))
+            .await
+    }
+
+    pub(crate) fn unexpected(&self, problem: &str) -> Error {
+        Error::refused(format!("the response from {} {problem}", self.url))
+            .with_remedy("check the forge's kind and API URL")
+    }
+
+    async fn send(&self, request: RequestBuilder) -> Result<Value, Error> {
+        let failed = |error| transport_failure(self.repository, &error);
+        let mut response = request
+            .bearer_auth(self.repository.trimmed_token())
+            .header("accept", "application/json")
+            .send()
+            .await
+            .map_err(failed)?;
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(failed)? {
+            body.extend_from_slice(&chunk);
+            if body.len() > RESPONSE_BYTES_MAX {
+                return Err(self.unexpected(&format!("exceeds {RESPONSE_BYTES_MAX} bytes")));
+            }
+        }
+        let status = response.status();
+        if status.is_success() {
+            return serde_json::from_slice(&body).map_err(|_| self.unexpected("is not JSON"));
+        }
+        let cause = self.repository.quote(&error_text(&body));
+        let message = format!(
+            "cannot open a pull request at {}: HTTP {status}: {cause}",
+            self.repository.url
+        );
+        Err(match status.as_u16() {
+            status if is_transient(status) => Error::unreachable(message),
+            // GitHub reports rate limits as 403.
+            403 if cause.contains("rate limit") => Error::unreachable(message),
+            300..=399 | 401..=404 => Error::refused(message).with_remedy(CHECK_TOKEN),
+            _ => Error::refused(message),
+        })
+    }
+}
+
+fn error_text(body: &[u8]) -> String {
+    let document: Value = serde_json::from_slice(body).unwrap_or_default();
+    let parts: Vec<_> = ["message", "errors", "error", "error_description"]
+        .iter()
+        .map(|name| &document[name])
+        .flat_map(|value| {
+            value
+                .as_array()
+                .map_or(std::slice::from_ref(value), Vec::as_slice)
+        })
+        .filter(|value| !value.is_null())
+        .map(|value| {
+            value
+                .as_str()
+                .or(value["message"].as_str())
+                .map_or_else(|| value.to_string(), str::to_owned)
+        })
+        .collect();
+    if parts.is_empty() {
+        return String::from_utf8_lossy(body).into_owned();
+    }
+    parts.join("; ")
+}
+
+fn transport_failure(repository: &ForgeRepository, error: &reqwest::Error) -> Error {
+    let causes = std::iter::successors(Some(error as &dyn std::error::Error), |error| {
+        error.source()
+    });
+    let cause = repository.quote(&causes.last().map(ToString::to_string).unwrap_or_default());
+    let message = format!("cannot call the API of {}: {cause}", repository.url);
+    if error.is_builder() {
+        Error::refused(message)
+    } else {
+        Error::unreachable(message)
+    }
+}

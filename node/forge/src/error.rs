@@ -1,0 +1,73 @@
+//! Why a step failed, and what the user can do.
+
+use std::path::PathBuf;
+
+const PATHS_SHOWN_MAX: usize = 20;
+pub(crate) const CHECK_TOKEN: &str =
+    "check the repository's URL and the permissions of the forge's token";
+
+/// A failed step. It never contains the token.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{message}")]
+pub struct Error {
+    pub kind: ForgeFailure,
+    pub message: String,
+    pub hint: String,
+}
+
+/// What a failure means for the caller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ForgeFailure {
+    /// A retry may succeed.
+    Unreachable,
+    Refused,
+    /// CI files changed.
+    NeedsApproval,
+}
+
+impl Error {
+    pub(crate) fn refused(message: impl Into<String>) -> Self {
+        Self {
+            kind: ForgeFailure::Refused,
+            message: message.into(),
+            hint: retry_after("fix the cause"),
+        }
+    }
+
+    pub(crate) fn unreachable(message: String) -> Self {
+        Self {
+            kind: ForgeFailure::Unreachable,
+            message,
+            hint: retry_after("check that the forge is up and reachable"),
+        }
+    }
+
+    pub(crate) fn with_remedy(mut self, remedy: &str) -> Self {
+        self.hint = retry_after(remedy);
+        self
+    }
+
+    pub(crate) fn file(path: &std::path::Path) -> impl Fn(std::io::Error) -> Self {
+        move |error| Self::refused(format!("cannot access {path:?}: {error}"))
+    }
+}
+
+pub(crate) fn is_transient(status: u16) -> bool {
+    matches!(status, 408 | 429 | 500..)
+}
+
+pub(crate) fn list(paths: &[PathBuf]) -> String {
+    let mut names: Vec<_> = paths
+        .iter()
+        .take(PATHS_SHOWN_MAX)
+        .map(|path| path.to_string_lossy().escape_debug().to_string())
+        .collect();
+    if paths.len() > names.len() {
+        names.push(format!("and {} more", paths.len() - names.len()));
+    }
+    names.join(", ")
+}
+
+fn retry_after(remedy: &str) -> String {
+    format!("{remedy}, then retry with `aiex publish session`")
+}
