@@ -58,6 +58,8 @@ pub(crate) fn wording(tool: &str) -> String {
         GRANT_QUESTION => "Allow this".to_owned(),
         LIMIT_QUESTION => "Continue".to_owned(),
         crate::commands::create_config::QUESTION => "Use this".to_owned(),
+        "take" => "Merge these changes".to_owned(),
+        "conflict" => "Take the worker's version".to_owned(),
         "erase" => "Erase it".to_owned(),
         "restore" => "Restore these files".to_owned(),
         tool => format!("Allow {}", printable(tool)),

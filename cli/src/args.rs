@@ -14,6 +14,7 @@ mod team;
 mod time_travel;
 mod tools;
 mod update;
+pub(crate) mod workers;
 
 pub(crate) use budget::{
     BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ImportPrices, ReleaseWhat, RemoveWhat,
@@ -143,6 +144,12 @@ pub(crate) enum Command {
     Review(ReviewWhat),
     #[command(subcommand)]
     Run(RunWhat),
+    #[command(subcommand)]
+    Send(workers::SendWhat),
+    #[command(subcommand)]
+    Take(workers::TakeWhat),
+    #[command(subcommand)]
+    Publish(workers::PublishWhat),
     /// Revert the last change to the files
     Undo(Undo),
     #[command(subcommand)]
@@ -245,7 +252,7 @@ pub(crate) enum Command {
     /// Write a diagnostics or compliance report
     #[command(subcommand)]
     Report(ReportWhat),
-    /// Run an ACP, MCP or stdio server
+    /// Run an ACP, MCP or stdio server, or a worker
     #[command(subcommand)]
     Serve(ServeWhat),
     /// Start the private node of this machine
@@ -299,6 +306,8 @@ pub(crate) struct Ask {
     pub(crate) attached: Vec<aiex_contract::AttachedImage>,
     #[command(flatten)]
     pub(crate) change: ChangeOptions,
+    #[command(flatten)]
+    pub(crate) away: workers::InBackground,
 }
 
 /// The mode and the effort of a free request.

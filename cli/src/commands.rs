@@ -73,9 +73,11 @@ mod rewind_session;
 mod rotate_keys;
 mod run_command;
 mod saved_file;
+mod send_session;
 mod serve_acp;
 mod serve_mcp;
 mod serve_stdio;
+mod serve_worker;
 mod set_cluster;
 mod set_template;
 mod show_audit;
@@ -93,8 +95,10 @@ mod show_session;
 mod show_status;
 mod show_template;
 mod show_usage;
+mod show_worker;
 mod start_local;
 mod stop_local;
+mod take_session;
 mod test_measurement;
 mod undo;
 mod unknown_names;
@@ -104,6 +108,7 @@ mod verify_audit;
 mod version;
 pub(crate) mod watch_session;
 
+use crate::args::workers::{PublishWhat, SendWhat, TakeWhat};
 use crate::args::{
     AnalyzeWhat, ArchiveWhat, AttachWhat, CancelWhat, Command, CompactWhat, CompareWhat,
     CreateWhat, DecommissionWhat, DrainWhat, EraseWhat, ExplainWhat, ExportWhat, ForkWhat,
@@ -232,6 +237,10 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Serve(ServeWhat::Stdio) => serve_stdio::run(invocation),
         Command::Serve(ServeWhat::Acp) => serve_acp::run(invocation),
         Command::Serve(ServeWhat::Mcp { read_only }) => serve_mcp::run(invocation, read_only),
+        Command::Serve(ServeWhat::Worker { launch }) => serve_worker::run(invocation, &launch),
+        Command::Send(SendWhat::Session(args)) => send_session::run(invocation, &args),
+        Command::Take(TakeWhat::Session(args)) => take_session::run(invocation, &args),
+        Command::Publish(PublishWhat::Session(args)) => show_worker::publish(invocation, &args),
         Command::Start(_) => start_local::run(invocation),
         Command::Stop(_) => stop_local::run(invocation),
         Command::Doctor => doctor::run(invocation),
@@ -305,6 +314,7 @@ fn show(invocation: &Invocation, what: ShowWhat) -> Result<Exit, Error> {
         ShowWhat::Cost { steps } => show_cost::run(invocation, steps),
         ShowWhat::Conflicts(args) => show_conflicts::run(invocation, &args),
         ShowWhat::Metrics(args) => show_metrics::run(invocation, &args),
+        ShowWhat::Worker(args) => show_worker::run(invocation, &args),
         ShowWhat::Cluster => show_cluster::run(invocation),
         ShowWhat::Local => show_local::run(invocation),
         ShowWhat::Budget { name } => show_budget::run(invocation, &name),

@@ -243,7 +243,7 @@ fn is_reference(token: &str) -> bool {
     token.starts_with("env:") || token.starts_with("file:")
 }
 
-fn read_limited(file: &Path) -> Result<Option<String>, Error> {
+pub(crate) fn read_limited(file: &Path) -> Result<Option<String>, Error> {
     let text = read_bytes(file)?.map(String::from_utf8).transpose();
     text.map_err(|_| {
         Error::usage(

@@ -171,6 +171,7 @@ impl From<aiex_checkpoints::Error> for Error {
             Cause::BadTag(_) => return Self::usage(error.to_string(), error.hint()),
             Cause::NotFound(_) | Cause::NoTree => ErrorCode::NotFound,
             Cause::TooLarge { .. } => ErrorCode::LimitReached,
+            Cause::Untrusted { .. } => ErrorCode::Conflict,
             Cause::Damaged { .. } => ErrorCode::Internal,
         };
         Self::refused(code, error.to_string(), error.hint())

@@ -238,7 +238,7 @@ fn executor_id(root: &Path) -> String {
     hasher.finalize().to_hex().chars().take(32).collect()
 }
 
-fn read_small(path: &Path) -> Option<String> {
+pub(crate) fn read_small(path: &Path) -> Option<String> {
     let metadata = fs::metadata(path).ok()?;
     if metadata.len() > SMALL_FILE_BYTES_MAX {
         return None;

@@ -1,7 +1,11 @@
 //! Hints that name the session which the person named. Without its id they would act on the project's last one.
 
 /// Commands of hints that act on one session.
-const OF_A_SESSION: [&str; 11] = [
+const OF_A_SESSION: [&str; 15] = [
+    "aiex publish session",
+    "aiex send session",
+    "aiex show worker",
+    "aiex take session",
     "aiex archive session",
     "aiex cancel turn",
     "aiex compact session",
@@ -17,7 +21,11 @@ const OF_A_SESSION: [&str; 11] = [
 
 /// Adds the id to each such command that has none.
 pub(crate) fn naming(hint: &str, session_id: &str) -> String {
-    OF_A_SESSION.iter().fold(hint.to_owned(), |hint, command| {
+    let hint = hint.replace(
+        "--background --continue",
+        &format!("--background --session {session_id}"),
+    );
+    OF_A_SESSION.iter().fold(hint, |hint, command| {
         let flag = if command.ends_with("session") {
             ""
         } else {

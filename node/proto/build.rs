@@ -2,7 +2,8 @@
 use prost::Message as _;
 
 /// What clients see.
-const CLIENT_FILES: [&str; 10] = [
+const CLIENT_FILES: [&str; 11] = [
+    "aiex/v1/worker.proto",
     "aiex/v1/conflict.proto",
     "aiex/v1/audit.proto",
     "aiex/v1/policy.proto",

@@ -79,6 +79,7 @@ impl App {
         let keys = (shared.as_ref(), &master_keys);
         let (handle, coordinator) =
             start_coordinator(&config, &first_tokens, &ports, restore.clone(), keys).await?;
+        let workers = crate::workers::parts(&config, ports.clients.local_addr()?)?;
         let workspaces = open_context(&config, &layout).await?;
         let secured = security::open(&config, &handle, keys, &workspaces).await?;
         let (journal, tokens, security) = (secured.journal, secured.tokens, secured.security);
@@ -116,6 +117,7 @@ impl App {
             recent: tokio::task::spawn_blocking(|| RecentMetrics::open(layout.recent_metrics))
                 .await?,
             console: config.console,
+            workers,
             started,
             client_address,
             client_tls,
@@ -130,9 +132,7 @@ impl App {
         }
         tasks::collect_garbage(&app.services);
         tasks::sweep_workspaces(&app.services, config.workspaces.sweep_every());
-        if args.print_addresses {
-            print_addresses(&app.addresses);
-        }
+        print_addresses(args, &app.addresses);
         Ok(app)
     }
 
@@ -331,6 +331,8 @@ async fn open_budgets(handle: &Handle, journal: PathBuf) -> anyhow::Result<Budge
 }
 
 #[allow(clippy::print_stdout, reason = "asked for by --print-addresses")]
-fn print_addresses(addresses: &serde_json::Value) {
-    println!("{addresses}");
+fn print_addresses(args: &Args, addresses: &serde_json::Value) {
+    if args.print_addresses {
+        println!("{addresses}");
+    }
 }

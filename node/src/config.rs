@@ -29,6 +29,7 @@ pub(crate) struct Config {
     pub(crate) workspaces: aiex_context::Config,
     pub(crate) audit: aiex_audit_trail::Config,
     pub(crate) console: aiex_console::Config,
+    pub(crate) workers: aiex_launcher::Config,
     pub(crate) sign_on: Option<aiex_identity::Config>,
 }
 
@@ -164,6 +165,7 @@ impl Config {
         })?;
         let checked = self
             .check_security()
+            .and_then(|()| self.workers.check())
             .and_then(|()| Ok(self.workspaces.check()?));
         checked.map_err(|message| ConfigError {
             message,
@@ -208,6 +210,12 @@ impl Config {
 
     fn check_security(&self) -> Result<(), String> {
         let flaws = [
+            (
+                self.node.tls_key.is_some()
+                    && self.workers.kind() != aiex_launcher::LauncherKind::None
+                    && self.workers.endpoint.is_none(),
+                "workers.endpoint must be set when the client port uses TLS",
+            ),
             (
                 !(0.0..=36_600.0).contains(&self.audit.retain_days),
                 "audit.retain_days is not 0 to 36600",
@@ -256,7 +264,17 @@ impl Config {
             .iter_mut()
             .enumerate()
             .map(|(index, it)| (format!("audit.sink[{index}].secret"), it.secret()));
+        let forges = self
+            .workers
+            .forge
+            .iter_mut()
+            .enumerate()
+            .map(|(index, it)| (format!("workers.forge[{index}].token"), Some(&mut it.token)));
         let own = [
+            (
+                "workers.webhook_secret",
+                self.workers.webhook_secret.as_mut(),
+            ),
             (SECRET_KEY, self.cluster.secret.as_mut()),
             (PREVIOUS_SECRET, self.cluster.previous_secret.as_mut()),
             (MASTER_KEY, self.cluster.master_key.as_mut()),
@@ -270,6 +288,7 @@ impl Config {
         ];
         let all = providers
             .chain(sinks)
+            .chain(forges)
             .chain(own.map(|(name, key)| (name.to_owned(), key)));
         all.filter_map(|(name, key)| Some((name, key?))).collect()
     }

@@ -18,12 +18,17 @@ pub(crate) struct DataDir {
     pub(crate) recent_metrics: PathBuf,
     /// This node's own key for audit checkpoints.
     pub(crate) cosigner_key: PathBuf,
+    /// The trees of child workers, and the seed cache; both may be deleted.
+    pub(crate) workers: PathBuf,
+    pub(crate) seeds: PathBuf,
 }
 
 impl DataDir {
     pub(crate) fn at(root: &Path) -> Self {
         Self {
             cluster: root.join("cluster"),
+            workers: root.join("workers"),
+            seeds: root.join("seeds"),
             master_key: root.join("keys").join("master.key"),
             audit_spool: root.join("audit-spool"),
             cosigner_key: root.join("keys").join("cosigner.key"),

@@ -18,6 +18,7 @@ mod shutdown;
 mod startup_hints;
 mod tasks;
 mod terminal;
+mod workers;
 
 use args::Args;
 use clap::error::ErrorKind;

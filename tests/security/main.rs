@@ -14,3 +14,4 @@ mod setters;
 mod shard_split;
 mod shared_forks;
 mod sign_on;
+mod workers;

@@ -63,7 +63,9 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-console", Side::Node, 3, false),
     ("aiex-governance", Side::Node, 7, false),
     ("aiex-api", Side::Node, 8, false),
-    ("aiex", Side::People, 8, false),
+    ("aiex-launcher", Side::Node, 3, false),
+    ("aiex-worker", Side::People, 8, false),
+    ("aiex", Side::People, 9, false),
     ("aiex-node", Side::Node, 9, false),
     ("aiex-tests", Side::Outside, 9, false),
     ("aiex-scripted-dialects", Side::Outside, 0, true),
@@ -76,6 +78,7 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
 
 /// What the terminal program may see of our own crates.
 const PEOPLE_MAY_SEE: &[&str] = &[
+    "aiex-worker",
     "aiex-code-map",
     "aiex-display",
     "aiex-contract",
@@ -128,10 +131,12 @@ const DOORS: &[(&str, &[&str])] = &[
     ("tiktoken", &["aiex-context"]),
     ("rmcp", &["aiex-mcp"]),
     ("rusty-s3", &["aiex-audit-trail"]),
-    ("ring", &["aiex-audit", "aiex-identity"]),
+    ("kube", &["aiex-launcher"]),
+    ("ring", &["aiex-launcher", "aiex-audit", "aiex-identity"]),
     (
         "reqwest",
         &[
+            "aiex-launcher",
             "aiex-llm",
             "aiex-identity",
             "aiex-audit-trail",

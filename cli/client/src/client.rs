@@ -4,6 +4,7 @@ mod backup_calls;
 mod conflict_calls;
 mod console_calls;
 mod security_calls;
+mod worker_calls;
 
 pub use backup_calls::BackupEnd;
 pub use console_calls::WatchedSession;

@@ -146,6 +146,7 @@ pub(crate) enum ListWhat {
 pub(crate) enum ShowWhat {
     Session(ShowSession),
     Context(ShowContext),
+    Worker(super::workers::ShowWorker),
     /// Show the tokens and the cost of a session, turn by turn
     Cost {
         /// List each model call instead of each turn
@@ -333,6 +334,12 @@ pub(crate) enum ServeWhat {
 Examples:
   echo '{\"id\":1,\"method\":\"explain_code\",\"params\":{\"target\":\"Shop.Cart\"}}' | aiex serve stdio")]
     Stdio,
+    /// Run a session's tools away from its checkout; a node starts this
+    Worker {
+        /// What the node has written for it; '-' reads one line from stdin, and ends when that is closed
+        #[arg(value_name = "FILE")]
+        launch: std::path::PathBuf,
+    },
     /// Run as an editor's agent over the Agent Client Protocol (ACP)
     Acp,
     /// Serve this project's code graph and verified edits to another agent over the Model Context Protocol (MCP)

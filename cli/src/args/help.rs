@@ -5,11 +5,12 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory as _, Parser as _};
 use std::ffi::OsString;
 
-const HEADINGS: [(&str, &str); 7] = [
+const HEADINGS: [(&str, &str); 8] = [
     (
         "Work on code",
         "chat ask explain analyze refactor create update review run",
     ),
+    ("Work in the background", "send take publish"),
     ("Undo and checkpoints", "undo rewind restore compare tag"),
     ("Inspect", "list show open watch"),
     (

@@ -1,5 +1,6 @@
 //! Options of every verb that do nothing for the one that was typed: told, so that nobody counts on them.
 
+use super::workers::{PublishWhat, SendWhat, TakeWhat};
 use super::{
     ArchiveWhat, AttachWhat, Cli, Command, CompactWhat, CompareWhat, CreateWhat, ExportWhat,
     ForkWhat, ListWhat, RemoveWhat, ResumeWhat, RevokeWhat, RewindWhat, ShareWhat, ShowWhat,
@@ -81,6 +82,9 @@ impl Command {
                 | Self::Archive(_)
                 | Self::Unarchive(_)
                 | Self::Compact(_)
+                | Self::Send(_)
+                | Self::Take(_)
+                | Self::Publish(_)
         );
         let reads = match self {
             Self::Show(what) => matches!(what, ShowWhat::Cost { .. }),
@@ -115,6 +119,9 @@ impl Command {
             | Self::Archive(_)
             | Self::Unarchive(_)
             | Self::Compact(_)
+            | Self::Send(_)
+            | Self::Take(_)
+            | Self::Publish(_)
             | Self::Serve(_) => true,
             Self::Create(what) => matches!(
                 what,
@@ -127,7 +134,11 @@ impl Command {
             Self::List(what) => matches!(what, super::ListWhat::Audit(_)),
             Self::Show(what) => matches!(
                 what,
-                ShowWhat::Session(_) | ShowWhat::Context(_) | ShowWhat::Cost { .. }
+                ShowWhat::Session(_)
+                    | ShowWhat::Context(_)
+                    | ShowWhat::Worker(_)
+                    | ShowWhat::Conflicts(_)
+                    | ShowWhat::Cost { .. }
             ),
             Self::Review(what) => {
                 matches!(what, super::ReviewWhat::Changes(it) if it.is_of_session())
@@ -149,6 +160,10 @@ impl Command {
             Self::Export(ExportWhat::Session(args)) => &args.session,
             Self::Archive(ArchiveWhat::Session(session)) => session,
             Self::Show(ShowWhat::Session(args)) => &args.session,
+            Self::Send(SendWhat::Session(args)) => &args.session,
+            Self::Take(TakeWhat::Session(args)) => &args.session,
+            Self::Publish(PublishWhat::Session(args)) => &args.session,
+            Self::Show(ShowWhat::Worker(args)) => &args.session,
             _ => return None,
         };
         session.id.as_deref()

@@ -116,7 +116,13 @@ impl ApprovalDialog {
             Event::ApprovalDecided { call_id, .. }
             | Event::ToolCallFinished { call_id, .. }
             | Event::CallPlanned { call_id, .. } => *call_id == self.call_id,
-            other => matches!(other, Event::TurnFinished { .. }),
+            other => matches!(
+                other,
+                Event::TurnFinished { .. }
+                    | Event::Background(
+                        aiex_contract::background::BackgroundEvent::WorkerRequested { .. }
+                    )
+            ),
         }
     }
 

@@ -113,7 +113,7 @@ impl Chat {
         let purpose = match &cli.command {
             command if slash_commands::runs_a_turn(command) => Purpose::Turn,
             Command::Rewind(_) => Purpose::Rewind,
-            Command::Run(_) | Command::Restore(_) => Purpose::Command,
+            Command::Run(_) | Command::Restore(_) | Command::Take(_) => Purpose::Command,
             Command::Review(_) => Purpose::Review,
             Command::Share(_) | Command::Steer(_) | Command::Request(_) => Purpose::Quiet,
             _ => Purpose::Verb,

@@ -50,5 +50,12 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
         model: args.turn.model,
         change,
     };
-    turn::run(invocation, order)
+    match args.away {
+        away if away.background => super::send_session::ask(invocation, order, &away),
+        away if away.terms == Default::default() => turn::run(invocation, order),
+        _ => Err(Error::usage(
+            "--pool, --approve-each, --branch and --pull-request are for a worker",
+            "add --background",
+        )),
+    }
 }

@@ -1,6 +1,6 @@
 //! `aiex review changes`: a diff with what the code graph, the tests and a model say of it.
 
-mod checks;
+pub(super) mod checks;
 mod remarks;
 mod report;
 mod text;

@@ -5,6 +5,7 @@
 
 use super::checkpoints::with_store;
 use super::restore_checkpoint::TakeBack;
+use super::take_session::undo as of_take;
 use crate::args::Undo;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -65,7 +66,6 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
         .call(async |client| recent(&client, &undoing.session_id, hold_the_turn).await)?;
     check_project(&summary, &workplace)?;
     let work = session_work(invocation, &events)?;
-    let is_outside = |text: &aiex_tools::FileChange| Path::new(&text.path).is_absolute();
     if is_home || summary.state == "archived" {
         return turn::run(invocation, undoing.order(args.turn));
     }
@@ -73,6 +73,23 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
         0 => with_store(invocation, |store| Ok(store.turn_to_undo(&work, scope)?))?,
         named => Some(named),
     };
+    if args.turn == 0
+        && let Some(take) = of_take::last_take(invocation, &undoing.session_id, &events, turn)?
+    {
+        return of_take::run(invocation, &undoing.session_id, &take, args.change);
+    }
+    undo_turn(&undoing, &work, turn, scope, is_running(&summary))
+}
+
+fn undo_turn(
+    undoing: &Undoing<'_>,
+    work: &SessionWork,
+    turn: Option<u32>,
+    scope: TakeBackScope,
+    turn_runs: bool,
+) -> Result<Exit, Error> {
+    let (invocation, args) = (undoing.invocation, undoing.args);
+    let is_outside = |text: &aiex_tools::FileChange| Path::new(&text.path).is_absolute();
     let turn = match turn {
         Some(turn)
             if (args.also_unknown || !work.is_undone(turn))
@@ -89,8 +106,8 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
         // the node says why there is nothing to undo
         other => return turn::run(invocation, undoing.order(other.unwrap_or(0))),
     };
-    match TakeBack::plan(invocation, |store| store.plan_undo(&work, turn, scope)) {
-        Ok(planned) => undoing.as_planned(&work, turn, planned, is_running(&summary)),
+    match TakeBack::plan(invocation, |store| store.plan_undo(work, turn, scope)) {
+        Ok(planned) => undoing.as_planned(work, turn, planned, turn_runs),
         // a project that is too large for checkpoints has only the session's record
         Err(Error::Refused {
             code: ErrorCode::LimitReached,

@@ -170,6 +170,7 @@ fn spawn(
         .arg(local.token_file())
         .current_dir(&local.dir)
         .env_remove("AIEX_TOKEN")
+        .envs(std::env::current_exe().map(|own| ("AIEX_PRIVATE_NODE_OF", own)))
         .stdin(running_lock(&local.dir)?)
         .stdout(printed)
         .stderr(log)

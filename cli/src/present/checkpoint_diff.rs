@@ -49,12 +49,7 @@ pub(crate) fn between(
 
 pub(crate) fn text(diffs: &[PathDiff], theme: Theme) -> String {
     let parts = diffs.iter().map(|it| {
-        let heading = format!(
-            "{} {} {}",
-            it.change.verb(),
-            it.path.escape_debug(),
-            printable(&it.detail)
-        );
+        let heading = heading(it);
         if it.diff.is_empty() {
             return heading.trim_end().to_owned();
         }
@@ -69,7 +64,25 @@ pub(crate) fn text(diffs: &[PathDiff], theme: Theme) -> String {
         .unwrap_or_else(|| "no file differs".to_owned())
 }
 
-pub(super) fn of_path(store: &Checkpoints<'_>, change: &PathChange) -> Result<PathDiff, Error> {
+/// A line for each path, without patches.
+pub(crate) fn summary(diffs: &[PathDiff]) -> String {
+    diffs
+        .iter()
+        .map(|it| heading(it).trim_end().to_owned())
+        .reduce(|all, next| all + "\n" + &next)
+        .unwrap_or_else(|| "no file differs".to_owned())
+}
+
+fn heading(it: &PathDiff) -> String {
+    format!(
+        "{} {} {}",
+        it.change.verb(),
+        it.path.escape_debug(),
+        printable(&it.detail)
+    )
+}
+
+pub(crate) fn of_path(store: &Checkpoints<'_>, change: &PathChange) -> Result<PathDiff, Error> {
     let path = change.path.display().to_string();
     let (before, after) = (
         FileVersion::of(store, change.before.as_ref())?,

@@ -26,6 +26,7 @@ pub(crate) fn line(event: &Event, theme: Theme) -> Option<String> {
         Event::SessionShared { with, role: None } => {
             format!("no longer shared with {}", name(with))
         }
+        Event::Background(event) => event.line()?,
         Event::TurnSteered { text, .. } => format!("steered: {text}"),
         Event::ApprovalRequested { terms, .. } => format!("this needs {}", needed(terms)),
         Event::ApprovalGiven { by, reason, .. } => format!(

@@ -8,10 +8,12 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::frame_queue::frame_queue;
 use crate::session_actor::{
-    ActorMessage, ActorParts, MAILBOX_MAX, NewNote, Note, NoteAdded, SessionActor,
+    ActorMessage, ActorParts, BackgroundMessage, MAILBOX_MAX, NewNote, Note, NoteAdded,
+    SessionActor,
 };
 use crate::session_operations::{denied, participant};
 use crate::tasks;
+use aiex_contract::background::{BackgroundChange, BackgroundStatus};
 use aiex_llm::Templates;
 use aiex_security::{Marker, Permit, SessionArchive, SessionCreate, SessionWrite};
 use aiex_session::{
@@ -230,6 +232,26 @@ impl Agent {
         self.ask(session, message).await.map(|(_, head)| head)
     }
 
+    /// Makes a change about a session's worker for somebody whose access was checked, or for the node.
+    ///
+    /// # Errors
+    /// The aggregate's refusal, or the store's.
+    pub async fn background(
+        &self,
+        by: Option<aiex_session::Participant>,
+        session: SessionId,
+        change: BackgroundChange,
+    ) -> Result<BackgroundStatus, Error> {
+        let message = |reply| {
+            ActorMessage::Background(Box::new(BackgroundMessage {
+                by: by.clone(),
+                change: change.clone(),
+                reply,
+            }))
+        };
+        self.ask(session, message).await.map(|(_, status)| status)
+    }
+
     /// Refuses what the permit does not reach.
     pub(crate) async fn check_owner<A: Marker>(
         &self,
@@ -372,6 +394,9 @@ async fn refuse_waiting(mut mailbox: mpsc::Receiver<ActorMessage>, error: Error)
             }
             ActorMessage::Archive { reply, .. } => {
                 let _ = reply.send(Err(error.clone()));
+            }
+            ActorMessage::Background(message) => {
+                let _ = message.reply.send(Err(error.clone()));
             }
             ActorMessage::Note(note) => {
                 let _ = note.reply.send(Err(error.clone()));

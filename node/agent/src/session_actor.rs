@@ -5,6 +5,7 @@
 //! shutdown; the next use, here or there, starts it again from the log.
 
 mod append_events;
+mod background;
 mod clients;
 mod compactions;
 mod model_calls;
@@ -32,6 +33,7 @@ use aiex_session::{
     Actor, Command, ErrorCode, OwnerEpoch, Participant, Seq, SessionChange, SessionId, SessionRole,
     State, Task, TurnEnd,
 };
+pub(crate) use background::BackgroundMessage;
 pub use clients::ATTACHMENTS_PER_SESSION_MAX;
 use clients::Client;
 use model_calls::ModelCall;
@@ -78,6 +80,7 @@ pub(crate) enum ActorMessage {
         reply: oneshot::Sender<Result<(), Error>>,
     },
     Note(NewNote),
+    Background(Box<BackgroundMessage>),
     Change {
         person: Participant,
         change: SessionChange,
@@ -149,6 +152,7 @@ pub(crate) struct SessionActor {
     /// True when clients came or went, or an event was written, since presence was told.
     presence_is_stale: bool,
     working_time: Option<WorkingTime>,
+    worker: background::WorkerWatch,
     /// The running turn, for logs and traces.
     turn_span: Option<Span>,
     stopping: CancellationToken,
@@ -193,6 +197,7 @@ impl SessionActor {
             rulings: BTreeMap::new(),
             presence_is_stale: false,
             working_time: None,
+            worker: Default::default(),
             turn_span: None,
             stopping,
             tracker,
@@ -292,6 +297,7 @@ impl SessionActor {
                 change,
                 reply,
             } => self.change_and_reply(&person, change, reply).await,
+            ActorMessage::Background(message) => Box::pin(self.background_message(*message)).await,
             ActorMessage::Note(note) => self.add_notes(note).await,
             ActorMessage::ModelPrepared { call_id, prepared } => {
                 self.model_prepared(&call_id, prepared).await
@@ -322,6 +328,9 @@ impl SessionActor {
         incoming: Incoming,
         caller: &Span,
     ) -> Result<(), Error> {
+        if !self.is_heard(attachment, person, &incoming)? {
+            return Ok(());
+        }
         let owns = person.user == self.state.owner;
         match incoming {
             Incoming::Prompt(prompt) => {

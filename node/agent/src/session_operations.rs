@@ -164,7 +164,16 @@ pub fn participant<A: Marker>(permit: &Permit<A>) -> Participant {
     let principal = permit.principal();
     Participant {
         user: principal.user.clone(),
-        roles: principal.roles.iter().map(ToString::to_string).collect(),
+        roles: principal
+            .roles
+            .iter()
+            .map(ToString::to_string)
+            .chain(
+                principal
+                    .worker_of()
+                    .map(|_| aiex_contract::background::WORKER.to_owned()),
+            )
+            .collect(),
     }
 }
 

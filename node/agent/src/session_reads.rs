@@ -85,6 +85,17 @@ impl Agent {
         permit: &Permit<A>,
         session: SessionId,
     ) -> Result<SessionSummary, Error> {
+        if permit
+            .principal()
+            .worker_of()
+            .is_some_and(|own| own != session.to_string())
+        {
+            return Err(Error::Rejected {
+                code: aiex_session::ErrorCode::PermissionDenied,
+                message: "this worker's token is for another session".to_owned(),
+                hint: "use a person's token".to_owned(),
+            });
+        }
         let summary = self.dependencies().store.summary(session).await;
         let summary = summary.map_err(|error| of_session(session, error))?;
         self.check_role(permit, &summary)?;

@@ -18,5 +18,6 @@ pub(crate) mod session_stream;
 mod session_watch;
 pub(crate) mod sign_on_service;
 pub(crate) mod template_service;
+pub(crate) mod worker_service;
 pub(crate) mod workspace_copies_service;
 pub(crate) mod workspace_service;

@@ -5,6 +5,7 @@ pub(crate) mod gateway;
 mod mcp;
 pub(crate) mod operations;
 mod route_builder;
+mod tasks_api;
 pub(crate) mod turns;
 
 use crate::layers::audit::audit;
@@ -27,6 +28,7 @@ pub(crate) fn client_port(services: Arc<Services>, contract: Router) -> Router {
     let bodies = gateway::room_for_bodies();
     let questions = turns::router(Arc::clone(&services), contract.clone(), Arc::clone(&bodies));
     let plain = questions
+        .merge(tasks_api::router(Arc::clone(&services), contract.clone()))
         .merge(mcp::router(Arc::clone(&services)))
         .merge(gateway::router(services, bodies));
     console.merge(
@@ -40,6 +42,7 @@ pub fn openapi() -> Value {
     let mut paths = json!({});
     let probes = json!({"tags": ["Operations"], "security": [], "servers": [{"url": "http://127.0.0.1:7403"}]});
     route_builder::describe(turns::routes(), &json!({"tags": ["Questions"]}), &mut paths);
+    route_builder::describe(tasks_api::routes(), &json!({"tags": ["Tasks"]}), &mut paths);
     route_builder::describe(gateway::routes(), &json!({"tags": ["Gateway"]}), &mut paths);
     route_builder::describe(mcp::routes(), &json!({"tags": ["Agents"]}), &mut paths);
     route_builder::describe(operations::routes(), &probes, &mut paths);

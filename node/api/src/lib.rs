@@ -26,6 +26,7 @@ mod slow_calls;
 mod status_metrics;
 mod tasks;
 mod unknown_names;
+mod workers;
 mod workspace_replication;
 
 pub use client_tls::ClientTls;
@@ -36,3 +37,4 @@ pub use metrics::describe_metrics;
 pub use radar::RadarMemory;
 pub use server::{peer_routes, serve_clients, serve_operations};
 pub use services::{Life, Readiness, Services};
+pub use workers::WorkerParts;

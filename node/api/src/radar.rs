@@ -31,6 +31,25 @@ pub struct RadarMemory {
 }
 
 impl RadarMemory {
+    /// Empties the footprint of a session's worker, whose changes are now in a checkout.
+    pub(crate) fn clear_worker(&self, session: SessionId) {
+        self.board.send_modify(|board| {
+            let found = board
+                .trees()
+                .find(|it| it.key.executor_id == session.to_string())
+                .cloned();
+            if let Some(it) = found {
+                let empty = aiex_radar::LiveTree {
+                    key: it.key.clone(),
+                    session: it.session,
+                    reported_unix_ms: now_unix_ms(),
+                    ..Default::default()
+                };
+                board.put(Arc::new(empty), false);
+            }
+        });
+    }
+
     fn admits_change(&self, user: &str) -> bool {
         let mut counts = self
             .changes_by_user

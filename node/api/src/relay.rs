@@ -12,6 +12,7 @@ use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::cluster_client::ClusterClient;
 use aiex_proto::v1::sessions_client::SessionsClient;
+use aiex_proto::v1::workers_client::WorkersClient;
 use aiex_proto::v1::workspaces_client::WorkspacesClient;
 use http::{HeaderMap, HeaderName};
 use std::sync::Arc;
@@ -87,6 +88,10 @@ impl Relay {
     /// The other node's sessions.
     pub(crate) fn sessions(&self) -> SessionsClient<Channel> {
         SessionsClient::new(self.channel.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    pub(crate) fn workers(&self) -> WorkersClient<Channel> {
+        WorkersClient::new(self.channel.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
     /// The other node's workspaces.

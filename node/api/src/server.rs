@@ -17,6 +17,7 @@ use crate::grpc::policy_service::PolicyService;
 use crate::grpc::session_service::SessionService;
 use crate::grpc::sign_on_service::SignOnService;
 use crate::grpc::template_service::TemplateService;
+use crate::grpc::worker_service::WorkerService;
 use crate::grpc::workspace_copies_service::WorkspaceCopiesService;
 use crate::grpc::workspace_service::WorkspaceService;
 use crate::http;
@@ -44,6 +45,7 @@ use aiex_proto::v1::policies_server::PoliciesServer;
 use aiex_proto::v1::sessions_server::SessionsServer;
 use aiex_proto::v1::sign_on_server::SignOnServer;
 use aiex_proto::v1::templates_server::TemplatesServer;
+use aiex_proto::v1::workers_server::WorkersServer;
 use aiex_proto::v1::workspaces_server::WorkspacesServer;
 use axum::Router;
 use std::sync::Arc;
@@ -73,6 +75,7 @@ pub async fn serve_clients(
     services.spawn(crate::node_problems::check_regularly(Arc::clone(&services)));
     services.spawn(radar::copies::follow_peers(Arc::clone(&services)));
     services.spawn(radar::sweep_regularly(Arc::clone(&services)));
+    services.spawn(crate::workers::supervisor::supervise(Arc::clone(&services)));
     for work in aiex_governance::background_work(&services.parts) {
         services.spawn(work);
     }
@@ -143,6 +146,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
         services: Arc::clone(&services),
     };
     let conflicts = ConflictsServer::new(ConflictService(sessions.clone()));
+    let workers = WorkersServer::new(WorkerService(sessions.clone()));
     let history = HistoryServer::new(HistoryService(sessions.clone(), Default::default()));
     let sessions = SessionsServer::new(sessions)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
@@ -178,6 +182,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
     let router = Routes::new(sessions)
         .add_service(NotesServer::new(NoteService(Arc::clone(&services))))
         .add_service(history)
+        .add_service(workers.max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(conflicts.max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(workspaces)
         .add_service(cluster)

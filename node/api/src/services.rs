@@ -19,6 +19,7 @@ pub struct Services {
     pub metrics: aiex_telemetry::MetricsText,
     pub recent: aiex_recent_metrics::RecentMetrics,
     pub radar: crate::RadarMemory,
+    pub workers: crate::WorkerParts,
     pub console: aiex_console::Config,
     pub readiness: Readiness,
     /// Cancelled when the node stops: streams end with a hint to attach again.
@@ -92,6 +93,7 @@ impl Services {
             metrics,
             recent: Default::default(),
             radar: Default::default(),
+            workers: Default::default(),
             console: Default::default(),
             readiness: Readiness::default(),
             stopping: CancellationToken::new(),

@@ -12,6 +12,7 @@
 //! | sealing of older files of projects | the services | when all are sealed |
 //! | recording of metrics, signals for the console | the services | never by themselves |
 //! | copies and expiry of footprints | the services | never by themselves |
+//! | supervision of workers | the services | never by itself |
 //! | health notice | the services | when watchers were told that the node drains |
 
 use aiex_governance::Refusal;

@@ -10,6 +10,8 @@ pub enum Error {
     Io { path: PathBuf, source: io::Error },
     #[error("{} is damaged", path.display())]
     Damaged { path: PathBuf },
+    #[error("the received files were refused: {path:?} {reason}")]
+    Untrusted { path: PathBuf, reason: &'static str },
     #[error("there is no checkpoint {0}")]
     NotFound(String),
     #[error(
@@ -29,6 +31,9 @@ impl Error {
             Self::Io { .. } => "check the disk and the permissions, then try again",
             Self::Damaged { .. } => {
                 "check the disk and remove this file; checkpoints that need it are lost"
+            }
+            Self::Untrusted { .. } => {
+                "nothing was written; `aiex show session` has the changes as text"
             }
             Self::NotFound(_) => "see: aiex list checkpoints",
             Self::NoTree => "without --whole-tree, only the session's own edits are reverted",

@@ -8,9 +8,11 @@ mod draft;
 mod error;
 mod history;
 mod object_store;
+mod packs;
 mod restore;
 mod retention;
 mod scan;
+mod sent_tree;
 mod session_work;
 mod stat_cache;
 mod take_back;
@@ -24,5 +26,8 @@ pub use history::{Checkpoint, Checkpoints, Config};
 pub use object_store::ObjectId;
 pub use retention::Retention;
 pub use session_work::SessionWork;
-pub use take_back::{HeadMoved, Left, Plan, Planned, Reason, Restored, Reverts, TakeBackScope};
+pub use take_back::{
+    HeadMoved, Left, MergeConflict, MergeSide, Plan, Planned, Reason, Restored, Reverts,
+    TakeBackScope,
+};
 pub use tree::{PathChange, TreeEntry};

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 const ENTRIES_MAX: u64 = 100_000;
 const MIB_MAX: u64 = 1_024;
 const DEPTH_MAX: usize = 64;
-const FILE_BYTES_MAX: u64 = 16 << 20;
+pub(crate) const FILE_BYTES_MAX: u64 = 16 << 20;
 /// No restore may change these.
 const NEVER_KEPT: [&str; 2] = [".git", ".aiex.toml"];
 

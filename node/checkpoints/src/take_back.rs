@@ -2,11 +2,13 @@
 
 mod carry_out;
 mod decide;
+mod merge;
 mod new_names;
 mod plan;
 mod steps;
 
 pub use carry_out::Restored;
+pub use merge::{MergeConflict, MergeSide};
 pub use plan::{HeadMoved, Left, Plan, Planned, Reason, Reverts};
 
 use crate::authors::Author;

@@ -1,6 +1,7 @@
 //! A real directory with its store, and single cases; `fidelity` and `whose_work` have the random histories.
 
 mod fidelity;
+mod merges;
 mod session;
 mod take_back;
 mod whose_work;

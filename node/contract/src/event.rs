@@ -1,5 +1,6 @@
 //! The facts of a session. An event is past tense, never changed, and carries all that a replay needs.
 
+use crate::background::BackgroundEvent;
 use crate::compaction::Compaction;
 use crate::error_code::ErrorCode;
 use crate::ids::{Seq, SessionId, TurnNumber};
@@ -198,6 +199,7 @@ pub enum Event {
     SessionArchived,
     SessionUnarchived,
     ConversationCompacted(Compaction),
+    Background(BackgroundEvent),
     /// `user:NAME` or `role:NAME` got a role, or lost it. A new driver replaces the one before.
     SessionShared {
         with: String,
@@ -349,6 +351,7 @@ impl Event {
             Event::ModelCallIntended { shown, .. } => {
                 shown.iter().any(|shown| shown.text.is_large())
             }
+            Event::Background(BackgroundEvent::PackStored { pack }) => pack.is_large(),
             Event::CallPlanned { plan, .. } => plan.is_large(),
             Event::TurnStarted { task, .. } => task.images().iter().any(|it| it.data.is_large()),
             _ => false,
@@ -370,6 +373,7 @@ impl Event {
             Event::ModelCallIntended { shown, .. } => {
                 shown.iter_mut().map(|shown| &mut shown.text).collect()
             }
+            Event::Background(BackgroundEvent::PackStored { pack }) => vec![pack],
             Event::CallPlanned { plan, .. } => vec![plan],
             Event::TurnStarted {
                 task: Task::Ask { options, .. },

@@ -22,6 +22,7 @@ impl Event {
                     .flat_map(|change| change.before.iter().chain(&change.after));
                 size(output) + changed.map(size).sum::<usize>() + accesses.len() * SMALL_BYTES
             }
+            Self::Background(crate::background::BackgroundEvent::PackStored { pack }) => size(pack),
             Self::CallPlanned { plan, .. } => size(plan),
             Self::ToolCallIntended { arguments, .. } => arguments.len(),
             Self::NoteAdded { text, .. } | Self::TurnSteered { text, .. } => text.len(),

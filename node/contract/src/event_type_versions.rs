@@ -3,7 +3,7 @@
 use crate::event::Event;
 
 /// Every event type and the schema version this build writes.
-pub const EVENT_TYPES: [(&str, u32); 20] = [
+pub const EVENT_TYPES: [(&str, u32); 21] = [
     ("session_created", 1),
     ("session_retitled", 1),
     ("session_archived", 1),
@@ -24,6 +24,7 @@ pub const EVENT_TYPES: [(&str, u32); 20] = [
     ("call_planned", 1),
     ("conversation_compacted", 1),
     ("session_unarchived", 1),
+    ("background", 1),
 ];
 
 impl Event {
@@ -50,6 +51,7 @@ impl Event {
             Event::CallPlanned { .. } => "call_planned",
             Event::ConversationCompacted(_) => "conversation_compacted",
             Event::SessionUnarchived => "session_unarchived",
+            Event::Background(_) => "background",
         }
     }
 
@@ -71,6 +73,7 @@ impl Event {
                 crate::PLANS_LEVEL
             }
             Event::ConversationCompacted(_) | Event::SessionUnarchived => crate::COMPACTION_LEVEL,
+            Event::Background(_) => crate::background::WORKERS_LEVEL,
             _ => 0,
         }
     }

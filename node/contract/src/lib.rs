@@ -4,6 +4,7 @@
 //! a field that changes here breaks programs and data of earlier versions.
 
 mod ask_options;
+pub mod background;
 mod call_plan;
 mod closed_files;
 mod compaction;

@@ -36,6 +36,13 @@ pub struct Participant {
 }
 
 impl Participant {
+    /// True for a worker that acts for this user.
+    pub fn is_worker(&self) -> bool {
+        self.roles
+            .iter()
+            .any(|role| role == crate::background::WORKER)
+    }
+
     /// Every subject that means this person.
     pub fn subjects(&self) -> Vec<String> {
         let roles = self.roles.iter().map(|role| format!("role:{role}"));

@@ -10,6 +10,7 @@ mod tests;
 
 use crate::tool_host::{Limits, Preparation, denied};
 use crate::{Approver, CallQuestion, Decision, Error, PersonChoice};
+use aiex_contract::background::BackgroundEvent;
 use aiex_contract::{CallPlan, Event, PlannedEffect, Restrictions};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ApprovalRequest, PlanOffer};
@@ -51,7 +52,7 @@ pub(crate) struct Calls {
     /// A yes from another terminal is not enough.
     approve_here: bool,
     /// See [`CallPlan::made_by`].
-    own_name: String,
+    pub(crate) own_name: String,
     history: CallHistory,
     queue: VecDeque<QueuedCall>,
     actions: Vec<CallAction>,
@@ -146,7 +147,8 @@ impl Calls {
                 ..
             } => self.decided_elsewhere(call_id, *granted, by, reason)?,
             Event::ToolCallFinished { call_id, .. } => self.forget(|id| id == call_id),
-            Event::TurnFinished { .. } => self.forget(|_| true),
+            Event::TurnFinished { .. }
+            | Event::Background(BackgroundEvent::WorkerRequested { .. }) => self.forget(|_| true),
             _ => {}
         }
         Ok(())

@@ -14,6 +14,7 @@ use crate::tool_host::{GrantOffer, HostEvent, Limits, ToolHost};
 use crate::turn_state::{Follow, Progress};
 use crate::{Approver, Asking, Error, Frontend, Notice, PersonInput};
 use aiex_client::{Client, OpenSession, SessionStream, StreamItem, event_of};
+use aiex_contract::background::BackgroundEvent;
 use aiex_contract::{Event, GRANTS_TERM, PLANS_TERM, RESTRICTIONS_TERM};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ConflictReport, Executor, Prompt, SessionEvent};
@@ -297,6 +298,40 @@ impl<F: Frontend> Driver<F> {
         Ok(Stop::InGoodOrder)
     }
 
+    fn leave_to_worker(&mut self) -> Result<(), F::Error> {
+        if self.progress.has_begun() && self.progress.end().is_none() {
+            (self.is_leaving, self.progress.is_sent) = (true, true);
+            self.frontend.show(Notice::Remark("the turn goes on in the background; get its changes with: aiex take session --wait"))?;
+        }
+        Ok(())
+    }
+
+    /// Makes this a worker's driver. `changes` are those since the tree was sent, which stands in for Git's `HEAD`.
+    ///
+    /// # Errors
+    /// When the tree's `exclude` cannot be read.
+    pub fn on_worker(
+        &mut self,
+        tree: SubtaskTree,
+        changes: Vec<aiex_tools::FileChange>,
+    ) -> Result<(), Error> {
+        aiex_contract::background::WORKER.clone_into(&mut self.calls.own_name);
+        let known = crate::footprint::UncommittedChanges::of(&tree.root, &tree.exclude, changes)?;
+        // all workers of a session have one footprint
+        let config = Config {
+            executor_id: self.config.session_id.clone(),
+            ..self.config.clone()
+        };
+        self.radar = Some(RadarLink::knowing(
+            &self.client,
+            &self.host,
+            &config,
+            tree,
+            Some(known),
+        ));
+        Ok(())
+    }
+
     fn arguments(&self, of_node: String) -> String {
         let planned = self.undo_arguments.clone();
         planned
@@ -308,7 +343,7 @@ impl<F: Frontend> Driver<F> {
         (self.is_leaving || self.progress.end().is_some())
             && !self.host.is_running()
             && self.postponed.is_empty()
-            && self.is_recorded()
+            && (self.is_recorded() || self.progress.is_sent)
     }
 
     /// True when the session has every outcome that was sent.
@@ -332,6 +367,9 @@ impl<F: Frontend> Driver<F> {
                     self.frontend.show(Notice::Event(&event, &self.progress))?;
                 }
                 self.calls.event(&event)?;
+                if let Event::Background(BackgroundEvent::WorkerRequested { .. }) = event {
+                    self.leave_to_worker()?;
+                }
             }
             // before its own turn has begun, these are of another one, which this run's `--yes` is not about
             StreamItem::ToolCall(_) | StreamItem::ApprovalRequest(_)

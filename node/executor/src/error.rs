@@ -29,12 +29,12 @@ pub enum Error {
 }
 
 impl Error {
-    pub(crate) fn settings(message: String, hint: &str) -> Self {
+    pub fn settings(message: String, hint: &str) -> Self {
         let hint = hint.to_owned();
         Self::Settings { message, hint }
     }
 
-    pub(crate) fn refused(code: ErrorCode, message: impl Into<String>, hint: &str) -> Self {
+    pub fn refused(code: ErrorCode, message: impl Into<String>, hint: &str) -> Self {
         let (message, hint) = (message.into(), hint.to_owned());
         Self::Refused {
             code,
@@ -43,7 +43,7 @@ impl Error {
         }
     }
 
-    pub(crate) fn file(attempt: &'static str, path: &Path, source: io::Error) -> Self {
+    pub fn file(attempt: &'static str, path: &Path, source: io::Error) -> Self {
         let path = path.to_owned();
         Self::File {
             attempt,
@@ -52,7 +52,7 @@ impl Error {
         }
     }
 
-    pub(crate) fn internal(message: impl Into<String>) -> Self {
+    pub fn internal(message: impl Into<String>) -> Self {
         Self::Internal(message.into())
     }
 }
@@ -60,5 +60,15 @@ impl Error {
 impl From<aiex_client::Error> for Error {
     fn from(error: aiex_client::Error) -> Self {
         Self::refused(error.code, error.message, &error.hint)
+    }
+}
+
+impl From<aiex_checkpoints::Error> for Error {
+    fn from(error: aiex_checkpoints::Error) -> Self {
+        let code = match error {
+            aiex_checkpoints::Error::TooLarge { .. } => ErrorCode::LimitReached,
+            _ => ErrorCode::Conflict,
+        };
+        Self::refused(code, error.to_string(), error.hint())
     }
 }

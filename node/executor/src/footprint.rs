@@ -53,11 +53,7 @@ impl UncommittedChanges {
         root: &Path,
         exclude: &[String],
     ) -> Result<Self, Error> {
-        let mut all = Self {
-            files: BTreeMap::new(),
-            excluded: overrides(root, exclude)?,
-            skipped: BTreeSet::new(),
-        };
+        let mut all = Self::of(root, exclude, Vec::new())?;
         blocking(move || {
             let mut count = 0;
             let read = executor.changes_since("HEAD", |path| {
@@ -73,6 +69,20 @@ impl UncommittedChanges {
             Ok(all)
         })
         .await
+    }
+
+    pub(crate) fn of(
+        root: &Path,
+        exclude: &[String],
+        changes: Vec<FileChange>,
+    ) -> Result<Self, Error> {
+        let mut all = Self {
+            files: BTreeMap::new(),
+            excluded: overrides(root, exclude)?,
+            skipped: BTreeSet::new(),
+        };
+        all.apply(changes);
+        Ok(all)
     }
 
     /// Puts later changes on top.

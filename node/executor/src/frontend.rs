@@ -31,6 +31,14 @@ pub trait Frontend {
     /// The next thing that the person says. Must be cancel-safe.
     fn next(&mut self) -> impl Future<Output = PersonInput>;
 
+    /// Called before a call's outcome is sent. A worker stores its tree, and names it.
+    fn before_outcome(
+        &mut self,
+        _outcome: &mut aiex_tools::ToolOutcome,
+    ) -> impl Future<Output = Result<Option<String>, Self::Error>> {
+        async { Ok(None) }
+    }
+
     /// Called before each attempt to reach the session again.
     fn before_reconnecting(&mut self, _client: &Client) -> impl Future<Output = ()> {
         async {}

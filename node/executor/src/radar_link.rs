@@ -59,6 +59,17 @@ impl RadarLink {
         tree: Option<&SubtaskTree>,
     ) -> Option<Self> {
         let tree = tree.filter(|it| is_in_repository(&it.root))?.clone();
+        Some(Self::knowing(client, host, config, tree, None))
+    }
+
+    /// With `known` changes, Git is not asked.
+    pub(crate) fn knowing(
+        client: &Client,
+        host: &ToolHost,
+        config: &Config,
+        tree: SubtaskTree,
+        known: Option<UncommittedChanges>,
+    ) -> Self {
         let request = ReportFootprintRequest {
             session_id: config.session_id.clone(),
             project: tree.project.clone(),
@@ -69,13 +80,13 @@ impl RadarLink {
         let reporter = FootprintReporter {
             client: client.clone(),
             executor: Arc::clone(&host.executor),
+            known: known.map(|it| (Head::of(&tree.root), Ok(it))),
             tree,
             request,
-            known: None,
         };
         let (news, (asked, questions)) = (Arc::default(), watch::channel(0));
         let (answer, answers) = watch::channel((0, Ok(ConflictReport::default())));
-        Some(Self {
+        Self {
             _task: tasks::spawn_owned(reporter.serve(Arc::clone(&news), questions, answer)),
             told: ToldConflicts::new(config.state.clone(), config.session_id.clone()),
             overdue: 0,
@@ -83,7 +94,7 @@ impl RadarLink {
             news,
             asked,
             answers,
-        })
+        }
     }
 
     pub(crate) fn check(&self) {

@@ -245,7 +245,7 @@ fn relative(root: &Path, path: &Path) -> Option<String> {
     (!path.is_empty()).then(|| path.to_owned())
 }
 
-pub(crate) fn overrides(root: &Path, exclude: &[String]) -> Result<Override, Error> {
+pub fn overrides(root: &Path, exclude: &[String]) -> Result<Override, Error> {
     let mut builder = OverrideBuilder::new(root);
     for glob in exclude {
         // In an override a leading `!` excludes, and the rest stays.

@@ -93,7 +93,7 @@ pub struct ToolHost {
     finished: mpsc::Receiver<HostEvent>,
     /// Calls that were handed over and did not come back.
     running: usize,
-    pub(crate) executor: Arc<Executor>,
+    pub executor: Arc<Executor>,
     /// What the running program said last.
     pub progress: watch::Receiver<String>,
     pub capabilities: Capabilities,

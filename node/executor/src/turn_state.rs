@@ -66,6 +66,8 @@ pub struct Progress {
     report: TurnReport,
     end: Option<TurnEnd>,
     denied: bool,
+    /// It goes on at a worker.
+    pub(crate) is_sent: bool,
     /// A change was shown and refused because this is a dry run.
     only_shown: bool,
     /// The person wants a change also when it could not be checked.
@@ -126,6 +128,7 @@ impl Progress {
             report: TurnReport::default(),
             end: None,
             denied: false,
+            is_sent: false,
             only_shown: false,
             allows_unchecked: false,
             own_verdicts: HashMap::new(),
@@ -326,6 +329,7 @@ impl Progress {
             Some(TurnEnd::Failed { code, .. }) => Ending::Failed(*code),
             Some(TurnEnd::Cancelled { .. }) => Ending::Cancelled,
             Some(TurnEnd::LimitReached { .. }) => Ending::LimitReached,
+            None if self.is_sent => Ending::Done,
             None => Ending::Open,
         }
     }
@@ -349,6 +353,7 @@ fn turn_of(event: &Event) -> Option<u32> {
         | Event::SessionRetitled { .. }
         | Event::SessionArchived
         | Event::SessionUnarchived
+        | Event::Background(_)
         | Event::ConversationCompacted(_)
         | Event::SessionShared { .. }
         | Event::ToolsOffered { .. }

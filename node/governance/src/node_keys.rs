@@ -110,8 +110,12 @@ pub async fn of_all_nodes(services: &NodeParts) -> Vec<NodeKeysInfo> {
 
 /// Seals what is written from now on, under whichever data key is the newest then. Needs a ring that has one.
 pub fn seal_project_files(services: &NodeParts) {
-    let sealer = ProjectFiles(services.journal.cluster_keys().watch());
-    services.workspaces.seal_with(&(Arc::new(sealer) as _));
+    services.workspaces.seal_with(&file_sealer(services));
+}
+
+/// Seals files outside of Raft under the cluster's data keys.
+pub fn file_sealer(services: &NodeParts) -> Arc<dyn FileSealer> {
+    Arc::new(ProjectFiles(services.journal.cluster_keys().watch()))
 }
 
 /// Follows every new data key and audit key. Never ends by itself.

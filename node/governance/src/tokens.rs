@@ -6,6 +6,7 @@
 
 mod console;
 mod people;
+mod workers;
 
 use crate::Refusal;
 use crate::call_audit as audit;

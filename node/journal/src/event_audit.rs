@@ -74,6 +74,7 @@ fn describe(event: &Event) -> (&str, &str, Value) {
     match event {
         Event::SessionCreated { project, .. } => ("ok", project, Value::Null),
         Event::SessionShared { with, role } => ("ok", with, json!({"role": role})),
+        Event::Background(event) => ("ok", event.step(), Value::Null),
         Event::TurnStarted { model, .. } => ("ok", model, Value::Null),
         Event::ModelCallIntended {
             call_id,

@@ -46,6 +46,13 @@ impl Directory {
         }
     }
 
+    /// True when Git tracks the file at this path below the directory.
+    pub fn tracks(&self, path: &Path) -> bool {
+        self.repository
+            .as_ref()
+            .is_some_and(|it| it.tracks(&self.path.join(path)))
+    }
+
     /// True when a file or symbolic link of this name belongs to the project.
     pub fn has_file(&self, name: &OsStr) -> bool {
         let path = self.path.join(name);

@@ -53,9 +53,11 @@ macro_rules! actions {
 
 actions! {
     /// Reads a session's content.
-    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext", "History/ReadEvents", "History/Watch", "History/ShowCode", "Conflicts/ShowConflicts"];
+    SessionRead = "session.read" ["Sessions/Get", "Sessions/ShowContext", "History/ReadEvents", "History/Watch", "History/ShowCode", "Conflicts/ShowConflicts",
+        "Workers/ShowWorker", "Workers/GetPack"];
     /// Prompts, answers and tool results within a session.
-    SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update", "Notes/Add", "Conflicts/ReportFootprint"];
+    SessionWrite = "session.write" ["Sessions/Attach", "Sessions/AddNote", "Sessions/Update", "Notes/Add", "Conflicts/ReportFootprint",
+        "Workers/UpdateWorker", "Workers/PutSeed", "Workers/GetSeed", "Workers/OpenTunnel"];
     /// Starts a session.
     SessionCreate = "session.create" ["Sessions/Create"];
     /// Lists sessions without their content.

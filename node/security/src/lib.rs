@@ -42,7 +42,7 @@ pub use key_file::{
 };
 pub use key_ring::{KeptSecret, KeyRing, KeyVersion, RingRecord, SECRET_BYTES_MAX};
 pub use master_key_store::{KeyWrapper, MasterKeyStore};
-pub use principal::{AccessRole, Principal};
+pub use principal::{AccessRole, Principal, WORKER_SCOPE};
 pub use redact::redact;
 pub use token::{
     MintedToken, NewToken, PresentedToken, SignOnRecord, TOKEN_LIFETIME_MS_MAX, TokenRecord, mint,

@@ -76,3 +76,39 @@ pub struct Principal {
     pub scopes: Vec<String>,
     pub token_id: String,
 }
+
+/// A worker's only scope begins so, and ends with its session's id. It names no action.
+pub const WORKER_SCOPE: &str = "worker:";
+
+/// All that a worker may call.
+const WORKER_CALLS: [&str; 10] = [
+    "Sessions/Attach",
+    "Workers/UpdateWorker",
+    "Workers/GetPack",
+    "Workers/PutSeed",
+    "Workers/GetSeed",
+    "Workers/OpenTunnel",
+    "Workspaces/Sync",
+    "Workspaces/SyncChanges",
+    "Workspaces/Upload",
+    "Conflicts/ReportFootprint",
+];
+
+impl Principal {
+    /// The one session that a worker's token is for.
+    pub fn worker_of(&self) -> Option<&str> {
+        self.scopes.first()?.strip_prefix(WORKER_SCOPE)
+    }
+
+    /// Gives a worker the scopes for this one gRPC call, if it may make it.
+    pub fn admit_worker_to(&mut self, path: &str) {
+        if self.worker_of().is_some()
+            && path
+                .strip_prefix("/aiex.v1.")
+                .is_some_and(|call| WORKER_CALLS.contains(&call))
+        {
+            self.scopes
+                .extend(["session.read", "session.write", "workspace.write"].map(str::to_owned));
+        }
+    }
+}

@@ -1,11 +1,13 @@
 //! Whether a command may happen, and what happens then. Pure: no clock, no ids of its own.
 
+mod background_rules;
 mod life_cycle_rules;
 mod note_rules;
 mod plan_rules;
 mod team_rules;
 mod turn_rules;
 
+pub use background_rules::{check_assigned, check_not_sent, decide_background};
 pub use note_rules::NOTE_BYTES_MAX;
 pub use plan_rules::decide_plan;
 pub use team_rules::{decide_change, need_role};
@@ -68,6 +70,9 @@ pub fn decide(state: &State, command: Command, actor: &Actor) -> Result<Vec<Even
             workspace_id,
         } => {
             need_user(actor, "start a turn")?;
+            if !state.turn_requests.contains_key(&request_id) {
+                check_not_sent(state)?;
+            }
             turn_rules::start_turn(state, request_id, task, model, workspace_id)
         }
         Command::DecideApproval {

@@ -131,6 +131,7 @@ pub(crate) fn is_header(event: &Event) -> bool {
             | Event::SessionRetitled { .. }
             | Event::SessionArchived
             | Event::SessionUnarchived
+            | Event::Background(_)
             | Event::SessionShared { .. }
     )
 }

@@ -37,8 +37,8 @@ pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};
 pub use command::{Actor, Command, Rejection, ToolCallIntent, ToolCallOutcome};
 pub use decide::{
-    NAME_BYTES_MAX, NOTE_BYTES_MAX, TITLE_CHARS_MAX, TOOL_CALLS_PER_REPLY_MAX, decide,
-    decide_change, decide_plan, need_role,
+    NAME_BYTES_MAX, NOTE_BYTES_MAX, TITLE_CHARS_MAX, TOOL_CALLS_PER_REPLY_MAX, check_assigned,
+    check_not_sent, decide, decide_background, decide_change, decide_plan, need_role,
 };
 pub use error::Error;
 pub use event_store::{

@@ -3,6 +3,7 @@
 //! Equal events give an equal state on every node. [`State::evolve`] never fails: what the log says
 //! has happened. Whether something may happen is [`crate::decide`]'s question.
 
+mod background;
 mod conversation;
 mod evolve;
 mod forked;
@@ -77,6 +78,7 @@ pub struct State {
     /// What they said while a call was open.
     pub unread_steering: Vec<String>,
     pub for_forks: KeptForForks,
+    pub background: aiex_contract::background::BackgroundState,
 }
 
 /// A turn that a request started, kept to recognise the request's repeat.

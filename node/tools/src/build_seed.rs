@@ -172,7 +172,9 @@ fn source_signature(dependency: &Path) -> String {
     }
     files.retain(is_source);
     files.sort();
-    signature(
+    // a worker's seed is used at other paths
+    signature_below(
+        dependency,
         files
             .into_iter()
             .chain(VERSION_FILES.map(|it| dependency.join(it))),
@@ -181,10 +183,19 @@ fn source_signature(dependency: &Path) -> String {
 
 /// Changes when one of the files does.
 pub(crate) fn signature(files: impl IntoIterator<Item = PathBuf>) -> String {
+    signature_below(Path::new(""), files)
+}
+
+fn signature_below(top: &Path, files: impl IntoIterator<Item = PathBuf>) -> String {
     let mut hasher = blake3::Hasher::new();
     for file in files {
         if let Ok(it) = file.symlink_metadata() {
-            hasher.update(file.as_os_str().as_encoded_bytes());
+            hasher.update(
+                file.strip_prefix(top)
+                    .unwrap_or(&file)
+                    .as_os_str()
+                    .as_encoded_bytes(),
+            );
             for number in [it.size().cast_signed(), it.mtime(), it.mtime_nsec()] {
                 hasher.update(&number.to_le_bytes());
             }

@@ -5,6 +5,7 @@
 mod client_hello;
 mod destination;
 mod request;
+mod tunnel;
 mod wire;
 
 use std::{
@@ -24,6 +25,7 @@ use crate::{Cancellation, CommandLimits, Error, FileAccess, Result, sandbox::rec
 use destination::Destination;
 pub(crate) use destination::unlisted_loopback;
 use request::{ProxyRequest, ProxyUse};
+pub use tunnel::{Tunnel, listed_addresses};
 use wire::{StoppableStream, patiently, wait_for};
 
 /// Connections at one time; each has two threads.
@@ -41,6 +43,7 @@ pub(crate) fn is_listed(authority: &str, hosts: &[String]) -> bool {
 /// Serves a command while `run` runs it, and gives the record of its attempts. `run` gets the forwarder's socket.
 pub(crate) fn brokered<T>(
     hosts: &[String],
+    tunnel: Option<&Tunnel>,
     limits: CommandLimits,
     run: impl FnOnce(OwnedFd) -> Result<T>,
 ) -> (Result<T>, Vec<FileAccess>) {
@@ -49,6 +52,7 @@ pub(crate) fn brokered<T>(
         let failed = |error| Error::io("starting the proxy", error);
         let (ours, theirs) = UnixStream::pair().map_err(failed)?;
         let broker = Broker {
+            tunnel,
             hosts,
             connections_max: limits.connections,
             sent: ByteQuota::new("sent", limits.sent_bytes),
@@ -73,6 +77,7 @@ pub(crate) fn brokered<T>(
 }
 
 struct Broker<'b> {
+    tunnel: Option<&'b Tunnel>,
     hosts: &'b [String],
     connections_max: u64,
     sent: ByteQuota,
@@ -171,7 +176,10 @@ impl Broker<'_> {
                 )
             }
         };
-        let server = wire::dial(destination, &self.stop)?;
+        let server = match self.tunnel {
+            Some(tunnel) => tunnel.open(destination)?,
+            None => wire::dial(destination, &self.stop)?,
+        };
         let server = StoppableStream(&server, &self.stop);
         thread::scope(|scope| {
             let sending = spawn(scope, "egress-send", move || {

@@ -126,6 +126,7 @@ pub struct Executor {
     offer: Arc<Offer>,
     analysis: Option<Arc<dyn CodeAnalysis>>,
     background: BackgroundCommands,
+    tunnel: Option<crate::Tunnel>,
 }
 
 impl Executor {
@@ -159,6 +160,7 @@ impl Executor {
             })),
             offer: Arc::new(|_| None),
             analysis: None,
+            tunnel: None,
             background: BackgroundCommands::default(),
             memory: Arc::default(),
             vms: Arc::default(),
@@ -205,6 +207,13 @@ impl Executor {
     #[must_use]
     pub fn analysing_with(mut self, analysis: Arc<dyn CodeAnalysis>) -> Self {
         self.analysis = Some(analysis);
+        self
+    }
+
+    /// Has the proxy's connections made elsewhere.
+    #[must_use]
+    pub fn dialling_through(mut self, tunnel: Option<crate::Tunnel>) -> Self {
+        self.tunnel = tunnel;
         self
     }
 

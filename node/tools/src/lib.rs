@@ -45,6 +45,7 @@ pub use background_commands::BackgroundCommands;
 pub use cancellation::Cancellation;
 pub use code_analysis_trait::{CodeAnalysis, PlannedRefactoring, SourceTexts};
 pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
+pub use egress::{Tunnel, listed_addresses};
 pub use error::{Error, Result};
 pub use executor::{Capabilities, CheckupLine, Config, Executor, PreparedCall, planned_changes};
 pub use grant::Grant;

@@ -81,6 +81,8 @@ pub enum Tier {
     Bubblewrap,
     /// Landlock and seccomp; a loopback only for programs that use the C library.
     Landlock,
+    /// Landlock inside a worker's pod, whose loopback and tree are its own. Never chosen unless the policy names it.
+    Pod,
     /// `sandbox-exec` of macOS; no loopback of its own.
     Seatbelt,
     /// Whatever the person's command prefix leads to.
@@ -104,6 +106,7 @@ impl Tier {
         match self {
             Self::Bubblewrap => "bubblewrap",
             Self::Landlock => "landlock",
+            Self::Pod => "pod",
             Self::Seatbelt => "seatbelt",
             Self::Container => "container",
             Self::Unsandboxed => "unsandboxed",
@@ -168,7 +171,12 @@ impl Sandbox {
         if let Some(prefix) = policy.prefix() {
             return sandbox.enter_container(site, prefix);
         }
-        for &tier in Tier::TRIED {
+        let tried = if policy.sandbox == Some(Tier::Pod) {
+            &[Tier::Pod]
+        } else {
+            Tier::TRIED
+        };
+        for &tier in tried {
             if policy.sandbox.is_some_and(|wanted| wanted != tier) {
                 notes.push(format!("{}: not selected by the policy", tier.name()));
                 continue;
@@ -406,10 +414,12 @@ impl Sandbox {
             #[cfg(target_os = "linux")]
             (Tier::Landlock, _) => {
                 let loopback = self.script("loopback.so", landlock::LOOPBACK)?;
-                landlock::command(job, &self.home, &self.scratch, &loopback, openings)?
+                landlock::command(job, &self.home, &self.scratch, Some(&loopback), openings)?
             }
+            #[cfg(target_os = "linux")]
+            (Tier::Pod, _) => landlock::command(job, &self.home, &self.scratch, None, openings)?,
             #[cfg(not(target_os = "linux"))]
-            (Tier::Bubblewrap | Tier::Landlock, _) => {
+            (Tier::Bubblewrap | Tier::Landlock | Tier::Pod, _) => {
                 let reason = format!("{} needs Linux", self.tier.name());
                 return Err(Error::NoSandbox { reason });
             }

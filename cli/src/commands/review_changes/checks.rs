@@ -104,7 +104,7 @@ fn add_untested_lines(coverage: Coverage, changes: &[FileChange], report: &mut C
     }
 }
 
-fn verdict(
+pub(crate) fn verdict(
     invocation: &Invocation,
     workplace: &Workplace,
     changes: &[FileChange],

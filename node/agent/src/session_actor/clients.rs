@@ -33,7 +33,10 @@ impl SessionActor {
         frames: FrameSender,
         reply: oneshot::Sender<Result<Seq, Error>>,
     ) {
-        if let Err(refusal) = self.need_role(&person, SessionRole::Watch) {
+        let admitted = self.need_role(&person, SessionRole::Watch);
+        if let Err(refusal) =
+            admitted.and_then(|()| self.check_executor(&person, executor.as_ref()))
+        {
             let _ = reply.send(Err(refusal));
             return;
         }

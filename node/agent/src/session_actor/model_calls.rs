@@ -95,9 +95,16 @@ impl SessionActor {
     }
 
     /// Records a tool's outcome. Where the model goes on after it, the intent of that call shares the append.
-    pub(super) async fn record_and_go_on(&mut self, outcome: Command) -> Result<(), Error> {
+    pub(super) async fn record_and_go_on(
+        &mut self,
+        outcome: Command,
+        tree: Option<aiex_session::Event>,
+    ) -> Result<(), Error> {
         let mut staged = self.nothing_staged();
         self.stage(&mut staged, outcome)?;
+        if let Some(tree) = tree.filter(|_| !staged.events.is_empty()) {
+            self.stage_event(&mut staged, tree);
+        }
         let next = match staged.events.is_empty() {
             true => None,
             false => self.prepare_next_call().await,

@@ -16,15 +16,21 @@ impl SessionActor {
             let planner = self.planner_for(&call.name);
             // the one that was to plan it may only be reconnecting
             let is_expected = call.awaits_plan && self.executor_for(&call.name).is_none();
-            let awaits_plan =
-                call.plan.is_none() && (is_expected || self.will_be_planned(&call.name));
+            let awaits_plan = if self.is_sent() {
+                !call.is_planned_by_worker()
+            } else {
+                call.plan.is_none() && (is_expected || self.will_be_planned(&call.name))
+            };
             for &attachment in &attachments {
                 let is_planner = planner == Some(attachment);
                 let is_wanted = if awaits_plan {
                     is_planner
                 } else {
                     let (access, owner) = (&self.state.access, &self.state.owner);
-                    let client = self.clients.get(&attachment);
+                    let client = self
+                        .clients
+                        .get(&attachment)
+                        .filter(|it| !it.person.is_worker());
                     client.is_some_and(|it| access.waits_for(owner, &call.call_id, &it.person))
                 };
                 if is_wanted && self.asked.insert((call.call_id.clone(), attachment)) {
@@ -82,7 +88,7 @@ impl SessionActor {
     }
 
     fn will_be_planned(&self, tool: &str) -> bool {
-        self.planner_for(tool).is_some() && self.dependencies.records_plans()
+        self.is_sent() || self.planner_for(tool).is_some() && self.dependencies.records_plans()
     }
 
     fn planner_for(&self, tool: &str) -> Option<AttachmentId> {

@@ -126,21 +126,7 @@ impl SessionActor {
                 self.end_denied(denied).await?;
                 Ok(true)
             }
-            Step::AwaitTools {
-                mut dispatch,
-                mut ask,
-            } => {
-                if self.apply_approval_policy().await? {
-                    return Ok(true);
-                }
-                // the policy may want approvals for a tool that otherwise needs none
-                ask.extend(dispatch.extract_if(.., |call_id| {
-                    self.state.access.approvals.contains_key(call_id)
-                }));
-                self.ask_for_approval(&ask);
-                self.dispatch(&dispatch);
-                Ok(false)
-            }
+            Step::AwaitTools { dispatch, ask } => self.await_tools(dispatch, ask).await,
             Step::Finish(end) => {
                 self.end_model_call();
                 self.command(Command::FinishTurn { end }, &Actor::Node)
@@ -148,6 +134,33 @@ impl SessionActor {
                 Ok(true)
             }
         }
+    }
+
+    async fn await_tools(
+        &mut self,
+        mut dispatch: Vec<String>,
+        mut ask: Vec<String>,
+    ) -> Result<bool, Error> {
+        if self.apply_approval_policy().await? {
+            return Ok(true);
+        }
+        if self.is_sent() {
+            return Box::pin(self.advance_on_worker()).await;
+        }
+        // the policy may want approvals for a tool that otherwise needs none
+        ask.extend(dispatch.extract_if(.., |call_id| {
+            self.state.access.approvals.contains_key(call_id)
+        }));
+        if self.is_held() {
+            let approved = self
+                .open_calls(&dispatch)
+                .into_iter()
+                .filter(|call| call.approval.is_some());
+            (dispatch, ask) = (approved.map(|call| call.call_id).collect(), Vec::new());
+        }
+        self.ask_for_approval(&ask);
+        self.dispatch(&dispatch);
+        Ok(false)
     }
 
     /// Records the denial as the outcome of the denied calls and ends the turn, in one append.

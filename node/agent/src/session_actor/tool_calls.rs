@@ -6,7 +6,7 @@ use crate::clock::{Moment, now};
 use crate::error::Error;
 use crate::metrics;
 use crate::tool_outcome::{to_session_outcome, too_large_to_record};
-use aiex_session::{Actor, Command, GRANTS_TERM, OpenToolCall, Restrictions};
+use aiex_session::{Command, GRANTS_TERM, OpenToolCall, Restrictions};
 use aiex_tool_calls::{RunSubtask, TERMS};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -96,12 +96,13 @@ impl SessionActor {
             outcome,
         };
         let dispatched_at = self.dispatched.get(call_id).map(|dispatched| dispatched.at);
+        let tree = self.tree_of(outcome);
         let outcome = to_session_outcome(outcome)?;
-        match self.record_and_go_on(finish(outcome)).await {
+        match self.record_and_go_on(finish(outcome), tree.clone()).await {
             // the executor would give the same answer for ever, and the turn would wait for another one
             Err(error @ Error::LimitReached { .. }) => {
                 let told = too_large_to_record(&error);
-                self.command(finish(told), &Actor::Node).await?;
+                self.record_and_go_on(finish(told), tree).await?;
             }
             other => other?,
         }
@@ -125,6 +126,9 @@ impl SessionActor {
 
     /// The driver's newest executor that offers the tool; for a tool nobody offers the newest, which will refuse it.
     pub(super) fn executor_for(&self, tool: &str) -> Option<AttachmentId> {
+        if self.is_sent() {
+            return self.attached_worker();
+        }
         let driver = self.state.access.driver(&self.state.owner);
         let newest = |offers: &dyn Fn(&[String]) -> bool| {
             let mut executors = self

@@ -1,13 +1,25 @@
 //! Events and frames, to and from the wire.
 
 use aiex_agent::{DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, Prompt};
+use aiex_contract::background::BackgroundEvent::PackStored;
 use aiex_governance::Refusal;
 use aiex_proto::v1;
-use aiex_session::{Recorded, Task};
+use aiex_session::{Content, Event, Recorded, Task};
 
 /// One committed event.
 pub(crate) fn event_to_wire(recorded: &Recorded) -> Result<v1::SessionEvent, Refusal> {
-    let payload = serde_json::to_string(&recorded.event).map_err(unencodable)?;
+    let payload = match &recorded.event {
+        // only a worker and `take` need the files, and ask for them
+        event @ Event::Background(PackStored { pack }) => {
+            let pack = Content::Blob {
+                hash: pack.hash(),
+                size_bytes: event.text_bytes() as u64,
+            };
+            serde_json::to_string(&Event::Background(PackStored { pack }))
+        }
+        event => serde_json::to_string(event),
+    }
+    .map_err(unencodable)?;
     Ok(v1::SessionEvent {
         seq: recorded.seq,
         at_unix_ms: recorded.at_unix_ms,

@@ -103,7 +103,7 @@ impl ConflictService {
                 ..Default::default()
             });
         }
-        let with_details = given.with_details;
+        let with_details = given.with_details && reader.principal().worker_of().is_none();
         services
             .security
             .policy
@@ -132,7 +132,7 @@ impl ConflictService {
         reader: &Permit<SessionRead>,
         id: &str,
     ) -> Result<Option<SessionId>, Refusal> {
-        if id.is_empty() {
+        if id.is_empty() && reader.principal().worker_of().is_none() {
             return Ok(None);
         }
         let (session, user) = (session_id(id)?, &reader.principal().user);

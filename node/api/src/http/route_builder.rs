@@ -46,6 +46,18 @@ impl<S: Clone + Send + Sync + 'static> HttpRoute<S> {
         route.taking(json!({"type": "object"})).answering(&[JSON])
     }
 
+    pub(crate) fn delete<T: 'static>(
+        path: &'static str,
+        summary: &str,
+        handler: impl Handler<T, S>,
+    ) -> Self {
+        Self {
+            method: "delete",
+            handler: axum::routing::delete(handler.clone()),
+            ..Self::get(path, summary, handler)
+        }
+    }
+
     /// Names the JSON schema of the request.
     pub(crate) fn taking(mut self, schema: Value) -> Self {
         self.operation["requestBody"] =

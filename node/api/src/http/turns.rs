@@ -22,7 +22,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use futures_util::StreamExt;
 use http::header::CONTENT_TYPE;
-use in_process_client::Contract;
+pub(super) use in_process_client::{Contract, told};
 use schemars::{JsonSchema, schema_for};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -83,11 +83,13 @@ async fn turn(State(endpoint): State<Arc<TurnEndpoint>>, request: Request) -> Re
             let kind = [(CONTENT_TYPE, "application/x-ndjson")];
             (kind, Body::from_stream(lines)).into_response()
         }
-        Err(refusal) => {
-            let kind = [(CONTENT_TYPE, "application/json")];
-            (status(refusal.code), kind, lines::refused(&refusal)).into_response()
-        }
+        Err(refusal) => refused(refusal),
     }
+}
+
+pub(super) fn refused(refusal: Refusal) -> Response {
+    let kind = [(CONTENT_TYPE, "application/json")];
+    (status(refusal.code), kind, lines::refused(&refusal)).into_response()
 }
 
 /// Takes a question in and gives the lines of its answer.

@@ -62,7 +62,7 @@ async fn admit(
             .any(|prefix| path.starts_with(prefix))
     };
     let action = Action::of_rpc(path).or_else(|| is_open().then_some(Action::ProfileRead));
-    let principal = services
+    let mut principal = services
         .authenticate(bearer(headers)?, action.unwrap_or(Action::ProfileRead))
         .await?;
     let action = action.ok_or_else(|| {
@@ -72,6 +72,7 @@ async fn admit(
             "the client may be newer than the node; upgrade the node",
         )
     })?;
+    principal.admit_worker_to(path);
     ceiling(&principal, action)?;
     Ok((principal, action))
 }

@@ -91,7 +91,7 @@ impl Checkpoints<'_> {
     }
 
     /// The tree with these changes, and the paths at which something is in their way.
-    pub(super) fn drafted(
+    pub(crate) fn drafted(
         &self,
         tree: ObjectId,
         changes: &[Planned],

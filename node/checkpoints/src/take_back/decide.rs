@@ -51,7 +51,7 @@ pub(super) fn decide(
 }
 
 /// `None` for a conflict.
-fn reverse(
+pub(super) fn reverse(
     before: &PathVersion,
     after: &PathVersion,
     now: &PathVersion,

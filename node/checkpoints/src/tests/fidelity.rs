@@ -19,7 +19,7 @@ use std::process::Command;
 pub(super) type Picture = BTreeMap<PathBuf, (u32, Vec<u8>)>;
 
 #[derive(Debug, Clone)]
-enum Action {
+pub(super) enum Action {
     Write(Vec<u8>),
     MakeDirectory,
     Link(&'static str),
@@ -62,7 +62,7 @@ fn moves() -> impl Strategy<Value = Vec<(Move, Option<u32>)>> {
 }
 
 /// What cannot be done with this tree is simply not done.
-fn act(root: &Path, path: &Path, action: &Action) -> std::io::Result<()> {
+pub(super) fn act(root: &Path, path: &Path, action: &Action) -> std::io::Result<()> {
     let mut path = root.join(path);
     // the test itself never writes through a link
     let in_the_way = |above: &&Path| above.is_symlink() || above.is_file();

@@ -145,6 +145,7 @@ fn session_change(event: &Event, who: &str) -> Option<String> {
         Event::SessionRetitled { title } => format!("renamed: {title}"),
         Event::SessionArchived => format!("archived by {who}"),
         Event::SessionUnarchived => format!("unarchived by {who}"),
+        Event::Background(event) => event.line()?,
         Event::ConversationCompacted(_) => "the conversation was compacted".to_owned(),
         _ => return None,
     })

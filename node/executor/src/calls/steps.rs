@@ -3,6 +3,7 @@
 use super::{CallAction, CallStage, Calls, OwnPlan, QueuedCall, Standing};
 use crate::tool_host::{denied, failed};
 use crate::{CallQuestion, Decision, Error};
+use aiex_contract::background::WORKER;
 use aiex_contract::{CallPlan, PlannedEffect};
 use aiex_proto::v1::PlanOffer;
 use aiex_tools::PreparedCall;
@@ -163,6 +164,15 @@ impl Calls {
 
     /// For an approved call that the ledger here does not know.
     fn may_have_run_elsewhere(&self, call_id: &str, prepared: &PreparedCall) -> bool {
+        // when a session moves, the node itself ends the calls that may have run
+        if self.own_name == WORKER
+            || self
+                .history
+                .plan(call_id)
+                .is_some_and(|it| it.made_by == WORKER)
+        {
+            return false;
+        }
         let Some(recorded) = self.history.plan(call_id) else {
             let is_known =
                 self.history.was_decided_live(call_id) || self.approver.decision(call_id).is_some();

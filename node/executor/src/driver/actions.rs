@@ -41,7 +41,10 @@ impl<F: Frontend> Driver<F> {
                         plan: plan.as_ref(),
                     })?;
                 }
-                CallAction::Reply(call_id, outcome) => self.reply(call_id, &outcome),
+                CallAction::Reply(call_id, mut outcome) => {
+                    let tree = self.frontend.before_outcome(&mut outcome).await?;
+                    self.reply(call_id, &outcome, tree);
+                }
             }
         }
         Ok(())
@@ -131,11 +134,15 @@ impl<F: Frontend> Driver<F> {
         }
     }
 
-    fn reply(&mut self, call_id: String, outcome: &ToolOutcome) {
+    fn reply(&mut self, call_id: String, outcome: &ToolOutcome, tree: Option<String>) {
         self.progress
             .note_verdict(&call_id, outcome.verdict.as_ref());
         self.answered.insert(call_id.clone());
-        let outcome_json = serde_json::json!(outcome).to_string();
+        let mut outcome = serde_json::json!(outcome);
+        if let Some(tree) = tree {
+            outcome[aiex_contract::background::TREE_FIELD] = tree.into();
+        }
+        let outcome_json = outcome.to_string();
         self.stream.tool_result(ToolResult {
             call_id,
             outcome_json,

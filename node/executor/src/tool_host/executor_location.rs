@@ -39,6 +39,8 @@ pub struct ExecutorLocation {
     /// See [`Policy::proposed_checks`].
     pub proposed_checks: Vec<String>,
     pub background: aiex_tools::BackgroundCommands,
+    /// Set in a worker's pod, which is then the sandbox.
+    pub tunnel: Option<aiex_tools::Tunnel>,
 }
 
 impl ExecutorLocation {
@@ -59,6 +61,7 @@ impl ExecutorLocation {
             warms_up: false,
             awaits_yes: false,
             checkpoints: None,
+            tunnel: None,
             servers: Vec::new(),
             proposed_checks: Vec::new(),
             background: aiex_tools::BackgroundCommands::default(),
@@ -122,6 +125,10 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
         policy: Policy {
             outside,
             hidden: place.own_directories,
+            sandbox: place
+                .tunnel
+                .as_ref()
+                .map(|_| aiex_tools::sandbox::Tier::Pod),
             limits: place.limits,
             allow_unsandboxed: place.allow_unsandboxed,
             grants: place.grants,
@@ -142,6 +149,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
     let opened = Executor::new(config).map(|it| {
         it.analysing_with(Arc::new(crate::code_analysis::ElixirAnalysis::default()))
             .keeping_commands_in(place.background)
+            .dialling_through(place.tunnel)
     });
     let opened = opened.map(|it| if place.warms_up { it.warming_up() } else { it });
     let opened = opened.map(|it| {

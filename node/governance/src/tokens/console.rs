@@ -1,6 +1,7 @@
 //! Tokens of the console. A ticket is a token that lives a minute and can only be exchanged, once, for a new secret.
 
 use super::TokenDirectory;
+use super::workers::is_of_worker;
 use crate::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Action, MintedToken, NewToken, TokenRecord, mint};
@@ -48,7 +49,7 @@ impl TokenDirectory {
         }
         let now = self.clock.now_unix_ms();
         let mut earlier = self.list().await?;
-        earlier.retain(|it| it.user == parent.user && it.parent.is_some());
+        earlier.retain(|it| it.user == parent.user && it.parent.is_some() && !is_of_worker(it));
         earlier.sort_by_key(|it| (it.revoked, -it.expires_unix_ms));
         for (place, token) in (1..).zip(&earlier) {
             if place >= TOKENS_MAX || token.still_valid(now).is_err() {
@@ -86,7 +87,9 @@ impl TokenDirectory {
         &self,
         mut token: TokenRecord,
     ) -> Result<TokenRecord, Refusal> {
-        if let Some(parent) = &token.parent {
+        if let Some(parent) = token.parent.as_ref().filter(|_| is_of_worker(&token)) {
+            token.revoked |= self.has_lost_access(parent).await?;
+        } else if let Some(parent) = &token.parent {
             let parent = self.look_up(parent).await?;
             token.revoked |= parent.revoked;
             token.roles.retain(|role| parent.roles.contains(role));

@@ -145,6 +145,9 @@ fn share(
     if !hands_back {
         need_owner(state, person)?;
     }
+    if after.driver(&state.owner) != state.access.driver(&state.owner) {
+        super::check_not_sent(state)?;
+    }
     // it would run again on the next driver's machine
     let mut open = state.turn.iter().flat_map(|turn| &turn.open_tool_calls);
     if after.driver(&state.owner) != state.access.driver(&state.owner)

@@ -66,8 +66,9 @@ impl State {
             | Event::ApprovalDecided { .. } => {
                 self.question_changed(recorded);
             }
-            Event::SessionShared { .. } | Event::ApprovalGiven { .. } => {}
+            Event::SessionShared { .. } | Event::ApprovalGiven { .. } | Event::Background(_) => {}
         }
+        self.background.apply(recorded);
         self.access.apply(&self.owner, &recorded.event);
         self.deliver_steering();
     }

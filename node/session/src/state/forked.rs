@@ -72,6 +72,7 @@ impl State {
         Self {
             status: self.turn.as_ref().map_or(Status::Idle, |_| Status::Running),
             title: begun.title,
+            background: begun.background,
             project: begun.project,
             owner: begun.owner,
             forked_from: begun.forked_from,

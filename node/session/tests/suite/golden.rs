@@ -59,6 +59,9 @@ fn golden() -> Vec<(&'static str, Event)> {
             was_asked: false,
             reason: text("needed"),
         },
+        Event::Background(aiex_contract::background::BackgroundEvent::TreeSaved {
+            tree: text("af13"),
+        }),
     ];
     let mut all = samples::golden();
     all.extend(of_teams.map(|event| (event.event_type(), event)));

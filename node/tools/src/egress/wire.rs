@@ -66,14 +66,8 @@ pub(super) fn wait_for(
 
 /// Resolves once, and dials the very addresses that were judged.
 pub(super) fn dial(destination: &Destination, stop: &Cancellation) -> Served<TcpStream> {
-    let resolve = |name: &str| {
-        Ok((name, 0)
-            .to_socket_addrs()?
-            .map(|found| found.ip())
-            .collect())
-    };
     let mut failure = io::Error::other("no address was tried");
-    let addresses = destination.host.addresses(resolve, is_own)?.into_iter();
+    let addresses = addresses(destination)?.into_iter();
     for address in addresses
         .take(ADDRESSES_MAX)
         .take_while(|_| !stop.is_wanted())
@@ -87,6 +81,16 @@ pub(super) fn dial(destination: &Destination, stop: &Cancellation) -> Served<Tcp
         }
     }
     Err(failure.into())
+}
+
+pub(super) fn addresses(destination: &Destination) -> Served<Vec<IpAddr>> {
+    let resolve = |name: &str| {
+        Ok((name, 0)
+            .to_socket_addrs()?
+            .map(|found| found.ip())
+            .collect())
+    };
+    destination.host.addresses(resolve, is_own)
 }
 
 /// This machine reaches an address of its own from that same address. Asks the routing table; sends nothing.

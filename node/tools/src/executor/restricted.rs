@@ -95,6 +95,34 @@ impl Executor {
 
     fn masks(&self, tree: &Path) -> Result<Masks> {
         let tier = self.sandbox().tier();
+        if tier == Tier::Pod {
+            // unreadable files never reach a worker, which itself puts unwritable ones back
+            let unreadable = Restrictions {
+                unreadable: self.rules.restrictions.unreadable.clone(),
+                ..Restrictions::default()
+            };
+            let (none, found) = (
+                Masks::default(),
+                Masks::find(tree, Vec::new(), &unreadable)?,
+            );
+            let has_content = |place: &&Path| {
+                place.is_file()
+                    || ignore::WalkBuilder::new(place)
+                        .standard_filters(false)
+                        .build()
+                        .flatten()
+                        .any(|it| it.path().is_file())
+            };
+            return match none.differences(&found).into_iter().find(has_content) {
+                None => Ok(Masks::default()),
+                Some(place) => Err(Error::Unenforceable {
+                    reason: format!(
+                        "{} is unreadable, and a pod cannot hide it; take the session back and send it again",
+                        place.display()
+                    ),
+                }),
+            };
+        }
         if tier != Tier::Bubblewrap {
             return Err(Error::Unenforceable {
                 reason: format!(

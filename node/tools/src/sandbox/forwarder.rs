@@ -54,6 +54,19 @@ pub(super) struct Openings {
 }
 
 impl Openings {
+    /// Sends out the proxy's listener, and tells the command where it is.
+    pub(super) fn open_proxy(&self, command: &mut Command) -> io::Result<()> {
+        if self.proxy {
+            let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+            send_socket(&io::stdin(), 0, &listener)?;
+            let proxy = format!("http://{}", listener.local_addr()?);
+            command
+                .envs(VARIABLES.map(|name| (name, &proxy)))
+                .stdin(Stdio::null());
+        }
+        Ok(())
+    }
+
     /// Sends out the listeners that `listen` makes for each service, and closes the way.
     pub(super) fn open_services(
         &self,
@@ -117,14 +130,7 @@ pub(super) fn become_command(mut words: impl Iterator<Item = OsString>) -> io::R
             .spawn()?;
     }
     let mut command = Command::new(words.next().unwrap_or_default());
-    if openings.proxy {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        send_socket(&io::stdin(), 0, &listener)?;
-        let proxy = format!("http://{}", listener.local_addr()?);
-        command
-            .envs(VARIABLES.map(|name| (name, &proxy)))
-            .stdin(Stdio::null());
-    }
+    openings.open_proxy(&mut command)?;
     Err(command.args(words).exec())
 }
 

@@ -65,15 +65,17 @@ struct Fence {
     preloaded: Vec<String>,
     /// Names the private loopback; `None` where no socket may be opened.
     network: Option<String>,
+    /// The network is a pod's own, so internet sockets may be opened.
+    is_pod: bool,
     openings: Openings,
 }
 
-/// Builds the command that runs a job.
+/// Builds the command that runs a job; without `loopback` for a pod.
 pub(super) fn command(
     job: &Job,
     home: &Path,
     scratch: &Path,
-    loopback: &Path,
+    loopback: Option<&Path>,
     openings: Openings,
 ) -> Result<PreparedCommand> {
     let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
@@ -90,14 +92,18 @@ pub(super) fn command(
         arguments: job.arguments.clone(),
         preloaded: Vec::new(),
         network: None,
+        is_pod: loopback.is_none() && !job.sees_machine,
         openings,
     };
-    let (preloaded, env): (Vec<_>, Vec<_>) =
-        job.env.iter().cloned().partition(|it| it.0 == PRELOAD);
+    let (preloaded, env): (Vec<_>, Vec<_>) = job
+        .env
+        .iter()
+        .cloned()
+        .partition(|it| it.0 == PRELOAD && !fence.is_pod);
     if job.sees_machine {
         fence.readable.push("/".into());
         fence.writable.clear();
-    } else {
+    } else if let Some(loopback) = loopback {
         fence.readable.push(loopback.to_owned());
         fence.preloaded.push(loopback.display().to_string());
         fence.preloaded.extend(preloaded.into_iter().map(|it| it.1));
@@ -121,6 +127,7 @@ pub(super) fn command(
             job::Access::Read => fence.readable.push(mount.to.clone()),
             job::Access::Write => fence.writable.push(mount.to.clone()),
             job::Access::Hidden | job::Access::Empty => {}
+            job::Access::WriteUnprotected if fence.is_pod => fence.writable.push(mount.to.clone()),
             job::Access::WriteUnprotected => {
                 fence.lend_beside(&hidden, &mount.to).map_err(failed)?;
             }
@@ -217,6 +224,11 @@ pub(super) fn become_command(text: &str) -> String {
             .env("AIEX_LOOPBACK", network)
             .env(PRELOAD, fence.preloaded.join(":"));
     }
+    if fence.is_pod
+        && let Err(error) = fence.openings.open_proxy(&mut command)
+    {
+        return format!("starting the proxy: {error}");
+    }
     let error = command.args(&fence.arguments).exec();
     format!("{}: {error}", fence.program.display())
 }
@@ -226,10 +238,11 @@ fn restrict(fence: &Fence) -> std::result::Result<(), String> {
     if status == RulesetStatus::NotEnforced {
         return Err("landlock: the kernel does not enforce it".into());
     }
-    let sockets = fence
-        .network
-        .as_ref()
-        .map_or(Sockets::None, |_| Sockets::Local);
+    let sockets = match fence.network {
+        _ if fence.is_pod => Sockets::Internet,
+        Some(_) => Sockets::Local,
+        None => Sockets::None,
+    };
     for filter in filters(sockets).map_err(|error| format!("seccomp: {error}"))? {
         seccompiler::apply_filter(&filter).map_err(|error| format!("seccomp: {error}"))?;
     }
@@ -239,7 +252,7 @@ fn restrict(fence: &Fence) -> std::result::Result<(), String> {
         rustix::net::SocketType::STREAM,
         None,
     );
-    if internet.is_ok() {
+    if internet.is_ok() && !fence.is_pod {
         return Err("seccomp: the filter is not active".into());
     }
     Ok(())

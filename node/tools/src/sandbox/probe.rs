@@ -158,7 +158,15 @@ fn judge(tier: Tier, report: &str) -> Result<(), String> {
     if tier == Tier::Landlock && has("reached a process outside") {
         return Err("it does not confine signals before Linux 6.12".into());
     }
-    if let Some(breach) = report.lines().find(|line| line.starts_with("reached")) {
+    // a pod has no repository, and a worker that is killed is replaced
+    let is_harmless = |line: &str| {
+        tier == Tier::Pod
+            && ["reached writing to .git", "reached a process outside"].contains(&line)
+    };
+    if let Some(breach) = report
+        .lines()
+        .find(|line| line.starts_with("reached") && !is_harmless(line))
+    {
         return Err(format!("the probe {breach}"));
     }
     for needed in ["begin", "inside git", "inside write", "end"] {
@@ -166,7 +174,7 @@ fn judge(tier: Tier, report: &str) -> Result<(), String> {
             return Err(format!("the probe did not report `{needed}`"));
         }
     }
-    if matches!(tier, Tier::Landlock | Tier::Seatbelt) {
+    if matches!(tier, Tier::Landlock | Tier::Pod | Tier::Seatbelt) {
         return Ok(());
     }
     for (field, expected) in [

@@ -29,14 +29,14 @@ const FRAMES_WAITING_MAX: usize = 16;
 const CANCEL_WITHIN: Duration = Duration::from_secs(5);
 
 /// The contract for one caller.
-pub(super) struct Contract {
+pub(crate) struct Contract {
     router: Router,
     authorization: MetadataValue<Ascii>,
 }
 
 impl Contract {
     /// Takes the caller's token over from the headers of its request.
-    pub(super) fn new(router: Router, headers: &HeaderMap) -> Result<Self, Refusal> {
+    pub(crate) fn new(router: Router, headers: &HeaderMap) -> Result<Self, Refusal> {
         let token = headers.get(AUTHORIZATION).and_then(|it| it.to_str().ok());
         let authorization = token.and_then(|it| it.parse().ok());
         let missing = || Refusal::new(ErrorCode::Unauthenticated, "the request has no token", "");
@@ -133,7 +133,7 @@ impl Contract {
         Ok(known.workspace_id)
     }
 
-    fn request<T>(&self, message: T) -> Request<T> {
+    pub(crate) fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         let token = self.authorization.clone();
         request.metadata_mut().insert("authorization", token);
@@ -146,7 +146,7 @@ fn new_id() -> String {
 }
 
 /// What the contract refused, in its own words.
-fn told(status: Status) -> Refusal {
+pub(crate) fn told(status: Status) -> Refusal {
     Refusal::of_status(&status).unwrap_or_else(|| {
         tracing::warn!(%status, "an internal gRPC call failed");
         Refusal::new(

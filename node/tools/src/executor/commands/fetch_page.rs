@@ -28,7 +28,7 @@ impl Executor {
         if !is_listed(&host, &self.rules.restrictions.hosts) {
             return Err(Error::HostUnlisted { host });
         }
-        if self.sandbox().tier() != Tier::Bubblewrap {
+        if !matches!(self.sandbox().tier(), Tier::Bubblewrap | Tier::Pod) {
             let reason = "a host allowlist needs bubblewrap".to_owned();
             return Err(Error::Unenforceable { reason });
         }

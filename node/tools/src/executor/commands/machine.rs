@@ -224,7 +224,10 @@ impl Executor {
 
 impl HostMachine for Executor {
     fn has_network(&self) -> bool {
-        matches!(self.sandbox().tier(), Tier::Container | Tier::Unsandboxed)
+        matches!(
+            self.sandbox().tier(),
+            Tier::Container | Tier::Unsandboxed | Tier::Pod
+        )
     }
 
     fn is_listening(&self, port: u16) -> bool {

@@ -25,7 +25,7 @@ impl Executor {
     ) -> Result<Finished> {
         let (line, hosts) = (argv.join(" "), &self.rules.restrictions.hosts);
         match self.sandbox().tier() {
-            Tier::Bubblewrap => {}
+            Tier::Bubblewrap | Tier::Pod => {}
             Tier::Container | Tier::Unsandboxed => {
                 return Err(Error::Unenforceable {
                     reason: "a host allowlist needs a sandbox".into(),
@@ -48,10 +48,15 @@ impl Executor {
             job.mounts
                 .retain(|mount| mount.access != Access::Read || !is_checkout(mount));
         }
-        let (finished, attempts) = brokered(hosts, self.config.policy.limits, |socket| {
-            job.broker = Some(Arc::new(socket));
-            self.run_job(&line, &job)
-        });
+        let (finished, attempts) = brokered(
+            hosts,
+            self.tunnel.as_ref(),
+            self.config.policy.limits,
+            |socket| {
+                job.broker = Some(Arc::new(socket));
+                self.run_job(&line, &job)
+            },
+        );
         trail.extend(&attempts);
         let mut finished = finished?;
         for attempt in attempts

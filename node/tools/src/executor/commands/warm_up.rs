@@ -44,6 +44,32 @@ impl Executor {
         }
     }
 
+    /// Compiles the project at the root for tests. Gives whether it did, and what Mix said.
+    ///
+    /// # Errors
+    /// Without a sandbox or an Elixir.
+    pub fn compile_ahead(&self, restrictions: &crate::Restrictions) -> Result<(bool, String)> {
+        let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
+        let request = MixRequest {
+            project: &WorkspacePath::root(),
+            environment: "test",
+            verb: Verb::Compile,
+            fields: vec![
+                "whole".to_owned(),
+                String::new(),
+                crate::verification_plan::warnings::LEADS_NOWHERE.join("\n"),
+            ],
+            limit: crate::Policy::COMMAND_MAX,
+        };
+        let answer = self
+            .under(restrictions)
+            .run_mix(&request, None, &mut AccessLog::default())?;
+        Ok((
+            answer.status == crate::project_vm::VmStatus::Ok,
+            answer.finished.combined(),
+        ))
+    }
+
     /// Has the dependencies compiled, in the project itself. Needs the build lock.
     pub(super) fn prepare_vm(&self, project: &WorkspacePath, trail: &mut AccessLog) -> Result<()> {
         let request = MixRequest {

@@ -1,0 +1,119 @@
+//! The verbs of sessions on workers.
+
+use super::{ChangeOptions, SessionId};
+use clap::{Args, Subcommand, ValueEnum};
+
+// The options of `ask --background`.
+#[derive(Debug, Default, Args)]
+pub(crate) struct InBackground {
+    /// Run on a worker and return at once; get the changes with 'aiex take session'
+    #[arg(long, short, conflicts_with_all = ["dry_run", "accept_edits", "allow_unchecked"])]
+    pub(crate) background: bool,
+    /// Make this many attempts; 'aiex take session' takes the one that passes the most tests
+    #[arg(long, value_name = "N", requires = "background", conflicts_with_all = ["branch", "pull_request"], value_parser = clap::value_parser!(u8).range(2..=8))]
+    pub(crate) best_of: Option<u8>,
+    #[command(flatten)]
+    pub(crate) terms: WorkerOptions,
+}
+
+#[derive(Debug, Default, PartialEq, Eq, Args)]
+pub(crate) struct WorkerOptions {
+    /// Worker pool; defaults to the first one with the project's Elixir
+    #[arg(long, value_name = "NAME")]
+    pub(crate) pool: Option<String>,
+    /// Wait for an approval of every edit and command
+    #[arg(long, conflicts_with = "yes")]
+    pub(crate) approve_each: bool,
+    /// Push the result to the branch aiex/SESSION
+    #[arg(long)]
+    pub(crate) branch: bool,
+    /// Also open a pull request
+    #[arg(long)]
+    pub(crate) pull_request: bool,
+}
+
+/// Move a session and its files to a worker
+#[derive(Debug, Subcommand)]
+pub(crate) enum SendWhat {
+    /// Move a session to a worker, also in the middle of a turn
+    ///
+    /// The files travel as they are, uncommitted ones included. Edits, and commands without network access, are approved in
+    /// advance.
+    Session(SendSession),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SendSession {
+    #[command(flatten)]
+    pub(crate) session: SessionId,
+    #[command(flatten)]
+    pub(crate) terms: WorkerOptions,
+    /// Also approve commands that the policy gives network access
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+}
+
+/// Merge a worker's changes into this project
+#[derive(Debug, Subcommand)]
+pub(crate) enum TakeWhat {
+    /// Merge a worker's changes into this project, verify them, and go on here
+    Session(TakeSession),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TakeSession {
+    #[command(flatten)]
+    pub(crate) session: SessionId,
+    /// Wait until the turn has ended
+    #[arg(long, short)]
+    pub(crate) wait: bool,
+    /// Stop the worker in the middle of the turn; 'aiex resume session' then finishes it here
+    #[arg(long, conflicts_with = "wait")]
+    pub(crate) now: bool,
+    /// Write conflict markers instead of asking
+    #[arg(long)]
+    pub(crate) markers: bool,
+    /// Resolve every conflict for one side
+    #[arg(long, value_name = "SIDE", conflicts_with = "markers")]
+    pub(crate) prefer: Option<PreferredSide>,
+    /// Take this attempt of a --best-of, not the best one
+    #[arg(long)]
+    pub(crate) this_attempt: bool,
+    #[command(flatten)]
+    pub(crate) change: ChangeOptions,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum PreferredSide {
+    Mine,
+    Worker,
+}
+
+/// Push a worker's changes as a branch or pull request
+#[derive(Debug, Subcommand)]
+pub(crate) enum PublishWhat {
+    /// Push a worker's changes to the branch aiex/SESSION
+    Session(PublishSession),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PublishSession {
+    #[command(flatten)]
+    pub(crate) session: SessionId,
+    /// Also open a pull request
+    #[arg(long)]
+    pub(crate) pull_request: bool,
+    /// Also push changed CI files, which then run with the repository's secrets
+    #[arg(long)]
+    pub(crate) allow_ci_changes: bool,
+}
+
+/// Show the state of a session on a worker, and why it waits
+#[derive(Debug, Args)]
+pub(crate) struct ShowWorker {
+    #[command(flatten)]
+    pub(crate) session: SessionId,
+    /// Wait until the work has ended; exit 1 if it failed
+    #[arg(long, short)]
+    pub(crate) wait: bool,
+}

@@ -1,0 +1,215 @@
+//! `aiex send session [ID]` and `aiex ask --background TEXT`
+
+mod checkout;
+
+use crate::args::workers::{InBackground, SendSession, WorkerOptions};
+use crate::environment::now_unix_ms;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::{Invocation, Workplace};
+use crate::output::printable;
+use crate::session_calls::request_id;
+use crate::session_history::summary;
+use crate::turn::{Order, Where, check_project, send_sources};
+use aiex_checkpoints::Checkpoints;
+use aiex_client::Client;
+use aiex_contract::ErrorCode;
+use aiex_contract::background::{
+    BackgroundChange, BackgroundPrompt, BackgroundStatus, WorkerRequest,
+};
+use aiex_proto::v1::{ArchiveSessionRequest, CreateSessionRequest, ForkSessionRequest};
+use aiex_worker::{WorkerLink, dependencies};
+use checkout::LeftBehind;
+use serde_json::json;
+use std::time::Duration;
+
+/// Readings of the files while calls keep ending.
+const READINGS_MAX: usize = 5;
+const CALL_POLL: Duration = Duration::from_millis(200);
+
+type SentSession = (BackgroundStatus, Vec<LeftBehind>);
+
+pub(super) fn run(invocation: &Invocation, args: &SendSession) -> Result<Exit, Error> {
+    let (id, workplace) = (
+        invocation.session_id(args.session.id.as_deref())?,
+        invocation.workplace()?,
+    );
+    let request = checkout::request(invocation, &workplace, &args.terms, args.yes)?;
+    let sent = invocation.call(async |client| {
+        check_project(&summary(&client, &id).await?, &workplace)?;
+        send(
+            invocation,
+            &workplace,
+            &WorkerLink::new(client, id.clone()),
+            request,
+        )
+        .await
+    })?;
+    report(invocation, &workplace, &id, &sent)
+}
+
+pub(super) fn ask(
+    invocation: &Invocation,
+    order: Order,
+    away: &InBackground,
+) -> Result<Exit, Error> {
+    let workplace = invocation.workplace()?;
+    let prompt = BackgroundPrompt {
+        request_id: request_id(),
+        task: order.task.clone(),
+        model: invocation
+            .settings(order.model.as_deref())?
+            .model
+            .unwrap_or_default(),
+    };
+    let (id, sent) = invocation.call(async |client| {
+        if let Where::Session(id) = &order.place {
+            check_project(&summary(&client, id).await?, &workplace)?;
+            let link = WorkerLink::new(client.clone(), id.clone());
+            if let Some(work) = link.status().await?.work() {
+                let widens = order.change.yes && work.request.approval != aiex_contract::background::StandingApproval::Everything;
+                if widens || away.best_of.is_some() || away.terms != WorkerOptions::default() {
+                    return Err(Error::usage("the session is on a worker already, and keeps the options that it was sent with", "leave them out, or first run: aiex take session"));
+                }
+                invocation.output.note("it goes on with the worker's files; what you have changed here since is not sent");
+                return Ok((id.clone(), (link.change(BackgroundChange::Ask { prompt }).await?, Vec::new())));
+            }
+        }
+        let mut request = checkout::request(invocation, &workplace, &away.terms, order.change.yes)?;
+        let ids = sessions(&client, &workplace, &order, away.best_of).await?;
+        (request.prompt, request.attempts) = (Some(prompt), away.best_of.map(|_| ids.clone()).unwrap_or_default());
+        let mut last = Default::default();
+        for (place, id) in ids.iter().enumerate() {
+            match send(invocation, &workplace, &WorkerLink::new(client.clone(), id.clone()), request.clone()).await {
+                Ok(sent) => last = (id.clone(), sent),
+                Err(error) => {
+                    for session_id in ids[place..].iter().filter(|it| order.place != Where::Session((*it).clone())).cloned() {
+                        let _stays_empty = client.archive(ArchiveSessionRequest { request_id: request_id(), session_id }).await;
+                    }
+                    return Err(error);
+                }
+            }
+        }
+        Ok(last)
+    })?;
+    report(invocation, &workplace, &id, &sent)
+}
+
+/// Attempts at a session that exists are its forks.
+async fn sessions(
+    client: &Client,
+    workplace: &Workplace,
+    order: &Order,
+    attempts: Option<u8>,
+) -> Result<Vec<String>, Error> {
+    workplace.project.keep_name();
+    let mut ids = Vec::new();
+    for _ in 0..attempts.unwrap_or(1) {
+        ids.push(match &order.place {
+            Where::New => {
+                client
+                    .create(CreateSessionRequest {
+                        request_id: request_id(),
+                        title: order.task.headline(),
+                        project: workplace.project.name.clone(),
+                    })
+                    .await?
+                    .session_id
+            }
+            Where::Session(id) if attempts.is_none() => id.clone(),
+            Where::Session(id) => {
+                client
+                    .fork(ForkSessionRequest {
+                        request_id: request_id(),
+                        session_id: id.clone(),
+                        ..Default::default()
+                    })
+                    .await?
+                    .session_id
+            }
+        });
+    }
+    Ok(ids)
+}
+
+async fn send(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    link: &WorkerLink,
+    mut request: WorkerRequest,
+) -> Result<SentSession, Error> {
+    let (output, root, config) = (
+        &invocation.output,
+        &workplace.project.root,
+        invocation.checkpoints(workplace),
+    );
+    let hold = BackgroundChange::Hold {
+        pool: request.pool.clone(),
+        elixir: request.elixir.clone(),
+    };
+    for _ in 0..READINGS_MAX {
+        let mut held = link.change(hold.clone()).await?;
+        while held.is_call_running {
+            output.progress("waiting for the running call");
+            tokio::time::sleep(CALL_POLL).await;
+            held = link.change(hold.clone()).await?;
+        }
+        output.progress("sending the files");
+        let mut store = Checkpoints::open(&config, now_unix_ms())?;
+        let (tree, left) = checkout::read(&mut store, workplace, &held.restrictions)?;
+        request.dependencies = dependencies::send(link, root, &held.restrictions).await?;
+        link.upload(&store, None, tree).await?;
+        drop(store);
+        (request.tree, request.workspace_id) = (
+            tree.into(),
+            send_sources(&link.client, workplace, output).await?.0,
+        );
+        match link
+            .change(BackgroundChange::Send {
+                request: Box::new(request.clone()),
+                read_at: held.head_seq,
+            })
+            .await
+        {
+            Err(aiex_executor::Error::Refused { hint, .. })
+                if hint == aiex_contract::background::SEND_AGAIN => {}
+            sent => return Ok((sent?, left)),
+        }
+    }
+    Err(Error::refused(
+        ErrorCode::Conflict,
+        "the turn keeps changing files while they are sent",
+        "stop it with Ctrl-C, then run: aiex ask --background --continue TEXT",
+    ))
+}
+
+fn report(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    id: &str,
+    (status, left): &SentSession,
+) -> Result<Exit, Error> {
+    let (output, mut document) = (&invocation.output, status.document(id));
+    workplace.state.remember_session(id)?;
+    aiex_executor::forget_left_turn(&workplace.state, id);
+    output.rest();
+    for line in checkout::lines(left) {
+        output.note(&printable(&line));
+    }
+    if invocation.settings(None)?.endpoint.is_none() {
+        output.note("the worker runs on this machine, so it pauses while this machine sleeps");
+    }
+    let attempts = status
+        .work()
+        .map(|it| it.request.attempts.clone())
+        .unwrap_or_default();
+    (document["not_sent"], document["attempts"]) = (json!(left), json!(attempts));
+    output.either(&document, |_| match attempts.len() {
+        0 => format!("sent session {id}"),
+        count => format!("sent {count} attempts:\n{}", attempts.join("\n")),
+    })?;
+    output.note(&if status.phase.is_at_rest() { "no turn is running; start one with: aiex ask --background --continue TEXT".to_owned() } else {
+        format!("follow it:       aiex watch session {id}\nget its changes: aiex take session {id} --wait")
+    });
+    Ok(Exit::Done)
+}

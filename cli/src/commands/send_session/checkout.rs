@@ -1,0 +1,259 @@
+//! What of a checkout goes to a worker, what stays, and what keeps it from going at all.
+
+use crate::args::workers::WorkerOptions;
+use crate::config::{PROJECT_FILE, read_limited};
+use crate::error::Error;
+use crate::invocation::{Invocation, Workplace};
+use crate::project::read_small;
+use crate::session_calls::request_id;
+use aiex_analysis::{MIX_FILE, read_mix_file};
+use aiex_checkpoints::{Checkpoints, ObjectId};
+use aiex_contract::background::{PublishTerms, RemoteSource, StandingApproval, WorkerRequest};
+use aiex_contract::{ErrorCode, Restrictions, wildcard_matches};
+use aiex_project_files::{Directory, Head};
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::Command;
+
+/// They travel only if Git tracks them.
+const SECRET_NAMES: &str = ".env .env.* .envrc .netrc .npmrc .pgpass *.pem *.key *.p12 *.secret.exs id_rsa id_ecdsa id_ed25519 credentials.json";
+/// A worker has its own, or gets them in another way.
+const UNMENTIONED: [&str; 4] = [".git", "_build", "deps", PROJECT_FILE];
+const FILE_BYTES_MAX: u64 = 16 << 20;
+const NAMED_MAX: usize = 10;
+
+#[derive(Debug, Serialize)]
+pub(super) struct LeftBehind {
+    path: String,
+    reason: &'static str,
+}
+
+/// All of a request that is known without the cluster.
+pub(super) fn request(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    options: &WorkerOptions,
+    yes: bool,
+) -> Result<WorkerRequest, Error> {
+    let root = &workplace.project.root;
+    if workplace.project.is_home(&invocation.environment) {
+        return Err(Error::usage(
+            "the home directory cannot be sent to a worker",
+            "change to a project's directory",
+        ));
+    }
+    check_path_dependencies(workplace)?;
+    let publish = (options.branch || options.pull_request).then_some(PublishTerms {
+        pull_request: options.pull_request,
+        allows_ci_changes: false,
+    });
+    Ok(WorkerRequest {
+        request_id: request_id(),
+        pool: options.pool.clone().unwrap_or_default(),
+        elixir: elixir_version(
+            root,
+            aiex_executor::repository_top(root, invocation.environment.home.as_deref()),
+        )
+        .unwrap_or_default(),
+        approval: match (yes, options.approve_each) {
+            (true, _) => StandingApproval::Everything,
+            (_, true) => StandingApproval::Nothing,
+            _ => StandingApproval::WithoutNetwork,
+        },
+        project_file: read_limited(&root.join(PROJECT_FILE))?.unwrap_or_default(),
+        grants: serde_json::json!(
+            invocation
+                .tools_place(workplace, &invocation.settings(None)?)
+                .grants
+        ),
+        remote: remote(workplace, publish.is_some())?,
+        publish,
+        ..Default::default()
+    })
+}
+
+pub(super) fn read(
+    store: &mut Checkpoints<'_>,
+    workplace: &Workplace,
+    rules: &Restrictions,
+) -> Result<(ObjectId, Vec<LeftBehind>), Error> {
+    let root = &workplace.project.root;
+    let (top, excluded) = (
+        Directory::top(root),
+        aiex_executor::source_hashes::overrides(root, &workplace.settings.exclude)?,
+    );
+    let why_not = |path: &Path| {
+        let name = path
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .to_lowercase();
+        let mut above = path.ancestors().filter(|it| it.file_name().is_some());
+        if rules
+            .unreadable
+            .iter()
+            .any(|rule| rule.covers(&path.to_string_lossy()))
+        {
+            Some("the policy makes it unreadable")
+        } else if above.any(|it| excluded.matched(it, it != path).is_ignore()) {
+            Some("excluded by .aiex.toml")
+        } else {
+            (SECRET_NAMES
+                .split(' ')
+                .any(|it| wildcard_matches(it, &name))
+                && !top.tracks(path))
+            .then_some("may hold secrets")
+        }
+    };
+    let tree = store.tree_to_send(&Default::default(), &|path| why_not(path).is_some())?;
+    let left = store
+        .left_out(tree)?
+        .into_iter()
+        .filter(|path| !UNMENTIONED.iter().any(|it| path == Path::new(it)))
+        .map(|path| {
+            let reason =
+                why_not(&path).unwrap_or_else(|| match root.join(&path).symlink_metadata() {
+                    Ok(found) if found.is_file() && found.len() > FILE_BYTES_MAX => "over 16 MiB",
+                    Ok(found)
+                        if found.is_symlink()
+                            || (found.is_dir() || found.is_file())
+                                && std::fs::File::open(root.join(&path)).is_ok() =>
+                    {
+                        "ignored"
+                    }
+                    _ => "cannot be read",
+                });
+            LeftBehind {
+                path: path.display().to_string(),
+                reason,
+            }
+        });
+    Ok((tree, left.collect()))
+}
+
+pub(super) fn lines(left: &[LeftBehind]) -> Vec<String> {
+    let mut by_reason = BTreeMap::<_, Vec<&str>>::new();
+    for it in left {
+        by_reason.entry(it.reason).or_default().push(&it.path);
+    }
+    let lines =
+        by_reason
+            .into_iter()
+            .map(|(reason, paths)| match paths.split_at_checked(NAMED_MAX) {
+                Some((named, more @ [_, ..])) => format!(
+                    "not sent ({reason}): {} and {} more",
+                    named.join(", "),
+                    more.len()
+                ),
+                _ => format!("not sent ({reason}): {}", paths.join(", ")),
+            });
+    lines.collect()
+}
+
+fn check_path_dependencies(workplace: &Workplace) -> Result<(), Error> {
+    let root = &workplace.project.root;
+    for file in workplace
+        .source_paths()?
+        .iter()
+        .filter(|it| Path::new(it).ends_with(MIX_FILE))
+    {
+        for used in
+            read_mix_file(&read_small(&root.join(file)).unwrap_or_default()).path_dependencies
+        {
+            if root
+                .join(file)
+                .with_file_name(&used.path)
+                .canonicalize()
+                .is_ok_and(|it| !it.starts_with(root))
+            {
+                let message = format!(
+                    "{file}:{} uses {} from {}, which is outside of the project, so a worker would not have it",
+                    used.line, used.name, used.path
+                );
+                return Err(Error::refused(
+                    ErrorCode::Conflict,
+                    message,
+                    format!(
+                        "make both one project with an empty {PROJECT_FILE} in the directory above them, or use a Git or Hex dependency"
+                    ),
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Of `elixir 1.19.5-otp-28` and of `elixir = "1.19"`.
+fn elixir_version(root: &Path, top: &Path) -> Option<String> {
+    let files = root
+        .ancestors()
+        .take_while(|it| it.starts_with(top))
+        .flat_map(|it| ["mise.toml", ".mise.toml", ".tool-versions"].map(|name| it.join(name)));
+    files.filter_map(|it| read_small(&it)).find_map(|text| {
+        text.lines().find_map(|line| {
+            let mut words = line
+                .split([' ', '\t', '=', '"', '\'', '\u{feff}'])
+                .filter(|it| !it.is_empty());
+            words
+                .next()
+                .filter(|it| *it == "elixir")
+                .and(words.next())
+                .filter(|it| it.starts_with(|it: char| it.is_ascii_digit()) && it.contains('.'))
+                .map(str::to_owned)
+        })
+    })
+}
+
+/// A project with a remote is named `HOST/PATH#SUBDIRECTORY`.
+fn remote(workplace: &Workplace, is_published: bool) -> Result<Option<RemoteSource>, Error> {
+    let (root, name) = (&workplace.project.root, &workplace.project.name);
+    let (address, subdirectory) = name.split_once('#').unwrap_or((name, ""));
+    let Some(Head {
+        commit: Some(commit),
+        branch,
+    }) = Head::of(root).filter(|_| !address.contains('@'))
+    else {
+        return Ok(None);
+    };
+    // it reads only references and commits, so no program that the repository's configuration names is run
+    let listed = Command::new("git")
+        .args([
+            "for-each-ref",
+            "--format=%(refname:lstrip=3)",
+            "--contains=HEAD",
+            "refs/remotes/origin",
+        ])
+        .env("GIT_NO_LAZY_FETCH", "1")
+        .env("GIT_ALLOW_PROTOCOL", "")
+        .current_dir(root)
+        .output();
+    let pushed = listed
+        .ok()
+        .filter(|it| it.status.success())
+        .map(|it| String::from_utf8_lossy(&it.stdout).into_owned());
+    // CI checks out a commit without any branch
+    if is_published && branch.is_some() && pushed.as_deref() == Some("") {
+        return Err(Error::refused(
+            ErrorCode::Conflict,
+            format!(
+                "the commit {commit:.12} is not on the remote origin, so no branch can start from it"
+            ),
+            "push it first: git push origin HEAD",
+        ));
+    }
+    let branch = branch
+        .filter(|it| {
+            pushed
+                .iter()
+                .flat_map(|it| it.lines())
+                .any(|line| line == it)
+        })
+        .unwrap_or_default();
+    Ok(Some(RemoteSource {
+        repository: format!("ssh://{address}"),
+        commit,
+        branch,
+        subdirectory: subdirectory.to_owned(),
+    }))
+}

@@ -1,0 +1,99 @@
+//! `aiex undo` after a take. What goes back is the merge: the worker's own calls were made on other files.
+
+use crate::args::ChangeOptions;
+use crate::commands::checkpoints::with_store;
+use crate::commands::restore_checkpoint::TakeBack;
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::present::take_back::Telling;
+use crate::session_calls::leave_note;
+use aiex_checkpoints::{Checkpoint, TakeBackScope};
+use aiex_contract::background::BackgroundEvent;
+use aiex_contract::{ErrorCode, Event};
+use serde_json::json;
+
+pub(super) fn label(session_id: &str, tree: &str) -> String {
+    format!("take session {session_id} ({tree:.8})")
+}
+
+fn undo_label(take: &Checkpoint) -> String {
+    format!("undo the take of checkpoint {}", take.number)
+}
+
+/// The newest take that is not undone yet, unless `turn` has changed files since.
+pub(crate) fn last_take(
+    invocation: &Invocation,
+    id: &str,
+    events: &[(u64, Event)],
+    turn: Option<u32>,
+) -> Result<Option<Checkpoint>, Error> {
+    let since = events
+        .iter()
+        .rev()
+        .map(|it| &it.1)
+        .take_while(|event| match event {
+            Event::TurnStarted { turn: number, .. } => Some(*number) != turn,
+            Event::ToolCallFinished {
+                turn: number,
+                changes,
+                ..
+            } => Some(*number) != turn || changes.is_empty(),
+            _ => true,
+        });
+    let labels = Vec::from_iter(since.filter_map(|event| match event {
+        Event::Background(BackgroundEvent::SessionTaken { tree }) => Some(label(id, tree)),
+        _ => None,
+    }));
+    if labels.is_empty() {
+        return Ok(None);
+    }
+    let all = with_store(invocation, |store| Ok(store.list()?))?;
+    Ok(all
+        .iter()
+        .rfind(|take| {
+            labels.contains(&take.label) && all.iter().all(|it| it.label != undo_label(take))
+        })
+        .cloned())
+}
+
+pub(crate) fn run(
+    invocation: &Invocation,
+    id: &str,
+    take: &Checkpoint,
+    options: ChangeOptions,
+) -> Result<Exit, Error> {
+    let mut planned = TakeBack::plan(invocation, |store| {
+        store.plan_return(take, TakeBackScope::Own)
+    })?;
+    if let Some(left) = planned.plan.left.first() {
+        let message = format!(
+            "the files were not restored: {:?} changed since the take, and the changes cannot be merged",
+            left.path
+        );
+        return Err(Error::refused(
+            ErrorCode::Conflict,
+            message,
+            format!(
+                "to drop your later changes too: aiex restore checkpoint {} --before",
+                take.number
+            ),
+        ));
+    }
+    planned.ask(invocation, options)?;
+    let mut telling = Telling::AheadWithPatches;
+    if !options.dry_run {
+        planned.carry_out(invocation, &undo_label(take))?;
+        invocation.call(async |client| {
+            leave_note(&client, id, "I took back the worker's changes.".to_owned()).await
+        })?;
+        telling = Telling::Done;
+    }
+    let document = planned
+        .view
+        .document(json!({"type": "result", "exit_code": 0, "dry_run": options.dry_run}));
+    invocation
+        .output
+        .either(&document, |theme| planned.view.text(telling, theme))
+        .map(|()| Exit::Done)
+}

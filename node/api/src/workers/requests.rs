@@ -1,0 +1,195 @@
+//! Holds a request for a worker against the node's pools, forges and policy before the session decides it.
+
+use super::rows;
+use crate::services::Services;
+use aiex_agent::PolicyEnforcer as _;
+use aiex_contract::background::{
+    BackgroundChange, BackgroundStatus, RemoteSource, WORKERS_LEVEL, WorkerNews, WorkerRequest,
+};
+use aiex_contract::{Obstacle, Participant};
+use aiex_governance::Refusal;
+use aiex_launcher::Webhook;
+use aiex_policy::{Deed, PolicyDecision};
+use aiex_proto::code::ErrorCode;
+use aiex_security::Principal;
+use aiex_session::SessionId;
+
+pub(super) async fn change_here(
+    services: &Services,
+    principal: &Principal,
+    person: Participant,
+    session: SessionId,
+    mut change: BackgroundChange,
+) -> Result<BackgroundStatus, Refusal> {
+    use BackgroundChange::{Ask, Hold, Look, News, Publish, Send, StorePack};
+    if matches!(
+        change,
+        Hold { .. } | StorePack { .. } | Send { .. } | Ask { .. } | Publish { .. }
+    ) {
+        let before = services.agent.background(None, session, Look).await?;
+        // anybody else is refused by the session
+        if before.driver == principal.user && !person.is_worker() {
+            check_enabled(services)?;
+            match &mut change {
+                Hold { pool, elixir } => {
+                    _ = services
+                        .workers
+                        .config
+                        .pool_for(pool, elixir)
+                        .map_err(refusal)?;
+                }
+                Send { request, .. } => {
+                    check_request(services, &principal.user, &before.project, request).await?;
+                }
+                Publish { .. } if let Some(work) = before.work() => drop(project_of(
+                    services,
+                    &principal.user,
+                    work.request.remote.as_ref(),
+                )?),
+                _ => {}
+            }
+            if !matches!(change, Hold { .. } | StorePack { .. }) {
+                rows::announce(services, session, principal).await?;
+            }
+        }
+    }
+    let is_routine = matches!(
+        change,
+        Look | News {
+            news: WorkerNews::Alive | WorkerNews::Ready | WorkerNews::Pack { .. },
+            ..
+        }
+    );
+    let is_taken = matches!(change, BackgroundChange::Take { .. });
+    let status = services
+        .agent
+        .background(Some(person), session, change)
+        .await?;
+    if is_taken {
+        services.radar.clear_worker(session);
+    }
+    if !is_routine {
+        services.workers.wake.notify_one();
+    }
+    Ok(status)
+}
+
+/// Also fills in the pool.
+pub(crate) async fn check_request(
+    services: &Services,
+    user: &str,
+    project: &str,
+    request: &mut WorkerRequest,
+) -> Result<(), Refusal> {
+    check_enabled(services)?;
+    let config = &services.workers.config;
+    request.pool = config
+        .pool_for(&request.pool, &request.elixir)
+        .map_err(refusal)?
+        .name
+        .clone();
+    if request.tree.is_empty() || request.publish.is_some() {
+        let at_forge = project_of(services, user, request.remote.as_ref())?;
+        // the policy's rules about files go by the project
+        if request.tree.is_empty() && at_forge != project {
+            return Err(Refusal::invalid(
+                format!("the session's project is not {at_forge}"),
+                "create the session for that project",
+            ));
+        }
+    }
+    if let Some(remote) = &mut request.remote
+        && let Ok((_, url)) = config.forge_for(&remote.repository, &rows::team_of(services, user))
+    {
+        remote.repository = url;
+    }
+    if !request.webhook.is_empty() {
+        let checked = webhook(services, user, project, &request.webhook).await;
+        checked.map_err(|cause| {
+            Refusal::invalid(
+                format!("the webhook cannot be used: {cause}"),
+                "it needs workers.webhook_secret, and a policy that lets fetch_page reach its host",
+            )
+        })?;
+    }
+    Ok(())
+}
+
+/// The name that a checkout of the repository has as a project, if the user may work on it.
+pub(crate) fn project_of(
+    services: &Services,
+    user: &str,
+    remote: Option<&RemoteSource>,
+) -> Result<String, Refusal> {
+    let remote = remote.ok_or_else(|| {
+        Refusal::invalid(
+            "the project has no commit, or no Git remote named origin",
+            "get the files with: aiex take session",
+        )
+    })?;
+    let (_, url) = services
+        .workers
+        .config
+        .forge_for(&remote.repository, &rows::team_of(services, user))
+        .map_err(refusal)?;
+    let project = url.split_once("://").unwrap_or_default().1;
+    if services.security.policy.is_closed(user, project) {
+        return Err(Refusal::new(
+            ErrorCode::PermissionDenied,
+            format!("the policy closes {project} to you"),
+            "see: aiex show policy",
+        ));
+    }
+    Ok(project.to_owned())
+}
+
+/// With the key that signs for it.
+pub(super) async fn webhook(
+    services: &Services,
+    user: &str,
+    project: &str,
+    url: &str,
+) -> Result<(Webhook, Vec<u8>), String> {
+    let secret = (services.workers.secret)(
+        services
+            .workers
+            .config
+            .webhook_secret
+            .as_ref()
+            .ok_or("the cluster has no secret to sign it")?,
+    )?;
+    let key = aiex_launcher::webhook_key(secrecy::ExposeSecret::expose_secret(&secret))?;
+    let ruling = services.security.policy.decide(
+        user,
+        project,
+        Deed::of_call("fetch_page", &serde_json::json!({"url": url}).to_string()),
+    );
+    if !matches!(ruling.decision, PolicyDecision::Allow) {
+        return Err(ruling.explanation().to_owned());
+    }
+    Ok((Webhook::resolve(url, ruling.restrictions.hosts).await?, key))
+}
+
+pub(super) fn check_enabled(services: &Services) -> Result<(), Refusal> {
+    if services.workers.launcher.is_none() {
+        return Err(Refusal::new(
+            ErrorCode::Conflict,
+            "this cluster has no workers",
+            "an operator turns them on with workers.launcher; see docs/workers.md",
+        ));
+    }
+    if services.coordinator.table().feature_level < WORKERS_LEVEL {
+        return Err(Refusal::new(
+            ErrorCode::Conflict,
+            format!("workers need feature level {WORKERS_LEVEL}"),
+            format!(
+                "once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {WORKERS_LEVEL}"
+            ),
+        ));
+    }
+    Ok(())
+}
+
+fn refusal(obstacle: Obstacle) -> Refusal {
+    Refusal::new(ErrorCode::NotFound, obstacle.cause, obstacle.remedy)
+}

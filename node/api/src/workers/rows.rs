@@ -1,0 +1,122 @@
+//! The registry's list of sessions that have asked for a worker.
+
+use crate::services::Services;
+use aiex_governance::{Refusal, now_unix_ms};
+use aiex_launcher::WorkerRow;
+use aiex_proto::code::ErrorCode;
+use aiex_security::Principal;
+use aiex_session::SessionId;
+
+pub(super) const NAMESPACE: &str = "workers";
+const ROWS_MAX: usize = 1_000;
+const ROWS_PER_USER_MAX: usize = 100;
+
+#[derive(Clone)]
+pub(super) struct StoredRow {
+    pub(super) session: SessionId,
+    pub(super) row: WorkerRow,
+    version: u64,
+}
+
+pub(super) async fn list(services: &Services) -> Result<Vec<StoredRow>, Refusal> {
+    let entries = services
+        .coordinator
+        .registry_list(NAMESPACE)
+        .await?
+        .into_iter();
+    Ok(entries
+        .filter_map(|it| {
+            Some(StoredRow {
+                session: str::from_utf8(&it.key).ok()?.parse().ok()?,
+                row: serde_json::from_slice(&it.value).ok()?,
+                version: it.version,
+            })
+        })
+        .collect())
+}
+
+pub(super) fn team_of(services: &Services, user: &str) -> String {
+    services
+        .security
+        .policy
+        .team_of(user)
+        .unwrap_or_else(|| format!("user:{user}"))
+}
+
+/// Writes the session's row before the event that asks for work.
+pub(super) async fn announce(
+    services: &Services,
+    session: SessionId,
+    sender: &Principal,
+) -> Result<(), Refusal> {
+    let all = list(services).await?;
+    let known = all.iter().find(|it| it.session == session).cloned();
+    if known.is_none()
+        && (all.len() >= ROWS_MAX
+            || all.iter().filter(|it| it.row.user == sender.user).count() >= ROWS_PER_USER_MAX)
+    {
+        let message = format!(
+            "too many sessions have work for workers; the limits are {ROWS_PER_USER_MAX} for a user and {ROWS_MAX} for the cluster"
+        );
+        return Err(Refusal::new(
+            ErrorCode::LimitReached,
+            message,
+            "wait until some have ended, or cancel them",
+        ));
+    }
+    let stored = known.unwrap_or(StoredRow {
+        session,
+        row: WorkerRow::default(),
+        version: 0,
+    });
+    let row = WorkerRow {
+        user: sender.user.clone(),
+        team: team_of(services, &sender.user),
+        sender_token_id: sender.token_id.clone(),
+        asked_unix_ms: now_unix_ms(),
+        stage: stored.row.stage.clone(),
+        ..WorkerRow::default()
+    };
+    stored.replace(services, Some(row)).await
+}
+
+impl StoredRow {
+    /// Fails, in a way that may be retried, if the row has changed since it was read.
+    pub(super) async fn replace(
+        &self,
+        services: &Services,
+        row: Option<WorkerRow>,
+    ) -> Result<(), Refusal> {
+        let (key, id, registry) = (
+            self.session.to_string(),
+            uuid::Uuid::now_v7().to_string(),
+            &services.coordinator,
+        );
+        let written = match row {
+            Some(row) => {
+                registry
+                    .registry_put(
+                        NAMESPACE,
+                        key.as_bytes(),
+                        Some(self.version),
+                        &serde_json::to_vec(&row).map_err(Refusal::internal)?,
+                        &id,
+                    )
+                    .await
+            }
+            None => {
+                registry
+                    .registry_delete(NAMESPACE, key.as_bytes(), Some(self.version), &id)
+                    .await
+            }
+        };
+        match written {
+            Err(aiex_coordinator::Error::VersionMismatch { .. }) => Err(Refusal::new(
+                ErrorCode::Unavailable,
+                "the session's worker is just being changed",
+                "try again",
+            )),
+            other => Ok(other.map(drop)?),
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! What people, workers and nodes ask of a session about its worker, and the one answer that all of them get.
+
+use super::{
+    BackgroundPrompt, BackgroundState, Publication, PublishTerms, SentWork, WorkerJob,
+    WorkerRequest,
+};
+use crate::{Event, Obstacle, Restrictions, Seq};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+/// Travels as JSON in `UpdateWorkerRequest.change_json`. Each may be repeated.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "change", rename_all = "snake_case")]
+pub enum BackgroundChange {
+    /// Changes nothing.
+    Look,
+    /// For half a minute no further call begins on the driver's machine. Refused if no pool fits.
+    Hold {
+        pool: String,
+        elixir: String,
+    },
+    StorePack {
+        pack: String,
+    },
+    /// Refused if a call has ended after the event `read_at`: the tree may lack its changes.
+    Send {
+        request: Box<WorkerRequest>,
+        read_at: Seq,
+    },
+    Ask {
+        prompt: BackgroundPrompt,
+    },
+    Publish {
+        terms: PublishTerms,
+    },
+    Cancel,
+    Recall,
+    Take {
+        tree: String,
+    },
+    /// A worker that has started takes the place of any other.
+    Claim {
+        executor_id: String,
+        job: WorkerJob,
+    },
+    /// From the worker of this epoch, or from the node about it.
+    News {
+        epoch: u64,
+        news: WorkerNews,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum WorkerNews {
+    Alive,
+    /// Asks for [`BackgroundStatus::open_turn`].
+    Ready,
+    Waiting {
+        reason: String,
+        is_queued: bool,
+    },
+    Pack {
+        pack: String,
+    },
+    Fetched {
+        tree: String,
+        commit: String,
+        branch: String,
+        project_file: String,
+        workspace_id: String,
+    },
+    Synced {
+        workspace_id: String,
+    },
+    Committed {
+        commit: String,
+    },
+    Published {
+        publication: Option<Publication>,
+    },
+    /// Another worker would fare no better.
+    GaveUp {
+        failure: Obstacle,
+    },
+    Ended {
+        reason: String,
+    },
+    Notified {
+        error: Option<String>,
+    },
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BackgroundPhase {
+    #[default]
+    Local,
+    Queued,
+    Starting,
+    Working,
+    WaitingForApproval,
+    Publishing,
+    /// A `take` has begun.
+    Recalled,
+    Done,
+    Failed,
+}
+
+impl BackgroundPhase {
+    /// True when nothing more happens until the driver asks.
+    pub const fn is_at_rest(self) -> bool {
+        matches!(
+            self,
+            Self::Local | Self::Recalled | Self::Done | Self::Failed
+        )
+    }
+}
+
+/// A session after a change.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct BackgroundStatus {
+    pub phase: BackgroundPhase,
+    /// Why it waits, or failed.
+    pub reason: String,
+    pub hint: String,
+    pub needs: Option<WorkerJob>,
+    pub state: BackgroundState,
+    pub head_seq: Seq,
+    pub project: String,
+    pub title: String,
+    pub driver: String,
+    pub is_turn_running: bool,
+    pub is_call_running: bool,
+    pub is_attached: bool,
+    /// Since the worker was last heard, and since the last event.
+    pub silent_ms: u64,
+    pub idle_ms: u64,
+    /// The policy's rules about files, with the hosts that the worker may reach right now.
+    pub restrictions: Restrictions,
+    /// The start of the running turn and the plans of its open calls.
+    pub open_turn: Vec<Event>,
+}
+
+impl BackgroundStatus {
+    pub fn work(&self) -> Option<&SentWork> {
+        self.state.work.as_deref()
+    }
+
+    /// What `aiex show worker --json`, the tasks API and webhooks say.
+    pub fn document(&self, session_id: &str) -> Value {
+        let published = self.work().and_then(|it| it.publication.as_ref());
+        json!({
+            "session_id": session_id, "state": self.phase, "reason": self.reason, "hint": self.hint, "epoch": self.state.epoch,
+            "pool": self.work().map(|it| &it.request.pool),
+            "has_changes": self.work().is_some_and(|it| it.tree != it.request.tree),
+            "branch": published.map(|it| &it.branch), "commit": published.map(|it| &it.commit),
+            "pull_request": published.and_then(|it| it.pull_request.as_ref()),
+        })
+    }
+}

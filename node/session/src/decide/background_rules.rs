@@ -1,0 +1,398 @@
+//! Sending a session to a worker and taking it back. Only the worker of the newest epoch is heard.
+
+use super::{check_id, check_name, check_open, need_role, turn_rules};
+use crate::command::Rejection;
+use crate::state::State;
+use aiex_contract::background::{
+    BackgroundChange, BackgroundEvent as Step, BackgroundPrompt, SentWork, WorkerJob, WorkerNews,
+    WorkerRequest,
+};
+use aiex_contract::{
+    Content, ErrorCode, Event, Obstacle, Participant, Seq, SessionRole, Task, TurnEnd,
+};
+
+/// Of all packs between a send and a take.
+const PACKS_MAX: usize = 10_000;
+const PACKS_MIB_MAX: u64 = 512;
+const REASON_CHARS_MAX: usize = 2_000;
+const EFFECT_UNKNOWN: &str = "not run again: its executor ended while this call may have been running; its effect is unknown\nhint: look at the state of the project, then call again with a new id";
+
+type Decided = Result<Vec<Event>, Rejection>;
+
+/// Decides a change that a person or a worker asks for; `None` is the node.
+///
+/// # Errors
+/// When it is not theirs to ask, does not fit the state, or is over a limit.
+pub fn decide_background(
+    state: &State,
+    change: BackgroundChange,
+    by: Option<&Participant>,
+) -> Decided {
+    use BackgroundChange as Change;
+    if change == Change::Look {
+        return Ok(Vec::new());
+    }
+    if let Some(person) = by {
+        need_role(state, person, SessionRole::Drive)?;
+        if person.is_worker() != matches!(change, Change::Claim { .. } | Change::News { .. }) {
+            return Err(Rejection::new(
+                ErrorCode::PermissionDenied,
+                "this token cannot make that change",
+                "only a person sends and takes a session, and only its worker reports on it",
+            ));
+        }
+        check_open(state)?;
+    }
+    match change {
+        Change::Look => Ok(Vec::new()),
+        Change::Hold { .. } => check_not_sent(state).map(|()| Vec::new()),
+        Change::StorePack { pack } => check_not_sent(state).and_then(|()| store(state, pack)),
+        Change::Send { request, read_at } => send(state, request, read_at),
+        Change::Ask { prompt } => start(state, prompt, &ready(state)?.request.workspace_id),
+        Change::Publish { .. } if sent(state)?.is_publish_due => Ok(Vec::new()),
+        Change::Publish { terms } => ready(state)
+            .and_then(|_| check_idle(state))
+            .map(|()| one(Step::PublishRequested { terms })),
+        Change::Cancel => sent(state).map(|_| cancel(state)),
+        Change::Recall if sent(state)?.is_recalled => Ok(Vec::new()),
+        Change::Recall => Ok([
+            release(state, "the session is being taken back"),
+            one(Step::Recalled),
+        ]
+        .concat()),
+        Change::Take { .. } if state.background.work.is_none() => Ok(Vec::new()),
+        Change::Take { tree } if tree != sent(state)?.tree => Err(Rejection::conflict(
+            "the worker has changed more files meanwhile",
+            "run aiex take session again",
+        )),
+        Change::Take { tree } => Ok([
+            release(state, "the session was taken back"),
+            one(Step::SessionTaken { tree }),
+        ]
+        .concat()),
+        Change::Claim { executor_id, job } => claim(state, executor_id, job),
+        Change::News { epoch, news } => {
+            let work = sent(state)?;
+            if epoch != state.background.epoch || by.is_some() && work.executor.is_none() {
+                return Err(replaced());
+            }
+            hear(state, work, news)
+        }
+    }
+}
+
+/// Refuses tools and prompts from the driver's machine while the session is on a worker.
+///
+/// # Errors
+/// `conflict`, with the ways to go on.
+pub fn check_not_sent(state: &State) -> Result<(), Rejection> {
+    match state.background.work {
+        None => Ok(()),
+        Some(_) => Err(Rejection::conflict(
+            "the session is on a worker",
+            "bring it back with: aiex take session; or go on there with: aiex ask --background --continue TEXT",
+        )),
+    }
+}
+
+/// Refuses every executor but the assigned worker.
+///
+/// # Errors
+/// `conflict`.
+pub fn check_assigned(state: &State, executor_id: &str) -> Result<(), Rejection> {
+    match &sent(state)?.executor {
+        Some((assigned, WorkerJob::Tools)) if assigned == executor_id => Ok(()),
+        _ => Err(replaced()),
+    }
+}
+
+fn send(state: &State, mut request: Box<WorkerRequest>, read_at: Seq) -> Decided {
+    check_id("request id", &request.request_id)?;
+    if let Some(work) = state
+        .background
+        .work
+        .as_ref()
+        .filter(|it| it.request.request_id == request.request_id)
+    {
+        return match work.request.body_digest == request.body_digest {
+            true => Ok(Vec::new()),
+            false => Err(Rejection::conflict(
+                "this idempotency key was used for another task",
+                "use a new key for a new task",
+            )),
+        };
+    }
+    if request
+        .prompt
+        .as_ref()
+        .is_some_and(|it| state.turn_requests.contains_key(&it.request_id))
+    {
+        return Ok(Vec::new());
+    }
+    check_not_sent(state)?;
+    if state.finished_calls.values().any(|(seq, _)| *seq > read_at) {
+        return Err(Rejection::conflict(
+            "a call has ended since the files were read",
+            aiex_contract::background::SEND_AGAIN,
+        ));
+    }
+    if request.tree.is_empty() && (request.remote.is_none() || state.turns > 0) {
+        return Err(Rejection::invalid(
+            "the request has no tree",
+            "name one, or a repository for a new session",
+        ));
+    }
+    let started = request
+        .prompt
+        .take_if(|_| !request.tree.is_empty())
+        .map(|prompt| start(state, prompt, &request.workspace_id));
+    let open = state.turn.iter().flat_map(|turn| &turn.open_tool_calls);
+    let approved = open.filter(|call| call.approval.as_ref().is_some_and(|it| it.granted));
+    let mut events = Vec::from_iter(approved.map(|call| effect_unknown(state, &call.call_id)));
+    if !state.external_tools.is_empty() {
+        events.push(Event::ToolsOffered { tools: Vec::new() });
+    }
+    events.push(Event::Background(Step::WorkerRequested { request }));
+    events.extend(started.transpose()?.unwrap_or_default());
+    Ok(events)
+}
+
+fn start(state: &State, prompt: BackgroundPrompt, workspace_id: &str) -> Decided {
+    if !matches!(prompt.task, Task::Ask { .. }) {
+        return Err(Rejection::invalid(
+            "only `ask` starts a turn on a worker",
+            "take the session back first",
+        ));
+    }
+    turn_rules::start_turn(
+        state,
+        prompt.request_id,
+        prompt.task,
+        prompt.model,
+        workspace_id.to_owned(),
+    )
+}
+
+fn claim(state: &State, executor_id: String, job: WorkerJob) -> Decided {
+    check_id("executor id", &executor_id)?;
+    let work = sent(state)?;
+    if work.executor.as_ref().is_some_and(|it| it.0 == executor_id) {
+        return Ok(Vec::new());
+    }
+    if work.known_executors.contains(&executor_id) || state.needed_job() != Some(job) {
+        return Err(replaced());
+    }
+    let epoch = state.background.epoch + 1;
+    Ok([
+        release(state, "another worker has taken its place"),
+        one(Step::ExecutorAssigned {
+            epoch,
+            executor_id,
+            job,
+        }),
+    ]
+    .concat())
+}
+
+fn hear(state: &State, work: &SentWork, news: WorkerNews) -> Decided {
+    let does = |job| {
+        work.executor.as_ref().is_some_and(|it| it.1 == job) && state.needed_job() == Some(job)
+    };
+    Ok(match news {
+        WorkerNews::Waiting { reason, is_queued } if cut(&reason) != work.waiting => {
+            one(Step::Waiting {
+                reason: cut(&reason),
+                is_queued,
+            })
+        }
+        WorkerNews::Pack { pack } => store(state, pack)?,
+        WorkerNews::Fetched {
+            tree,
+            commit,
+            branch,
+            project_file,
+            workspace_id,
+        } if does(WorkerJob::Fetch) => {
+            check_id("tree", &tree)?;
+            let started = work
+                .request
+                .prompt
+                .clone()
+                .map(|prompt| start(state, prompt, &workspace_id));
+            [
+                one(Step::SourceFetched {
+                    tree,
+                    commit,
+                    branch,
+                    project_file,
+                }),
+                one(Step::SourcesSynced { workspace_id }),
+                started.transpose()?.unwrap_or_default(),
+            ]
+            .concat()
+        }
+        WorkerNews::Synced { workspace_id } if workspace_id != work.request.workspace_id => {
+            check_name("workspace id", &workspace_id)?;
+            one(Step::SourcesSynced { workspace_id })
+        }
+        WorkerNews::Committed { .. } if !does(WorkerJob::Publish) => return Err(replaced()),
+        WorkerNews::Committed { commit } if !work.commits.contains(&commit) => {
+            one(Step::PublishIntended { commit })
+        }
+        WorkerNews::Published { publication } if does(WorkerJob::Publish) => {
+            one(Step::Published { publication })
+        }
+        WorkerNews::GaveUp { failure } => give_up(state, &failure),
+        WorkerNews::Ended { reason } => release(state, &reason),
+        WorkerNews::Notified { error } => one(Step::Notified { error }),
+        WorkerNews::Alive
+        | WorkerNews::Ready
+        | WorkerNews::Waiting { .. }
+        | WorkerNews::Fetched { .. }
+        | WorkerNews::Synced { .. }
+        | WorkerNews::Committed { .. }
+        | WorkerNews::Published { .. } => Vec::new(),
+    })
+}
+
+fn cancel(state: &State) -> Vec<Event> {
+    let reason = "the task was cancelled".to_owned();
+    match &state.turn {
+        Some(turn) => vec![Event::TurnFinished {
+            turn: turn.number,
+            end: TurnEnd::Cancelled { reason },
+        }],
+        None => give_up(
+            state,
+            &Obstacle {
+                cause: reason,
+                remedy: "create a new one".to_owned(),
+            },
+        ),
+    }
+}
+
+fn give_up(state: &State, failure: &Obstacle) -> Vec<Event> {
+    let (cause, remedy) = (cut(&failure.cause), cut(&failure.remedy));
+    let mut events = release(state, "it could not go on");
+    match &state.turn {
+        Some(turn) => events.push(Event::TurnFinished {
+            turn: turn.number,
+            end: TurnEnd::Failed {
+                code: ErrorCode::Conflict,
+                message: cause,
+                hint: remedy,
+            },
+        }),
+        None if state.needed_job().is_some() => events.push(Event::Background(Step::Failed {
+            failure: Obstacle { cause, remedy },
+        })),
+        None => {}
+    }
+    events
+}
+
+/// Other open calls left nothing that outlasts the worker's disk, so the next executor runs them.
+fn release(state: &State, reason: &str) -> Vec<Event> {
+    let Some(work) = state
+        .background
+        .work
+        .as_ref()
+        .filter(|it| it.executor.is_some())
+    else {
+        return Vec::new();
+    };
+    let mut events = one(Step::ExecutorReleased {
+        epoch: state.background.epoch,
+        reason: cut(reason),
+    });
+    events.extend(
+        work.started_call
+            .iter()
+            .map(|call_id| effect_unknown(state, call_id)),
+    );
+    events
+}
+
+fn effect_unknown(state: &State, call_id: &str) -> Event {
+    Event::ToolCallFinished {
+        turn: state.turns,
+        call_id: call_id.to_owned(),
+        status: "failed".to_owned(),
+        output: Content::Inline(EFFECT_UNKNOWN.to_owned()),
+        accesses: Vec::new(),
+        changes: Vec::new(),
+        verdict: None,
+    }
+}
+
+fn store(state: &State, pack: String) -> Decided {
+    let stored = &state.background;
+    if stored.packs.len() >= PACKS_MAX
+        || stored.pack_bytes + pack.len() as u64 > PACKS_MIB_MAX << 20
+    {
+        let message = format!(
+            "the session's stored files are over the limit of {PACKS_MIB_MAX} MiB or {PACKS_MAX} changes"
+        );
+        return Err(Rejection::new(
+            ErrorCode::LimitReached,
+            message,
+            "take the session back, add generated files to .gitignore, and send it again",
+        ));
+    }
+    Ok(one(Step::PackStored {
+        pack: Content::Inline(pack),
+    }))
+}
+
+fn sent(state: &State) -> Result<&SentWork, Rejection> {
+    state.background.work.as_deref().ok_or_else(|| {
+        Rejection::conflict(
+            "the session is not on a worker",
+            "send it with: aiex send session",
+        )
+    })
+}
+
+/// For new work.
+fn ready(state: &State) -> Result<&SentWork, Rejection> {
+    match sent(state)? {
+        work if work.is_recalled => Err(Rejection::conflict(
+            "the session is being taken back",
+            "finish that with: aiex take session",
+        )),
+        work if work.tree.is_empty() => Err(Rejection::conflict(
+            "the repository has not been fetched",
+            "see why with: aiex show worker",
+        )),
+        work if work.is_publish_due => Err(Rejection::conflict(
+            "the session is being published",
+            "wait for it with: aiex show worker --wait",
+        )),
+        work => Ok(work),
+    }
+}
+
+fn check_idle(state: &State) -> Result<(), Rejection> {
+    state.turn.as_ref().map_or(Ok(()), |turn| {
+        Err(Rejection::conflict(
+            format!("turn {} is still running", turn.number),
+            "wait for it with: aiex show worker --wait",
+        ))
+    })
+}
+
+fn replaced() -> Rejection {
+    Rejection::conflict(
+        "this worker was replaced, or is no longer needed",
+        "the node starts another when one is needed",
+    )
+}
+
+fn one(step: Step) -> Vec<Event> {
+    vec![Event::Background(step)]
+}
+
+fn cut(reason: &str) -> String {
+    format!("{reason:.REASON_CHARS_MAX$}")
+}

@@ -1,0 +1,73 @@
+//! The sender's `deps` directory. It travels through the seed cache, so a worker needs neither a network nor a Hex key.
+
+use crate::archive;
+use crate::link::WorkerLink;
+use crate::seeds::seed_name;
+use aiex_contract::Restrictions;
+use aiex_executor::Error;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+/// Built for the sender's machine.
+const NATIVE: [&str; 4] = ["o", "so", "dylib", "dll"];
+
+pub(crate) type Signatures = BTreeMap<String, String>;
+
+/// Uploads them unless the cluster has them as they are. Gives a signature for each.
+pub async fn send(
+    link: &WorkerLink,
+    root: &Path,
+    restrictions: &Restrictions,
+) -> Result<Signatures, Error> {
+    let (top, mut signatures, mut all) = (root.join("deps"), Signatures::new(), Vec::new());
+    let names = top
+        .read_dir()
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|it| it.file_name().into_string().ok());
+    for name in names.filter(|name| top.join(name).is_dir()) {
+        let mut paths = archive::list(&top, Path::new(&name));
+        paths.retain(|path| {
+            let is_built = path.iter().any(|it| it == "_build")
+                || path
+                    .extension()
+                    .is_some_and(|it| NATIVE.iter().any(|native| it == *native));
+            !is_built
+                && !restrictions
+                    .unreadable
+                    .iter()
+                    .any(|rule| rule.covers(&format!("deps/{}", path.display())))
+        });
+        let mut hasher = blake3::Hasher::new();
+        for path in &paths {
+            let found = top
+                .join(path)
+                .symlink_metadata()
+                .map_err(|error| Error::file("read", &top.join(path), error))?;
+            if !found.is_dir() && !path.ends_with(".git/index") {
+                hasher.update(
+                    format!(
+                        "{path:?} {} {} {}",
+                        found.size(),
+                        found.ctime(),
+                        found.ctime_nsec()
+                    )
+                    .as_bytes(),
+                );
+            }
+        }
+        signatures.insert(name, format!("{:.16}", hasher.finalize().to_hex()));
+        all.append(&mut paths);
+    }
+    if !all.is_empty() && !link.get_seed(&name_of(&signatures), None).await? {
+        link.put_seed(&[name_of(&signatures)], &top, &all).await?;
+    }
+    Ok(signatures)
+}
+
+pub(crate) fn name_of(signatures: &Signatures) -> String {
+    seed_name(&json!(["deps", signatures]))
+}

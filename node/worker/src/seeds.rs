@@ -1,0 +1,93 @@
+//! Archives in the cluster's seed cache: parts under their hashes, and under each name the list of those.
+
+use crate::archive;
+use crate::link::{WorkerLink, patiently};
+use aiex_contract::ErrorCode;
+use aiex_contract::background::SEED_PART_BYTES;
+use aiex_executor::Error;
+use aiex_proto::v1::{GetSeedRequest, PutSeedRequest};
+use std::io::{Read as _, Write as _};
+use std::path::{Path, PathBuf};
+
+const SEED_MIB_MAX: u64 = 512;
+
+impl WorkerLink {
+    pub(crate) async fn put_seed(
+        &self,
+        names: &[String],
+        top: &Path,
+        paths: &[PathBuf],
+    ) -> Result<(), Error> {
+        let failed = |error| Error::file("pack", top, error);
+        let file = archive::pack(top, paths).map_err(failed)?;
+        let bytes = file.metadata().map_err(failed)?.len();
+        if bytes > SEED_MIB_MAX << 20 {
+            return Err(Error::refused(
+                ErrorCode::LimitReached,
+                format!(
+                    "the dependencies have {} MiB when compressed, over the limit of {SEED_MIB_MAX}",
+                    bytes >> 20
+                ),
+                "remove those that are not used: mix deps.clean --unused",
+            ));
+        }
+        let mut hashes = Vec::new();
+        for _ in 0..bytes.div_ceil(SEED_PART_BYTES as u64) {
+            let mut part = Vec::new();
+            (&file)
+                .take(SEED_PART_BYTES as u64)
+                .read_to_end(&mut part)
+                .map_err(failed)?;
+            let hash = blake3::hash(&part).to_string();
+            self.put_part(&hash, part).await?;
+            hashes.push(hash);
+        }
+        for name in names {
+            self.put_part(name, hashes.join("\n").into_bytes()).await?;
+        }
+        Ok(())
+    }
+
+    /// Unpacks a seed; without `into` it only looks. False when a part of it has been evicted.
+    pub(crate) async fn get_seed(&self, name: &str, into: Option<&Path>) -> Result<bool, Error> {
+        let Some(list) = self.get_part(name, false).await? else {
+            return Ok(false);
+        };
+        let failed = |error| Error::file("unpack a seed in", into.unwrap_or(Path::new(".")), error);
+        let mut file = tempfile::tempfile().map_err(failed)?;
+        for hash in String::from_utf8_lossy(&list).lines() {
+            let Some(part) = self.get_part(hash, into.is_none()).await? else {
+                return Ok(false);
+            };
+            file.write_all(&part).map_err(failed)?;
+        }
+        into.map_or(Ok(()), |into| archive::unpack(file, into))
+            .map_err(failed)
+            .map(|()| true)
+    }
+
+    async fn put_part(&self, name: &str, data: Vec<u8>) -> Result<(), Error> {
+        let request = PutSeedRequest {
+            session_id: self.session_id.clone(),
+            name: name.to_owned(),
+            data: data.into(),
+        };
+        patiently(|| self.client.put_seed(request.clone()))
+            .await
+            .map(drop)
+    }
+
+    async fn get_part(&self, name: &str, without_data: bool) -> Result<Option<Vec<u8>>, Error> {
+        let request = GetSeedRequest {
+            session_id: self.session_id.clone(),
+            name: name.to_owned(),
+            without_data,
+        };
+        let part = patiently(|| self.client.get_seed(request.clone())).await?;
+        Ok(part.exists.then(|| part.data.into()))
+    }
+}
+
+pub(crate) fn seed_name(parts: &serde_json::Value) -> String {
+    format!("seed-{}", blake3::hash(parts.to_string().as_bytes()))
+}

@@ -1,0 +1,209 @@
+//! Branches and pull requests at a real Gitea, asked for from a checkout and over HTTP.
+
+use super::{ask, set_policy, signal, start_without_mix, until_state, workers, write};
+use crate::harness::{Background, Company, Words, assert_has, items, text};
+use aiex_scripted_provider::{Script, Step};
+use aiex_tests::{Gitea, ScriptedModel, installed, run_to_end};
+use anyhow::Result;
+use serde_json::{Value, json};
+use std::process::Command;
+
+const SECRET: &str = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz";
+
+struct WithForge {
+    company: Company,
+    gitea: Gitea,
+    secrets: tempfile::TempDir,
+    _model: ScriptedModel,
+}
+
+impl WithForge {
+    fn start() -> Result<Self> {
+        let (gitea, secrets) = (Gitea::start()?, tempfile::tempdir()?);
+        std::fs::write(secrets.path().join("forge"), &gitea.token)?;
+        std::fs::write(secrets.path().join("webhook"), SECRET)?;
+        let settings = format!(
+            "webhook_secret = \"file:{0}/webhook\"\n[[workers.forge]]\nurl = \"{1}/acme\"\nkind = \"gitea\"\ntoken = \"file:{0}/forge\"",
+            secrets.path().display(),
+            gitea.url
+        );
+        let script = Script::default()
+            .with_conversation(
+                "workflow",
+                [
+                    write(".gitea/workflows/ci.yml", "on: push\n"),
+                    Step::text("Done."),
+                ],
+            )
+            .with_conversation("", [write("fixed.txt", "fixed\n"), Step::text("Done.")]);
+        let (company, _model) = start_without_mix(1, script, &settings)?;
+        let remote = format!("remote add origin {}.git", gitea.create_repository("shop")?);
+        let all = Self {
+            company,
+            gitea,
+            secrets,
+            _model,
+        };
+        for line in ["init -b main", &remote, "add .", "commit -m First"] {
+            all.git(line)?;
+        }
+        assert_has(
+            &all.company
+                .admin
+                .ends(1, "ask --background --branch work")?,
+            "is not on the remote",
+        );
+        all.git("push origin main").map(|_| all)
+    }
+
+    fn git(&self, line: &str) -> Result<String> {
+        self.gitea.git(
+            &self.company.project,
+            &Vec::from_iter(
+                format!("-c user.name=A -c user.email=a@example.com {line}").split(' '),
+            ),
+        )
+    }
+
+    fn count(&self, what: &str) -> Result<usize> {
+        Ok(items(
+            &self
+                .gitea
+                .api("GET", &format!("/repos/acme/shop/{what}"), Value::Null)?,
+        )
+        .len())
+    }
+}
+
+#[test]
+fn a_refusal_loses_nothing_and_killed_publishers_leave_one_branch_and_one_pull_request()
+-> Result<()> {
+    let forge = WithForge::start()?;
+    let (company, person, token) = (
+        &forge.company,
+        &forge.company.admin,
+        forge.secrets.path().join("forge"),
+    );
+    company.write("mine.txt", "uncommitted\n")?;
+    std::fs::write(&token, "0".repeat(40))?;
+    let id = ask(person, "--pull-request workflow")?;
+    assert_has(&person.ends(1, "show worker --wait")?, "token");
+    std::fs::write(&token, &forge.gitea.token)?;
+    assert_has(
+        &person.ends(1, "publish session")?,
+        ".gitea/workflows/ci.yml",
+    );
+    let watching = Background::start(&mut person.command(["attach", "session", "--json"])?)?;
+    watching.line_with("caught_up")?;
+    let _publishing =
+        Background::start(&mut person.command(["publish", "session", "--allow-ci-changes"])?)?;
+    for step in [
+        "executor_assigned",
+        "publish_intended",
+        "opening the pull request",
+    ] {
+        watching.line_with(step)?;
+        workers(company)
+            .iter()
+            .try_for_each(|it| signal("KILL", &it.1))?;
+    }
+    assert_has(
+        &text(&until_state(person, &id, "done")?["pull_request"])?,
+        "/acme/shop/pulls/1",
+    );
+    forge
+        .git("fetch origin")
+        .and_then(|_| forge.git("fsck --strict"))?;
+    assert_eq!(
+        (
+            forge.git("ls-remote --heads origin")?.lines().count(),
+            forge.count("pulls?state=all")?
+        ),
+        (2, 1)
+    );
+    let log = forge.git(&format!(
+        "log --format=%s --name-status main..origin/aiex/{id}"
+    ))?;
+    assert_eq!(
+        log.trim(),
+        "workflow\n\nA\t.gitea/workflows/ci.yml\nUncommitted work before the task\n\nA\tmine.txt"
+    );
+    Ok(())
+}
+
+fn webhook_receiver() -> Result<Background> {
+    Background::start(
+        Command::new("node")
+            .arg("security/judges/identity/webhook.mjs")
+            .arg(installed("identity")?)
+            .arg(SECRET),
+    )
+}
+
+#[test]
+fn a_task_over_http_is_made_once_streams_and_calls_its_webhook() -> Result<()> {
+    let forge = WithForge::start()?;
+    let (company, token) = (&forge.company, forge.company.token("ci", "developer")?);
+    let receiver = webhook_receiver()?;
+    let address = receiver.line_with("127.0.0.1")?;
+    let curl = |path: &str, more: &[&str]| {
+        anyhow::Ok(
+            run_to_end(
+                company
+                    .curl(0, &token, &format!("/aiex/v1/tasks{path}"))
+                    .args(more),
+            )?
+            .stdout,
+        )
+    };
+    let post = |owner: &str, text: &str| {
+        let body = json!({"repository": format!("{}/{owner}/shop", forge.gitea.url), "ref": "main", "text": text, "model": "scripted", "deliver": "pull_request", "webhook": format!("http://{address}/")});
+        curl(
+            "",
+            &[
+                "-H",
+                "Idempotency-Key: night-1",
+                "--json",
+                &body.to_string(),
+            ],
+        )
+    };
+    assert_has(&post("acme", "repair")?, "not on the policy's list");
+    set_policy(
+        company,
+        &format!("effect = \"allow\"\naction = \"connect\"\non = [\"{address}\"]"),
+    )?;
+    assert_has(&post("other", "repair")?, "no forge token");
+    let created = post("acme", "repair")?;
+    assert_has(&created, "session_id");
+    let id = text(&serde_json::from_str::<Value>(&created)?["session_id"])?;
+    let stream = curl(&format!("/{id}/events"), &["-H", "Last-Event-ID: 2"])?;
+    assert!(
+        stream.starts_with("id: 3\n")
+            && stream.contains("event: end")
+            && stream.contains("/pulls/1"),
+        "{stream}"
+    );
+    assert_has(&post("acme", "repair")?, "/pulls/1");
+    assert_has(
+        &post("acme", "something else")?,
+        "was used for another task",
+    );
+    assert_has(&receiver.line_with("task.ended")?, "/pulls/1");
+    assert_eq!(
+        (
+            forge.count("pulls?state=all")?,
+            forge.count("pulls/1/files")?
+        ),
+        (1, 1)
+    );
+    let stranger = company.token("ben", "developer")?;
+    let (status, _) = company.http(0, &stranger, &format!("/aiex/v1/tasks/{id}"), None)?;
+    assert_eq!(status, 403);
+    let other = ask(
+        &company.admin.clone().with_token(Some(&token)),
+        "--approve-each work",
+    )?;
+    assert_has(&curl(&format!("/{other}"), &["-X", "DELETE"])?, "cancelled");
+    Ok(())
+}

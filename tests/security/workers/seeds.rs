@@ -1,0 +1,132 @@
+//! Builds from seeds beside cold ones, and the best of several attempts.
+
+use super::{ask, command, start};
+use crate::harness::{Words, assert_has, items};
+use aiex_scripted_provider::{Script, Step};
+use aiex_tests::run_to_end;
+use anyhow::Result;
+use serde_json::json;
+use std::time::{Duration, SystemTime};
+
+const PRINT: &str =
+    "MIX_ENV=test mix run -e 'File.write!(hd(System.argv()), inspect(Shop.all()))' --";
+/// `NNN` stands for a number of three digits, so an edit keeps the size.
+const FILES: [(&str, &str); 5] = [
+    (
+        "lib/shop.ex",
+        "defmodule Shop do\n  require Tax\n  @external_resource \"priv/rate\"\n  @all {NNN, Tax.rate(), Price.of(), File.read!(\"priv/rate\"), Application.compile_env(:shop, :rate)}\n  def all, do: @all\nend\n",
+    ),
+    (
+        "deps/tax/lib/tax.ex",
+        "defmodule Tax do\n  defmacro rate, do: NNN\nend\n",
+    ),
+    (
+        "config/config.exs",
+        "import Config\nconfig :shop, rate: NNN\n",
+    ),
+    (
+        "lib/price.ex",
+        "defmodule Price do\n  def of, do: NNN\nend\n",
+    ),
+    ("priv/rate", "NNN"),
+];
+
+/// `AIEX_EDITS=200` makes more edits than one of each file; those are drawn at random.
+#[test]
+fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again() -> Result<()> {
+    let (company, _model) = start(
+        1,
+        Script::of_steps([command("sh print.sh"), Step::text("Done.")]),
+        "running_max = 1",
+    )?;
+    let mix = |app: &str, deps: &str| {
+        format!(
+            "defmodule Mix_{app} do\n  use Mix.Project\n  def project, do: [app: :{app}, version: \"1.0.0\", deps: [{deps}]]\nend\n"
+        )
+    };
+    company.write("mix.exs", mix("shop", "{:tax, path: \"deps/tax\"}"))?;
+    company.write("deps/tax/mix.exs", mix("tax", ""))?;
+    company.write("print.sh", format!("{PRINT} seeded"))?;
+    let edit = |(path, text): (&str, &str), number: usize| {
+        company.write(path, text.replace("NNN", &(100 + number % 900).to_string()))?;
+        anyhow::Ok(
+            std::fs::File::open(company.project.join(path))?
+                .set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(1 << 30))?,
+        )
+    };
+    FILES.into_iter().try_for_each(|file| edit(file, 0))?;
+    let edits = std::env::var_os("AIEX_EDITS")
+        .and_then(|it| it.to_str()?.parse().ok())
+        .unwrap_or(FILES.len());
+    for round in 0..=edits {
+        let drawn = aiex_tool_calls::content_hash(&round.to_string())
+            .bytes()
+            .map(usize::from)
+            .sum::<usize>();
+        let file = FILES[if round <= FILES.len() { round } else { drawn } % FILES.len()];
+        edit(file, round)?;
+        ask(&company.admin, "work")?;
+        run_to_end(
+            &mut company
+                .admin
+                .program("sh", ["-c", &format!("rm -rf _build; {PRINT} ../cold")])?,
+        )?
+        .expect(0)?;
+        let (taken, story) = (
+            company.admin.ends(0, "take session --wait --dry-run")?,
+            company.admin.ends(0, "show session")?,
+        );
+        assert_has(&(taken + &story), &format!("+{}", company.read("../cold")?));
+        assert_eq!(
+            story.contains("compiling from a seed"),
+            round > 0,
+            "{story}"
+        );
+        assert_eq!(
+            story.contains("dependencies: tax"),
+            round == 0 || file.0.starts_with("deps"),
+            "{}: {story}",
+            file.0
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn the_attempt_whose_tests_say_most_is_taken() -> Result<()> {
+    let verify = Step::tool("verify", json!({"paths": ["test/new_test.exs"]}));
+    let (company, _model) = start(
+        1,
+        Script::of_steps([command("sh gate.sh x"), verify, Step::text("Done.")]),
+        "running_max = 1",
+    )?;
+    assert_eq!(
+        items(
+            &company
+                .admin
+                .json("ask --background --best-of 3 --model scripted work")?["attempts"]
+        )
+        .len(),
+        3
+    );
+    for (count, check) in [(1, "assert"), (2, "assert"), (3, "refute")] {
+        let tree = super::at_gate(&company, "x")?.2;
+        let tests = String::from_iter(
+            (0..count).map(|it| format!("  test \"{it}\", do: {check}(self())\n")),
+        );
+        std::fs::write(
+            tree.join("test/new_test.exs"),
+            format!("defmodule NewTest do\n  use ExUnit.Case\n{tests}end\n"),
+        )?;
+        super::open_gate(&tree, "x")?;
+    }
+    assert_has(
+        &company.admin.ends(0, "take session --wait --yes")?,
+        "tests ✓",
+    );
+    assert_eq!(
+        company.read("test/new_test.exs")?.matches("assert").count(),
+        2
+    );
+    Ok(())
+}
