@@ -72,7 +72,7 @@ test: ## everything CI runs
 		tests/{rocksdb,prebuilt_rocksdb,actionlint,gitea,platforms} node/tools/src/executor/commands/*.sh \
 		tests/console/with_clock node/console/assets/renew
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
-	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console
+	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
@@ -120,12 +120,13 @@ kubernetes: ## a Kubernetes on this machine, three pods and the main job
 	cargo build --locked --workspace --bins --examples
 	@$(KUBE) tests/kubernetes/run $(CARGO_TARGET_DIR)/debug tests/kubernetes/demo
 
-test-kubernetes: ## every alert and runbook, on real pods; ONLY=WORD picks some
+test-kubernetes: ## workers and every alert and runbook, on real pods; ONLY=WORD picks some
 	@tests/setup drills
 	@REVISION=$(FIRST_RELEASE) tests/last_release
 	cargo build --locked --workspace --bins --examples
-	@$(KUBE) AIEX_EARLIER=$(AIEX_CACHE)/earlier/debug tests/kubernetes/run $(CARGO_TARGET_DIR)/debug \
-		env PYTHONPATH=tests/kubernetes python3 -m unittest -vf $(if $(ONLY),-k $(ONLY)) test_pods test_drills
+	@$(KUBE) AIEX_EARLIER=$(AIEX_CACHE)/earlier/debug WORKER_ELIXIR=$(AIEX_CACHE)/elixirs/1.19 \
+		tests/kubernetes/run $(CARGO_TARGET_DIR)/debug \
+		env PYTHONPATH=tests/kubernetes python3 -m unittest -vf $(if $(ONLY),-k $(ONLY)) test_pods test_workers test_drills
 
 image: shipped ## the container image as an archive, without an engine
 	@tests/setup chart

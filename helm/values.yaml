@@ -35,13 +35,13 @@ extraVolumes: []
 extraVolumeMounts: []
 extraInitContainers: []     # with `restartPolicy: Always`, a sidecar that starts before the node
 
-# Of the nodes. They do not call the Kubernetes API, so its token is not mounted.
+# Of the nodes. Its token is mounted only with workers, for which an account is created unless one is named.
 serviceAccount:
   create: false
   name: ""                  # empty: named like the other objects if created, else `default`
   annotations: {}
 
-# Fields that replace the defaults of all pods and containers: the `restricted` profile, with user and group 65532.
+# Fields that replace the defaults of all pods but workers: the `restricted` profile, with user and group 65532.
 # Choose the user before the first install: a node refuses key files of another user.
 podSecurityContext: {}
 securityContext: {}
@@ -143,6 +143,72 @@ backup:
 # The name of a backup, or `latest` of a claim: fills the first disk from it and starts no node
 # (docs/runbooks/restore.md).
 restore: ""
+
+# A Job for each session that works in the background (docs/workers.md). A change of settings rolls the nodes.
+workers:
+  enabled: false
+  namespace: ""             # empty: NAME-workers. Never that of the nodes
+  teamNamespaces: {}        # TEAM: NAMESPACE
+  createNamespaces: true    # false: create them yourself, with pod-security.kubernetes.io/enforce=restricted
+  runningMax: 4
+  teamRunningMax: 4
+  idleSeconds: 300          # an idle worker ends; the next call starts another
+  startSeconds: 600         # a pod that is pending longer fails the turn
+  silenceSeconds: 15        # a worker that is silent longer is replaced
+  lifeSeconds: 21600        # and so is one of this age
+  seedMebibytes: 2048       # of each node's disk, for builds that later workers start from
+  image:                    # from packaging/Containerfile.worker
+    repository: localhost/aiex-worker
+    tag: ""
+    digest: ""
+    pullPolicy: IfNotPresent
+    pullSecrets: []         # in each namespace of workers
+  # A task takes the first that has its Elixir. Each key replaces that of poolDefaults; `postgres` field by field.
+  pools: [{name: default}]
+  poolDefaults:
+    image: ""               # REPOSITORY:TAG; empty: workers.image
+    elixir: ""              # the image's, as "1.19.5": compared with a project's .tool-versions
+    resources:
+      requests: {cpu: "1", memory: 1Gi}
+      limits: {memory: 4Gi}
+    diskSize: 10Gi          # the limit of each emptyDir
+    env: []                 # project code can read these, also those from Secrets
+    postgres:               # a sidecar on localhost; the user postgres, with any password
+      enabled: false
+      port: 5432
+      image: ""             # with sh, initdb, postgres and pg_isready on PATH; empty: the pool's
+      runAsUser: 65532      # must be in the image's /etc/passwd
+      resources:
+        requests: {cpu: 100m, memory: 128Mi}
+        limits: {memory: 1Gi}
+    sidecars: []            # containers; the worker waits for their startupProbe
+    extraVolumes: []
+    extraVolumeMounts: []
+    runtimeClassName: ""    # such as Kata; its kernel must have Landlock
+    labels: {}              # of Jobs and pods, such as kueue.x-k8s.io/queue-name
+    annotations: {}
+    nodeSelector: {}
+    affinity: {}
+    tolerations: []
+    priorityClassName: ""
+  # {url: https://github.com/acme, kind: github, tokenSecret: NAME}, and optionally apiUrl and teams. The Secret is in
+  # the nodes' namespace and has the key `token`. Kinds: github, gitlab, gitea, forgejo.
+  forges: []
+  # The pods that fetch and push. Takes the keys of a pool but for sidecars; scheduling defaults to poolDefaults.
+  forgePod:
+    resources:
+      requests: {cpu: 100m, memory: 128Mi}
+      limits: {memory: 1Gi}
+  webhookSecret: ""         # a Secret with the key `secret`, which signs webhooks: 24 or more bytes in base64
+  networkPolicy:
+    enabled: true           # false: project code can reach whatever the pod can
+    # The nodes' way to the API server, as in a NetworkPolicy's `egress`. Empty: port 6443 is opened like port 443, if
+    # networkPolicy.egress has its default rule.
+    apiServerEgress: []
+    # As networkPolicy.egress, for the forge pods and the addresses in `forges`.
+    forgeEgress:
+      - to: [{ipBlock: {cidr: 0.0.0.0/0, except: [169.254.0.0/16]}}]
+        ports: [{port: 443}]
 
 monitoring:
   enabled: false            # a PodMonitor and a PrometheusRule for the Prometheus operator

@@ -41,6 +41,16 @@ which another policy may complete, so it is neither widened nor refused. */}}
     {{- $notes = append $notes (printf "The network policy opens the port of %s %s." $what $extent) }}
   {{- end }}
 {{- end }}
+{{- with and $policy.enabled (.Values.workers).enabled .Values.workers.networkPolicy }}
+  {{- if .apiServerEgress }}
+    {{- $rules = concat $rules .apiServerEgress }}
+  {{- else if $may_open }}
+    {{- $rules = append $rules (dict "to" (list $anywhere) "ports" (list (dict "port" 6443))) }}
+    {{- $notes = append $notes "The network policy opens port 6443 on every address, for the API server. Narrow it with workers.networkPolicy.apiServerEgress." }}
+  {{- else }}
+    {{- $warnings = append $warnings "The nodes need the API server to start workers. Name it in workers.networkPolicy.apiServerEgress, unless another rule has it." }}
+  {{- end }}
+{{- end }}
 {{- dict "rules" (uniq $rules) "notes" $notes "warnings" $warnings | toJson }}
 {{- end }}
 

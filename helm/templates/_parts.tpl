@@ -34,8 +34,12 @@ labels:
 
 {{- define "aiex.podDomain" }}{{ include "aiex.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}{{ end }}
 
+{{- define "aiex.createsServiceAccount" }}
+{{- if or (.Values.serviceAccount).create (and (include "aiex.hasWorkers" .) (not (.Values.serviceAccount).name)) }}true{{ end }}
+{{- end }}
+
 {{- define "aiex.serviceAccount" }}
-{{- with .Values.serviceAccount }}{{ .name | default (ternary "" (include "aiex.name" $) (not .create)) }}{{ end }}
+{{- (.Values.serviceAccount).name | default (and (include "aiex.createsServiceAccount" .) (include "aiex.name" .)) }}
 {{- end }}
 
 {{/* Takes defaults and the fields that replace them. Unlike in `merge`, false and 0 count, and null removes a field. */}}

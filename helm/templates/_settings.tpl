@@ -9,7 +9,15 @@
   {{- /* Within `tpl`, since an older Helm cannot load a template that names fromToml. */}}
   {{- $config := tpl "{{ fromToml .Values.config | toJson }}" . | fromJson }}
   {{- with $config.Error }}{{ fail (print "config is not valid TOML: " .) }}{{ end }}
+  {{- if and (.Values.workers).enabled (hasKey $config "workers") }}
+    {{- fail "the chart writes [workers] itself: move these settings from config to the values under workers" }}
+  {{- end }}
   {{- include "aiex.flatten" (dict "into" $settings "key" "" "value" $config) }}
+{{- end }}
+{{- if (.Values.workers).enabled }}
+  {{- range $number, $forge := .Values.workers.forges }}
+    {{- include "aiex.flatten" (dict "into" $settings "key" (print "workers.forge." $number) "value" (dict "url" .url "api_url" .apiUrl)) }}
+  {{- end }}
 {{- end }}
 {{- range .Values.env }}
   {{- if hasPrefix "AIEX__" .name }}

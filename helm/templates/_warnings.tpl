@@ -8,6 +8,14 @@ Helm before 3.17 cannot read config. Check that networkPolicy.egress allows its 
 {{- range (include "aiex.egress" . | fromJson).warnings }}
 {{ . }}
 {{- end }}
+{{- if include "aiex.hasWorkers" . }}
+{{- range (include "aiex.forgeEgress" . | fromJson).warnings }}
+{{ . }}
+{{- end }}
+{{- if not .Values.workers.networkPolicy.enabled }}
+Project code in workers can bypass the proxy and its policy. Set workers.networkPolicy.enabled, unless another policy confines them.
+{{- end }}
+{{- end }}
 {{- if and .Values.monitoring.enabled $policy.enabled (not $policy.monitoring) }}
 No rule lets Prometheus reach the nodes. Name it in networkPolicy.monitoring.
 {{- end }}

@@ -1,10 +1,10 @@
 {{/* Values that do not go together, in words; the schema checks each one alone. */}}
 
-{{/* Takes the values with extra volumes, their prefix, and the paths where the chart mounts its own volumes. */}}
+{{/* Takes the values with extra volumes, their prefix, and the names and paths of the chart's own volumes. */}}
 {{- define "aiex.checkVolumes" }}
 {{- $names := list }}
 {{- range .values.extraVolumes }}
-{{- if has .name (concat $names (list "data" "tmp" "config" "secrets" "tls" "backups")) }}
+{{- if has .name (concat $names $.names) }}
 {{- fail (printf "%sextraVolumes: the name %s is taken" $.prefix .name) }}
 {{- end }}
 {{- $names = append $names .name }}
@@ -17,6 +17,29 @@
 {{- fail (printf "%sextraVolumeMounts: the path %s is taken" $.prefix .mountPath) }}
 {{- end }}
 {{- $paths = append $paths (clean .mountPath) }}
+{{- end }}
+{{- end }}
+
+{{- define "aiex.checkWorkers" }}
+{{- if has .Release.Namespace (include "aiex.workerNamespaces" . | fromJsonArray) }}
+{{- fail "workers need a namespace of their own, since a Job beside the nodes can mount the master key: change workers.namespace or workers.teamNamespaces" }}
+{{- else if eq (include "aiex.serviceAccount" .) "default" }}
+{{- fail "with the account `default`, every pod of the namespace could start Jobs: change serviceAccount.name" }}
+{{- end }}
+{{- $pods := dict "workers.forgePod." .Values.workers.forgePod }}
+{{- range .Values.workers.pools }}
+{{- $prefix := printf "workers.pools[%s]." .name }}
+{{- if hasKey $pods $prefix }}{{ fail (printf "workers.pools: the name %s is taken" .name) }}{{ end }}
+{{- $_ := set $pods $prefix (include "aiex.pool" (list $ .) | fromJson) }}
+{{- end }}
+{{- range $prefix, $pod := $pods }}
+{{- $own := dict "names" (list "work" "tmp" "home" "postgres") "paths" (list "/work" "/tmp" "/tmp/home" "/run/aiex-worker") }}
+{{- include "aiex.checkVolumes" (merge $own (dict "prefix" $prefix "values" $pod)) }}
+{{- $names := list "worker" (and ($pod.postgres).enabled "postgres") }}
+{{- range $pod.sidecars }}
+{{- if has .name $names }}{{ fail (printf "%ssidecars: the name %s is taken" $prefix .name) }}{{ end }}
+{{- $names = append $names .name }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -46,12 +69,18 @@
 {{- fail "expose.backendCA needs TLS on the nodes: tls.secretName or tls.issuer" }}
 {{- else if not (or .Values.tls.issuer.group (has .Values.tls.issuer.kind (list "Issuer" "ClusterIssuer"))) }}
 {{- fail "a tls.issuer.kind other than Issuer and ClusterIssuer needs tls.issuer.group" }}
-{{- else if and (.Values.serviceAccount).annotations (not .Values.serviceAccount.create) }}
+{{- else if and (.Values.serviceAccount).annotations (not (include "aiex.createsServiceAccount" .)) }}
 {{- fail "serviceAccount.annotations needs serviceAccount.create; annotate an existing account yourself" }}
 {{- end }}
 {{- $paths := list "/data" "/tmp" "/etc/aiex/config" "/etc/aiex/secrets" "/etc/aiex/tls" }}
-{{- include "aiex.checkVolumes" (dict "prefix" "" "values" .Values "paths" $paths) }}
-{{- include "aiex.checkVolumes" (dict "prefix" "backup.bucket." "values" $backup.bucket "paths" (list "/backups")) }}
+{{- $volumes := list "data" "tmp" "config" "secrets" "tls" "backups" }}
+{{- if include "aiex.hasWorkers" . }}
+{{- include "aiex.checkWorkers" . }}
+{{- $paths = concat $paths (list "/etc/aiex/workers" "/var/run/secrets/kubernetes.io/serviceaccount") }}
+{{- $volumes = concat $volumes (list "worker-secrets" "kubernetes-api") }}
+{{- end }}
+{{- include "aiex.checkVolumes" (dict "prefix" "" "values" .Values "names" $volumes "paths" $paths) }}
+{{- include "aiex.checkVolumes" (dict "prefix" "backup.bucket." "values" $backup.bucket "names" $volumes "paths" (list "/backups")) }}
 {{- /* A parent chart may have this one under several aliases, which aiex/chart tells apart. */}}
 {{- if and .Release.IsUpgrade (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}

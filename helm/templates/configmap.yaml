@@ -11,7 +11,11 @@ metadata:
     aiex/warnings: {{ toJson . }}
     {{- end }}
 data:
+  {{- if include "aiex.hasWorkers" . }}
+  {{- include "aiex.workerFiles" . | fromJson | toYaml | nindent 2 }}
+  {{- else }}
   node.toml: {{ toJson .Values.config }}
+  {{- end }}
   # Every pod: the first one founds a cluster only when all of these have none. Kept apart from the pods' template, so
   # that scaling restarts nobody.
   members: >-

@@ -16,6 +16,14 @@ spec:
         {{- range .Values.networkPolicy.clients }}
         - {{ toJson . }}
         {{- end }}
+        {{- if include "aiex.hasWorkers" . }}
+        {{- range include "aiex.workerNamespaces" . | fromJsonArray }}
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: {{ quote . }}}
+          podSelector:
+            matchLabels: {app.kubernetes.io/name: aiex, app.kubernetes.io/instance: {{ quote $name }}}
+        {{- end }}
+        {{- end }}
     - ports: [{port: 7401}, {port: 7402, protocol: UDP}]
       from:
         - podSelector:

@@ -1,4 +1,4 @@
-{{- if and (include "aiex.enabled" .) (.Values.serviceAccount).create }}
+{{- if and (include "aiex.enabled" .) (include "aiex.createsServiceAccount" .) }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -4,6 +4,8 @@
 {{- $domain := include "aiex.podDomain" . }}
 {{- $tls := include "aiex.tlsSecret" . }}
 {{- $rollout := .Values.rollout }}
+{{- $has_workers := include "aiex.hasWorkers" . }}
+{{- $settings := and $has_workers (include "aiex.workerFiles" .) | default .Values.config }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -27,11 +29,15 @@ spec:
       labels:
         {{- merge (fromYaml $selector) .Values.podLabels | toYaml | nindent 8 }}
       annotations:
-        {{- merge (dict "checksum/config" (sha256sum .Values.config)) .Values.podAnnotations | toYaml | nindent 8 }}
+        {{- merge (dict "checksum/config" (sha256sum $settings)) .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "aiex.pod" . | nindent 6 }}
       {{- with include "aiex.serviceAccount" . }}
       serviceAccountName: {{ quote . }}
+      {{- if $has_workers }}
+      {{- /* Else Kubernetes fills in this alias, and keeps it when workers are turned off and the account is deleted. */}}
+      serviceAccount: {{ quote . }}
+      {{- end }}
       {{- end }}
       {{- with .Values.scheduling.affinity }}
       affinity: {{ toJson . }}
@@ -106,6 +112,12 @@ spec:
             {{- if $tls }}
             - {name: tls, mountPath: /etc/aiex/tls}
             {{- end }}
+            {{- if $has_workers }}
+            - {name: kubernetes-api, mountPath: /var/run/secrets/kubernetes.io/serviceaccount}
+            {{- if or .Values.workers.forges .Values.workers.webhookSecret }}
+            - {name: worker-secrets, mountPath: /etc/aiex/workers}
+            {{- end }}
+            {{- end }}
             {{- range .Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
@@ -115,6 +127,9 @@ spec:
         - {name: secrets, secret: {secretName: {{ include "aiex.secret" . | quote }}}}
         {{- if $tls }}
         - {name: tls, secret: {secretName: {{ quote $tls }}}}
+        {{- end }}
+        {{- if $has_workers }}
+        {{- include "aiex.launcherVolumes" . | nindent 8 }}
         {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}

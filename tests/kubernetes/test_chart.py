@@ -1,6 +1,7 @@
 """The chart, its alerts and its dashboards, as far as they can be judged without a Kubernetes."""
 import json
 import re
+import tomllib
 from collections.abc import Iterator
 from typing import Any
 from unittest import TestCase
@@ -40,9 +41,18 @@ def egress(**values: Any) -> Any:
     return rendered("NetworkPolicy", **values)["spec"]["egress"][2:]
 
 
+def workers(**values: Any) -> dict[str, Any]:
+    return {"workers": {"enabled": True} | values}
+
+
+def worker_pod(file: str, **values: Any) -> Any:
+    return json.loads(rendered("ConfigMap", **values)["data"][file])
+
+
 class Chart(TestCase):
     def test_it_passes_the_linter(self) -> None:
         run("helm lint --strict helm && helm lint --strict helm -f tests/kubernetes/all_values.yaml")
+        run("helm lint --strict helm -f tests/kubernetes/workers.yaml")
 
     def test_the_schema_rejects_a_wrong_value_of_every_key(self) -> None:
         for key, values in wrong_values(yaml.safe_load((ROOT / "helm/values.yaml").read_text())):
@@ -216,6 +226,67 @@ class Network(TestCase):
 
     def test_a_prometheus_that_is_shut_out_is_told(self) -> None:
         self.assertIn("networkPolicy.monitoring", warnings(monitoring={"enabled": True}, networkPolicy={"monitoring": []}))
+
+
+class Workers(TestCase):
+    FORGE = {"url": "http://gitea.git.svc:3000/acme", "kind": "gitea", "apiUrl": "https://git.example.com/api", "tokenSecret": "a"}
+
+    def test_their_settings_follow_config_and_name_mounted_files(self) -> None:
+        values = ALL_VALUES | workers(idleSeconds=86400, teamNamespaces={"a.b": "ab"}, forges=[self.FORGE], webhookSecret="b",
+                                      pools=[{"name": "a", "elixir": "1.19.5", "env": [{"name": "KEY", "value": "1"}]}])
+        config = tomllib.loads(rendered("ConfigMap", **values)["data"]["node.toml"])
+        settings = config["workers"]
+        self.assertIn("telemetry", config)
+        self.assertEqual([settings[key] for key in ("endpoint", "idle_ms", "team_namespaces")], ["https://aiex.home.svc:7400", 86400000, {"a.b": "ab"}])
+        self.assertEqual(settings["pool"], [{"name": "a", "elixir": "1.19.5", "template": "/etc/aiex/config/pool-a.json", "variables": ["KEY"]}])
+        self.assertEqual(set(settings["forge"][0]), {"url", "kind", "api_url", "token"})
+        mounts = {mount["mountPath"] for mount in pods(**values)["aiex"]["spec"]["containers"][0]["volumeMounts"]}
+        self.assertLessEqual(set(re.findall(r"/etc/aiex/\w+", str(settings))), mounts)
+
+    def test_a_pool_replaces_defaults_and_rolls_the_nodes(self) -> None:
+        values = workers(poolDefaults={"postgres": {"enabled": True}, "runtimeClassName": "kata"},
+                         pools=[{"name": "a", "postgres": {"enabled": False}, "runtimeClassName": ""},
+                                {"name": "b", "image": "b:1", "sidecars": [{"name": "redis", "image": "redis"}]}])
+        for file in ("pool-a.json", "forge.json"):
+            self.assertFalse({"initContainers", "runtimeClassName"} & worker_pod(file, **values)["spec"].keys())
+        sidecars = worker_pod("pool-b.json", **values)["spec"]["initContainers"]
+        self.assertEqual([(one["image"], one["restartPolicy"]) for one in sidecars], [("b:1", "Always"), ("redis", "Always")])
+        self.assertNotEqual(pods(**workers())["aiex"], pods(**workers(poolDefaults={"diskSize": "1Gi"}))["aiex"])
+
+    def test_they_stay_restricted_and_within_their_policy(self) -> None:
+        pool = {"labels": {"queue": "a", "app.kubernetes.io/component": "forge"}, "postgres": {"enabled": True},
+                "sidecars": [{"name": "a", "image": "a", "securityContext": {"runAsUser": 7}}]}
+        pod = worker_pod("pool-default.json", securityContext={"allowPrivilegeEscalation": True}, **workers(poolDefaults=pool))
+        self.assertEqual([pod["metadata"]["labels"][key] for key in ("queue", "app.kubernetes.io/component")], ["a", "worker"])
+        self.assertIs(pod["spec"]["automountServiceAccountToken"], False)
+        for container in pod["spec"]["containers"] + pod["spec"]["initContainers"]:
+            self.assertIs(container["securityContext"]["allowPrivilegeEscalation"], False)
+        self.assertNotIn("65532", str(objects(workers(poolDefaults=pool) | {"platformAssignsUser": True})))
+
+    def test_each_namespace_has_rights_and_policies(self) -> None:
+        found = objects(workers(teamNamespaces={"a": "teams", "b": "teams"}, forges=[self.FORGE]))
+        self.assertCountEqual([one["metadata"]["namespace"] for one in found if "Role" in one["kind"]], ["aiex-workers", "teams"] * 2)
+        self.assertEqual([list(one["metadata"]["labels"].values()) for one in found if one["kind"] == "Namespace"], [["restricted"]] * 2)
+        ports = [(one["metadata"]["name"], [rule["ports"][0]["port"] for rule in one["spec"]["egress"] if "ports" in rule])
+                 for one in found if one["kind"] == "NetworkPolicy"]
+        self.assertCountEqual(ports, [("aiex", [53, 443, 3000, 6443])] + [("aiex-worker", [7400]), ("aiex-forge", [7400, 53, 443, 3000])] * 2)
+
+    def test_what_stays_closed_or_open_is_told(self) -> None:
+        self.assertEqual(warnings(**workers(forges=[self.FORGE])), "")
+        self.assertIn("apiServerEgress", warnings(networkPolicy={"egress": []}, **workers()))
+        self.assertIn("forgeEgress", warnings(**workers(forges=[self.FORGE], networkPolicy={"forgeEgress": []})))
+        self.assertIn("bypass the proxy", warnings(**workers(networkPolicy={"enabled": False})))
+
+    def test_values_that_cannot_work_are_refused(self) -> None:
+        for values, words in [(workers(teamNamespaces={"a": "home"}), "master key"), (workers(pools=[{"name": "a"}] * 2), "a is taken"),
+                              (workers(poolDefaults={"sidecars": [{"name": "worker", "image": "a"}]}), "worker is taken"),
+                              (workers(forgePod={"extraVolumes": [{"name": "work", "emptyDir": {}}]}), "work is taken"),
+                              (workers() | {"config": "workers.idle_ms = 1"}, "writes [workers] itself"),
+                              (workers() | {"serviceAccount": {"name": "default"}}, "could start Jobs")]:
+            refused(f"{RENDER} --namespace home", words, json.dumps(values))
+        with copy_of_chart() as chart:
+            run(f"cp tests/kubernetes/values_0.2.0.yaml {chart}/values.yaml")
+            refused(f"helm template aiex {chart} --set workers.enabled=true", "--reset-then-reuse-values")
 
 
 class Monitoring(TestCase):

@@ -17,7 +17,8 @@ class Packages(TestCase):
 
     def test_all_have_one_version(self) -> None:
         for file, line in [("helm/Chart.yaml", "\nversion: {0}\nappVersion: {0}\n"), ("cli/elixir/mix.exs", '@version "{}"'),
-                           ("packaging/Containerfile", "image.version={}\n"), ("CHANGELOG.md", "\n## {}")]:
+                           ("packaging/Containerfile", "image.version={}\n"), ("CHANGELOG.md", "\n## {}"),
+                           ("packaging/Containerfile.worker", "AIEX=localhost/aiex:{}\n")]:
             self.assertIn(line.format(VERSION), (ROOT / file).read_text(), file)
 
     def test_the_description_of_http_is_valid_openapi(self) -> None:
