@@ -2,6 +2,7 @@
 //! histories that are known to be bad.
 
 mod appends;
+mod background_tasks;
 mod blobs;
 mod budgets;
 mod convergence;
@@ -82,6 +83,7 @@ pub(crate) fn judge(history: &History, terms: &Terms) -> Verdict {
         ("budgets", budgets::check(history)),
         ("owners", owners::check(history)),
         ("turns", turns::check(history)),
+        ("workers", background_tasks::check(history)),
         ("refusals", refusals::check(history)),
         ("endings", process_exits::check(history)),
         ("convergence", convergence::check(history, terms)),

@@ -30,6 +30,7 @@ pub(crate) enum Record {
     BlobRead(BlobRead),
     Claim(Claim),
     Turn(Turn),
+    BackgroundTask(BackgroundTask),
     Charged(Charged),
     Ended(Ended),
     Settled(Settled),
@@ -136,6 +137,18 @@ pub(crate) struct Turn {
     pub(crate) effects: Vec<usize>,
 }
 
+/// A task that ran on workers during the faults.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BackgroundTask {
+    pub(crate) session: String,
+    /// Of `aiex take session`.
+    pub(crate) exit_code: Option<i32>,
+    /// For each step: how often its line is in the file, and how often its call arrived.
+    pub(crate) effects: Vec<usize>,
+    pub(crate) outside_calls: Vec<usize>,
+    pub(crate) workers: u64,
+}
+
 /// The calls of a model under the team's limits, as its provider counted them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Charged {
@@ -200,6 +213,7 @@ pub(crate) struct History {
     pub(crate) blob_reads: Vec<BlobRead>,
     pub(crate) claims: Vec<Claim>,
     pub(crate) turns: Vec<Turn>,
+    pub(crate) background_tasks: Vec<BackgroundTask>,
     pub(crate) charged: Vec<Charged>,
     pub(crate) ended: Vec<Ended>,
     pub(crate) settled: Vec<Settled>,
@@ -218,6 +232,7 @@ impl History {
             Record::BlobRead(item) => self.blob_reads.push(item),
             Record::Claim(item) => self.claims.push(item),
             Record::Turn(item) => self.turns.push(item),
+            Record::BackgroundTask(item) => self.background_tasks.push(item),
             Record::Charged(item) => self.charged.push(item),
             Record::Ended(item) => self.ended.push(item),
             Record::Settled(item) => self.settled.push(item),

@@ -10,7 +10,7 @@ use crate::report::Report;
 use crate::scenario::{FOLLOWERS, Scenario, Work};
 use crate::tasks::{Crowd, Role};
 use crate::workloads::calls::{self, Caller};
-use crate::workloads::{Shift, Visitor, turns};
+use crate::workloads::{Shift, Visitor, background_tasks, turns};
 use anyhow::{Context, Result, bail};
 use fault_driver::Felt;
 use std::path::{Path, PathBuf};
@@ -81,7 +81,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         disks: order.disks.clone(),
         folder: order.folder.clone(),
         binaries: order.binaries.clone(),
-        config: TELEMETRY.to_owned() + &turns::node_config(),
+        config: TELEMETRY.to_owned() + &turns::node_config() + background_tasks::NODE_CONFIG,
     })?;
     let token = wait_for_token(&cluster)?;
     let founder = Cluster::address(0);
@@ -102,7 +102,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
     run.wait_until_whole().context("the cluster did not form")?;
     let count = match order.scenario.work {
         Work::Notes => SESSIONS,
-        Work::Turns | Work::Calls => 0,
+        Work::Turns | Work::Calls | Work::Workers => 0,
     };
     let make = cluster_probe::create_sessions(run.lookout.client(0), count);
     run.grounds = runtime.block_on(make)?;
@@ -110,6 +110,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         Work::Notes => run.disturb_notes(&token)?,
         Work::Turns => run.disturb_turns(&token)?,
         Work::Calls => run.disturb_calls(&token)?,
+        Work::Workers => run.disturb_workers(&token)?,
     }
     run.bring_damage_to_light()?;
     runtime.block_on(run.lookout.read_back(&run.grounds, &run.recorder));
@@ -199,6 +200,33 @@ impl Run<'_> {
         let charged = calls::charged(self.lookout.client(0), &provider);
         let charged = self.runtime.block_on(charged)?;
         self.recorder.record(Record::Charged(charged));
+        self.runtime.block_on(provider.stop());
+        Ok(())
+    }
+
+    fn disturb_workers(&mut self, token: &str) -> Result<()> {
+        let provider = self.runtime.block_on(background_tasks::provider())?;
+        let (project, shift) = (
+            self.order.disks.join("project"),
+            Shift::begin(Vec::new(), self.recorder.clone()),
+        );
+        let person = aiex_tests::CommandLine::new(&self.order.disks, &project, None)?
+            .with_aiex(&self.order.binaries.join("aiex"))
+            .with_endpoint(Some(&self.cluster.addresses(0)))
+            .with_token(Some(token));
+        background_tasks::prepare(&person, &project)?;
+        let task = background_tasks::task(&person, &project, || {
+            let disturbed = std::thread::scope(|scope| {
+                scope.spawn(|| background_tasks::pause_workers(&shift));
+                let disturbed = self.disturb_by_schedule();
+                shift.end();
+                disturbed
+            });
+            self.heal()?;
+            self.wait_until_healed();
+            disturbed
+        })?;
+        self.recorder.record(Record::BackgroundTask(task));
         self.runtime.block_on(provider.stop());
         Ok(())
     }

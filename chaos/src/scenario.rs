@@ -30,6 +30,8 @@ pub(crate) enum Work {
     Turns,
     /// People's own tools ask a model under limits that they reach; faults by the schedule.
     Calls,
+    /// A task on workers, which are paused again and again; faults by the schedule.
+    Workers,
 }
 
 /// Every scenario, as `make chaos` runs them.
@@ -130,6 +132,15 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
         notes: 0,
         work: Work::Calls,
     },
+    Scenario {
+        name: "workers",
+        about: "a task's workers stand still and come back, while nodes die and stand still",
+        nodes: 3,
+        seconds: 45,
+        faults: &[(Class::Kill, 3), (Class::Pause, 3)],
+        notes: 0,
+        work: Work::Workers,
+    },
 ];
 
 impl Scenario {
@@ -144,7 +155,7 @@ impl Scenario {
             notes: self.notes * factor,
             followers: match self.work {
                 Work::Notes => FOLLOWERS as usize,
-                Work::Turns | Work::Calls => 0,
+                Work::Turns | Work::Calls | Work::Workers => 0,
             },
             replicas: 3,
             served_us_max: SERVED_US_MAX,

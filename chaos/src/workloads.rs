@@ -1,5 +1,6 @@
 //! What clients do while faults happen: leave notes, look at heads, follow sessions; run an agent's turns; or ask models.
 
+pub(crate) mod background_tasks;
 pub(crate) mod calls;
 pub(crate) mod event_streams;
 pub(crate) mod notes;

@@ -152,6 +152,8 @@ pub(crate) enum Measurement {
     Console,
     /// The conflict radar on the merges of each --project; without one, among 200 live sessions
     Radar,
+    /// From asking to the end of a worker's first compile, for each --project
+    Workers,
     /// Analysing files, against bare parsing
     Analysis,
     /// What broken and newly formatted files keep of their functions, of each --project or the corpus
@@ -200,6 +202,7 @@ impl fmt::Display for Measurement {
             Self::Turns => "turns",
             Self::Console => "console",
             Self::Radar => "radar",
+            Self::Workers => "workers",
             Self::Chat => "chat",
             Self::Checkpoints => "checkpoints",
             Self::Analysis => "analysis",

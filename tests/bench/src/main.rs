@@ -39,6 +39,7 @@ mod sync_counter;
 mod terminal;
 mod turns;
 mod verdict;
+mod workers;
 
 use args::{Args, Measurement};
 use clap::Parser as _;
@@ -139,6 +140,7 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Chat => chat::measure(bench, report),
         Measurement::Checkpoints => checkpoints::measure(bench, report),
         Measurement::Console => console::measure(bench, report),
+        Measurement::Workers => workers::measure(bench, report),
         Measurement::Radar => radar::measure(bench, report),
         Measurement::Analysis => analysis_speed::measure(bench, report),
         Measurement::Chunks => parser_damage::measure(bench, report),
