@@ -42,22 +42,10 @@ pub async fn send(
                     .any(|rule| rule.covers(&format!("deps/{}", path.display())))
         });
         let mut hasher = blake3::Hasher::new();
-        for path in &paths {
-            let found = top
-                .join(path)
-                .symlink_metadata()
+        // not by times: Phoenix, for one, writes some of its files again at every compile
+        for path in paths.iter().filter(|it| !it.ends_with(".git/index")) {
+            add_to(&mut hasher, &top, path)
                 .map_err(|error| Error::file("read", &top.join(path), error))?;
-            if !found.is_dir() && !path.ends_with(".git/index") {
-                hasher.update(
-                    format!(
-                        "{path:?} {} {} {}",
-                        found.size(),
-                        found.ctime(),
-                        found.ctime_nsec()
-                    )
-                    .as_bytes(),
-                );
-            }
         }
         signatures.insert(name, format!("{:.16}", hasher.finalize().to_hex()));
         all.append(&mut paths);
@@ -70,4 +58,16 @@ pub async fn send(
 
 pub(crate) fn name_of(signatures: &Signatures) -> String {
     seed_name(&json!(["deps", signatures]))
+}
+
+fn add_to(hasher: &mut blake3::Hasher, top: &Path, path: &Path) -> std::io::Result<()> {
+    let place = top.join(path);
+    let found = place.symlink_metadata()?;
+    if found.is_symlink() {
+        hasher.update(format!("{path:?} {:?}", place.read_link()?).as_bytes());
+    } else if found.is_file() {
+        hasher.update(format!("{path:?} {} {}\n", found.mode(), found.size()).as_bytes());
+        hasher.update_reader(std::fs::File::open(place)?)?;
+    }
+    Ok(())
 }

@@ -45,7 +45,6 @@ fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again()
         )
     };
     company.write("mix.exs", mix("shop", "{:tax, path: \"deps/tax\"}"))?;
-    company.write("deps/tax/mix.exs", mix("tax", ""))?;
     company.write("print.sh", format!("{PRINT} seeded"))?;
     let edit = |(path, text): (&str, &str), number: usize| {
         company.write(path, text.replace("NNN", &(100 + number % 900).to_string()))?;
@@ -64,6 +63,8 @@ fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again()
             .map(usize::from)
             .sum::<usize>();
         let file = FILES[if round <= FILES.len() { round } else { drawn } % FILES.len()];
+        // the same bytes with a new time
+        company.write("deps/tax/mix.exs", mix("tax", ""))?;
         edit(file, round)?;
         ask(&company.admin, "work")?;
         run_to_end(
