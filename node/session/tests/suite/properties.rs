@@ -389,7 +389,7 @@ fn a_snapshot_of_another_schema_is_dropped_and_a_damaged_one_reported() {
     let other = text.replacen(&schema(SNAPSHOT_SCHEMA), &schema(SNAPSHOT_SCHEMA + 1), 1);
     assert_ne!(other, text);
     assert_eq!(restore_snapshot::<State>(other.as_bytes()), Ok(None));
-    let no_state = br#"{"schema":9,"state":{"something":"else"}}"#;
+    let no_state = br#"{"schema":0,"state":{"something":"else"}}"#;
     assert_eq!(restore_snapshot::<State>(no_state), Ok(None));
     assert!(restore_snapshot::<State>(&text.as_bytes()[..text.len() - 2]).is_err());
 }
