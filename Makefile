@@ -27,7 +27,7 @@ FIRST_RELEASE := 52246a3
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
-.PHONY: test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
+.PHONY: test-workers test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
 .PHONY: install shipped check-platforms console-pictures console-assets
 
 help: ## list the targets
@@ -159,6 +159,12 @@ test-verdicts: ## 500 random edits: the VM that stays and a fresh mix test agree
 test-approvals: ## 10,000 random histories of calls, saves, crashes, undo and rewind; SEED=N draws others
 	@tests/setup test
 	AIEX_HISTORIES=10000 AIEX_SEED=$(or $(SEED),1) cargo test --workspace --locked --lib calls::tests::histories -- --nocapture
+
+test-workers: ## a worker killed at each of 20 steps, 200 edits on seeds, 10,000 merges
+	@tests/setup test
+	cargo build --locked --workspace --bins --examples
+	PATH="$(AIEX_CACHE)/elixirs/1.19/bin:$$PATH" AIEX_EDITS=200 cargo test --workspace --locked --test security workers:: -- --include-ignored
+	PROPTEST_CASES=10000 cargo test --workspace --locked --lib tests::merges
 
 upgrade: ## a cluster goes from each earlier release to this one, node by node, under use
 	@tests/setup test

@@ -247,6 +247,7 @@ fn an_approval_outlives_an_idle_worker_and_a_turn_can_come_back_unfinished() -> 
 }
 
 #[test]
+#[ignore = "takes minutes; make test-workers runs it"]
 fn ten_tasks_of_two_teams_share_four_workers_in_turn() -> Result<()> {
     let (company, _model) = start_without_mix(
         1,
