@@ -28,7 +28,7 @@ REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-workers test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
-.PHONY: install shipped check-platforms console-pictures console-assets
+.PHONY: install shipped check-platforms console-pictures console-assets test-keycloak
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -70,13 +70,13 @@ test: ## everything CI runs
 	@$(MAKE) --no-print-directory check
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
 		tests/{rocksdb,prebuilt_rocksdb,actionlint,gitea,platforms} node/tools/src/executor/commands/*.sh \
-		tests/console/with_clock node/console/assets/renew
+		tests/console/with_clock tests/keycloak/setup node/console/assets/renew
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
-		tests/supply_chain/advisories tests/source_times
+		tests/supply_chain/advisories tests/source_times tests/keycloak
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
 	mix format --check-formatted packaging/*.exs tests/bench/src/radar/*.exs node/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
@@ -165,6 +165,12 @@ test-workers: ## a worker killed at each of 20 steps, 200 edits on seeds, 10,000
 	cargo build --locked --workspace --bins --examples
 	PATH="$(AIEX_CACHE)/elixirs/1.19/bin:$$PATH" AIEX_EDITS=200 cargo test --workspace --locked --test security workers:: -- --include-ignored
 	PROPTEST_CASES=10000 cargo test --workspace --locked --lib tests::merges
+
+test-keycloak: ## sign-on against a real Keycloak, which needs Java 17 or newer; ONLY=WORD picks some
+	@tests/setup keycloak
+	cargo build --locked --workspace --bins --examples
+	AIEX_PROGRAMS=$(CARGO_TARGET_DIR)/debug AIEX_KEYCLOAK=$(AIEX_CACHE)/keycloak \
+		python3 -B -m unittest discover -v -s tests/keycloak $(if $(ONLY),-k $(ONLY))
 
 upgrade: ## a cluster goes from each earlier release to this one, node by node, under use
 	@tests/setup test
