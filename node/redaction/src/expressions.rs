@@ -14,6 +14,7 @@ use regex::Regex;
 const DISTANCE_BYTES_MAX: usize = 256;
 /// A shorter word behind `token = ` is taken for a variable.
 const UNQUOTED_BYTES_MIN: usize = 12;
+const COMMIT_BYTES: usize = 40;
 
 /// A comma before one of these does not end an expression.
 const CONTINUATIONS: [&str; 5] = [" do:", " else:", " default:", " value:", " _"];
@@ -141,7 +142,12 @@ impl<'a, 'b> NamedExpression<'a, 'b> {
             }
             Lexeme::Word("--value" | "--body") => self.link = ValueLink::Setting,
             Lexeme::Word("do") => self.is_unfinished = true,
-            Lexeme::LineBreak => self.line_break(start),
+            Lexeme::LineBreak => {
+                self.line_break(start);
+                if self.is_over && self.is_strong() {
+                    return printed_key(&self.text[self.at..]);
+                }
+            }
             Lexeme::Word("value" | "default" | "is" | "to") | Lexeme::Quoted("value") => {
                 if self.link != ValueLink::Setting
                     && (self.link != ValueLink::Distant || self.depth > 0)
@@ -306,6 +312,17 @@ impl<'a, 'b> NamedExpression<'a, 'b> {
     fn is_strong(&self) -> bool {
         self.name.evidence == NameEvidence::Strong
     }
+}
+
+/// A line with nothing but a key, as a shell prints it after `echo $API_KEY`.
+fn printed_key(line: &str) -> Option<&str> {
+    let line = line
+        .trim_start_matches("\\t")
+        .trim_start_matches(['\t', '\\', '"']);
+    let word = lexemes::word(line);
+    let rest = line[word.len()..].trim_start_matches(['\\', '"']);
+    let is_alone = rest.is_empty() || rest.starts_with(['\n', '\r', 'n', 'r']);
+    (is_alone && word.len() != COMMIT_BYTES && is_key(word)).then_some(word)
 }
 
 /// True for code such as `Base.encode64(bytes)`, `user1.token` or `newOAuth2Token`.

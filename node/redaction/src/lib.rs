@@ -14,6 +14,7 @@ mod scanner;
 mod shapes;
 #[cfg(test)]
 mod tests;
+mod unnamed;
 mod urls;
 mod values;
 

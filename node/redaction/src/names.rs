@@ -80,6 +80,14 @@ pub(crate) fn is_metadata(label: &str) -> bool {
     words(label).last().map(role) == Some(NamePart::Metadata)
 }
 
+/// True where even a generated value is no secret: behind `id`, `public_key`, `author` or `ssh-ed25519`.
+pub(crate) fn is_public_label(label: &str) -> bool {
+    is_metadata(label)
+        || evidence(label) == Some(NameEvidence::Contrary)
+        || label.starts_with("ssh-")
+        || ["author", "user", "h1", "nonce", "cursor", "etag"].contains(&label)
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum NamePart {
     Secret,
@@ -144,7 +152,7 @@ fn role(word: &[u8]) -> NamePart {
         b"secrets" | b"passwords" | b"tokens" | b"credential" | b"credentials" | b"creds"
         | b"authorization" | b"authenticate" | b"bearer" | b"license" | b"licence" | b"sig"
         | b"sign" | b"signer" | b"signing" | b"encrypt" | b"decrypt" | b"hmac" | b"jwk"
-        | b"sasl" | b"totp" | b"crypto" => NamePart::Related,
+        | b"signature" | b"sasl" | b"totp" | b"crypto" => NamePart::Related,
         b"id" | b"ids" | b"kid" | b"sid" | b"uuid" | b"name" | b"username" | b"path" | b"file"
         | b"dir" | b"url" | b"uri" | b"type" | b"hash" | b"digest" | b"checksum" | b"sha"
         | b"fingerprint" | b"ref" | b"version" | b"arn" | b"challenge" | b"pubkey" => {

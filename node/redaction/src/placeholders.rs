@@ -47,6 +47,8 @@ impl Placeholders {
                 .filter(|(secret, _)| !kind_of.contains_key(secret))
                 .cloned(),
         );
+        // these are found again by themselves, so they are forgotten first
+        all.sort_by_key(|(_, kind)| kind == crate::unnamed::KIND);
         let seen = SeenSecrets(
             all.iter()
                 .filter(|(secret, _)| secret.len() <= SEEN_BYTES_MAX)

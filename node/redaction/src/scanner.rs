@@ -4,7 +4,7 @@ use crate::placeholders::{PREFIX, Placeholders, SeenSecrets};
 use crate::request_scan::digest;
 use crate::shapes::{PASSWORD, PRIVATE_KEY, ShapeFilter, built_in};
 use crate::values::{is_password, is_random};
-use crate::{expressions, names, urls};
+use crate::{expressions, names, unnamed, urls};
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -142,6 +142,7 @@ impl SecretScanner {
         let stems = STEMS.as_ref().map_err(Error::clone)?;
         expressions::find(stems, text, &mut |secret| keep(PASSWORD, secret));
         urls::find(text, &mut |secret| keep(PASSWORD, secret));
+        unnamed::find(text, &mut |secret| keep(unnamed::KIND, secret));
         for (secret, kind) in seen.0.iter().filter(|(secret, _)| text.contains(secret)) {
             has_secret = true;
             found.insert(secret.clone(), kind.clone());

@@ -71,14 +71,18 @@ fn secrets_are_hidden_as_people_write_them() {
     assert!(missed.is_empty(), "{missed:#?}");
 }
 
-/// These forms include some that no rule covers.
+/// These forms include some that no rule covers. No rule was made from `unseen_secrets.txt`.
 #[test]
 fn at_least_95_percent_of_further_forms_are_hidden() {
-    let file = include_str!("more_secrets.txt");
-    let missed = missed(file);
-    let total = forms(file).count();
-    println!("missed {} of {total}: {missed:#?}", missed.len());
-    assert!(missed.len() * 20 <= total);
+    for file in [
+        include_str!("more_secrets.txt"),
+        include_str!("unseen_secrets.txt"),
+    ] {
+        let missed = missed(file);
+        let total = forms(file).count();
+        println!("missed {} of {total}: {missed:#?}", missed.len());
+        assert!(missed.len() * 20 <= total);
+    }
 }
 
 #[test]
