@@ -10,6 +10,7 @@ pub use backup_calls::BackupEnd;
 pub use console_calls::WatchedSession;
 
 use crate::call::CallIds;
+use crate::dial::dial;
 use crate::endpoints::Endpoints;
 use crate::note_stream::NoteMerger;
 use crate::{Error, Token};
@@ -45,20 +46,15 @@ use aiex_proto::v1::{
     ShowClusterKeyRequest, TemplateInfo, UpdateSessionReply, UpdateSessionRequest,
 };
 use bytes::Bytes;
-use futures_util::stream::FuturesUnordered;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio_stream::StreamExt as _;
-use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint};
+use tonic::transport::Channel;
 
 /// Most bytes of one `Upload` call; the contract's limit, so callers split what is larger.
 pub const UPLOAD_BATCH_BYTES_MAX: u64 = 256 << 20;
 /// Largest message this side accepts: a long transcript in one reply.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
-
-/// Silence after which another connection is tried beside the first.
-const NEXT_DIAL_AFTER: Duration = Duration::from_millis(300);
 
 /// Times and trust of a client.
 #[derive(Debug, Clone)]
@@ -214,60 +210,6 @@ impl Client {
             link.endpoints.defer(&address);
         }
     }
-}
-
-async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
-    let timeout = Duration::from_millis(config.connect_timeout_ms);
-    let mut endpoint = Endpoint::from_shared(address.to_owned())
-        .map_err(|error| chain(&error))?
-        .connect_timeout(timeout)
-        .tcp_nodelay(true)
-        .tcp_keepalive(Some(Duration::from_secs(30)))
-        .http2_keep_alive_interval(Duration::from_millis(config.keepalive_interval_ms))
-        .keep_alive_timeout(Duration::from_millis(config.keepalive_timeout_ms))
-        .keep_alive_while_idle(true)
-        .user_agent(concat!("aiex/", env!("CARGO_PKG_VERSION")))
-        .map_err(|error| chain(&error))?;
-    if address.starts_with("https://") {
-        let tls = match &config.ca_pem {
-            Some(pem) => ClientTlsConfig::new().ca_certificate(Certificate::from_pem(pem)),
-            None => ClientTlsConfig::new().with_native_roots(),
-        };
-        endpoint = endpoint.tls_config(tls).map_err(|error| chain(&error))?;
-    }
-    match tokio::time::timeout(timeout, staggered(|| endpoint.connect())).await {
-        Ok(Ok(channel)) => Ok(channel),
-        Ok(Err(error)) => Err(match chain(&error) {
-            reason if reason.contains("UnknownIssuer") => {
-                "its certificate is signed by an unknown CA; set ca_file or AIEX_CA_FILE".to_owned()
-            }
-            reason => reason,
-        }),
-        Err(_) => Err(format!(
-            "no connection within {} ms",
-            config.connect_timeout_ms
-        )),
-    }
-}
-
-/// Begins further attempts while none has an answer: a load balancer may have sent the first to a machine that is gone.
-async fn staggered<F: Future>(attempt: impl Fn() -> F) -> F::Output {
-    let mut attempts = FuturesUnordered::new();
-    loop {
-        attempts.push(attempt());
-        if let Ok(Some(ended)) = tokio::time::timeout(NEXT_DIAL_AFTER, attempts.next()).await {
-            return ended;
-        }
-    }
-}
-
-/// The last cause says what happened ("connection refused"); the outer layers only say that something did.
-fn chain(error: &dyn std::error::Error) -> String {
-    let mut last = error;
-    while let Some(source) = last.source() {
-        last = source;
-    }
-    last.to_string()
 }
 
 /// A generated client with our limit on replies.

@@ -6,6 +6,7 @@
 mod call;
 mod client;
 mod credentials;
+mod dial;
 mod endpoints;
 mod error;
 mod note_stream;

@@ -148,5 +148,5 @@ async fn a_silent_connection_is_overtaken() {
             number => number,
         }
     };
-    assert_eq!(super::staggered(attempt).await, 1);
+    assert_eq!(crate::dial::staggered(attempt).await, 1);
 }
