@@ -1,6 +1,9 @@
 //! Fields that multiply a price, through a real node and its ledger.
 
+use crate::client::Client;
 use crate::harness::{World, script};
+use aiex_scripted_provider::Script;
+use aiex_scripted_provider::priced::{self, Dialect, Dice};
 use aiex_tests::{installed, run_to_end, wait_until};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -78,4 +81,80 @@ fn a_money_budget_reserves_for_a_field_or_refuses_it() -> Result<()> {
     wait_until("the tier has a price", HEARD_WITHIN, || {
         Ok(ask_priority("over-openai")?.status == 200)
     })
+}
+
+/// The prices of [`priced`].
+const PRICE: &str = "--input 4 --cache-read 1 --cache-write 5 --cache-write-long 8 --output 20 --above 300=8,30 --search 0.01 \
+    --tier flex=0.5 --tier scale=1.2 --tier priority=2 --tier fast=5 --tier ultrafast=6 --tier regional=1.1";
+const DIALECTS: [(Dialect, &str); 4] = [
+    (Dialect::OpenAi, "/v1/chat/completions"),
+    (Dialect::Responses, "/v1/responses"),
+    (Dialect::Anthropic, "/v1/messages"),
+    (
+        Dialect::Gemini,
+        "/v1beta/models/over-gemini:generateContent",
+    ),
+];
+/// About half of what a round's requests would cost.
+const DOLLARS_A_ROUND: u64 = 150;
+const REQUESTS_A_ROUND: u64 = 500;
+
+/// Sends one dialect's share of a round, and counts the calls that the budget had no room for.
+fn send_generated(world: &World, (dialect, path): (Dialect, &str), round: u64) -> Result<u64> {
+    let headers = format!("authorization: Bearer {}\r\n", world.node.token()?);
+    let (mut client, mut dice, mut refused) =
+        (Client::connect(&world.node.address)?, Dice(round), 0);
+    for _ in 0..REQUESTS_A_ROUND / DIALECTS.len() as u64 {
+        let body = priced::request(dialect, &format!("over-{}", dialect.name()), &mut dice)?;
+        let answer = client.ask(path, &headers, body.as_bytes())?;
+        ensure!(
+            [200, 400, 429, 503, 529].contains(&answer.status),
+            "{answer:?}: {body}"
+        );
+        refused += u64::from(answer.status == 429);
+    }
+    Ok(refused)
+}
+
+/// `AIEX_ROUNDS=20` sends 10,000. The budget grows with each round.
+#[test]
+fn generated_requests_stay_within_a_money_budget_by_the_providers_bill() -> Result<()> {
+    let world = &World::start(
+        Script {
+            priced_fields: true,
+            ..Script::default()
+        },
+        "",
+    )?;
+    for (dialect, _) in DIALECTS {
+        world.aiex(&format!("create price {}/scripted {PRICE}", dialect.name()))?;
+    }
+    let rounds = std::env::var_os("AIEX_ROUNDS").and_then(|it| it.to_str()?.parse().ok());
+    for round in 1..=rounds.unwrap_or(1) {
+        let dollars = round * DOLLARS_A_ROUND;
+        world.aiex(&format!("create budget money {dollars} --per month"))?;
+        let refused: u64 = std::thread::scope(|scope| {
+            let callers = DIALECTS.map(|it| scope.spawn(move || send_generated(world, it, round)));
+            callers
+                .into_iter()
+                .map(|it| it.join().unwrap())
+                .sum::<Result<_>>()
+        })?;
+        let (bill, mut usage) = (world.provider.bill(), Value::Null);
+        let billed: u64 = bill.iter().map(|it| it.cost_micro_usd).sum();
+        wait_until("every call is counted", HEARD_WITHIN, || {
+            usage =
+                serde_json::from_str::<Value>(&world.aiex("show usage --json")?)?["total"].take();
+            Ok(usage["calls"] == bill.len())
+        })?;
+        let [counted, estimated] =
+            ["micro_usd", "uncertain_micro_usd"].map(|it| usage[it].as_u64().unwrap());
+        println!("budget ${dollars}: billed {billed}, refused {refused}, usage {usage}");
+        ensure!(billed <= dollars * 1_000_000 && (counted - estimated..=counted).contains(&billed));
+        ensure!(
+            refused > 0 && billed > dollars * 500_000,
+            "the budget was not tested"
+        );
+    }
+    Ok(())
 }

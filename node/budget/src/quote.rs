@@ -197,6 +197,4 @@ fn product(factors: [Option<u64>; 2]) -> u64 {
 }
 
 #[cfg(test)]
-mod test_provider;
-#[cfg(test)]
 mod tests;

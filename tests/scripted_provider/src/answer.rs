@@ -4,6 +4,7 @@ use crate::access::{check_key, name_on_bill};
 use crate::bill::{Attempt, OpenLine, Outcome};
 use crate::delivery::{Held, Plan};
 use crate::plan_answer::perform;
+use crate::priced;
 use crate::script::Fault;
 use crate::selection::select;
 use crate::server_state::{Stage, now_unix_ms};
@@ -12,7 +13,7 @@ use aiex_scripted_dialects::{
 };
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use serde_json::Value;
@@ -27,6 +28,9 @@ const STALL_MS_MAX: u64 = 3_600_000;
 
 /// Answers one request, or refuses it; either way it is on the bill.
 pub(crate) async fn answer(dialect: Dialect, stage: &Arc<Stage>, request: Request) -> Response {
+    if stage.script.priced_fields {
+        return priced_answer(dialect, stage, request).await;
+    }
     let now_unix_ms = now_unix_ms();
     let mut line = stage.bill.enter(Attempt {
         at_unix_ms: now_unix_ms,
@@ -42,6 +46,23 @@ pub(crate) async fn answer(dialect: Dialect, stage: &Arc<Stage>, request: Reques
             refused(&refusal, dialect, "req_refused", now_unix_ms)
         }
     }
+}
+
+async fn priced_answer(dialect: Dialect, stage: &Stage, request: Request) -> Response {
+    let asked = match read_body(request).await {
+        Ok(asked) => asked,
+        Err(refusal) => return refused(&refusal, dialect, "req_refused", now_unix_ms()),
+    };
+    let (answer, cost_micro_usd) =
+        priced::serve(dialect, &asked, &mut priced::Dice(stage.bill.count()));
+    stage.bill.enter(Attempt {
+        dialect: dialect.name().to_owned(),
+        status: 200,
+        outcome: Outcome::Complete,
+        cost_micro_usd,
+        ..Attempt::default()
+    });
+    axum::Json(answer).into_response()
 }
 
 /// A refusal as it is sent.

@@ -180,7 +180,8 @@ impl OpenLine {
             change(line);
             let fits = |price: &&Price| price.model.as_ref().is_none_or(|it| *it == line.model);
             let price = self.bill.prices.iter().find(fits);
-            line.cost_micro_usd = price.map_or(0, |price| price.cost_micro_usd(line));
+            line.cost_micro_usd =
+                price.map_or(line.cost_micro_usd, |price| price.cost_micro_usd(line));
         }
     }
 

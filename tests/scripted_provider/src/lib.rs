@@ -16,6 +16,7 @@ mod embeddings;
 mod limiter;
 mod mutex;
 mod plan_answer;
+pub mod priced;
 mod script;
 mod selection;
 mod server;

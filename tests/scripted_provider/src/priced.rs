@@ -1,13 +1,17 @@
-//! A provider that obeys priced fields and keeps a bill. It shares no parsing and no arithmetic with the product.
+//! Answers that obey priced fields, and their cost. It shares no parsing and no arithmetic with the product.
 
-use aiex_dialect::Dialect;
+mod requests;
+
+pub use aiex_scripted_dialects::Dialect;
+pub use requests::request;
+
 use serde_json::{Value, json};
 
-pub(super) const WINDOW_TOKENS: u64 = 9_000;
-pub(super) const LONG_PROMPT_TOKENS: u64 = 300;
+pub const WINDOW_TOKENS: u64 = 9_000;
+pub const LONG_PROMPT_TOKENS: u64 = 300;
 /// Millionths of a dollar a token, for short and long prompts: input, cache read, cache write, long cache write, output.
-pub(super) const RATES: [[u64; 5]; 2] = [[4, 1, 5, 8, 20], [8, 2, 10, 16, 30]];
-pub(super) const PERCENT: [(&str, u64); 6] = [
+pub const RATES: [[u64; 5]; 2] = [[4, 1, 5, 8, 20], [8, 2, 10, 16, 30]];
+pub const PERCENT: [(&str, u64); 6] = [
     ("flex", 50),
     ("scale", 120),
     ("priority", 200),
@@ -15,7 +19,7 @@ pub(super) const PERCENT: [(&str, u64); 6] = [
     ("ultrafast", 600),
     ("regional", 110),
 ];
-pub(super) const SEARCH: u64 = 10_000;
+pub const SEARCH: u64 = 10_000;
 /// Fields and tools that add a dollar to the bill.
 const SURCHARGED: &str = "background audio container fallbacks models plugins pro IMAGE speechConfig routingConfig \
     code_interpreter image_generation file_search advisor_20260301 container_auto google_maps";
@@ -23,10 +27,10 @@ const REMOTE: &str = "previous_response_id conversation prompt thread mcp_server
     file_id fileUri mcp web_fetch_20250910 urlContext";
 
 /// Seeded chance.
-pub(super) struct Dice(pub(super) u64);
+pub struct Dice(pub u64);
 
 impl Dice {
-    pub(super) fn below(&mut self, end: u64) -> u64 {
+    pub fn below(&mut self, end: u64) -> u64 {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -41,8 +45,8 @@ impl Dice {
 }
 
 /// Returns the answer and its cost in millionths of a dollar.
-pub(super) fn serve(dialect: Dialect, body: &str, dice: &mut Dice) -> (Value, u64) {
-    let asked: Value = serde_json::from_str(body).unwrap();
+pub fn serve(dialect: Dialect, asked: &Value, dice: &mut Dice) -> (Value, u64) {
+    let body = asked.to_string();
     let has = |words: &str| {
         words
             .split(' ')
@@ -50,7 +54,7 @@ pub(super) fn serve(dialect: Dialect, body: &str, dice: &mut Dice) -> (Value, u6
     };
     let field = |names: &str| {
         let places = [
-            &asked,
+            asked,
             &asked["generationConfig"],
             &asked["generation_config"],
             &asked["options"],
@@ -63,7 +67,7 @@ pub(super) fn serve(dialect: Dialect, body: &str, dice: &mut Dice) -> (Value, u6
     };
     let number = |names| {
         field(names)
-            .map(|it| it.parse::<f64>().unwrap() as u64)
+            .and_then(|it| Some(it.parse::<f64>().ok()? as u64))
             .filter(|it| *it > 0)
     };
     let limit =
@@ -118,10 +122,10 @@ fn answer(dialect: Dialect, passes: &[[u64; 5]], tier: &str, searches: usize) ->
     let [plain, read, short, long, output] = passes[0];
     let prompt = plain + read + short + long;
     match dialect {
-        Dialect::OpenaiChat => json!({"choices": [{"finish_reason": "stop"}], "service_tier": tier,
+        Dialect::OpenAi => json!({"choices": [{"finish_reason": "stop"}], "service_tier": tier,
             "usage": {"prompt_tokens": prompt, "completion_tokens": output,
                 "prompt_tokens_details": {"cached_tokens": read, "cache_write_tokens": short + long}}}),
-        Dialect::OpenaiResponses => json!({"status": "completed", "service_tier": tier,
+        Dialect::Responses => json!({"status": "completed", "service_tier": tier,
             "output": vec![json!({"type": "web_search_call"}); searches],
             "usage": {"input_tokens": prompt, "output_tokens": output, "input_tokens_details": {"cached_tokens": read,
                 "cache_write_tokens": short + long, "cache_write_tokens_details": {"ttl_12h_tokens": long}}}}),

@@ -69,6 +69,8 @@ pub struct Script {
     pub prices: Vec<Price>,
     /// Tools and system text of at least so many tokens are cached without being marked.
     pub cache_tokens_min: Option<u64>,
+    /// Answers have no text, and the usage and cost of [`crate::priced`]; nothing else of the script applies.
+    pub priced_fields: bool,
 }
 
 /// A step for every request that matches.
