@@ -133,8 +133,7 @@ class SignOn(TestCase):
     def test_a_user_needs_the_role_offline_access(self) -> None:
         roles = self.keycloak.create_user("eva", "elixir") + "/role-mappings/realm"
         self.keycloak.call("DELETE", roles, self.keycloak.call("GET", roles))
-        # Not REFUSED: the node reports Keycloak's own error code, `not_allowed`, as an internal error.
-        self.assertIn("Offline tokens not allowed", self.login("eva", code=1))
+        self.assertIn("Offline tokens not allowed", self.login("eva", code=REFUSED))
 
     def test_a_renewal_follows_a_change_of_groups(self) -> None:
         user = self.keycloak.create_user("flo", "elixir")

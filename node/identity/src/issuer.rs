@@ -125,6 +125,7 @@ impl IssuerResponse {
             | "authorization_declined"
             | "interaction_required"
             | "login_required"
+            | "not_allowed"
             | "consent_required" => Error::Refused(message),
             "temporarily_unavailable" => Error::Unreachable(format!("{reason:.200}")),
             _ => Error::Protocol(message),
