@@ -63,17 +63,20 @@ groups:
           summary: Most calls of {{ $labels.target }} fail.
           runbook_url: docs/runbooks/provider-failing.md
       - alert: AiexTokensRefused
-        # A single expired token is normal. The gateway does not count refused tokens.
-        expr: sum by (job) (rate(aiex_rpc_seconds_count{job="aiex", code="unauthenticated"}[15m])) * 60 > 6
+        # A single expired token is normal.
+        expr: |-
+          sum by (job) (rate(aiex_rpc_seconds_count{job="aiex", code="unauthenticated"}[15m])
+            or rate(aiex_gateway_refused_callers_total{job="aiex", code="unauthenticated"}[15m])) * 60 > 6
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: Aiex refuses more than six calls a minute for their tokens.
           runbook_url: docs/runbooks/tokens-refused.md
       - alert: AiexCallsDenied
-        # The two metrics have different labels, so `or` keeps the series of both.
+        # The metrics have different labels, so `or` keeps the series of all.
         expr: |-
           sum by (job) (rate(aiex_rpc_seconds_count{job="aiex", code="permission_denied"}[15m])
+            or rate(aiex_gateway_refused_callers_total{job="aiex", code="permission_denied"}[15m])
             or rate(aiex_gateway_seconds_count{job="aiex", outcome="forbidden"}[15m])) * 60 > 6
         for: 15m
         labels: {severity: warning}

@@ -192,6 +192,7 @@ class Drills(TestCase):
             wait_until(f"{name} fires", lambda: attempt("aiex set cluster --moves on", AIEX_TOKEN=token).returncode and fires(name))
             self.assertIn(words, manual(f"runbooks/{page}", "Find the caller"))
             wait_until(f"{name} ends", lambda: not fires(name))
+        wait_until("the gateway's refusals count", lambda: attempt(CALL_A_MODEL, AIEX_TOKEN="wrong").returncode and fires("AiexTokensRefused"))
 
     def test_scaling(self) -> None:
         with unnoticed("3 to 5 to 3"):

@@ -88,6 +88,14 @@ impl ClusterView {
         self.has_quorum() && shards.any(|shard| shard.leader_node.is_empty())
     }
 
+    /// The nodes that have reported their Raft groups, but not their own problems.
+    pub(crate) fn without_vitals(&self) -> Vec<NodeId> {
+        let nodes = self.members().map(|node| node.id);
+        nodes
+            .filter(|it| self.report(*it).is_some() && !self.vitals.contains_key(it))
+            .collect()
+    }
+
     fn members(&self) -> impl Iterator<Item = &NodeEntry> {
         let nodes = self.status.table.nodes().iter();
         nodes.filter(|node| node.state != NodeState::Tombstoned)

@@ -1,6 +1,6 @@
 //! Names of what the edge measures. Labels: declared methods and the dozen codes, so cardinality is bounded.
 
-use metrics::{Unit, describe_histogram};
+use metrics::{Unit, describe_counter, describe_histogram};
 use std::borrow::Cow;
 use std::time::Duration;
 
@@ -10,8 +10,15 @@ pub(crate) const RPC_SECONDS: &str = "aiex_rpc_seconds";
 /// Histogram, seconds, by `outcome`: calls of people's own tools, to the end of their answers.
 pub(crate) const GATEWAY_SECONDS: &str = "aiex_gateway_seconds";
 
+/// Counter, by `code`: calls that the gateway refused before it read them.
+const REFUSED_CALLERS: &str = "aiex_gateway_refused_callers_total";
+
 /// Describes the metrics to the recorder; once, after it is installed.
 pub fn describe_metrics() {
+    describe_counter!(
+        REFUSED_CALLERS,
+        "Gateway calls that were refused for their token or its role, by code"
+    );
     describe_histogram!(
         RPC_SECONDS,
         Unit::Seconds,
@@ -30,4 +37,8 @@ pub(crate) fn rpc(method: Cow<'static, str>, code: &'static str, took: Duration)
 
 pub(crate) fn model_call(outcome: &'static str, took: Duration) {
     metrics::histogram!(GATEWAY_SECONDS, "outcome" => outcome).record(took.as_secs_f64());
+}
+
+pub(crate) fn refused_caller(code: &'static str) {
+    metrics::counter!(REFUSED_CALLERS, "code" => code).increment(1);
 }

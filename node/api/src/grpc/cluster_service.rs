@@ -208,11 +208,18 @@ impl ClusterService {
     async fn look(&self, caller: &Caller) -> Result<ClusterView, Refusal> {
         let mut view = self.look_once(caller).await?;
         for _ in 1..LOOKS_MAX {
-            if !view.is_electing() {
+            if !view.is_electing() && view.without_vitals().is_empty() {
                 break;
             }
             tokio::time::sleep(LOOK_AGAIN_AFTER).await;
             view = self.look_once(caller).await?;
+        }
+        for node in view.without_vitals() {
+            view.vitals
+                .entry(node)
+                .or_default()
+                .problems
+                .push("it did not report its status, so its problems are unknown".to_owned());
         }
         Ok(view)
     }

@@ -80,6 +80,7 @@ fn declined(declined: Declined) -> Refusal {
         ErrorCode::Unavailable => RefusalKind::Overloaded,
         _ => RefusalKind::Server,
     };
+    crate::metrics::refused_caller(declined.code.as_str());
     let message = format!("{}; {}", declined.message, declined.hint);
     Refusal::new(kind, message)
 }
