@@ -44,7 +44,7 @@ endpoint = "http{{ if $tls }}s{{ end }}://{{ include "aiex.name" . }}.{{ .Releas
 ca_file = "/etc/aiex/tls/ca.crt"
 {{- end }}
 {{- if $workers.networkPolicy.enabled }}
-closed_address = "{{ include "aiex.podDomain" . }}:7403"
+closed_address = "{{ include "aiex.podDomain" . }}:7401"
 {{- end }}
 namespace = {{ include "aiex.workerNamespaces" . | fromJsonArray | first | toJson }}
 {{- range $team, $namespace := $workers.teamNamespaces }}

@@ -81,11 +81,32 @@ class Workers(TestCase):
         self.assertEqual((self.read("listed.txt"), listed, unlisted), ("served", ["/listed"], []))
 
     def test_a_command_reads_the_variables_of_its_pool_and_no_token(self) -> None:
-        with model(command("cat /run/aiex-worker/launch.json > launch.txt 2>&1; env > env.txt")):
-            Task(self.project).take()
+        with model(command("cat /run/aiex-worker/launch.json > launch.txt 2>&1; env > env.txt; echo key=$SHOP_KEY")):
+            (task := Task(self.project)).take()
+        self.assertIn("key=[SHOP_KEY]", run(f"aiex export session {task.session}"))
         self.assertIn("Permission denied", self.read("launch.txt"))
         self.assertIn("SHOP_KEY=", self.read("env.txt"))
         self.assertNotIn("TOKEN", self.read("env.txt"))
+
+    def test_rules_about_files_hold(self) -> None:
+        (policy := STATE / "policy.toml").write_text("""rule = [{name = "pay", effect = "deny", action = "read", on = ["pay.csv"]},
+          {name = "mix", effect = "deny", action = "write", on = ["mix.exs"]}]""")
+        run(f"aiex set policy {policy} && echo 1 > {self.project}/pay.csv")
+        self.addCleanup(run, "aiex set policy --back-to 0")
+        before = self.read("mix.exs")
+        with model(command("ls > seen.txt; echo '# changed' >> mix.exs"), command("cp mix.exs later.txt")):
+            Task(self.project).take()
+        self.assertNotIn("pay.csv", self.read("seen.txt"))
+        self.assertEqual([self.read(name) for name in ("mix.exs", "later.txt", "pay.csv")], [before, before, "1\n"])
+
+    def test_a_worker_refuses_an_open_network(self) -> None:
+        policy = json.dumps({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "open"},
+                             "spec": {"podSelector": {}, "policyTypes": ["Ingress", "Egress"], "ingress": [{}], "egress": [{}]}})
+        for kubectl in ("kubectl", f"kubectl -n {NAMESPACE}"):
+            run(f"{kubectl} create -f -", policy)
+            self.addCleanup(run, f"{kubectl} delete networkpolicy open")
+        with model(command("ls")):
+            self.assertIn("NetworkPolicy is not enforced", Task(self.project).wait_for_end("failed")["reason"])
 
     def test_a_seed_spares_the_second_task_its_dependencies(self) -> None:
         run(f"""cd {self.project} && mix new deps/stamp && sed -i 's/:world$/unquote(System.os_time())/' deps/stamp/lib/stamp.ex

@@ -34,7 +34,10 @@ fn start(nodes: usize) -> Result<(Company, ScriptedModel)> {
                 )
             });
     let model = ScriptedModel::start(script)?;
-    let company = Company::start(nodes, &model.node_config())?;
+    let company = Company::start(
+        nodes,
+        &(model.node_config() + "\n[workers]\nlauncher = \"process\"\n"),
+    )?;
     company.write(
         "lib/price.ex",
         "defmodule Price do\n  def plus(a, b) do\n    a + b\n  end\nend\n",
@@ -121,6 +124,31 @@ fn person_and_model_are_told_once_and_only_watchers_see_the_other_side() -> Resu
     ana.ends(0, "show conflicts")?;
     assert_eq!(ben.json("show conflicts")?["conflicts"], json!([]));
     Ok(())
+}
+
+#[test]
+fn a_workers_changes_count_until_they_are_taken_and_then_as_the_checkouts() -> Result<()> {
+    let (company, model) = start(1)?;
+    let [ana, ben] = ["ana", "ben"].map(|it| developer(&company, it, 0).unwrap());
+    ask(&ben, "blueberry")?;
+    ask(&ana, "--background apricot")?;
+    ana.ends(0, "show worker --wait")?;
+    assert_eq!(
+        json!(model.requests().last())
+            .to_string()
+            .matches(WARNING)
+            .count(),
+        1
+    );
+    sees_conflicts(&ben, 1)?;
+    assert_has(
+        &ana.run(["take", "session", "--yes"])?.stderr,
+        "conflict with another session's",
+    );
+    assert_eq!(ben.json("show conflicts")?["compared_trees"], 1);
+    sees_conflicts(&ben, 1)?;
+    ana.ends(0, "undo --yes")?;
+    sees_conflicts(&ben, 0)
 }
 
 #[test]

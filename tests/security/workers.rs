@@ -247,6 +247,27 @@ fn an_approval_outlives_an_idle_worker_and_a_turn_can_come_back_unfinished() -> 
 }
 
 #[test]
+fn revoking_the_sender_ends_the_turn_and_keeps_its_files() -> Result<()> {
+    let script = Script::of_steps([write("one.txt", "1"), command("sh gate.sh x")]);
+    let (company, _model) = start_without_mix(1, script, "")?;
+    let token = company.token("ana", "developer")?;
+    let id = ask(&company.admin.clone().with_token(Some(&token)), "work")?;
+    at_gate(&company, "x")?;
+    company.admin.ends(
+        0,
+        &format!("revoke token {}", token.split('_').nth(1).unwrap()),
+    )?;
+    assert_has(
+        &text(&until_state(&company.admin, &id, "failed")?["reason"])?,
+        "revoked",
+    );
+    let ana = company.person("ana", "developer")?;
+    ana.ends(1, &format!("take session {id} --yes"))?;
+    assert_eq!(company.read("one.txt")?, "1");
+    until_gone(&company, &ana)
+}
+
+#[test]
 #[ignore = "takes minutes; make test-workers runs it"]
 fn ten_tasks_of_two_teams_share_four_workers_in_turn() -> Result<()> {
     let (company, _model) = start_without_mix(
@@ -265,9 +286,14 @@ fn ten_tasks_of_two_teams_share_four_workers_in_turn() -> Result<()> {
             tasks.push(ask(&person, "work")?);
         }
     }
+    let asked = std::time::Instant::now();
     assert_eq!(
         until_state(&company.admin, &tasks[9], "queued")?["reason"],
         "waiting for a free worker: the cluster is at its limit of 4"
+    );
+    println!(
+        "the reason for waiting was shown after {:.1?}",
+        asked.elapsed()
     );
     let (mut trees, mut order) = (Vec::<PathBuf>::new(), String::new());
     for number in 0..14 {

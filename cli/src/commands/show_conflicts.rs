@@ -4,7 +4,7 @@ use super::json_replies;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Workplace};
 use crate::present::diff::painted;
 use crate::present::table::time;
 use crate::theme::Theme;
@@ -44,6 +44,22 @@ pub(super) fn run(invocation: &Invocation, args: &ShowConflicts) -> Result<Exit,
             text(&report, args.callers, theme)
         })?;
     Ok(Exit::Done)
+}
+
+/// Reports this tree after a change outside of a turn. The radar never fails a command.
+pub(super) fn warn(invocation: &Invocation, workplace: &Workplace) {
+    if workplace.project.name.contains('@') {
+        return;
+    }
+    match invocation.call(async |client| of_this_tree(invocation, &client).await) {
+        Ok(report) if report.conflicts.is_empty() => {}
+        Ok(_) => invocation
+            .output
+            .warn("your files conflict with another session's; see: aiex show conflicts"),
+        Err(error) => invocation.output.note(&one_line(&format!(
+            "not checked for conflicts with other sessions: {error}"
+        ))),
+    }
 }
 
 async fn of_session(client: &Client, session_id: String) -> Result<ConflictReport, Error> {
@@ -106,7 +122,7 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
         with_details: true,
         files: Vec::new(),
     };
-    Ok(changes.report(client, request).await?)
+    Ok(changes.report(client, request, Default::default()).await?)
 }
 
 fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {

@@ -75,11 +75,13 @@ pub(super) async fn look(
 
 fn print(output: &Output, id: &str, status: &BackgroundStatus) -> Result<Exit, Error> {
     output.either(&status.document(id), |_| text(id, status))?;
-    Ok(if status.phase == Phase::Failed {
-        Exit::Failed
-    } else {
-        Exit::Done
-    })
+    Ok(
+        if matches!(status.phase, Phase::Failed | Phase::Cancelled) {
+            Exit::Failed
+        } else {
+            Exit::Done
+        },
+    )
 }
 
 pub(super) fn headline(status: &BackgroundStatus) -> String {
@@ -96,9 +98,12 @@ pub(super) fn headline(status: &BackgroundStatus) -> String {
         }
         Phase::Done => "done",
         Phase::Failed => "failed",
+        Phase::Cancelled => "cancelled",
     };
     if status.reason.is_empty() {
         state.to_owned()
+    } else if status.reason.starts_with(state) {
+        printable(&status.reason).into_owned()
     } else {
         format!("{state}: {}", printable(&status.reason))
     }

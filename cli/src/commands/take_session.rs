@@ -61,6 +61,7 @@ pub(super) fn run(invocation: &Invocation, args: &TakeSession) -> Result<Exit, E
     }
     if step.is_some() {
         output.note("undo this with: aiex undo");
+        super::show_conflicts::warn(invocation, &workplace);
     }
     let has_markers = args.markers && !merge.conflicted.is_empty();
     let verdict = verify(
@@ -228,14 +229,20 @@ fn conclude(
         "read the model's answer with: aiex show session"
     });
     let error = match verdict.and_then(Verdict::obstacle) {
-        _ if status.phase == BackgroundPhase::Failed => Error::refused(
-            ErrorCode::Conflict,
-            format!(
-                "the session was taken back, but its work had failed: {}",
-                printable(&status.reason)
-            ),
-            "go on with: aiex ask --continue TEXT",
-        ),
+        _ if matches!(
+            status.phase,
+            BackgroundPhase::Failed | BackgroundPhase::Cancelled
+        ) =>
+        {
+            Error::refused(
+                ErrorCode::Conflict,
+                format!(
+                    "the session was taken back, but its work was not finished: {}",
+                    printable(&status.reason)
+                ),
+                "go on with: aiex ask --continue TEXT",
+            )
+        }
         _ if verdict.is_some_and(|it| !it.passed()) => Error::refused(
             ErrorCode::VerificationFailed,
             "the merged files do not pass verification, and were kept",

@@ -92,6 +92,13 @@ impl<'a> Checkpoints<'a> {
         })
     }
 
+    /// For a store that is thrown away after a crash or a failed write: contents are not synced.
+    #[must_use]
+    pub fn temporary(mut self) -> Self {
+        self.objects.is_temporary = true;
+        self
+    }
+
     /// Stores the tree as it is, with all that `also` has. Unless a checkpoint names it, it lasts until the next pruning.
     pub fn present(&mut self, also: Option<ObjectId>) -> Result<ObjectId, Error> {
         self.present_with(also, &BTreeSet::new())

@@ -40,6 +40,8 @@ pub(crate) struct Objects {
     dir: PathBuf,
     /// Written and not yet committed.
     staged: HashSet<ObjectId>,
+    /// Nothing reads the store after a crash, so objects get their names at once.
+    pub(crate) is_temporary: bool,
 }
 
 impl Objects {
@@ -47,6 +49,7 @@ impl Objects {
         Self {
             dir,
             staged: HashSet::new(),
+            is_temporary: false,
         }
     }
 
@@ -57,9 +60,13 @@ impl Objects {
     pub(crate) fn put(&mut self, bytes: &[u8]) -> Result<ObjectId, Error> {
         let id = ObjectId::of(bytes);
         if !self.staged.contains(&id) && !self.path(id).exists() {
-            let path = self.staged_path(id);
+            let path = if self.is_temporary {
+                self.path(id)
+            } else {
+                self.staged_path(id)
+            };
             fs::write(&path, bytes).at(&path)?;
-            self.staged.insert(id);
+            self.staged.extend((!self.is_temporary).then_some(id));
         }
         Ok(id)
     }

@@ -126,7 +126,7 @@ impl UncommittedChanges {
         }
     }
 
-    /// Sends only the texts that the node asks for, so files that the policy closes never leave this machine.
+    /// Sends the texts of `wanted` and those that the node asks for, so files that the policy closes never leave this machine.
     ///
     /// # Errors
     /// What the cluster refused; too many changes.
@@ -134,13 +134,13 @@ impl UncommittedChanges {
         &self,
         client: &Client,
         mut request: ReportFootprintRequest,
+        mut wanted: BTreeSet<String>,
     ) -> Result<ConflictReport, Error> {
         let texts = self
             .files
             .values()
             .flat_map(|it| it.before.iter().chain(&it.after));
         check_size(self.files.len(), texts.map(String::len).sum())?;
-        let mut wanted = BTreeSet::new();
         for _ in 0..ROUNDS_MAX {
             request.files = Vec::from_iter(self.files.values().map(|it| {
                 if wanted.contains(&it.path) {

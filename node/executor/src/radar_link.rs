@@ -213,9 +213,11 @@ impl FootprintReporter {
             .map_err(|it| it.clone())?;
         changes.apply(written);
         let mut with_plan = changes.clone();
+        // these have passed the policy, and sending them at once saves a round trip
+        let new = planned.iter().map(|it| it.path.clone()).collect();
         with_plan.apply(planned);
         with_plan
-            .report(&self.client, self.request.clone())
+            .report(&self.client, self.request.clone(), new)
             .await
             .map_err(words)
     }

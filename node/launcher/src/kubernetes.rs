@@ -14,6 +14,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 const ANSWER_WITHIN: Option<Duration> = Some(Duration::from_secs(10));
+const CONNECT_WITHIN: Duration = Duration::from_secs(1);
 
 pub(crate) struct JobWorkers {
     client: kube::Client,
@@ -123,7 +124,7 @@ impl Launcher for JobWorkers {
         (launch.is_pod, launch.directory) = (true, "/work".into());
         launch.toolchain = blake3::hash(template.to_string().as_bytes()).to_string();
         if let Some(closed) = self.config.closed_address.as_ref().filter(|_| runs_tools) {
-            launch.closed_address = Some(resolve(closed).await?);
+            launch.closed_address = Some(listening(closed).await?);
         }
         let endpoint = url::Url::parse(&launch.endpoint)
             .map_err(|error| format!("workers.endpoint: {error}"))?;
@@ -174,6 +175,25 @@ impl Launcher for JobWorkers {
             deleted => deleted.map(drop).map_err(cause),
         }
     }
+}
+
+/// That a pod cannot connect proves something only where the node can.
+pub(crate) async fn listening(address: &str) -> Result<SocketAddr, String> {
+    let failed = |cause: &dyn std::fmt::Display| {
+        format!("the node cannot connect to workers.closed_address, {address}: {cause}")
+    };
+    let mut cause = std::io::ErrorKind::TimedOut.into();
+    for found in tokio::net::lookup_host(address)
+        .await
+        .map_err(|it| failed(&it))?
+    {
+        match tokio::time::timeout(CONNECT_WITHIN, tokio::net::TcpStream::connect(found)).await {
+            Ok(Ok(_)) => return Ok(found),
+            Ok(Err(error)) => cause = error,
+            Err(_) => {}
+        }
+    }
+    Err(failed(&cause))
 }
 
 async fn resolve(address: &str) -> Result<SocketAddr, String> {

@@ -141,3 +141,19 @@ fn a_pool_is_chosen_by_name_or_by_the_minor_version() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_closed_address_where_nothing_listens_is_refused() {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let address = socket.local_addr().unwrap();
+    let check = async || crate::kubernetes::listening(&address.to_string()).await;
+    assert!(
+        check()
+            .await
+            .unwrap_err()
+            .contains("workers.closed_address")
+    );
+    let _listener = socket.listen(1).unwrap();
+    assert_eq!(check().await, Ok(address));
+}

@@ -5,9 +5,11 @@ use aiex_client::{Backoff, Client};
 use aiex_contract::background::{BackgroundChange, BackgroundStatus, WorkerNews};
 use aiex_executor::Error;
 use aiex_proto::v1::{GetPackRequest, ShowWorkerRequest, UpdateWorkerRequest, WorkerStatus};
+use futures_util::stream::{self, StreamExt as _};
 use std::time::{Duration, Instant};
 
 const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const DOWNLOADS_AT_ONCE: usize = 4;
 
 #[derive(Clone)]
 pub struct WorkerLink {
@@ -79,29 +81,42 @@ impl WorkerLink {
     }
 
     /// Gives the tree that was sent and the newest one, both checked.
+    ///
+    /// The newest packs come first, in batches of doubling size, because the sender still has the oldest.
     pub async fn download(
         &self,
         store: &mut Checkpoints<'_>,
         status: &BackgroundStatus,
     ) -> Result<[ObjectId; 2], Error> {
-        for &seq in &status.state.packs {
-            store.unpack(
-                &patiently(|| {
-                    self.client.get_pack(GetPackRequest {
-                        session_id: self.session_id.clone(),
-                        seq,
-                    })
-                })
-                .await?
-                .pack,
-            )?;
-        }
         let work = status.work().cloned().unwrap_or_default();
         let trees = [tree_id(&work.request.tree)?, tree_id(&work.tree)?];
-        trees
-            .iter()
-            .try_for_each(|tree| store.check_received(*tree))?;
-        Ok(trees)
+        let (mut older, mut count) = (status.state.packs.as_slice(), 1_usize);
+        loop {
+            match trees
+                .iter()
+                .rev()
+                .try_for_each(|tree| store.check_received(*tree))
+            {
+                Err(_) if !older.is_empty() => {}
+                checked => return Ok(checked.map(|()| trees)?),
+            }
+            let batch;
+            (older, batch) = older.split_at(older.len().saturating_sub(count));
+            count *= 2;
+            let mut packs = stream::iter(batch)
+                .map(|&seq| {
+                    patiently(move || {
+                        self.client.get_pack(GetPackRequest {
+                            session_id: self.session_id.clone(),
+                            seq,
+                        })
+                    })
+                })
+                .buffer_unordered(DOWNLOADS_AT_ONCE);
+            while let Some(reply) = packs.next().await {
+                store.unpack(&reply?.pack)?;
+            }
+        }
     }
 }
 

@@ -1,11 +1,12 @@
 //! Archives in the cluster's seed cache: parts under their hashes, and under each name the list of those.
 
 use crate::archive;
-use crate::link::{WorkerLink, patiently};
+use crate::link::{DOWNLOADS_AT_ONCE, WorkerLink, patiently};
 use aiex_contract::ErrorCode;
 use aiex_contract::background::SEED_PART_BYTES;
 use aiex_executor::Error;
 use aiex_proto::v1::{GetSeedRequest, PutSeedRequest};
+use futures_util::stream::{self, StreamExt as _};
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -55,8 +56,12 @@ impl WorkerLink {
         };
         let failed = |error| Error::file("unpack a seed in", into.unwrap_or(Path::new(".")), error);
         let mut file = tempfile::tempfile().map_err(failed)?;
-        for hash in String::from_utf8_lossy(&list).lines() {
-            let Some(part) = self.get_part(hash, into.is_none()).await? else {
+        let list = String::from_utf8_lossy(&list);
+        let mut parts = stream::iter(list.lines())
+            .map(|hash| self.get_part(hash, into.is_none()))
+            .buffered(DOWNLOADS_AT_ONCE);
+        while let Some(part) = parts.next().await {
+            let Some(part) = part? else {
                 return Ok(false);
             };
             file.write_all(&part).map_err(failed)?;

@@ -16,13 +16,12 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::time::Duration;
 
-const ON_A_WORKER: &str = "\n[This runs on a new worker. The project's files are as you left them. There is no Git repository, and ignored files, database rows and background commands from before are gone.]\n";
+const ON_A_WORKER: &str = "\n[This runs on a new worker. The project's files are as you left them. There is no Git repository, and ignored files and background commands from before are gone.]\n";
+const IN_A_POD: &str = "[A database on localhost is new, too, and has no rows from before.]\n";
 /// A network plugin may need a moment to apply the policy to a new pod.
 const CLOSED_PORT_TRIES: u32 = 10;
 const CLOSED_PORT_PAUSE: Duration = Duration::from_millis(300);
 const LOST_NAMED_MAX: usize = 100;
-/// Shorter values are not looked for in outputs.
-const SECRET_BYTES_MIN: usize = 8;
 
 struct WorkerFrontend<'r> {
     run: &'r WorkerRun,
@@ -176,11 +175,18 @@ impl Frontend for WorkerFrontend<'_> {
     }
 
     async fn before_outcome(&mut self, outcome: &mut ToolOutcome) -> Result<Option<String>, Error> {
-        if outcome.changes.is_empty() && outcome.accesses.iter().all(|it| it.operation != "execute")
-        {
+        let may_have_written = !outcome.changes.is_empty()
+            || outcome.accesses.iter().any(|it| it.operation == "execute");
+        // not in a file that was read, which the model may write back
+        if may_have_written || outcome.accesses.is_empty() {
+            let steps = outcome.verdict.iter_mut().flat_map(|it| &mut it.steps);
+            for text in steps.map(|it| &mut it.detail).chain([&mut outcome.output]) {
+                *text = self.run.without_variables(text);
+            }
+        }
+        if !may_have_written {
             return Ok(None);
         }
-        self.hide_variables(outcome);
         let (mut store, rules) = (
             self.run.store()?,
             self.run.latest.borrow().restrictions.clone(),
@@ -219,32 +225,11 @@ impl Frontend for WorkerFrontend<'_> {
             outcome.output += &remarks;
             if !std::mem::replace(&mut self.is_announced, true) {
                 outcome.output += ON_A_WORKER;
-            }
-        }
-        Ok(Some(tree.into()))
-    }
-}
-
-impl WorkerFrontend<'_> {
-    /// A pool's variables may be secrets that the session's readers do not have.
-    fn hide_variables(&self, outcome: &mut ToolOutcome) {
-        let details = outcome
-            .verdict
-            .iter_mut()
-            .flat_map(|it| &mut it.steps)
-            .map(|it| &mut it.detail);
-        for text in details.chain([&mut outcome.output]) {
-            for name in &self.run.launch.variables {
-                if let Some(value) = self
-                    .run
-                    .variables
-                    .0
-                    .get(name)
-                    .filter(|it| it.len() >= SECRET_BYTES_MIN)
-                {
-                    *text = text.replace(value, &format!("[{name}]"));
+                if self.run.launch.is_pod {
+                    outcome.output += IN_A_POD;
                 }
             }
         }
+        Ok(Some(tree.into()))
     }
 }

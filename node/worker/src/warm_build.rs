@@ -18,6 +18,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// Below the worker's directory.
 const BUILD: &str = "state/tools/sandbox/build";
+/// Has the compiled scripts of the project's VM, which take longer to compile than a warm project.
+const HOME: &str = "state/tools/sandbox/home";
 const DEPS: &str = "tree/deps";
 const SIGNATURES: &str = "dependencies.json";
 const TIMES: &str = "times.json";
@@ -26,7 +28,7 @@ const WARM_COMPILE_MAX: Duration = Duration::from_secs(15);
 
 /// What was found in the seed cache.
 pub(crate) struct FoundSeed {
-    /// The best first: at this path, with these dependencies, any.
+    /// The best first: at this path and version, with these dependencies, any.
     names: [String; 3],
     used: Option<usize>,
     has_dependencies: bool,
@@ -43,7 +45,7 @@ impl WorkerRun {
             self.status.restrictions.unreadable
         ]);
         let names = [
-            json!([kind, wanted, lock, top]),
+            json!([kind, wanted, lock, top, env!("CARGO_PKG_VERSION")]),
             json!([kind, wanted, lock]),
             json!([kind]),
         ]
@@ -66,7 +68,9 @@ impl WorkerRun {
                     .await?);
         self.store()?.export(tree, &self.trees.root)?;
         file_times::restore(&self.trees.root, &seed.join(TIMES)).map_err(failed)?;
-        move_in(&seed, BUILD, &top.join(BUILD)).map_err(failed)?;
+        for part in [BUILD, HOME] {
+            move_in(&seed, part, &top.join(part)).map_err(failed)?;
+        }
         if wanted.is_empty() && known.is_empty() {
             move_in(&seed, DEPS, &top.join(DEPS)).map_err(failed)?;
         }
@@ -126,6 +130,7 @@ impl WorkerRun {
         let (is_built, said) = executor
             .compile_ahead(&rules)
             .map_err(|it| unfit(&it.to_string()))?;
+        let said = self.without_variables(&said);
         if let Some(line) = said
             .lines()
             .find(|it| !is_built && it.contains("it supports only Elixir"))
@@ -187,7 +192,7 @@ impl WorkerRun {
         );
         // after a change by the model, its next check says what is missing
         if outcome.status != ToolStatus::Ok && self.work.tree == self.work.request.tree {
-            let said = outcome.output.trim();
+            let said = self.without_variables(outcome.output.trim());
             let cause = format!(
                 "mix deps.get failed on the worker: {}",
                 &said[said.ceil_char_boundary(said.len().saturating_sub(600))..]
@@ -211,15 +216,14 @@ impl WorkerRun {
         )
         .and_then(|()| file_times::record(&self.trees.root, &top.join(TIMES)))
         .map_err(|error| Error::file("write in", top, error))?;
-        self.link
-            .put_seed(
-                names,
-                top,
-                &[SIGNATURES, TIMES, DEPS, BUILD]
-                    .map(|it| archive::list(top, Path::new(it)))
-                    .concat(),
-            )
-            .await
+        let mut paths = archive::list(top, Path::new(HOME));
+        paths.retain(|it| it.to_string_lossy().contains("-aiex.exs-"));
+        paths.extend(
+            [SIGNATURES, TIMES, DEPS, BUILD]
+                .into_iter()
+                .flat_map(|it| archive::list(top, Path::new(it))),
+        );
+        self.link.put_seed(names, top, &paths).await
     }
 }
 

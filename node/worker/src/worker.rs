@@ -16,6 +16,9 @@ use serde::Deserialize;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+/// Shorter values are not looked for in outputs.
+const SECRET_BYTES_MIN: usize = 8;
+
 pub(crate) struct WorkerRun {
     pub(crate) launch: WorkerLaunch,
     pub(crate) link: WorkerLink,
@@ -134,7 +137,21 @@ impl WorkerRun {
     }
 
     pub(crate) fn store(&self) -> Result<Checkpoints<'_>, Error> {
-        Ok(Checkpoints::open(&self.trees, now_unix_ms())?)
+        Ok(Checkpoints::open(&self.trees, now_unix_ms())?.temporary())
+    }
+
+    /// A pool's variables may be secrets that the session's readers do not have.
+    pub(crate) fn without_variables(&self, text: &str) -> String {
+        let values = self
+            .launch
+            .variables
+            .iter()
+            .filter_map(|name| self.variables.0.get_key_value(name));
+        values
+            .filter(|(_, value)| value.len() >= SECRET_BYTES_MIN)
+            .fold(text.to_owned(), |text, (name, value)| {
+                text.replace(value, &format!("[{name}]"))
+            })
     }
 
     pub(crate) fn limits(&self) -> Result<ProjectLimits, Error> {

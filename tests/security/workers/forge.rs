@@ -204,6 +204,9 @@ fn a_task_over_http_is_made_once_streams_and_calls_its_webhook() -> Result<()> {
         &company.admin.clone().with_token(Some(&token)),
         "--approve-each work",
     )?;
-    assert_has(&curl(&format!("/{other}"), &["-X", "DELETE"])?, "cancelled");
+    assert_has(
+        &curl(&format!("/{other}"), &["-X", "DELETE"])?,
+        r#""state":"cancelled""#,
+    );
     Ok(())
 }

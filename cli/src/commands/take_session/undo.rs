@@ -87,6 +87,7 @@ pub(crate) fn run(
         invocation.call(async |client| {
             leave_note(&client, id, "I took back the worker's changes.".to_owned()).await
         })?;
+        crate::commands::show_conflicts::warn(invocation, &invocation.workplace()?);
         telling = Telling::Done;
     }
     let document = planned

@@ -27,6 +27,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const ROUND: Duration = Duration::from_millis(500);
+const IDLE_ROUND: Duration = Duration::from_secs(3_600);
 const EVICT_EVERY: Duration = Duration::from_secs(3_600);
 /// A worker reports every second; its launcher is asked when it has missed one.
 const LATE_MS: u64 = 1_500;
@@ -36,10 +37,23 @@ const NOTHING_LOST: &str = "the files are kept: once this is fixed, go on with a
 
 /// Never ends by itself. Without rows it only waits for the registry to change.
 pub(crate) async fn supervise(services: Arc<Services>) {
+    tokio::join!(supervise_rows(&services), evict_seeds(&services));
+}
+
+/// Also after workers were turned off.
+async fn evict_seeds(services: &Services) {
+    loop {
+        let seeds = services.workers.seeds.clone();
+        computing(move || seeds.evict()).await.ok();
+        tokio::time::sleep(EVICT_EVERY).await;
+    }
+}
+
+async fn supervise_rows(services: &Services) {
     let Some(launcher) = services.workers.launcher.as_deref() else {
         return;
     };
-    let (mut seen, mut served, mut evicted) = (0, Vec::new(), Instant::now());
+    let (mut seen, mut served) = (0, Vec::new());
     // a slow step of one session does not hold up the others
     let (mut steps, mut in_hand) = (FuturesUnordered::<BoxFuture<'_, _>>::new(), BTreeSet::new());
     loop {
@@ -48,8 +62,8 @@ pub(crate) async fn supervise(services: Arc<Services>) {
             .registry_list_local(NAMESPACE)
             .await
             .is_ok_and(|it| it.is_empty());
-        if !is_idle && let Ok(all) = admit(&services, &mut served).await {
-            let (all, services) = (Arc::new(all), &*services);
+        if !is_idle && let Ok(all) = admit(services, &mut served).await {
+            let all = Arc::new(all);
             for stored in all.iter().filter(|it| {
                 services
                     .peers
@@ -69,12 +83,7 @@ pub(crate) async fn supervise(services: Arc<Services>) {
                 );
             }
         }
-        if evicted.elapsed() >= EVICT_EVERY {
-            let seeds = services.workers.seeds.clone();
-            computing(move || seeds.evict()).await.ok();
-            evicted = Instant::now();
-        }
-        let until = Instant::now() + if is_idle { EVICT_EVERY } else { ROUND };
+        let until = Instant::now() + if is_idle { IDLE_ROUND } else { ROUND };
         loop {
             tokio::select! {
                 Some((session, stepped)) = steps.next() => {

@@ -105,6 +105,7 @@ pub enum BackgroundPhase {
     Recalled,
     Done,
     Failed,
+    Cancelled,
 }
 
 impl BackgroundPhase {
@@ -112,7 +113,7 @@ impl BackgroundPhase {
     pub const fn is_at_rest(self) -> bool {
         matches!(
             self,
-            Self::Local | Self::Recalled | Self::Done | Self::Failed
+            Self::Local | Self::Recalled | Self::Done | Self::Failed | Self::Cancelled
         )
     }
 }

@@ -111,7 +111,7 @@ impl State {
                 "see: aiex list approvals",
             ),
             (.., Some(TurnEnd::Failed { message, hint, .. })) => told(Phase::Failed, message, hint),
-            (.., Some(TurnEnd::Cancelled { reason })) => told(Phase::Failed, reason, GO_ON),
+            (.., Some(TurnEnd::Cancelled { reason })) => told(Phase::Cancelled, reason, GO_ON),
             (.., Some(TurnEnd::LimitReached { limit })) => told(
                 Phase::Failed,
                 &format!("the turn reached its limit of {limit}"),
