@@ -18,17 +18,22 @@ const SIGNS: [char; 9] = ['!', '@', '#', '%', '^', '&', '*', '~', '|'];
 pub(crate) fn find(text: &str, keep: &mut dyn FnMut(&str)) {
     // whether each has a public label anywhere in the text
     let (mut end, mut finds) = (0, BTreeMap::new());
+    let unpadded = text.trim_end_matches('=');
     for bytes in text.as_bytes().split(is_separator) {
         let mut start = end;
         end += bytes.len() + 1;
-        // a whole text of one word is a field of the request, such as a call's id
-        if !WORD_BYTES.contains(&bytes.len()) || bytes.len() == text.len() {
+        // a whole text of one word is a field of the request, such as a call's id or an image
+        if !WORD_BYTES.contains(&bytes.len()) || bytes.len() == unpadded.len() {
             continue;
         }
         // the letter of an escape such as `\n`
         start += usize::from(text[..start].ends_with('\\'));
-        let (before, word) = (&text[..start], &text[start..end - 1]);
-        if is_secret(word, before.ends_with(['"', '\''])) {
+        let (before, mut word) = (&text[..start], &text[start..end - 1]);
+        // in `a=VALUE&b=`, the next parameter of a query
+        if before.ends_with('=') && text[end - 1..].starts_with('=') {
+            word = word.rsplit_once('&').map_or(word, |it| it.0);
+        }
+        if WORD_BYTES.contains(&word.len()) && is_secret(word, before.ends_with(['"', '\''])) {
             *finds.entry(word).or_insert(false) |=
                 before.ends_with("base64,") || is_public_label(label(before));
             if finds.len() == FINDS_MAX {
