@@ -103,7 +103,7 @@ tests:
       - {alertname: AiexProviderFailing, eval_time: 25m}
   - interval: 1m
     input_series:
-      - {series: 'aiex_rpc_seconds_count{job="aiex",code="unauthenticated"}', values: 0+2x90}
+      - {series: 'aiex_rpc_seconds_count{job="aiex",method="List",code="unauthenticated"}', values: 0+2x90}
       - {series: 'aiex_gateway_refused_callers_total{job="aiex",code="unauthenticated"}', values: 0+0x30 28+28x25 728+0x30}
       - {series: 'aiex_rpc_seconds_count{job="aiex",code="ok"}', values: 0+99x90}
     alert_rule_test:
