@@ -32,14 +32,10 @@ pub struct LogFilter(Arc<dyn Fn(EnvFilter) + Send + Sync>);
 impl LogFilter {
     /// Takes directives as in [`Config::log_filter`].
     pub fn set(&self, directives: &str) -> Result<(), Error> {
-        // A mistyped level is read as a module's name, which silences all others.
-        if directives.chars().all(char::is_alphabetic)
-            && directives != "aiex"
-            && let Err(error) = directives.parse::<LevelFilter>()
-        {
+        if let Some(reason) = mistyped_level(directives) {
             return Err(Error::Filter {
                 setting: "log_filter",
-                reason: error.to_string(),
+                reason,
             });
         }
         filter("log_filter", LOG_QUIETED, directives).map(&*self.0)
@@ -103,7 +99,10 @@ pub(crate) struct Built {
 
 pub(crate) fn build(config: &Config, process: &Process, sink: Sink) -> Result<Built, Error> {
     let runtime = Handle::try_current().map_err(|_| Error::NoRuntime)?;
-    let log_filter = filter("log_filter", LOG_QUIETED, &config.log_filter)?;
+    // Not refused: earlier releases start with it.
+    let mistake = mistyped_level(&config.log_filter);
+    let directives = mistake.as_ref().map_or(&*config.log_filter, |_| "info");
+    let log_filter = filter("log_filter", LOG_QUIETED, directives)?;
     let trace_filter = filter("trace_filter", TRACE_SILENCED, &config.trace_filter)?;
     let (recorder, metrics) = prometheus::recorder(&process.node)?;
     let provider = traces::provider(config, process)?;
@@ -142,6 +141,11 @@ pub(crate) fn build(config: &Config, process: &Process, sink: Sink) -> Result<Bu
         }
     };
 
+    if let Some(reason) = mistake {
+        tracing::dispatcher::with_default(&dispatch, || {
+            tracing::warn!(reason, "telemetry.log_filter is not a level; using info");
+        });
+    }
     let upkeep = Upkeep::start(&runtime, metrics.clone(), lines);
     let guard = Guard {
         log_filter,
@@ -154,6 +158,14 @@ pub(crate) fn build(config: &Config, process: &Process, sink: Sink) -> Result<Bu
         recorder,
         guard,
     })
+}
+
+/// Such a word would be read as a module's name, which silences all others.
+fn mistyped_level(directives: &str) -> Option<String> {
+    let error = directives.parse::<LevelFilter>().err()?;
+    let is_module =
+        directives == "aiex" || LOG_QUIETED.split([',', '=']).any(|it| it == directives);
+    (directives.chars().all(char::is_alphabetic) && !is_module).then(|| error.to_string())
 }
 
 /// The operator's directives come last, so they win over the defaults.

@@ -71,6 +71,20 @@ async fn a_line_carries_the_ids_of_the_spans_around_it() {
 }
 
 #[tokio::test]
+async fn a_mistyped_level_is_reported_and_silences_nothing() {
+    let (built, lines) = built(&Config {
+        log_filter: "warning".into(),
+        ..Config::default()
+    });
+    tracing::dispatcher::with_default(&built.dispatch, || info!("shown"));
+    let log = lines.lock().unwrap().concat();
+    assert!(
+        log.contains("is not a level") && log.contains("shown"),
+        "{log}"
+    );
+}
+
+#[tokio::test]
 async fn ids_survive_a_filter_that_hides_the_span_and_an_await() {
     let config = Config {
         log_filter: "warn".into(),
