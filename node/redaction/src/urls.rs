@@ -33,7 +33,14 @@ fn split(url: &str) -> Option<(&str, &str, &str)> {
             .find(['/', '\''])
             .map_or(url.len(), |it| from + it)
     };
-    let (credentials, location) = url.split_at(url[..host_end(url.find('@')?)].rfind('@')?);
+    let mut at = url[..host_end(url.find('@')?)].rfind('@')?;
+    // a host has no capitals, so the password goes on
+    if url[at..host_end(at)].contains(char::is_uppercase)
+        && !is_template(&url[at + 1..host_end(at)])
+    {
+        at += url[at + 1..].find('@').map_or(0, |next| next + 1);
+    }
+    let (credentials, location) = url.split_at(at);
     let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
     let is_port = password
         .split_once(['/', '?', '\'', ','])

@@ -102,6 +102,8 @@ fn only_the_value_is_hidden() {
     for (before, secret, after) in [
         ("key: <<", numbers, ">>"),
         ("ecto://shop:", "a/b@c(d9Zq", "@db/shop?user=a@b"),
+        ("ecto://shop:", "p@Zk39/xQw7Lm", "@db.example/shop"),
+        ("DB=\"Server=db;Uid=sa;Pwd=", "LwuDAzsMmjIShZ", ";\""),
         ("ecto://shop:", "bluegiraffe", "@db/shop"),
         ("/hook?token=", "Zq81hTk0Wm52", "&page=2"),
         ("Uid=sa;Password=", "Zq81hTk0Wm52", ";Encrypt=yes"),
@@ -120,6 +122,14 @@ fn only_the_value_is_hidden() {
             found.hide(&text).unwrap(),
             format!("{before}{placeholder}{after}")
         );
+    }
+}
+
+/// Such as a small image, or sealed reasoning.
+#[test]
+fn a_field_of_base64_alone_stays() {
+    for draw in 0..DRAWS {
+        assert!(scan(&value("b", "field", draw)).is_none());
     }
 }
 
