@@ -43,7 +43,7 @@ mod undo;
 mod tests;
 
 pub use agent::{Agent, Dependencies, SESSIONS_AT_WORK_MAX, ShardOf};
-pub use aiex_tool_calls::is_tool;
+pub use aiex_tool_calls::{is_tool, specs as tool_specs};
 pub use attachment::{Attachment, AttachmentSender};
 pub use client_frames::{
     AttachmentId, DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, PresentClient, Prompt,

@@ -147,7 +147,7 @@ async fn known(services: &Services, kind: NameKind) -> Result<BTreeSet<String>, 
     })
 }
 
-fn nearest<'a>(name: &str, known: &'a BTreeSet<String>) -> Option<&'a String> {
+pub(crate) fn nearest<'a>(name: &str, known: &'a BTreeSet<String>) -> Option<&'a String> {
     let name = name.to_lowercase();
     let similarity = |other: &str| {
         if other.ends_with(&format!("/{name}")) || strsim::osa_distance(&name, other) == 1 {

@@ -217,7 +217,16 @@ fn checked(source: &str) -> Result<TeamPolicy, Refusal> {
         .unknown_tools(|name| aiex_agent::is_tool(name) || code_tools::is_tool(name))
         .first()
     {
-        Some(name) => Err(unusable(format!("there is no tool {name:?}"))),
+        Some(name) => {
+            let known = aiex_agent::tool_specs()
+                .iter()
+                .map(|it| it.name.to_owned())
+                .collect();
+            let hint = crate::unknown_names::nearest(name, &known)
+                .map(|near| format!("; did you mean {near:?}?"))
+                .unwrap_or_default();
+            Err(unusable(format!("there is no tool {name:?}{hint}")))
+        }
         None => Ok(policy),
     }
 }
@@ -275,5 +284,15 @@ fn to_wire(
         set_by,
         set_unix_ms,
         node_rules: ApprovalSetting::as_policy(settings),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_unknown_tool_is_refused_with_the_nearest() {
+        let policy = "rule = [{name = 'a', effect = 'deny', action = 'tool', on = ['run_comand']}]";
+        let refusal = tonic::Status::from(super::checked(policy).unwrap_err());
+        assert!(refusal.message().contains("\"run_command\""), "{refusal}");
     }
 }
