@@ -95,16 +95,17 @@ const DIALECTS: [(Dialect, &str); 4] = [
         "/v1beta/models/over-gemini:generateContent",
     ),
 ];
-/// About half of what a round's requests would cost.
+/// Less than what a round's requests would cost.
 const DOLLARS_A_ROUND: u64 = 150;
 const REQUESTS_A_ROUND: u64 = 500;
+const CALLERS: u64 = 20;
 
-/// Sends one dialect's share of a round, and counts the calls that the budget had no room for.
-fn send_generated(world: &World, (dialect, path): (Dialect, &str), round: u64) -> Result<u64> {
+/// Sends one caller's share of a round, and counts the calls that the budget had no room for.
+fn send_generated(world: &World, (dialect, path): (Dialect, &str), seed: u64) -> Result<u64> {
     let headers = format!("authorization: Bearer {}\r\n", world.node.token()?);
     let (mut client, mut dice, mut refused) =
-        (Client::connect(&world.node.address)?, Dice(round), 0);
-    for _ in 0..REQUESTS_A_ROUND / DIALECTS.len() as u64 {
+        (Client::connect(&world.node.address)?, Dice(seed), 0);
+    for _ in 0..REQUESTS_A_ROUND / CALLERS {
         let body = priced::request(dialect, &format!("over-{}", dialect.name()), &mut dice)?;
         let answer = client.ask(path, &headers, body.as_bytes())?;
         ensure!(
@@ -134,7 +135,12 @@ fn generated_requests_stay_within_a_money_budget_by_the_providers_bill() -> Resu
         let dollars = round * DOLLARS_A_ROUND;
         world.aiex(&format!("create budget money {dollars} --per month"))?;
         let refused: u64 = std::thread::scope(|scope| {
-            let callers = DIALECTS.map(|it| scope.spawn(move || send_generated(world, it, round)));
+            let callers: Vec<_> = (0..CALLERS)
+                .zip(DIALECTS.into_iter().cycle())
+                .map(|(caller, it)| {
+                    scope.spawn(move || send_generated(world, it, round * CALLERS + caller))
+                })
+                .collect();
             callers
                 .into_iter()
                 .map(|it| it.join().unwrap())
