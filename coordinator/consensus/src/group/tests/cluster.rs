@@ -268,7 +268,14 @@ impl Cluster {
 
     pub(super) async fn membership(&self, id: GroupId) -> GroupMembership {
         let leader = self.leader(id, None).await;
-        self.nodes[&leader].group(id).membership()
+        let group = self.nodes[&leader].group(id);
+        // It is read from the metrics, which follow an acknowledgement.
+        let applied = *group.applied().borrow();
+        let wait = group.raft.wait(Some(LIMIT));
+        wait.applied_index_at_least(Some(applied), "metrics")
+            .await
+            .unwrap();
+        group.membership()
     }
 
     pub(super) async fn stop(self) {

@@ -186,7 +186,7 @@ async fn a_group_of_one_grows_to_three_and_the_first_may_leave() {
     let first = cluster.nodes[&NodeId(1)].group(A);
     let before = first.membership();
     for id in [NodeId(2), NodeId(3)] {
-        let seen = first.membership().version;
+        let seen = cluster.membership(A).await.version;
         let address = cluster.nodes[&id].link.address().to_string();
         first.add_learner(seen, id, address).await.unwrap();
     }
@@ -197,7 +197,7 @@ async fn a_group_of_one_grows_to_three_and_the_first_may_leave() {
         matches!(services, Err(Error::MembershipChanged)),
         "{services:?}"
     );
-    let seen = first.membership();
+    let seen = cluster.membership(A).await;
     assert_eq!(seen.learners, BTreeSet::from([2, 3].map(NodeId)));
     first.change_voters(seen.version, &voters).await.unwrap();
     let grown = cluster.membership(A).await;
@@ -209,7 +209,7 @@ async fn a_group_of_one_grows_to_three_and_the_first_may_leave() {
     let fewer = BTreeSet::from([2, 3].map(NodeId));
     let seen = second.membership().version;
     second.change_voters(seen, &fewer).await.unwrap();
-    let shrunk = second.membership();
+    let shrunk = cluster.membership(A).await;
     assert_eq!((shrunk.voters, shrunk.learners), (fewer, BTreeSet::new()));
     assert_eq!(add(second, "k").await.unwrap(), 6);
     cluster.stop().await;
