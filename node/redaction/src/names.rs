@@ -113,7 +113,7 @@ fn evidence(name: &str) -> Option<NameEvidence> {
     }
     let mut evidence = None;
     // `--cookie` and `COOKIE` are settings, while `cookie` is any variable
-    let is_setting = name.starts_with('-') || matches!(name, "COOKIE" | "AUTH" | "Pwd");
+    let is_setting = name.starts_with('-') || matches!(name, "COOKIE" | "AUTH");
     let mut previous = is_setting.then_some(Other);
     for role in words(name).map(role) {
         evidence = match (previous, role) {

@@ -79,13 +79,15 @@ pub(crate) const PASSWORD: &str = "password";
 const KEY_LINE: &str = r"(?:^|[ \t\n:]|\\[nt])([A-Za-z0-9+/]{64,76})(?:\r|\\|(?m:$))";
 
 /// Passwords that have a fixed place instead of a name. Each begins with literals, which are searched quickly.
-const PLACES: [&str; 11] = [
+const PLACES: [&str; 12] = [
     // a signed token or session cookie of Phoenix
     r"SFMyNTY\.([A-Za-z0-9_.-]{30,})",
     r"/(?:reset[_-]password|log[_-]in|confirm|confirm[_-]email)/([A-Za-z0-9_-]{32,})",
     r#"uthorization[\\"']*[:,] [\\"']*[A-Z][A-Za-z-]+ ([A-Za-z0-9._~+/=-]{20,})"#,
     r#"AKIA[A-Z2-7]{16}[\\"',: ]+([A-Za-z0-9+/=]{40,})"#,
     r#"echo (?:-n )?[\\"']*([!#-&(-\[\]-~]{8,})[\\"']* (?:\| [a-z ]*(?:login|secret)|> [!-~]*cookie)"#,
+    // an ODBC connection string
+    r";(?:PWD|[Pp]wd)=([A-Za-z0-9][!#-&(-:<-\[\]-_a-~]{7,})",
     // .pgpass
     r":5432:[a-z0-9_*-]+:[a-z0-9_*-]+:([!#-&(-\[\]-~]{8,})",
     r"(?:Bearer|Basic) ([A-Za-z0-9._~+/=-]{16,})",

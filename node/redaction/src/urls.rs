@@ -34,11 +34,15 @@ fn split(url: &str) -> Option<(&str, &str, &str)> {
             .map_or(url.len(), |it| from + it)
     };
     let mut at = url[..host_end(url.find('@')?)].rfind('@')?;
-    // a host has no capitals, so the password goes on
-    if url[at..host_end(at)].contains(char::is_uppercase)
-        && !is_template(&url[at + 1..host_end(at)])
+    // in `user:p@Zk39/xQ@db`, what looks like a host with capitals is more of the password
+    if let Some((next, _)) = url[at + 1..].split_once('@')
+        && url[..at].contains(':')
+        && url[at..host_end(at)].contains(char::is_uppercase)
+        && next
+            .bytes()
+            .all(|it| it.is_ascii_alphanumeric() || b"+/".contains(&it))
     {
-        at += url[at + 1..].find('@').map_or(0, |next| next + 1);
+        at += next.len() + 1;
     }
     let (credentials, location) = url.split_at(at);
     let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));

@@ -104,6 +104,7 @@ fn only_the_value_is_hidden() {
         ("ecto://shop:", "a/b@c(d9Zq", "@db/shop?user=a@b"),
         ("ecto://shop:", "p@Zk39/xQw7Lm", "@db.example/shop"),
         ("DB=\"Server=db;Uid=sa;Pwd=", "LwuDAzsMmjIShZ", ";\""),
+        ("https://ci:", "bluegiraffe", "@Git.Example.com/tax@v1"),
         ("ecto://shop:", "bluegiraffe", "@db/shop"),
         ("/hook?token=", "Zq81hTk0Wm52", "&page=2"),
         ("Uid=sa;Password=", "Zq81hTk0Wm52", ";Encrypt=yes"),
