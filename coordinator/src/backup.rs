@@ -210,7 +210,7 @@ async fn write_state(
             Some(keys) => pages.send_changes(group, &keys)?,
             None => {
                 if after.flatten().is_some() {
-                    tracing::info!(%group, "the replica does not have all changes since the last backup, so this increment contains its full state");
+                    tracing::info!(%group, "the replica does not have all changes since the last backup, so this incremental backup contains its full state");
                 }
                 pages.send_all(group)?;
             }
@@ -288,6 +288,6 @@ impl StatePages<'_> {
 
 fn not_taken() -> Error {
     Error::Unavailable {
-        reason: "the backup's receiver disconnected".to_owned(),
+        reason: "the client receiving the backup disconnected".to_owned(),
     }
 }

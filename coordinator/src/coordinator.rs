@@ -67,7 +67,7 @@ impl Coordinator {
         quota::refresh_limits(&local).await?;
         let background_tasks = spawn_background_tasks(&local, &config);
         let shards = local.table().shard_count();
-        tracing::info!(node = %local.node, cluster = %local.cluster, shards, "groups started");
+        tracing::info!(node = %local.node, cluster = %local.cluster, shards, "started this node's Raft groups");
         let handle = Handle::new(local);
         Ok((
             handle.clone(),

@@ -21,10 +21,12 @@ pub enum Error {
         reason: String,
     },
     /// The entry may or may not take effect. Retry with the same request id.
-    #[error("the outcome is not known because leadership changed; retry with the same request id")]
+    #[error(
+        "the write may or may not have been applied, because the Raft leader changed; retry with the same request id"
+    )]
     OutcomeUnknown,
     /// Too much is in flight; nothing was written.
-    #[error("the shard has {limit} bytes in flight already; retry in a moment")]
+    #[error("the shard already has {limit} bytes of pending writes; retry in a moment")]
     Overloaded {
         /// The limit in bytes.
         limit: usize,
@@ -40,7 +42,7 @@ pub enum Error {
         limit: usize,
     },
     /// A registry namespace is full; nothing was written.
-    #[error("registry namespace {namespace} is full ({limit} entries)")]
+    #[error("the cluster metadata registry namespace {namespace} is full ({limit} entries)")]
     RegistryFull {
         /// The namespace.
         namespace: String,
@@ -48,7 +50,7 @@ pub enum Error {
         limit: u64,
     },
     /// A registry entry has another version than expected; nothing was written.
-    #[error("the entry has version {}, not the expected one", match current { Some(v) => v.to_string(), None => "none (it is absent)".to_owned() })]
+    #[error("the cluster metadata entry was changed concurrently; its version is now {}", match current { Some(v) => v.to_string(), None => "none (it is absent)".to_owned() })]
     VersionMismatch {
         /// Its version, if it is there.
         current: Option<u64>,
@@ -60,7 +62,7 @@ pub enum Error {
         request_id: String,
     },
     /// No such blob.
-    #[error("blob {hash} is not stored here")]
+    #[error("blob {hash} is not stored on this node")]
     BlobMissing {
         /// Its address.
         hash: String,
@@ -73,7 +75,7 @@ pub enum Error {
     },
     /// Acknowledged data is missing or damaged: the node must not serve with this disk.
     #[error(
-        "this disk is quarantined: {reason}; restore the data directory or rejoin with an empty one"
+        "this disk is quarantined as damaged: {reason}; restore the data directory or rejoin with an empty one"
     )]
     Quarantined {
         /// What is missing.
@@ -106,7 +108,7 @@ pub enum Error {
         expected: u32,
     },
     /// An address cannot be listened on.
-    #[error("{address} cannot be used for peers: {reason}")]
+    #[error("{address} cannot be used for node-to-node connections: {reason}")]
     Port {
         /// The address.
         address: String,

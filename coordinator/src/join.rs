@@ -198,7 +198,9 @@ async fn ask_member_to_join(
 ) -> Result<JoinResponse, JoinRefusal> {
     if member == own {
         // All nodes may have the same list of members; this one cannot admit anybody yet.
-        return Err(JoinRefusal::Final("that is this node itself".to_owned()));
+        return Err(JoinRefusal::Final(
+            "the address to join is this node's own".to_owned(),
+        ));
     }
     let answer = ask_member(&settings.security, member, request, RESPONSE_TIMEOUT).await;
     let answer = answer.map_err(|error| match error {
@@ -219,7 +221,7 @@ async fn ask_member_to_join(
             Err(JoinRefusal::Retry(Error::from(refusal).to_string()))
         }
         _ => Err(JoinRefusal::Final(
-            "a response from an incompatible version".to_owned(),
+            "the other node sent a response from an incompatible version".to_owned(),
         )),
     }
 }

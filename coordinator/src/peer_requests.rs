@@ -26,8 +26,9 @@ pub(crate) struct PeerRequests {
 impl PeerRequestHandler for PeerRequests {
     fn handle(&self, from: Option<NodeId>, message: Bytes) -> HandlerFuture<'_> {
         Box::pin(async move {
-            let (request, value) = decode::<PeerRequest>(&message)
-                .ok_or_else(|| "the request is from a newer version".to_owned())?;
+            let (request, value) = decode::<PeerRequest>(&message).ok_or_else(|| {
+                "the request comes from a node that runs a newer Aiex version".to_owned()
+            })?;
             let local = self.local.upgrade();
             let local = local.ok_or_else(|| "the node is stopping".to_owned())?;
             let response = match (from, request) {
@@ -41,7 +42,9 @@ impl PeerRequestHandler for PeerRequests {
                         .map(|admitted| (PeerResponse::Admitted(Box::new(admitted)), Bytes::new()))
                 }
                 (Some(from), request) => handle(&local, from, request, value).await,
-                (None, _) => return Err("a node must be admitted first".to_owned()),
+                (None, _) => {
+                    return Err("the calling node has not been admitted to the cluster".to_owned());
+                }
             };
             let (head, value) = response.unwrap_or_else(|error| {
                 (PeerResponse::Refused(PeerError::from(error)), Bytes::new())
@@ -82,13 +85,13 @@ async fn handle(
 ) -> Result<(PeerResponse, Bytes), Error> {
     let group = |id: u16| {
         local.group(GroupId(id)).ok_or_else(|| Error::Unavailable {
-            reason: format!("node {} has no replica of it", local.node),
+            reason: format!("node {} has no replica of the requested shard", local.node),
         })
     };
     let head = match request {
         PeerRequest::Admit { .. } => {
             return Err(Error::Unavailable {
-                reason: "already a member".to_owned(),
+                reason: "the node is already a member of the cluster".to_owned(),
             });
         }
         PeerRequest::Propose { group: id } => {

@@ -41,7 +41,7 @@ pub(crate) async fn watch_table_changes(local: Arc<LocalNode>) {
         match local.metadata.read_local(read_table).await {
             Ok(Some(table)) => local.learn_table(table),
             Ok(None) => {}
-            Err(error) => tracing::warn!(%error, "could not read the placement table"),
+            Err(error) => tracing::warn!(%error, "could not read the shard placement table"),
         }
         if applied.changed().await.is_err() {
             return;
@@ -62,7 +62,7 @@ pub(crate) async fn run_placement_loop(local: Arc<LocalNode>) {
         if local.metadata.leadership().borrow().ready
             && let Err(error) = decide(&local).await
         {
-            tracing::info!(%error, "could not commit the next placement table; retrying");
+            tracing::info!(%error, "could not commit the new shard placement table; retrying");
         }
     }
 }

@@ -285,6 +285,6 @@ fn encode(command: &LedgerCommand) -> Result<Bytes, Error> {
 fn entry(entry: QuotaEntry) -> Result<Bytes, Error> {
     let encoded = postcard::to_stdvec(&metadata::MetadataCommand::Quota(entry));
     encoded.map(Bytes::from).map_err(|e| Error::Storage {
-        reason: format!("a change of the quota cannot be written: {e}"),
+        reason: format!("could not encode a budget or rate limit change: {e}"),
     })
 }

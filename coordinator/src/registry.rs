@@ -85,7 +85,7 @@ impl Handle {
         is_here
             .then_some(committed)
             .ok_or_else(|| Error::Unavailable {
-                reason: "this node's copy of the registry is behind".to_owned(),
+                reason: "this node's copy of the cluster metadata is out of date".to_owned(),
             })
     }
 
@@ -178,7 +178,8 @@ impl Handle {
                 })
             }
             Ok(MetadataReply::Unknown) | Err(_) => Err(Error::Unavailable {
-                reason: "the metadata group does not know this command".to_owned(),
+                reason: "the Raft group for cluster metadata does not support this command"
+                    .to_owned(),
             }),
         }
     }

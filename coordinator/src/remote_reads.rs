@@ -61,7 +61,7 @@ impl RemoteReads {
             _ => lock(&self.open).get(&key).cloned(),
         };
         let lost = || Error::Unavailable {
-            reason: "the read snapshot has expired".to_owned(),
+            reason: "a read from another node's replica expired before it finished".to_owned(),
         };
         let (reply, answer) = oneshot::channel();
         let asked = view.ok_or_else(lost)?.try_send((read, reply));

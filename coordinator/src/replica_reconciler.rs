@@ -91,9 +91,11 @@ impl ReplicaReconciler {
                 self.local.on_disk(blobs).await
             };
             match erased.await {
-                Ok(()) => tracing::info!(%shard, "removed a replica that had left its shard"),
+                Ok(()) => {
+                    tracing::info!(%shard, "removed the local replica of a shard that moved off this node")
+                }
                 Err(error) => {
-                    tracing::error!(%shard, %error, "could not remove a replica that has left its shard");
+                    tracing::error!(%shard, %error, "could not remove the local replica of a shard that moved off this node");
                 }
             }
             self.unwanted.remove(&shard);

@@ -178,7 +178,7 @@ impl BackupReader {
             .map_err(|e| read_error(&e))?;
         let size = u32::from_le_bytes(length) as usize;
         if size > MAX_PART_BYTES {
-            return Err(self.foreign("a part is too long; copy it again"));
+            return Err(self.foreign("a part of the backup file is too long; copy it again"));
         }
         let mut body = vec![0; size];
         self.file
@@ -191,7 +191,7 @@ impl BackupReader {
                 Err("its content does not match its hash; copy it again".to_owned())
             }
             Some(part) => Ok(part),
-            None => Err(self.foreign("a part is from an incompatible version")),
+            None => Err(self.foreign("a part of the backup file is from an incompatible version")),
         }
     }
 

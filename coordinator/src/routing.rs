@@ -249,7 +249,7 @@ impl LocalNode {
                 RemoteState::begin(self, node, group).await?,
             )),
             _ => Err(Error::Unavailable {
-                reason: "its state is behind its log".to_owned(),
+                reason: "this node's replica has not yet applied its whole Raft log".to_owned(),
             }),
         }
     }

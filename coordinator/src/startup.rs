@@ -383,7 +383,7 @@ async fn found_cluster(local: &LocalNode) -> Result<(), Error> {
     {
         true => Ok(()),
         false => Err(Error::Unavailable {
-            reason: "the first placement table was refused".to_owned(),
+            reason: "could not store the new cluster's first shard placement table".to_owned(),
         }),
     }
 }

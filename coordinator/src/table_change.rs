@@ -28,7 +28,7 @@ impl LocalNode {
         for _ in 0..ATTEMPTS {
             let table = self.read(METADATA, read_table).await?;
             let table = table.ok_or_else(|| Error::Unavailable {
-                reason: "the cluster has no placement table yet".to_owned(),
+                reason: "the cluster has no shard placement table yet".to_owned(),
             })?;
             let changed = change(&table)?;
             let mut next = changed.table().clone();
@@ -42,7 +42,7 @@ impl LocalNode {
             }
         }
         Err(Error::Unavailable {
-            reason: "too many concurrent changes to the placement table".to_owned(),
+            reason: "too many concurrent changes to the shard placement table".to_owned(),
         })
     }
 
@@ -63,7 +63,7 @@ impl LocalNode {
     pub(crate) async fn commit_table(&self, table: PlacementTable) -> Result<bool, Error> {
         let command = postcard::to_stdvec(&MetadataCommand::SetTable(Box::new(table.clone())));
         let command = command.map_err(|e| Error::Storage {
-            reason: format!("the table cannot be written: {e}"),
+            reason: format!("the shard placement table cannot be written: {e}"),
         })?;
         let answer = self
             .propose(METADATA, with_record(Bytes::from(command)))
@@ -76,7 +76,7 @@ impl LocalNode {
             }
             Ok(MetadataReply::Mismatch(_)) => Ok(false),
             other => Err(Error::Unavailable {
-                reason: format!("the table was refused ({other:?})"),
+                reason: format!("the new shard placement table was refused ({other:?})"),
             }),
         }
     }

@@ -21,7 +21,7 @@ impl Slot {
         match self.closed {
             false => Ok(()),
             true => Err(Error::LogClosed {
-                reason: "the group has stopped".to_owned(),
+                reason: "the Raft group has stopped".to_owned(),
             }),
         }
     }

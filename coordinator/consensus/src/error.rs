@@ -7,7 +7,7 @@ use thiserror::Error;
 #[derive(Clone, Debug, Error)]
 pub enum Error {
     /// Another node leads the group; nothing was written here.
-    #[error("this node is not the group's leader; {}", match hint { Some(node) => format!("ask node {node}"), None => "its leader is not known yet".to_owned() })]
+    #[error("this node is not the Raft group's leader; {}", match hint { Some(node) => format!("ask node {node}"), None => "its leader is not known yet".to_owned() })]
     NotLeader {
         /// Who probably leads it.
         hint: Option<NodeId>,
@@ -19,17 +19,19 @@ pub enum Error {
         reason: String,
     },
     /// Leadership changed while the entry was under way: it may or may not take effect. Retry with the same request id.
-    #[error("the outcome is not known because leadership changed; retry with the same request id")]
+    #[error(
+        "the write may or may not have been applied, because the Raft leader changed; retry with the same request id"
+    )]
     OutcomeUnknown,
     /// Too much is in flight; nothing was written.
-    #[error("the group has {limit} bytes in flight already; retry in a moment")]
+    #[error("the Raft group already has {limit} bytes of pending writes; retry in a moment")]
     Overloaded {
         /// The limit in bytes.
         limit: usize,
     },
     /// The entry is larger than the limit; nothing was written.
     #[error(
-        "an entry of {size} bytes is larger than the limit of {limit}; store large values as blobs"
+        "a Raft log entry of {size} bytes is larger than the limit of {limit}; store large values as blobs"
     )]
     TooLarge {
         /// Its size in bytes.
@@ -38,7 +40,7 @@ pub enum Error {
         limit: usize,
     },
     /// The stores failed. The group has stopped; a restart is needed.
-    #[error("the group stopped because its storage failed: {0}")]
+    #[error("the Raft group stopped because its storage failed: {0}")]
     Stopped(String),
     /// The membership is not the one that the change was decided on; nothing was written. Look again and decide anew.
     #[error("the Raft group's members have changed in the meantime")]
@@ -50,7 +52,7 @@ pub enum Error {
         reason: String,
     },
     /// The peer link cannot start as configured.
-    #[error("the peer link cannot be used: {reason}")]
+    #[error("cannot set up connections to other nodes: {reason}")]
     PeerLink {
         /// Why.
         reason: String,

@@ -164,7 +164,7 @@ impl Group {
                     .map(|(id, addr)| (id.0, BasicNode { addr }))
                     .collect::<BTreeMap<_, _>>();
                 let refused = |e: &dyn std::fmt::Display| Error::Unavailable {
-                    reason: format!("could not initialize the group: {e}"),
+                    reason: format!("could not initialize the Raft group: {e}"),
                 };
                 // A leader that was faster makes this one needless.
                 match group.raft.initialize(voters).await {
@@ -212,10 +212,9 @@ impl Group {
             let (stores, unflushed) = (stores.clone(), unflushed.clone());
             move || stores.open(node, machine, unflushed)
         };
-        let machine = stores
-            .run(opened)
-            .await
-            .map_err(|e| Error::Stopped(format!("group {group} could not be opened: {e}")))??;
+        let machine = stores.run(opened).await.map_err(|e| {
+            Error::Stopped(format!("Raft group {group} could not be opened: {e}"))
+        })??;
         let (applied, replica) = (machine.watch_applied(), machine.replica());
         let (receiver, opened) = (machine.receiver(), machine.opened());
 
@@ -352,7 +351,8 @@ impl Group {
         if let Some(link) = &self.link {
             link.remove_group(self.id);
         }
-        let stopped = |what: &str| Error::Stopped(format!("{what} of group {} panicked", self.id));
+        let stopped =
+            |what: &str| Error::Stopped(format!("{what} of Raft group {} panicked", self.id));
         // Without a quorum what was taken cannot be finished: then its proposers learn that the outcome is not known.
         let finished = tokio::time::timeout(DRAIN, &mut proposer).await;
         self.raft
@@ -384,11 +384,14 @@ impl Group {
     pub async fn erase(&self) -> Result<(), Error> {
         let unavailable = |reason: String| Error::Unavailable { reason };
         if self.sender().is_some() {
-            return Err(unavailable("the group still runs".to_owned()));
+            return Err(unavailable(
+                "cannot erase a Raft group that is still running".to_owned(),
+            ));
         }
         let stores = self.stores.clone();
         let erased = self.stores.run(move || stores.erase()).await;
-        erased.map_err(|e| unavailable(format!("the group could not be erased: {e}")))?
+        erased
+            .map_err(|e| unavailable(format!("the Raft group's data could not be erased: {e}")))?
     }
 
     fn sender(&self) -> Option<mpsc::Sender<Proposal>> {

@@ -59,7 +59,7 @@ impl GroupLog {
         write(Box::new(move |result| drop(sent.send(result))));
         match done.await {
             Ok(result) => result.map_err(io_error),
-            Err(_) => Err(io::Error::other("the log's writer has stopped")),
+            Err(_) => Err(io::Error::other("the Raft log's writer has stopped")),
         }
     }
 }

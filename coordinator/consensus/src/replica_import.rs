@@ -97,6 +97,6 @@ impl ReplicaImport {
 pub(crate) fn durably(write: impl FnOnce(aiex_storage::WriteCallback)) -> Result<(), Error> {
     let (sent, done) = channel();
     write(Box::new(move |result| drop(sent.send(result))));
-    let stopped = || Error::Stopped("the log's writer has stopped".to_owned());
+    let stopped = || Error::Stopped("the Raft log's writer has stopped".to_owned());
     Ok(done.recv().map_err(|_| stopped())??)
 }

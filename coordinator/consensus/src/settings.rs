@@ -90,7 +90,7 @@ impl RaftTiming {
             ..Default::default()
         };
         let valid = config.validate().map_err(|e| Error::Unavailable {
-            reason: format!("bad settings: {e}"),
+            reason: format!("invalid Raft settings: {e}"),
         })?;
         Ok(Arc::new(valid))
     }

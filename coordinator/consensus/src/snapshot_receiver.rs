@@ -9,13 +9,13 @@ use aiex_storage::{Error, GroupId, Replica, StateStore, state::decode_chunk};
 /// Why a chunk of a snapshot is refused.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReceiveError {
-    #[error("another snapshot transfer has begun")]
+    #[error("another snapshot transfer has started, so this Raft snapshot transfer was cancelled")]
     Replaced,
     #[error("the Raft group is stopping")]
     Closed,
     #[error("chunk {0} of the Raft snapshot was expected, but another arrived")]
     Gap(u64),
-    #[error("its keys are out of order")]
+    #[error("the keys in the received Raft snapshot are out of order")]
     Disorder,
     #[error(transparent)]
     Storage(#[from] Error),
@@ -179,7 +179,7 @@ impl SnapshotReceiver {
         if self.state.current(self.group) != generation
             && let Err(error) = self.state.remove(self.group, generation)
         {
-            tracing::warn!(group = %self.group, %error, "could not remove an abandoned snapshot; the next start removes it");
+            tracing::warn!(group = %self.group, %error, "could not remove an incomplete Raft snapshot; the next start removes it");
         }
     }
 

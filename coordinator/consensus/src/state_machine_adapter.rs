@@ -157,7 +157,11 @@ impl GroupStateMachine {
                 .change(|replica| apply_entries(&*machine, replica, hot, applied_state, &entries))
         })
         .await
-        .map_err(|e| io::Error::other(format!("the state machine of group {group} failed: {e}")))?
+        .map_err(|e| {
+            io::Error::other(format!(
+                "the state machine of Raft group {group} failed: {e}"
+            ))
+        })?
         .map_err(io_error)?;
         (self.applied_state, self.hot) = (applied.applied_state, applied.hot);
         self.unflushed.add(applied.bytes);
@@ -290,7 +294,11 @@ impl RaftStateMachine<TypeConfig> for GroupStateMachine {
         let received = match content {
             SnapshotContent::Received(received) => received,
             SnapshotContent::View(view) => copy(&self.receiver, &applied_state, &view).await?,
-            SnapshotContent::Flushed => return Err(io::Error::other("a snapshot without content")),
+            SnapshotContent::Flushed => {
+                return Err(io::Error::other(
+                    "cannot install a Raft snapshot that has no data",
+                ));
+            }
         };
         let (replica, receiver) = (self.replica.clone(), Arc::clone(&self.receiver));
         let ReceivedSnapshot {

@@ -34,7 +34,7 @@ pub enum Error {
         reason: String,
     },
     /// The generation file cannot be read or written. Without it a restart could go unnoticed.
-    #[error("cannot read or write generation file {path}: {source}")]
+    #[error("cannot read or write the gossip generation (restart counter) file {path}: {source}")]
     Generation {
         /// The file.
         path: PathBuf,
@@ -42,6 +42,6 @@ pub enum Error {
         source: io::Error,
     },
     /// The service has been stopped or has left.
-    #[error("membership has stopped")]
+    #[error("the cluster membership service (gossip) has stopped")]
     Stopped,
 }

@@ -37,7 +37,7 @@ pub(crate) fn claim(path: &Path, now_unix_ms: u64, floor: u64) -> Result<Claimed
     let generation = last.max(floor).saturating_add(1).max(now_unix_ms);
     if generation > MAX_GENERATION {
         return Err(failed(io::Error::other(
-            "the clock or the file is thousands of years ahead",
+            "the system clock or the stored timestamp is thousands of years ahead",
         )));
     }
     write_durably(path, &render(generation)).map_err(failed)?;

@@ -68,7 +68,10 @@ pub(crate) enum Seed {
 impl Seed {
     pub(crate) fn parse_all(texts: &[String]) -> Result<Vec<Self>, Error> {
         if texts.len() > MAX_SEEDS {
-            return Err(refused("seeds", &format!("more than {MAX_SEEDS} of them")));
+            return Err(refused(
+                "seeds",
+                &format!("more than {MAX_SEEDS} seed addresses"),
+            ));
         }
         texts.iter().map(|text| Self::parse(text.trim())).collect()
     }
@@ -124,9 +127,15 @@ pub(crate) async fn keep_resolving(
                     by_seed.insert(seed.clone(), addresses);
                     publish(&found, &by_seed);
                 }
-                Ok(Ok(_)) => tracing::debug!(%host, "a seed name has no address now"),
-                Ok(Err(error)) => tracing::debug!(%host, %error, "a seed name does not resolve"),
-                Err(_) => tracing::debug!(%host, "a seed name takes too long to resolve"),
+                Ok(Ok(_)) => {
+                    tracing::debug!(%host, "a gossip seed's host name currently resolves to no address")
+                }
+                Ok(Err(error)) => {
+                    tracing::debug!(%host, %error, "a gossip seed's host name does not resolve")
+                }
+                Err(_) => {
+                    tracing::debug!(%host, "a gossip seed's host name takes too long to resolve")
+                }
             }
         }
         let pause = if *alone.borrow_and_update() {

@@ -8,7 +8,7 @@ use crate::{NodeId, SLOT_COUNT, ShardId};
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum Error {
     /// The table does not name a shard for each slot.
-    #[error("the placement table has {found} slots instead of {SLOT_COUNT}")]
+    #[error("the shard placement table has {found} slots instead of {SLOT_COUNT}")]
     SlotCount {
         /// How many it has.
         found: usize,
@@ -32,7 +32,7 @@ pub enum Error {
         node: NodeId,
     },
     /// Two entries of the table have the same id.
-    #[error("the placement table has two nodes {node}")]
+    #[error("the shard placement table lists node {node} twice")]
     DoubleNode {
         /// The id.
         node: NodeId,
@@ -59,7 +59,7 @@ pub enum Error {
     },
     /// The node's program is too old or too new for the others.
     #[error(
-        "the cluster runs at feature level {cluster} and accepts nodes of level {cluster} and the next two; this one has {node}: upgrade in smaller steps"
+        "this node's release is incompatible: the cluster runs at feature level {cluster} and accepts nodes of level {cluster} and the next two; this one has {node}: upgrade in smaller steps"
     )]
     FeatureLevel {
         /// What the node has.
@@ -68,7 +68,7 @@ pub enum Error {
         cluster: u32,
     },
     /// Levels are raised one by one and never lowered.
-    #[error("the cluster runs at feature level {current}; it can only be raised to {}", current + 1)]
+    #[error("the cluster runs at feature level {current}; levels cannot be skipped or lowered, so it can only be raised to {}", current + 1)]
     LevelStep {
         /// What the cluster runs at.
         current: u32,

@@ -8,21 +8,21 @@ use thiserror::Error;
 pub enum Error {
     /// The node is not, or no longer, a member.
     #[error(
-        "node {node} is not in the quota ledger; it is added again as soon as the cluster lists it as a member"
+        "node {node} is not registered for budget tracking; it is added again as soon as the cluster lists it as a member"
     )]
     NotMember {
         /// The node.
         node: u64,
     },
     /// Something newer was applied before.
-    #[error("a newer version already exists; read the current one and try again")]
+    #[error("the budget data was changed concurrently; read the current version and try again")]
     Stale,
     /// There is no such limit, or it is of another kind.
-    #[error("no limit of that kind has this key; set it first")]
+    #[error("there is no such budget or rate limit; set it first")]
     NoLimit,
     /// A number is beyond what the ledger counts.
     #[error(
-        "the amount {amount} is above {}, the largest the ledger counts; use a larger unit",
+        "the amount {amount} is above {}, the largest a budget can count; use a larger unit",
         crate::MAX_AMOUNT
     )]
     Amount {
@@ -38,10 +38,14 @@ pub enum Error {
         most: u64,
     },
     /// The refund is older than anything the ledger remembers.
-    #[error("the refund arrived too late to rule out a duplicate; it is not counted")]
+    #[error(
+        "a refund of unused budget arrived too late to rule out a duplicate; it is not counted"
+    )]
     Late,
     /// The bytes are of a newer release, or damaged.
-    #[error("the ledger does not understand this command; upgrade all nodes to the same release")]
+    #[error(
+        "the node that tracks budgets does not understand this command; upgrade all nodes to the same release"
+    )]
     Unreadable,
 }
 

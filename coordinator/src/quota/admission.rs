@@ -212,7 +212,8 @@ impl Admission {
 
 fn no_ledger() -> Error {
     Error::Unavailable {
-        reason: "this node has not heard from the quota ledger yet".to_owned(),
+        reason: "this node has not received its budgets and rate limits from the cluster yet"
+            .to_owned(),
     }
 }
 

@@ -21,7 +21,7 @@ pub(crate) async fn watch_limits(local: Arc<LocalNode>) {
     loop {
         applied.borrow_and_update();
         if let Err(error) = refresh_limits(&local).await {
-            tracing::warn!(%error, "could not read the quota limits");
+            tracing::warn!(%error, "could not read the cluster's budgets and rate limits");
         }
         if applied.changed().await.is_err() {
             return;
@@ -54,7 +54,7 @@ pub(crate) async fn refresh_leases(local: Arc<LocalNode>) {
             match next_number(&local).await {
                 Ok(run) => local.quota.begin(local.node.0, run),
                 Err(error) => {
-                    tracing::debug!(%error, "could not get a run number from the quota ledger; retrying");
+                    tracing::debug!(%error, "could not register this node with the cluster's budget tracking; retrying");
                 }
             }
         }
@@ -78,12 +78,15 @@ async fn report(local: &Arc<LocalNode>, request: LeaseRequest) {
     match answered.await {
         Ok(Ok(LedgerReply::Leases(response))) => local.quota.take(&response),
         // Not a member yet, or overtaken by a newer report.
-        Ok(Ok(answer)) => tracing::debug!(?answer, "the quota ledger refused a lease request"),
+        Ok(Ok(answer)) => tracing::debug!(
+            ?answer,
+            "the cluster refused this node's request for a share of the budgets"
+        ),
         Ok(Err(error)) => log_silence(&error),
-        Err(_) => tracing::debug!("a lease request to the quota ledger timed out"),
+        Err(_) => tracing::debug!("this node's request for a share of the budgets timed out"),
     }
 }
 
 fn log_silence(error: &Error) {
-    tracing::debug!(%error, "could not reach the quota ledger");
+    tracing::debug!(%error, "could not reach the node that tracks budgets and rate limits");
 }

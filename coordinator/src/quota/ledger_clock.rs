@@ -112,7 +112,7 @@ async fn read_clock(local: &Arc<LocalNode>, clock_source: u64, reading_us: u64) 
 }
 
 fn log(error: &Error) {
-    tracing::debug!(%error, "could not advance the quota ledger's clock");
+    tracing::debug!(%error, "could not advance the cluster's clock for budgets and rate limits");
 }
 
 /// Adds nodes that are new in the table to the ledger, and removes those that have left.

@@ -38,7 +38,7 @@ pub enum Error {
     },
     /// Acknowledged data is missing or damaged: the node must not vote or serve with this disk.
     #[error(
-        "this disk is quarantined: {reason}; restore the data directory or rejoin with an empty one"
+        "this disk is quarantined as damaged: {reason}; restore the data directory or rejoin with an empty one"
     )]
     Quarantined {
         /// What is missing.
@@ -48,7 +48,7 @@ pub enum Error {
     #[error("the disk is full; free some space and restart the node")]
     DiskFull,
     /// The log was closed, by an earlier failed write or at shutdown; nothing more is accepted.
-    #[error("the log is closed: {reason}")]
+    #[error("the Raft log on this node accepts no more writes: {reason}")]
     LogClosed {
         /// What closed it.
         reason: String,
@@ -60,7 +60,7 @@ pub enum Error {
         what: String,
     },
     /// No such blob.
-    #[error("blob {hash} is not stored here")]
+    #[error("blob {hash} is not stored on this node")]
     BlobMissing {
         /// Its address.
         hash: String,

@@ -86,7 +86,7 @@ impl Group {
     ) -> Result<(), Error> {
         if self.link.is_none() {
             return Err(Error::Unavailable {
-                reason: "the group was started without a peer link".to_owned(),
+                reason: "the Raft group was started without connections to other nodes".to_owned(),
             });
         }
         let learner = [(node.0, BasicNode { addr: address })].into();
@@ -160,7 +160,7 @@ impl Group {
         }
         if !status.voters.contains(&node) {
             return Err(Error::Unavailable {
-                reason: format!("node {} has no vote in the group", node.0),
+                reason: format!("node {} has no vote in the Raft group", node.0),
             });
         }
         let deadline = Instant::now() + limit;
@@ -168,7 +168,10 @@ impl Group {
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return Err(Error::Unavailable {
-                    reason: format!("node {} did not take over within {limit:?}", node.0),
+                    reason: format!(
+                        "node {} did not take over as Raft leader within {limit:?}",
+                        node.0
+                    ),
                 });
             }
             if self.raft.is_leader() {

@@ -22,7 +22,7 @@ impl Group {
                 let now = *leadership
                     .wait_for(|now| now.term > accept_tls || (now.term == accept_tls && now.ready))
                     .await
-                    .map_err(|_| unavailable("the group has stopped"))?;
+                    .map_err(|_| unavailable("the Raft group has stopped"))?;
                 if now.ready {
                     return Ok(now.term);
                 }
@@ -31,7 +31,7 @@ impl Group {
         };
         tokio::time::timeout(READY_LIMIT, claimed)
             .await
-            .map_err(|_| unavailable("this node is the leader, but has not caught up yet"))?
+            .map_err(|_| unavailable("this node is the Raft leader, but has not caught up yet"))?
     }
 
     /// Resolves when this node no longer leads the group in `term`, or the group has stopped.

@@ -66,8 +66,12 @@ impl Group {
         let mut applied = self.applied();
         let reached = tokio::time::timeout(limit, applied.wait_for(|at| *at >= index)).await;
         reached
-            .map_err(|_| unavailable(format!("entry {index} was not applied within {limit:?}")))?
-            .map_err(|_| unavailable("the group has stopped".to_owned()))?;
+            .map_err(|_| {
+                unavailable(format!(
+                    "Raft log entry {index} was not applied within {limit:?}"
+                ))
+            })?
+            .map_err(|_| unavailable("the Raft group has stopped".to_owned()))?;
         self.read_local(read).await
     }
 
@@ -114,7 +118,7 @@ impl Group {
 
 fn read_failed(error: impl std::fmt::Display) -> Error {
     Error::Unavailable {
-        reason: format!("a read failed: {error}"),
+        reason: format!("could not read the Raft group's state: {error}"),
     }
 }
 

@@ -30,11 +30,11 @@ pub(super) enum ConnectionState {
 /// Why a request has no answer.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(super) enum RequestError {
-    #[error("the connection is down: {0}")]
+    #[error("the connection to the other node is down: {0}")]
     Down(Arc<str>),
-    #[error("no answer within {0:?}")]
+    #[error("the other node gave no answer within {0:?}")]
     TimedOut(Duration),
-    #[error("the peer refused: {0}")]
+    #[error("the other node refused the request: {0}")]
     Refused(String),
 }
 
@@ -124,7 +124,11 @@ impl ConnectionHandle {
     }
 
     fn lost(&self) -> RequestError {
-        let lost = || RequestError::Down(Arc::from("it was lost before the response arrived"));
+        let lost = || {
+            RequestError::Down(Arc::from(
+                "the connection was lost before the response arrived",
+            ))
+        };
         self.check().err().unwrap_or_else(lost)
     }
 

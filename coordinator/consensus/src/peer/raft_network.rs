@@ -199,7 +199,7 @@ impl NetSnapshot<TypeConfig> for PeerClient {
         _: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let SnapshotContent::View(view) = snapshot.snapshot else {
-            return Err(Unreachable::from_string("there is no snapshot to send").into());
+            return Err(Unreachable::from_string("there is no Raft snapshot to send").into());
         };
         let sending = OutgoingSnapshot {
             link: self.link.clone(),

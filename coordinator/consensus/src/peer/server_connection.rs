@@ -171,11 +171,11 @@ impl ServerConnection {
             .get(&group)
             .map_or(0, |stream| stream.call);
         if call < newest {
-            return Err("a newer append stream is open for the group");
+            return Err("a newer replication stream is open for this Raft group");
         }
         if call > newest {
             let (appends, queue) = mpsc::channel(PIPELINE_APPENDS);
-            let end = stream::once(async { refused("the append stream has ended") });
+            let end = stream::once(async { refused("the Raft replication stream has ended") });
             let answers = raft.stream_append(ReceiverStream::new(queue));
             let answers = answers.map(|answer| match answer {
                 Ok(result) => put_appended(result),
@@ -189,11 +189,13 @@ impl ServerConnection {
         let stream = self
             .append_streams
             .get(&group)
-            .ok_or("the append stream is closed")?;
+            .ok_or("the Raft replication stream is closed")?;
         // Full only when the peer sends more than it may have unanswered; closed when the stream has ended, which was answered.
         match stream.appends.try_send(append) {
             Ok(()) | Err(mpsc::error::TrySendError::Closed(_)) => Ok(()),
-            Err(mpsc::error::TrySendError::Full(_)) => Err("too many unacknowledged appends"),
+            Err(mpsc::error::TrySendError::Full(_)) => {
+                Err("too many unacknowledged Raft append requests")
+            }
         }
     }
 }

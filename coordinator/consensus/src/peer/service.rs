@@ -168,7 +168,7 @@ pub(super) fn server(
             }
         };
         if let Err(error) = ended {
-            tracing::error!(%error, "the peer server failed");
+            tracing::error!(%error, "the server for node-to-node connections failed");
         }
     })
 }

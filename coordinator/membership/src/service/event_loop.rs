@@ -271,7 +271,7 @@ impl EventLoop {
                 .get(&node)
                 .map(|member| member.state.as_str());
             if from != Some(to) {
-                tracing::info!(%node, from = from.unwrap_or("unknown"), to, "member changed");
+                tracing::info!(%node, from = from.unwrap_or("unknown"), to, "a cluster member changed state");
                 ::metrics::counter!(metrics::STATE_CHANGES_TOTAL, "to" => to).increment(1);
             }
         }
@@ -290,7 +290,11 @@ impl EventLoop {
         if !self.warning_limiter.admit(self.started.elapsed(), &warning) {
             return;
         }
-        tracing::warn!(kind = warning.kind(), ?warning, "membership warning");
+        tracing::warn!(
+            kind = warning.kind(),
+            ?warning,
+            "gossip detected a problem with cluster membership"
+        );
         ::metrics::counter!(metrics::WARNINGS_TOTAL, "kind" => warning.kind()).increment(1);
         self.warnings.publish(warning);
     }

@@ -35,7 +35,7 @@ pub enum Outcome<'a> {
 /// A limit did not allow a reservation.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[error(
-    "the limit {} does not allow it; {retry}",
+    "the limit {} does not allow this request; {retry}",
     String::from_utf8_lossy(key)
 )]
 pub struct Denied {

@@ -115,12 +115,12 @@ impl<M: LogBackend> MultiGroupLog<M> {
         let mut log = Self::open_without_thread(backend, durable_round, config)?;
         let inline_writer = log.inline_writer.take().map(Mutex::into_inner);
         let Some(Ok((writer, requests))) = inline_writer else {
-            return Err(Error::Io("the log has no writer".to_owned()));
+            return Err(Error::Io("the Raft log's writer is not running".to_owned()));
         };
         let thread = std::thread::Builder::new()
             .name("aiex-log-writer".to_owned())
             .spawn(move || writer.run(&requests))
-            .map_err(|e| Error::Io(format!("the log's writer could not start: {e}")))?;
+            .map_err(|e| Error::Io(format!("the Raft log's writer could not start: {e}")))?;
         log.thread = Mutex::new(Some(thread));
         Ok(log)
     }
@@ -206,7 +206,7 @@ impl<M: LogBackend> MultiGroupLog<M> {
                 drop(state);
                 drop(queue);
                 return done(Err(Error::Io(format!(
-                    "an append to group {group} would leave a gap"
+                    "an append to the log of Raft group {group} would leave a gap"
                 ))));
             }
             remember(log, seq, &operation);
@@ -222,7 +222,7 @@ impl<M: LogBackend> MultiGroupLog<M> {
         if let Err(unsent) = sender.send(request) {
             drop(queue);
             (unsent.0.done)(Err(Error::LogClosed {
-                reason: "the log's writer has stopped".to_owned(),
+                reason: "the Raft log's writer has stopped".to_owned(),
             }));
         }
     }
@@ -369,7 +369,7 @@ impl<M: LogBackend> LogStore for MultiGroupLog<M> {
             .take();
         if thread.is_some_and(|t| t.join().is_err()) {
             return Err(Error::LogClosed {
-                reason: "the log's writer panicked".to_owned(),
+                reason: "the Raft log's writer panicked".to_owned(),
             });
         }
         result

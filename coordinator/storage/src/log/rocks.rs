@@ -46,7 +46,7 @@ impl RocksBackend {
                 match Error::from(error) {
                     Error::Io(text) if !create && text.contains("does not exist") => {
                         Error::Quarantined {
-                            reason: format!("the log is missing ({text})"),
+                            reason: format!("the Raft log is missing ({text})"),
                         }
                     }
                     other => other,
@@ -63,9 +63,11 @@ impl RocksBackend {
             Keyspace::Entries => ENTRIES,
             Keyspace::Meta => META,
         };
-        self.db
-            .cf_handle(name)
-            .ok_or_else(|| Error::Io(format!("the log has no column family {name}")))
+        self.db.cf_handle(name).ok_or_else(|| {
+            Error::Io(format!(
+                "the Raft log's RocksDB database has no column family {name}"
+            ))
+        })
     }
 }
 

@@ -77,7 +77,7 @@ pub(super) fn decode_record(key: &[u8], value: &[u8]) -> Result<(GroupId, u32), 
             u32::from_be_bytes(generation),
         )),
         _ => Err(Error::Quarantined {
-            reason: format!("the record of a replica's generation is damaged ({key:02x?})"),
+            reason: format!("a replica's metadata record on disk is damaged ({key:02x?})"),
         }),
     }
 }

@@ -72,7 +72,7 @@ enum Problem {
     Malformed(#[from] Malformed),
     #[error("the Raft group does not run on this node")]
     Unknown,
-    #[error("the sending node disconnected")]
+    #[error("the node sending the Raft snapshot disconnected")]
     Gone,
     #[error(transparent)]
     Refused(#[from] ReceiveError),

@@ -65,7 +65,7 @@ impl OutgoingSnapshot {
                 Ok(vote) => return Ok(vote),
                 Err(reason) => reason,
             };
-            tracing::info!(group = %self.group, peer = %self.node, %reason, received, "could not send the whole snapshot yet; retrying");
+            tracing::info!(group = %self.group, peer = %self.node, %reason, received, "could not send the whole Raft snapshot yet; retrying");
             if received > before {
                 last_progress = Instant::now();
                 pause = PAUSE.0;
@@ -128,7 +128,8 @@ impl OutgoingSnapshot {
         let hello = hello_header(&inner.config, self.node);
         request.metadata_mut().insert_bin(HELLO, hello);
         let response = timeout(STALL, client.ship(request)).await;
-        let response = response.map_err(|_| "no answer".to_owned())?;
+        let response = response
+            .map_err(|_| "the node receiving the Raft snapshot did not answer".to_owned())?;
         let receipts = response.map_err(|status| status.message().to_owned())?;
         Ok(SnapshotStream {
             parcels,
@@ -147,11 +148,11 @@ impl SnapshotStream {
             sent = timeout(STALL, self.parcels.send(parcel)) => return match sent {
                 Ok(Ok(())) => Ok(()),
                 Ok(Err(_)) => Err("the connection is closed".to_owned()),
-                Err(_) => Err(format!("no chunk was accepted for {STALL:?}")),
+                Err(_) => Err(format!("no Raft snapshot chunk was accepted for {STALL:?}")),
             },
         };
         outcome(body(early)?)?;
-        Err("the receiver ended early".to_owned())
+        Err("the receiving node ended the Raft snapshot transfer early".to_owned())
     }
 
     async fn receipt(&mut self, limit: Duration) -> Result<Receipt, String> {
@@ -165,13 +166,15 @@ impl SnapshotStream {
 fn body(receipt: Result<Option<v1::Receipt>, tonic::Status>) -> Result<Receipt, String> {
     let receipt = receipt.map_err(|status| status.message().to_owned())?;
     let body = receipt.and_then(|receipt| receipt.body);
-    body.ok_or_else(|| "the receiver is gone".to_owned())
+    body.ok_or_else(|| "the node receiving the Raft snapshot disconnected".to_owned())
 }
 
 fn outcome(receipt: Receipt) -> Result<Vote, String> {
     match receipt {
         Receipt::Done(vote) => get_vote(Some(vote)).map_err(|e| e.to_string()),
         Receipt::Refused(refused) => Err(refused.reason),
-        Receipt::Begin(_) => Err("the receiver began twice".to_owned()),
+        Receipt::Begin(_) => {
+            Err("the receiving node started the same Raft snapshot transfer twice".to_owned())
+        }
     }
 }
