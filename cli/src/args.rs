@@ -214,7 +214,7 @@ pub(crate) enum Command {
     /// Remove a budget, a legal hold, a team member, a tag or an MCP server
     #[command(subcommand)]
     Remove(RemoveWhat),
-    /// Revoke a token, a provider key, an approval rule or a grant
+    /// Revoke a token, a provider key, an approval rule or a sandbox grant
     #[command(subcommand)]
     Revoke(RevokeWhat),
     /// Rotate the cluster's encryption key
@@ -255,9 +255,9 @@ pub(crate) enum Command {
     /// Run an ACP, MCP or stdio server, or a worker
     #[command(subcommand)]
     Serve(ServeWhat),
-    /// Start the private node of this machine
+    /// Start the private node, Aiex's server on this machine
     Start(Local),
-    /// Stop the private node of this machine
+    /// Stop the private node, Aiex's server on this machine
     Stop(Local),
     /// Check this machine, the configuration and the cluster
     ///
@@ -369,7 +369,7 @@ pub(crate) struct Undo {
         hide_default_value = true
     )]
     pub(crate) turn: u32,
-    /// Also revert changes of unknown origin made while a step ran; they may be yours
+    /// Also revert file changes of unknown origin made during a tool call; they may be yours
     #[arg(long)]
     pub(crate) also_unknown: bool,
     #[command(flatten)]

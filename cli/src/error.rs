@@ -183,7 +183,7 @@ impl From<aiex_audit::Error> for Error {
         Self::refused(
             ErrorCode::VerificationFailed,
             error.to_string(),
-            "this does not match what was signed with these keys; keep it unchanged, and compare it with a new export",
+            "the audit data does not match its signatures; keep it unchanged, and compare it with a new export",
         )
     }
 }

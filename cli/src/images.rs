@@ -26,13 +26,13 @@ pub(crate) fn read(path: &Path) -> Result<AttachedImage, Error> {
     let media_type = media_type(&bytes).ok_or_else(|| {
         Error::usage(
             format!("{name} is not a PNG, JPEG, GIF or WebP image"),
-            "convert it",
+            "convert the image to PNG, JPEG, GIF or WebP",
         )
     })?;
     if bytes.len() > FILE_BYTES_MAX {
         return Err(Error::usage(
             format!("{name} is larger than {} MiB", FILE_BYTES_MAX >> 20),
-            "scale it down",
+            "scale the image down",
         ));
     }
     Ok(AttachedImage {

@@ -482,7 +482,7 @@ pub(crate) fn check_project(summary: &SessionSummary, workplace: &Workplace) -> 
     Err(Error::refused(
         ErrorCode::Conflict,
         format!(
-            "the session belongs to the project {}, this is {}",
+            "the session belongs to the project {}, but the current project is {}",
             summary.project, workplace.project.name
         ),
         "change to that project's directory, or fork the session there",

@@ -133,7 +133,7 @@ impl Client {
         let answer = match tokio::time::timeout(timeout, call(channel, request)).await {
             Ok(answer) => answer.map(Response::into_inner).map_err(Error::from),
             Err(_) => Err(Error::unreachable(format!(
-                "no answer within {timeout_ms} ms"
+                "the node gave no answer within {timeout_ms} ms"
             ))),
         };
         if let Err(error) = &answer

@@ -321,10 +321,10 @@ impl SessionStream {
                 return Err(Error::new(
                     ErrorCode::Internal,
                     format!(
-                        "event {} follows event {}: events are missing",
+                        "session event {} follows event {}: events are missing",
                         event.seq, self.open.last_seq
                     ),
-                    "show the session to see what is stored; report this with the node's log",
+                    "run aiex show session to see what is stored; report this with the node's log",
                 ));
             }
             self.fall(format!(
@@ -415,7 +415,7 @@ impl SessionStream {
         };
         outgoing
             .try_send(first)
-            .map_err(|_| Error::unreachable("the send queue is full"))?;
+            .map_err(|_| Error::unreachable("the queue of messages to send to the node is full"))?;
         let request = self.client.call_ids().request(ReceiverStream::new(queue));
         let handshake = async {
             let mut incoming = service!(SessionsClient, channel)
@@ -429,7 +429,7 @@ impl SessionStream {
         let attached = match tokio::time::timeout(limit, handshake).await {
             Ok(attached) => attached,
             Err(_) => Err(Error::unreachable(format!(
-                "no answer within {ATTACH_TIMEOUT_MS} ms"
+                "the node gave no answer within {ATTACH_TIMEOUT_MS} ms"
             ))),
         };
         let (incoming, first) = match attached {

@@ -24,7 +24,7 @@ pub(crate) struct CreateBudget {
     /// The limit; money is in dollars
     #[arg(value_name = "AMOUNT")]
     pub(crate) amount: String,
-    /// The period; not for in-flight
+    /// The budget's period; omit it for an in-flight (concurrency) limit
     #[arg(long, value_name = "TIME", value_parser = ["minute", "hour", "day", "month"], required_if_eq_any([
         ("measure", "requests"), ("measure", "input-tokens"), ("measure", "output-tokens"), ("measure", "money"),
     ]))]
@@ -85,10 +85,10 @@ pub(crate) struct CreatePrice {
     /// Price of input tokens cached for an hour or longer; estimated as twice --cache-write if omitted
     #[arg(long, value_name = "DOLLARS", value_parser = micro_dollars)]
     pub(crate) cache_write_long: Option<u64>,
-    /// Prices of a call with a longer prompt; cache prices rise as the input's does. May be repeated
+    /// Input and output prices for prompts longer than TOKENS; cache prices scale with the input price. May be repeated
     #[arg(long, value_name = "TOKENS=INPUT,OUTPUT", value_parser = long_context)]
     pub(crate) above: Vec<(u64, u64, u64)>,
-    /// What a tier multiplies the prices by: flex, scale, priority, fast, ultrafast or regional. May be repeated
+    /// Price multiplier for a provider's service tier: flex, scale, priority, fast, ultrafast or regional. May be repeated
     #[arg(long = "tier", value_name = "NAME=FACTOR", value_parser = tier_factor)]
     pub(crate) tiers: Vec<(String, u64)>,
     /// Price of one web search that the provider runs
@@ -109,7 +109,7 @@ pub(crate) struct ImportPrices {
     /// File to read
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) file: PathBuf,
-    /// What the list calls one of your providers; may be repeated
+    /// Map your name for a provider to its name in the price file; may be repeated
     #[arg(long = "provider", value_name = "YOURS=LISTED", value_parser = pair)]
     pub(crate) providers: Vec<(String, String)>,
     /// Show what would change
@@ -220,7 +220,7 @@ fn member(text: &str) -> Result<String, &'static str> {
 }
 
 fn pair(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text.split_once('=').ok_or("the = is missing")?;
+    let (name, value) = text.split_once('=').ok_or("the value has no '=' sign")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 

@@ -180,7 +180,7 @@ pub(crate) enum ShowWhat {
     /// More than one version means that a rotation is in progress. Scans every session.
     Keys,
     Template(ShowTemplate),
-    /// Show the private node of this machine
+    /// Show the private node, Aiex's server on this machine
     Local,
     /// Show the size of the audit log, its public keys and the legal holds
     Audit {
@@ -222,7 +222,7 @@ pub(crate) enum RevokeWhat {
         /// Its id, as shown by 'aiex list rules'
         id: String,
     },
-    /// Revoke this project's grant of a service, a variable, the prefix or a check
+    /// Revoke this project's grant of a local port, an environment variable, a command prefix or a check command
     Grant(crate::commands::grants::GrantWords),
     /// Revoke a token immediately
     Token {
@@ -262,7 +262,7 @@ pub(crate) struct DrainNode {
     /// Id of the node, as shown by 'aiex list nodes', or the name of its pod
     #[arg(value_name = "ID")]
     pub(crate) id: String,
-    /// Let the node lead shards again
+    /// Stop draining: let the node lead shards again
     #[arg(long)]
     pub(crate) off: bool,
 }
@@ -312,7 +312,7 @@ pub(crate) struct SetCluster {
     /// Whether replicas move between nodes automatically
     #[arg(long, value_name = "on|off")]
     pub(crate) moves: Option<Switch>,
-    /// The next feature level; this cannot be undone
+    /// Raise the cluster's feature level, which enables a new release's features; this cannot be undone
     #[arg(long, value_name = "N")]
     pub(crate) feature_level: Option<u32>,
 }
@@ -334,9 +334,9 @@ pub(crate) enum ServeWhat {
 Examples:
   echo '{\"id\":1,\"method\":\"explain_code\",\"params\":{\"target\":\"Shop.Cart\"}}' | aiex serve stdio")]
     Stdio,
-    /// Run a session's tools away from its checkout; a node starts this
+    /// Run a background worker for a session; started by a node, not by hand
     Worker {
-        /// What the node has written for it; '-' reads one line from stdin, and ends when that is closed
+        /// Launch file written by the node; '-' reads one line from stdin and exits when stdin closes
         #[arg(value_name = "FILE")]
         launch: std::path::PathBuf,
     },
@@ -359,7 +359,7 @@ pub(crate) struct Local {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LocalWhat {
-    /// The private node of this machine
+    /// The private node, Aiex's server on this machine
     Local,
 }
 

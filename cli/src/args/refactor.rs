@@ -193,7 +193,7 @@ pub(crate) struct ModuleAndFunctions {
 
 #[derive(Debug, Args)]
 pub(crate) struct TargetAndStyle {
-    /// File, module or place
+    /// File, module or position (path:LINE)
     #[arg(value_name = "TARGET", value_hint = ValueHint::FilePath)]
     pub(crate) target: String,
     /// One line per alias, or one per namespace
@@ -237,7 +237,7 @@ pub(crate) struct AtPlace {
 
 #[derive(Debug, Args)]
 pub(crate) struct OnTarget {
-    /// File, module, function with its arity, or place
+    /// File, module, function with its arity, or position (path:LINE)
     #[arg(value_name = "TARGET", value_hint = ValueHint::FilePath)]
     pub(crate) target: String,
     #[command(flatten)]

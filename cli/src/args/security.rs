@@ -54,13 +54,13 @@ pub(crate) struct VerifyAudit {
     /// The public keys that you trust
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) keys: PathBuf,
-    /// How many of the nodes in the keys file must have cosigned
+    /// How many nodes in the keys file must have cosigned each audit checkpoint
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     pub(crate) cosigners: usize,
     /// An earlier export, or a file or directory written by an audit sink; may be repeated
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     pub(crate) against: Vec<PathBuf>,
-    /// Skip --against checkpoints signed after the export, which a live sink usually has
+    /// Ignore audit checkpoints in --against that were signed after the export
     #[arg(long, requires = "against")]
     pub(crate) skip_newer: bool,
     /// The current public keys, for --against checkpoints signed after a key rotation

@@ -137,9 +137,9 @@ pub(crate) enum CompactStrategy {
     /// What you and the model said, and the state of files and tests
     #[default]
     Summary,
-    /// The same without the model's answers
+    /// Like summary, but without the model's answers
     Requests,
-    /// Only the newest steps, as they are
+    /// Only the newest messages and tool results, unsummarized
     Window,
 }
 

@@ -61,7 +61,7 @@ pub(crate) enum RestoreWhat {
     Checkpoint {
         /// Number or tag
         checkpoint: String,
-        /// Restore the state before the checkpoint's step, not after it
+        /// Restore the files as they were before the checkpoint's change, not after it
         #[arg(long)]
         before: bool,
         #[command(flatten)]
@@ -89,7 +89,7 @@ pub(crate) struct RewindSession {
     /// Rewind only the code or only the conversation
     #[arg(long, value_name = "WHAT")]
     pub(crate) only: Option<Rewound>,
-    /// Also revert changes of unknown origin made while a step ran; they may be yours
+    /// Also revert file changes of unknown origin made during a tool call; they may be yours
     #[arg(long, conflicts_with = "undo")]
     pub(crate) also_unknown: bool,
     /// Restore all files, including those that you or others changed

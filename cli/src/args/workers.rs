@@ -76,7 +76,7 @@ pub(crate) struct TakeSession {
     /// Resolve every conflict for one side
     #[arg(long, value_name = "SIDE", conflicts_with = "markers")]
     pub(crate) prefer: Option<PreferredSide>,
-    /// Take this attempt of a --best-of, not the best one
+    /// Merge this --best-of attempt instead of the best one
     #[arg(long)]
     pub(crate) this_attempt: bool,
     #[command(flatten)]

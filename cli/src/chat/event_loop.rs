@@ -110,7 +110,7 @@ fn edit(runner: &Runner<'_>, text: &str) -> io::Result<String> {
         _ if fs::metadata(&draft)?.len() > super::input_box::BYTES_MAX as u64 => {
             let kept = draft.keep()?.1;
             Err(io::Error::other(format!(
-                "too long, saved as {}",
+                "the text is too long, saved as {}",
                 kept.display()
             )))
         }

@@ -199,7 +199,7 @@ pub(super) fn parse(words: &[&str]) -> Result<Box<Cli>, Error> {
             }
             ErrorKind::InvalidSubcommand => Error::usage(
                 format!("there is no command /{}", words.join(" ")),
-                "/help lists them",
+                "/help lists the commands",
             ),
             _ => {
                 let text = refusal.render().to_string();

@@ -60,7 +60,7 @@ impl Chat {
             SlashCommand::Model(name) if self.facts.lacks_model(&name) => {
                 return Err(Error::usage(
                     format!("there is no model {name}"),
-                    "/model lists them",
+                    "/model lists the models",
                 ));
             }
             SlashCommand::Model(name) => {
@@ -77,7 +77,7 @@ impl Chat {
             }
             SlashCommand::Files | SlashCommand::Sessions if self.settings.plain => {
                 return Err(Error::usage(
-                    "this needs the full-screen chat",
+                    "this command needs the full-screen chat",
                     "use /list sessions, or !ls",
                 ));
             }

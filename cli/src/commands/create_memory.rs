@@ -22,7 +22,7 @@ Examples:
   aiex create memory \"prices are integers, in cents\"
   aiex create memory --personal \"answer in German\"")]
 pub(crate) struct CreateMemory {
-    /// The fact
+    /// The fact for the model to remember
     #[arg(required = true, num_args = 1.., value_name = "TEXT")]
     text: Vec<String>,
     /// Save it for all your projects, in the AGENTS.md beside your config.toml

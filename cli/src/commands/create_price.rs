@@ -61,7 +61,7 @@ pub(super) async fn set(client: &Client, price: &Price) -> Result<u64, Error> {
             .is_some_and(|it| is_plain(&it))
     {
         let message = format!(
-            "the node stored only the four basic rates of {}",
+            "the node stored only the four basic prices (input, output, cache read and write) of {}",
             price.model
         );
         return Err(Error::usage(

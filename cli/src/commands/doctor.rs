@@ -349,7 +349,7 @@ fn models_check(models: &ListModelsReply, route: &Route) -> Check {
     failing.sort();
     failing.dedup();
     if !failing.is_empty() {
-        let message = format!("the last call failed at {}", failing.join(", "));
+        let message = format!("the last model call failed at {}", failing.join(", "));
         return check("models", State::Warn, message, "see: aiex list models");
     }
     if !asked.is_empty() {

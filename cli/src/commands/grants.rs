@@ -52,7 +52,7 @@ impl GrantWords {
         let wrong = |message: String| Error::usage(message, "see: aiex create grant --help");
         if self.words.is_empty() {
             return Err(wrong(
-                "the service, variable, prefix or check is missing".to_owned(),
+                "name what to grant or revoke: a service, variable, prefix or check".to_owned(),
             ));
         }
         let each = |read: fn(&str) -> Result<Grant, String>| {

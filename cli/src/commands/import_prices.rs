@@ -76,7 +76,7 @@ pub(super) fn run(invocation: &Invocation, args: &ImportPrices) -> Result<Exit, 
     })?;
     if prices.is_empty() {
         return Err(Error::usage(
-            "the list has a price for none of the configured models",
+            "the price list has none of the configured models",
             "see: aiex list models",
         ));
     }
@@ -92,7 +92,7 @@ fn check_providers(args: &ImportPrices, targets: &BTreeSet<String>) -> Result<()
     for (name, _) in &args.providers {
         if !targets.iter().any(|it| it.starts_with(&format!("{name}/"))) {
             return Err(Error::usage(
-                format!("no route uses a provider {name:?}"),
+                format!("no model route uses a provider {name:?}"),
                 "see: aiex list models",
             ));
         }

@@ -55,7 +55,7 @@ fn read(source: impl Read, shown: &Path) -> Result<Bytes, Error> {
         return Err(Error::refused(
             ErrorCode::InvalidArgument,
             format!("{} is empty", shown.display()),
-            "write one with: aiex export session -o FILE",
+            "create a session export with: aiex export session -o FILE",
         ));
     }
     Ok(document.into())

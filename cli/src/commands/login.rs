@@ -140,7 +140,7 @@ fn revoke_at_provider(invocation: &Invocation, file: &LoginFile, renewal: String
 fn read_id_token() -> Result<String, Error> {
     let unusable = |reason: String| {
         Error::usage(
-            format!("standard input holds no ID token: {reason}"),
+            format!("standard input contains no ID token: {reason}"),
             "pipe the token in: printenv ID_TOKEN | aiex login --id-token-stdin",
         )
     };

@@ -50,8 +50,8 @@ pub(super) async fn console_url(client: &Client) -> Result<String, Error> {
     let Some(configured) = client.who_am_i(WhoAmIRequest {}).await?.console_url else {
         return Err(Error::refused(
             ErrorCode::NotFound,
-            "this node has no console",
-            "it needs version 0.3.0 or later, and console.enabled = true",
+            "this node has no web console",
+            "the web console needs version 0.3.0 or later, and console.enabled = true",
         ));
     };
     if configured.starts_with("https://") || configured.starts_with("http://") {

@@ -267,7 +267,7 @@ fn read(file: &Path) -> Result<Vec<Event>, Error> {
         Error::refused(
             ErrorCode::InvalidArgument,
             format!("{} cannot be replayed: {why}", file.display()),
-            "write it with: aiex export session -o FILE",
+            "create a session export with: aiex export session -o FILE",
         )
     };
     if fs::metadata(file).map_err(unread)?.len() > FILE_BYTES_MAX {

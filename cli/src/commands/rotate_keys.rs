@@ -77,7 +77,7 @@ fn read_key(file: &Path) -> Result<ReplaceMasterKeyRequest, Error> {
     let key = key.ok_or_else(|| {
         Error::usage(
             format!("{} does not contain a valid master key", file.display()),
-            "generate one with: openssl rand -hex 32",
+            "generate a master key with: openssl rand -hex 32",
         )
     })?;
     Ok(ReplaceMasterKeyRequest {

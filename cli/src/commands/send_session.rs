@@ -69,7 +69,7 @@ pub(super) fn ask(
             if let Some(work) = link.status().await?.work() {
                 let widens = order.change.yes && work.request.approval != aiex_contract::background::StandingApproval::Everything;
                 if widens || away.best_of.is_some() || away.terms != WorkerOptions::default() {
-                    return Err(Error::usage("the session is on a worker already, and keeps the options that it was sent with", "leave them out, or first run: aiex take session"));
+                    return Err(Error::usage("the session already runs on a background worker, so its options cannot be changed", "omit the worker options, or first run: aiex take session"));
                 }
                 invocation.output.note("it goes on with the worker's files; what you have changed here since is not sent");
                 return Ok((id.clone(), (link.change(BackgroundChange::Ask { prompt }).await?, Vec::new())));
@@ -178,7 +178,7 @@ async fn send(
     }
     Err(Error::refused(
         ErrorCode::Conflict,
-        "the turn keeps changing files while they are sent",
+        "the running turn keeps changing files while they are uploaded to the worker",
         "stop it with Ctrl-C, then run: aiex ask --background --continue TEXT",
     ))
 }

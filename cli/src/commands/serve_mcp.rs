@@ -108,7 +108,7 @@ impl Toolbox for ProjectTools {
         self.requests
             .start_with(running.1.clone(), Global::default(), manner, write, work)
             .map_err(|error| error.to_string())?;
-        let broke_off = || Err("the call ended without an answer".to_owned());
+        let broke_off = || Err("the MCP tool call ended without an answer".to_owned());
         ended.recv().await.unwrap_or_else(broke_off)
     }
 }

@@ -17,7 +17,7 @@ pub(super) fn run(invocation: &Invocation, path: &Path) -> Result<Exit, Error> {
     let launch = serde_json::from_str(&text.map_err(|error| Error::file("read", path, &error))?)
         .map_err(|_| {
             Error::usage(
-                "this is no launch file of this version",
+                "the worker's launch file is invalid, or from another version of aiex",
                 "a node starts workers; ask for one with: aiex ask --background TEXT",
             )
         })?;

@@ -23,7 +23,7 @@ use std::sync::Arc;
 /// Compares this working tree; with --session, the one that the session last worked in.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ShowConflicts {
-    /// Also list the functions that one side changes and the other calls
+    /// Also list functions that one working tree changes and another calls
     #[arg(long)]
     callers: bool,
 }

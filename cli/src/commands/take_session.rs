@@ -127,13 +127,16 @@ async fn choose(
         Error::refused(
             ErrorCode::Conflict,
             "the session is not on a worker",
-            "it was never sent, or has been taken already; see: aiex list sessions",
+            "it was never sent to a background worker, or its changes were already merged; see: aiex list sessions",
         )
     })?;
     if !args.change.dry_run && link.client.who_am_i(WhoAmIRequest {}).await?.user != status.driver {
         return Err(Error::refused(
             ErrorCode::PermissionDenied,
-            format!("only {} can take this session", status.driver),
+            format!(
+                "only {} can take this session back from its worker",
+                status.driver
+            ),
             "see its changes with --dry-run",
         ));
     }
@@ -187,7 +190,7 @@ fn unfinished(status: &BackgroundStatus) -> Error {
     Error::refused(
         ErrorCode::Conflict,
         format!("the worker has not finished ({})", headline(status)),
-        "add --wait, or --now to stop it and take what it has done so far",
+        "add --wait, or --now to stop it and merge what it has done so far",
     )
 }
 
@@ -237,16 +240,16 @@ fn conclude(
             Error::refused(
                 ErrorCode::Conflict,
                 format!(
-                    "the session was taken back, but its work was not finished: {}",
+                    "the session was taken back from the worker, but its work was not finished: {}",
                     printable(&status.reason)
                 ),
-                "go on with: aiex ask --continue TEXT",
+                "continue with: aiex ask --continue TEXT",
             )
         }
         _ if verdict.is_some_and(|it| !it.passed()) => Error::refused(
             ErrorCode::VerificationFailed,
             "the merged files do not pass verification, and were kept",
-            "have them repaired with: aiex ask --continue TEXT",
+            "ask the model to fix the files with: aiex ask --continue TEXT",
         ),
         Some(obstacle) if !allows_unchecked => Error::NotChecked(
             obstacle

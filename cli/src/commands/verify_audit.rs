@@ -111,8 +111,8 @@ fn of_proof(output: &Output, path: &Path, keys: &Path, args: &VerifyAudit) -> Re
     let proof = saved_file::text(path, FILE_BYTES_MAX)?;
     if !args.against.is_empty() {
         return Err(Error::usage(
-            "a proof cannot be checked against other checkpoints",
-            "name the directory of an export",
+            "--against works with a full audit export, not with the proof of one record",
+            "name the directory of an audit export",
         ));
     }
     let (id, record) = verify_proof(
@@ -144,7 +144,7 @@ pub(super) fn prove(
     let proof = proof.ok_or_else(|| {
         Error::refused(
             ErrorCode::NotFound,
-            format!("the export has no record {id}"),
+            format!("the audit export has no record {id}"),
             "a newer export may have it: aiex export audit",
         )
     })?;

@@ -70,7 +70,7 @@ defmodule Aiex.Sources do
            %Error{
              code: "no_program",
              message: message,
-             hint: "install it: mix help aiex.install_binary"
+             hint: "install the aiex executable: mix help aiex.install_binary"
            }}
         else
           :ok

@@ -109,7 +109,7 @@ impl Sources {
                         "{} contains more than {FILES_MAX} files or {BYTES_MAX} bytes",
                         path.display()
                     ),
-                    "analyse its parts one by one",
+                    "analyse its subdirectories one at a time",
                 ));
             }
         }

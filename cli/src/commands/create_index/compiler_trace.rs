@@ -37,7 +37,7 @@ pub(super) fn keep(
                 "the list of function calls that the compiler recorded has {} bytes; the limit is {FILE_BYTES_MAX}",
                 json.len()
             ),
-            "index without them: omit --calls (mix ai.index: --trace)",
+            "index without the compiler's call trace: omit --calls (mix ai.index: --trace)",
         ));
     }
     workplace.state.remember_traced_calls(&json)?;
@@ -50,7 +50,7 @@ fn read(place: &Path) -> Result<(String, SystemTime), Error> {
     if !metadata.is_file() || metadata.len() > TRACE_BYTES_MAX {
         return Err(Error::usage(
             format!("{} is not a compiler trace", place.display()),
-            "mix ai.index --trace writes one and passes it to aiex",
+            "mix ai.index --trace writes a compiler trace and passes it to aiex",
         ));
     }
     let text = fs::read_to_string(place).map_err(failed)?;

@@ -67,7 +67,7 @@ async fn outcome(host: &mut ToolHost, call: ToolCall) -> Result<ToolOutcome, Err
     let finished = host.finished().await;
     finished
         .map(|finished| finished.outcome)
-        .ok_or_else(|| Error::internal("the tool thread exited"))
+        .ok_or_else(|| Error::internal("the thread that runs tool calls exited unexpectedly"))
 }
 
 fn judge() -> ToolCall {

@@ -47,7 +47,7 @@ pub(super) fn find<'a>(
         .find(|it| it.0 == ours)
         .map_or(ours, |it| &it.1);
     let offers: Vec<_> = list.iter().filter(|it| it.model == model).collect();
-    let first = offers.first().ok_or("the list has no such model")?;
+    let first = offers.first().ok_or("the price list has no such model")?;
     let mut found = offers.iter().find(|it| it.provider == provider);
     if provider == ours && !list.iter().any(|it| it.provider == provider) {
         let only = offers

@@ -109,7 +109,7 @@ impl Method {
             if !known || ["help", "version"].contains(&name.as_str()) {
                 return Err(Error::usage(
                     format!("{} has no parameter '{name}'", self.name),
-                    "docs/serve-stdio.md lists them",
+                    "docs/serve-stdio.md lists the parameters",
                 ));
             }
             let option = format!("--{}", name.replace('_', "-"));

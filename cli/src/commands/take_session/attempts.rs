@@ -21,8 +21,10 @@ pub(super) async fn best(
         let Some(work) = status.work() else {
             return Err(Error::refused(
                 ErrorCode::Conflict,
-                format!("the attempt {id} is not on a worker; it may have been taken already"),
-                "to merge this one anyway, add --this-attempt",
+                format!(
+                    "the --best-of attempt {id} is not on a worker; its changes may already be merged"
+                ),
+                "to merge this attempt anyway, add --this-attempt",
             ));
         };
         if !status.phase.is_at_rest() {

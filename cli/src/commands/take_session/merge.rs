@@ -69,13 +69,13 @@ impl PlannedMerge {
             })?;
             if let Some(blocked) = merge.plan.left.first().filter(|_| by_flag.is_none()) {
                 let message = format!(
-                    "nothing was merged: something of yours is in the way of {}",
+                    "nothing was merged: a local file or directory is in the way of {}",
                     shown(&blocked.path)
                 );
                 return Err(Error::refused(
                     ErrorCode::Conflict,
                     message,
-                    "move it away, or keep it with --markers or --prefer mine",
+                    "move the conflicting file away, or keep it with --markers or --prefer mine",
                 ));
             }
             if by_flag.is_some() || conflicts.iter().all(|it| answers.contains_key(it)) {

@@ -68,7 +68,7 @@ pub(crate) fn run(
     })?;
     if let Some(left) = planned.plan.left.first() {
         let message = format!(
-            "the files were not restored: {:?} changed since the take, and the changes cannot be merged",
+            "the files were not restored: {:?} changed since aiex take session, and the changes cannot be merged",
             left.path
         );
         return Err(Error::refused(

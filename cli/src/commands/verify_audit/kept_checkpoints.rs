@@ -25,15 +25,18 @@ pub(super) fn kept_checkpoints(place: &Path, keys: &TrustedKeys) -> Result<Vec<S
     }
     if notes.is_empty() {
         return Err(Error::usage(
-            format!("{} contains no checkpoint", place.display()),
-            "name an export, or the output of an audit sink",
+            format!(
+                "{} contains no checkpoint of the audit log",
+                place.display()
+            ),
+            "name an audit export, or the output of an audit sink",
         ));
     }
     let foreign = |error| {
         Error::refused(
             ErrorCode::VerificationFailed,
-            format!("a checkpoint in {}: {error}", place.display()),
-            "it may be from another cluster; if the keys were rotated since, pass the current ones with --later-keys",
+            format!("an audit checkpoint in {}: {error}", place.display()),
+            "the audit checkpoint may be from another cluster; if the keys were rotated since, pass the current ones with --later-keys",
         )
     };
     notes
