@@ -256,8 +256,8 @@ fn install_telemetry(config: &Config, args: &Args) -> anyhow::Result<aiex_teleme
         version: env!("CARGO_PKG_VERSION").to_owned(),
         redact: aiex_security::redact,
     };
-    let guard =
-        aiex_telemetry::install(&config.telemetry, &process).context("install telemetry")?;
+    let guard = aiex_telemetry::install(&config.telemetry, &process)
+        .context("could not set up logging, metrics and tracing")?;
     config
         .left_out(args)
         .iter()
@@ -319,7 +319,9 @@ async fn open_context(config: &Config, layout: &DataDir) -> anyhow::Result<Arc<W
         ..config.workspaces.clone()
     };
     let store = tokio::task::spawn_blocking(move || WorkspaceStore::open(config)).await?;
-    Ok(Arc::new(store.context("open the workspaces")?))
+    Ok(Arc::new(store.context(
+        "could not open the store of uploaded project files",
+    )?))
 }
 
 async fn open_budgets(handle: &Handle, journal: PathBuf) -> anyhow::Result<Budgets> {
@@ -327,7 +329,7 @@ async fn open_budgets(handle: &Handle, journal: PathBuf) -> anyhow::Result<Budge
     let now = Arc::new(|| SystemClock.now_unix_ms());
     let open = move || Budgets::open(handle, now, &journal);
     let opened = tokio::task::spawn_blocking(open).await?;
-    opened.context("open the usage journal")
+    opened.context("could not open the model usage log")
 }
 
 #[allow(clippy::print_stdout, reason = "asked for by --print-addresses")]

@@ -177,21 +177,21 @@ impl Config {
                     "node.planned_nodes = {} is not 1 to 50",
                     self.node.planned_nodes
                 ),
-                hint: "it is the planned cluster size, fixed when the cluster is created"
+                hint: "node.planned_nodes is the planned cluster size, fixed when the cluster is created"
                     .to_owned(),
             });
         }
         if self.cluster.secret.is_none() && !self.cluster.join.is_empty() {
             return Err(ConfigError {
                 message: "cluster.join is set, but cluster.secret is not".to_owned(),
-                hint: "set it to the secret that the other nodes use, as file:PATH or env:NAME"
+                hint: "set cluster.secret to the secret that the other nodes use, as file:PATH or env:NAME"
                     .to_owned(),
             });
         }
         if self.node.tls_certificate.is_some() != self.node.tls_key.is_some() {
             return Err(ConfigError {
                 message: "only one of node.tls_certificate and node.tls_key is set".to_owned(),
-                hint: "TLS needs both".to_owned(),
+                hint: "TLS needs both node.tls_certificate and node.tls_key".to_owned(),
             });
         }
         if let Some(founder) = &self.cluster.founder

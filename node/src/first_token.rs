@@ -18,7 +18,7 @@ const NOT_ACCEPTED: &str =
 
 /// The file for the first token cannot be written.
 #[derive(Debug, thiserror::Error)]
-#[error("the first token cannot be written to {path}: {reason}", path = path.display())]
+#[error("the first admin token cannot be written to {path}: {reason}", path = path.display())]
 pub(crate) struct Unwritable {
     path: PathBuf,
     reason: String,

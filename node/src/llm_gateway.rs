@@ -28,7 +28,7 @@ pub(crate) fn gateway(
     let engine = Arc::new(AnalysisEngine::new(Arc::clone(workspaces)));
     let unredacted = unredacted_providers(&config);
     let gateway = Gateway::new(config, engine, &secrets::provider_key);
-    let gateway = gateway.context("configure the models")?;
+    let gateway = gateway.context("could not configure the models")?;
     gateway.reload_key_files_with(secrets::provider_key);
     let meter = AuditedMeter {
         budgets: budgets.clone(),

@@ -105,7 +105,7 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
         let app = tokio::select! {
             built = &mut building => built?,
             () = signals.asked() => {
-                tracing::info!("stopped during startup");
+                tracing::info!("the node was stopped during startup");
                 std::mem::forget(building);
                 anyhow::ensure!(!args.restore_only, "stopped before the backup was restored");
                 return Ok(());

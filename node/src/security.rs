@@ -65,9 +65,12 @@ pub(crate) async fn open(
         let (layout, node) = (DataDir::at(&config.node.data_dir), handle.node_id());
         let master = master_keys
             .load_or_create()
-            .context("load the master key")?;
+            .context("could not load the master key")?;
         let journal = Arc::new(SessionStore::new(handle.clone(), Arc::new(master)));
-        for staged in master_keys.staged().context("load a staged master key")? {
+        for staged in master_keys
+            .staged()
+            .context("could not load the new master key of an unfinished rotation")?
+        {
             journal.cluster_keys().accept_master(Arc::new(staged));
         }
         let tokens = Arc::new(TokenDirectory::new(
@@ -82,7 +85,7 @@ pub(crate) async fn open(
             node.to_string(),
         )?);
         let own_keys = OwnKeys::open(node, layout.cosigner_key, shared)
-            .context("load the node's key for audit checkpoints")?;
+            .context("could not load the node's key for audit checkpoints")?;
         let security = Security {
             own_keys,
             policy: Arc::new(PolicyInForce::new(

@@ -101,7 +101,7 @@ async fn end_clients(
     if let Ok(ended) = timeout_at(asked + schedule.last_words, &mut port).await {
         return Ok(ended??);
     }
-    tracing::info!("aborting running answers with a retryable error");
+    tracing::info!("shutting down: aborting running answers with a retryable error");
     last_call.cancel();
     end_port(port, asked + schedule.cut).await
 }
@@ -113,7 +113,7 @@ async fn end_port(
     match timeout_at(until, &mut port).await {
         Ok(ended) => Ok(ended??),
         Err(_) => {
-            tracing::warn!("clients were cut off: they did not finish in time");
+            tracing::warn!("shutting down: clients were cut off: they did not finish in time");
             port.abort();
             Ok(())
         }

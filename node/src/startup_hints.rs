@@ -28,7 +28,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
             Some(aiex_security::Error::KeyService(_))
         )
     }) {
-        return "check cluster.kms_socket, and the log of the plugin";
+        return "check cluster.kms_socket, and the log of the KMS plugin";
     }
     if error.is::<KeyNotTaken>() {
         return "--restore fills an empty directory, and --restore-key names a copy of keys/master.key of the cluster that was backed up (docs/operations.md)";

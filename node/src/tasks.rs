@@ -54,12 +54,12 @@ pub(crate) fn ready_when_whole(
                 readiness::copies_arrived(&waiting.coordinator).await;
             }
             if let Err(error) = readiness::caught_up(&waiting.coordinator).await {
-                tracing::warn!(%error, "serving although not every shard can be reached");
+                tracing::warn!(%error, "serving requests although not every shard can be reached");
             }
             if let Err(error) = first_tokens.make(&waiting.tokens).await {
                 tracing::error!(
                     error = format!("{error:#}"),
-                    "could not create the first token"
+                    "could not create the first admin token"
                 );
             }
             waiting.readiness.set(Life::Ready);

@@ -29,7 +29,7 @@ pub(crate) fn parts(
     Ok(WorkerParts {
         launcher: launcher(&config, layout.workers)
             .map_err(anyhow::Error::msg)
-            .context("set up workers")?,
+            .context("could not set up workers")?,
         seeds: SeedCache {
             directory: layout.seeds,
             bytes_max: config.seed_bytes_max,

@@ -30,7 +30,8 @@ fn a_first_token_that_cannot_be_written_is_not_lost() -> Result<()> {
         command.arg("--bootstrap-token-file").arg(&file);
         let ran = run_to_end(&mut on_read_only(&folder, command))?;
         let file = file.display();
-        let says = format!("aiex-node: the first token cannot be written to {file}: {reason}");
+        let says =
+            format!("aiex-node: the first admin token cannot be written to {file}: {reason}");
         check(reason, &ran, 1, &says)?;
         ensure!(
             ran.stderr

@@ -290,7 +290,7 @@ impl Agent {
             }
         }
         Err(Error::Unavailable(
-            "the session stops immediately after each start".to_owned(),
+            "the session's process on the node stops immediately after each start".to_owned(),
         ))
     }
 

@@ -113,7 +113,7 @@ impl Attachment {
                 .await?;
             if page.is_empty() {
                 return Err(Error::Damaged(format!(
-                    "events after {} are missing before {}",
+                    "the session's events between {} and {} are missing",
                     self.position, self.head
                 )));
             }

@@ -45,8 +45,9 @@ impl From<StoreError> for Error {
                 Self::Rejected {
                     code: ErrorCode::Conflict,
                     message: error.to_string(),
-                    hint: "this id was already used for a different request; choose a new one"
-                        .to_owned(),
+                    hint:
+                        "this request id was already used for a different request; choose a new one"
+                            .to_owned(),
                 }
             }
             StoreError::Invalid(_) => Self::Rejected {

@@ -76,7 +76,7 @@ impl OfflineEngine for AnalysisEngine {
     fn reply(&self, request: &ModelRequest) -> Result<Reply, Error> {
         if request.workspace_id.is_empty() {
             return Err(refused(EngineRefusal::new(
-                "the offline engine has no project to look at",
+                "the offline engine (used without a model) received no project files",
                 "run aiex inside a project; it sends the sources by itself",
             )));
         }
@@ -175,7 +175,7 @@ fn run(task: &Task, index: &ProjectIndex, replay: &mut Replay) -> Result<String,
             .into()),
         },
         Task::Undo { .. } => Err(EngineRefusal::new(
-            "the offline engine does not handle undo",
+            "the offline engine (used without a model) cannot undo changes",
             "this is a bug; please report it",
         )
         .into()),

@@ -224,7 +224,7 @@ impl SessionActor {
                 self.refuse_all(&error);
             }
             Err(error) => {
-                tracing::warn!(%error, "session actor stopped");
+                tracing::warn!(%error, "the session's process on this node stopped");
                 self.refuse_all(&error);
             }
         }

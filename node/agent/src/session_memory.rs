@@ -125,7 +125,7 @@ impl SessionMemory {
             )
         };
         if let Err(error) = saved.await {
-            tracing::warn!(%error, "the session's snapshot was not saved");
+            tracing::warn!(%error, "could not save a snapshot of the session's state; its events are unaffected");
         }
     }
 

@@ -93,7 +93,7 @@ impl Agent {
             return Err(Error::Rejected {
                 code: aiex_session::ErrorCode::PermissionDenied,
                 message: "this worker's token is for another session".to_owned(),
-                hint: "use a person's token".to_owned(),
+                hint: "use a user's token, not a background worker's".to_owned(),
             });
         }
         let summary = self.dependencies().store.summary(session).await;
@@ -249,7 +249,7 @@ pub(crate) async fn read_page(
     let page = page.map_err(|error| of_session(session, error))?;
     if page.is_empty() && until != Seq::MAX {
         return Err(Error::Damaged(format!(
-            "events after {after} are missing before {until}"
+            "the session's events between {after} and {until} are missing"
         )));
     }
     Ok(page)

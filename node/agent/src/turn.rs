@@ -206,12 +206,12 @@ fn undo_step(turn: &Turn, session: SessionId, undo: Option<&UndoPlan>) -> Step {
             "denied" => TurnEnd::Failed {
                 code: ErrorCode::ApprovalDenied,
                 message: "the files were not restored: the change was denied".to_owned(),
-                hint: "the tool's answer above says why".to_owned(),
+                hint: "see the tool output above for the reason".to_owned(),
             },
             _ => TurnEnd::Failed {
                 code: ErrorCode::Conflict,
                 message: "the files were not restored".to_owned(),
-                hint: "they changed since that turn; the tool's answer above names them".to_owned(),
+                hint: "the files listed above were changed after that turn".to_owned(),
             },
         });
     }

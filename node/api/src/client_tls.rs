@@ -80,8 +80,11 @@ impl PemFiles {
         let config = ServerConfig::builder()
             .with_no_client_auth()
             .with_single_cert(chain, private);
-        let mut config =
-            config.map_err(|error| Error::Tls(format!("{certificate} with {key}: {error}")))?;
+        let mut config = config.map_err(|error| {
+            Error::Tls(format!(
+                "cannot use the TLS certificate {certificate} with {key}: {error}"
+            ))
+        })?;
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(Arc::new(config).into())
     }

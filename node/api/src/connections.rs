@@ -145,7 +145,7 @@ async fn serve_connection(
         tokio::select! {
             ended = connection.as_mut() => {
                 if let Err(error) = ended {
-                    tracing::debug!(%error, "a connection failed");
+                    tracing::debug!(%error, "a client connection failed");
                 }
                 return;
             }

@@ -87,7 +87,7 @@ impl Elsewhere for PeerWorkspaces {
                 .runtime
                 .block_on(read_contents(client, &mut wanted, found));
             if let Err(status) = read {
-                tracing::debug!(peer = %node, %status, "could not fetch files from a node");
+                tracing::debug!(peer = %node, %status, "could not fetch project files from another node");
             }
         }
     }
@@ -99,7 +99,7 @@ async fn read_contents(
     wanted: &mut BTreeSet<ContentHash>,
     found: &mut dyn FnMut(ContentHash, &[u8]),
 ) -> Result<(), Status> {
-    let silent = |_| Status::deadline_exceeded("idle for too long");
+    let silent = |_| Status::deadline_exceeded("the file transfer from another node stalled");
     let hashes = wanted.iter().map(|hash| Bytes::copy_from_slice(hash));
     let request = with_trace(ReadContentsRequest {
         hashes: hashes.collect(),

@@ -21,7 +21,7 @@ pub(crate) async fn inspect(
     if cpu_seconds > CPU_SECONDS_MAX {
         return Err(Refusal::invalid(
             format!("a profile takes at most {CPU_SECONDS_MAX} seconds"),
-            "take several",
+            "take several shorter profiles",
         ));
     }
     status_metrics::refresh(services).await;

@@ -31,7 +31,7 @@ pub(crate) async fn check_regularly(services: Arc<Services>) {
             Some(reason) if !was_blocked => {
                 tracing::error!(
                     reason,
-                    "this node is not ready; transferring its leaderships"
+                    "this node is not ready; transferring leadership of its shards to other nodes"
                 );
                 services.coordinator.hand_over().await;
             }

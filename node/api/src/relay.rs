@@ -127,7 +127,7 @@ impl Relay {
     /// What the other node refused, or that it went away.
     pub(crate) fn refusal(&self, status: &Status) -> Refusal {
         Refusal::of_status(status).unwrap_or_else(|| {
-            tracing::debug!(peer = %self.node, %status, "a relayed call failed");
+            tracing::debug!(peer = %self.node, %status, "a request forwarded to another node failed");
             Refusal::new(
                 ErrorCode::Unavailable,
                 format!("node {} cannot be reached", self.node),

@@ -133,7 +133,7 @@ fn silent() -> Refusal {
     Refusal::new(
         ErrorCode::Unavailable,
         "the node that owns the session did not open it in time",
-        "attach again with the last event seen",
+        "reconnect to the session, resuming from the last event received",
     )
 }
 
@@ -141,7 +141,7 @@ fn stopping_here() -> Refusal {
     Refusal::new(
         ErrorCode::Unavailable,
         "this node is stopping",
-        "attach again with the last event seen",
+        "reconnect to the session, resuming from the last event received",
     )
 }
 

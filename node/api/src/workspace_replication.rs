@@ -80,7 +80,7 @@ impl Copies {
                 let request = relay.request(ReceiverStream::new(queue));
                 let answer = relay.workspaces().upload(request).await;
                 if let Err(refusal) = relay.heard(answer) {
-                    tracing::debug!(peer = %node, reason = refusal.message, "a copy of an upload was refused");
+                    tracing::debug!(peer = %node, reason = refusal.message, "another node refused a replica of uploaded project files");
                 }
             };
             UploadCopy {
@@ -110,7 +110,7 @@ impl Copies {
     }
 
     fn leave_out(&self, node: NodeId, reason: &str) -> Vec<Bytes> {
-        tracing::debug!(peer = %node, reason, "skipping a node for workspace replication for now");
+        tracing::debug!(peer = %node, reason, "temporarily not replicating project files to a node");
         let mut left_out = self.left_out.lock().unwrap_or_else(PoisonError::into_inner);
         left_out.insert(node, Instant::now());
         Vec::new()

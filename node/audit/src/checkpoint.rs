@@ -54,7 +54,7 @@ pub struct SignedHead {
 impl SignedHead {
     /// Checks a signed note, which at least `cosigners` known nodes must have signed too.
     pub fn open(note: &str, keys: &TrustedKeys, cosigners: usize) -> Result<Self, Error> {
-        let malformed = || Error::new("it is not a checkpoint");
+        let malformed = || Error::new("it is not a checkpoint of an audit log");
         let end = note.rfind("\n\n").ok_or_else(malformed)?;
         let text = &note[..=end];
         let cosigned_unix_s = keys.check(text, &note[end + 2..])?;

@@ -91,7 +91,7 @@ impl AuditRecord {
         }
         let fields: LeafFields = serde_json::from_slice(json).map_err(unreadable)?;
         if !json.ends_with(b"}") {
-            return Err(unreadable("it does not end as an object"));
+            return Err(unreadable("the audit record is not a complete JSON object"));
         }
         Ok(salted(
             json.to_vec(),
@@ -208,6 +208,6 @@ impl FromStr for RecordId {
         };
         text.split_once('/')
             .and_then(read)
-            .ok_or_else(|| Error::new("a record is named LOG/INDEX, such as 3/120"))
+            .ok_or_else(|| Error::new("an audit record is named LOG/INDEX, such as 3/120"))
     }
 }

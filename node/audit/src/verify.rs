@@ -43,7 +43,7 @@ impl Verifier<'_> {
         let logs = self.checkpoint(0)?.head.logs;
         if let Some(kept) = self.earlier.iter().find(|it| it.log >= logs && it.size > 0) {
             return Err(Error(format!(
-                "log {} of a saved checkpoint is missing: it was left out, or the export is older than the checkpoint",
+                "audit log {} of a saved checkpoint is missing: it was left out, or the export is older than the checkpoint",
                 kept.log
             )));
         }
@@ -101,7 +101,7 @@ impl Verifier<'_> {
             let mut bodies: Vec<_> = bodies.split(|byte| *byte == b'\n').collect();
             if bodies.pop() != Some(b"") || [leaves.len(), bodies.len()] != [width as usize; 2] {
                 return Err(Error(format!(
-                    "log {log}: tile {name} does not contain {width} leaves and records"
+                    "audit log {log}: tile {name} does not contain {width} leaves and records"
                 )));
             }
             for (leaf, body) in leaves.into_iter().zip(bodies) {
@@ -123,7 +123,7 @@ impl Verifier<'_> {
                 while let Some(kept) = earlier.pop_if(|kept| kept.size == tree.size()) {
                     if kept.root != tree.root() {
                         return Err(Error(format!(
-                            "log {log} has two histories: its first {} records do not match a saved checkpoint",
+                            "audit log {log} has two histories: its first {} records do not match a saved checkpoint",
                             kept.size
                         )));
                     }
@@ -133,12 +133,12 @@ impl Verifier<'_> {
         }
         if tree.root() != head.root {
             return Err(Error(format!(
-                "log {log}: its records do not match the signed checkpoint"
+                "audit log {log}: its records do not match the signed checkpoint"
             )));
         }
         if let Some(longer) = earlier.first() {
             return Err(Error(format!(
-                "log {log} has {} records, a saved checkpoint {}: it was truncated, or the export is older than the checkpoint",
+                "audit log {log} has {} records, a saved checkpoint {}: it was truncated, or the export is older than the checkpoint",
                 head.size, longer.size
             )));
         }
@@ -170,7 +170,8 @@ struct MissingBodies(BTreeMap<(String, u32), (i64, RecordId)>);
 
 impl MissingBodies {
     fn check(&mut self, record: VerifiedRecord<'_>) -> Result<(), Error> {
-        let leaf = Leaf::parse(record.leaf).ok_or_else(|| Error::new("its leaf was changed"))?;
+        let leaf = Leaf::parse(record.leaf)
+            .ok_or_else(|| Error::new("its leaf was changed in the audit log's Merkle tree"))?;
         let Some(body) = record.body else {
             let this = (leaf.at_unix_ms, record.id);
             let place = (leaf.subject.to_owned(), record.id.log);
@@ -191,7 +192,7 @@ impl MissingBodies {
     fn finish(self) -> Result<(), Error> {
         match self.0.values().next() {
             Some((_, id)) => Err(Error(format!(
-                "record {id}: it was removed, and no erasure or expiry accounts for that"
+                "audit record {id}: it was removed, and no erasure or expiry accounts for that"
             ))),
             None => Ok(()),
         }

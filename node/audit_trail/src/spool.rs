@@ -148,7 +148,7 @@ impl SpoolWriter {
     fn write(&mut self, lines: &[u8], sync: bool) -> io::Result<()> {
         if self.bytes.load(Ordering::Relaxed) >= self.bytes_max {
             return Err(io::Error::other(
-                "the audit spool is full (audit.spool_bytes_max)",
+                "this node's disk buffer for audit records is full (audit.spool_bytes_max)",
             ));
         }
         let mut open = self

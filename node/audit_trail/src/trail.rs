@@ -136,7 +136,7 @@ impl AuditTrail {
             match &flushed {
                 Ok(()) => self.news.notified().await,
                 Err(error) if !was_failing => {
-                    tracing::info!(%error, "could not flush audit records; they stay spooled on this node");
+                    tracing::info!(%error, "could not flush audit records to the cluster; they stay buffered on this node's disk");
                 }
                 Err(_) => {}
             }
@@ -211,7 +211,7 @@ impl AuditTrail {
             bytes += line.len() + OVERHEAD_BYTES;
         }
         for (number, lines) in batches.into_iter().enumerate() {
-            let torn = |error: &aiex_audit::Error| tracing::warn!(%error, "skipping a partly written line of the audit spool");
+            let torn = |error: &aiex_audit::Error| tracing::warn!(%error, "skipping a partly written line of this node's audit buffer file");
             let records: Vec<_> = lines
                 .into_iter()
                 .filter_map(|line| {

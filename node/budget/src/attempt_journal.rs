@@ -105,7 +105,7 @@ impl Journal {
         let file = Arc::clone(&self.0);
         let report = tasks::on_disk(move || file.next_report()).await;
         report.unwrap_or_else(|error| {
-            tracing::warn!(%error, "could not write the usage journal to disk");
+            tracing::warn!(%error, "could not write the model usage log to disk");
             None
         })
     }
@@ -199,7 +199,7 @@ impl Book {
     /// Counts lines although they may not reach the file: then they are lost only if the process dies as well.
     fn write(&mut self, lines: Vec<JournalLine>) {
         if let Err(error) = write(&mut self.file, &lines).map(|bytes| self.bytes += bytes) {
-            tracing::warn!(%error, "could not write a model call to the usage journal");
+            tracing::warn!(%error, "could not write a model call to the usage log on disk");
         }
         lines.into_iter().for_each(|line| self.tally.take(line));
     }
@@ -208,7 +208,7 @@ impl Book {
         match rewritten(&self.path, &self.tally) {
             Ok((file, bytes)) => (self.file, self.bytes) = (file, bytes),
             Err(error) => {
-                tracing::warn!(%error, "could not truncate the usage journal");
+                tracing::warn!(%error, "could not truncate the model usage log");
                 // Not again for every line.
                 self.bytes = 0;
             }
@@ -239,7 +239,7 @@ fn rewritten(path: &Path, tally: &Tally) -> io::Result<(File, u64)> {
         .parent()
         .map_or(Ok(()), |it| File::open(it)?.sync_all());
     if let Err(error) = folder {
-        tracing::warn!(%error, "could not sync the usage journal's directory");
+        tracing::warn!(%error, "could not sync the model usage log's directory");
     }
     Ok((file, bytes))
 }

@@ -269,7 +269,7 @@ impl Budgets {
                 book
             }
             Err(error) => {
-                tracing::warn!(%error, "prices and teams cannot be read");
+                tracing::warn!(%error, "could not read model prices and teams from the cluster");
                 book
             }
         }

@@ -18,7 +18,7 @@ pub enum Error {
         text: String,
     },
     /// Not everything can be counted in every span of time.
-    #[error("{measure} cannot be limited by the {window}; {}", if *measure == Measure::InFlight { "use the window moment" } else { "use minute, hour, day or month" })]
+    #[error("a budget for {measure} cannot have the period {window}; {}", if *measure == Measure::InFlight { "use the period `moment`" } else { "use minute, hour, day or month" })]
     Window {
         /// What is counted.
         measure: Measure,
@@ -29,7 +29,9 @@ pub enum Error {
     #[error("{0}")]
     Price(String),
     /// Nodes of the last release would ignore it.
-    #[error("a budget for one user on one model needs feature level {level}")]
+    #[error(
+        "a budget for one user on one model needs feature level {level}, which an operator enables after upgrading all nodes"
+    )]
     FeatureLevel {
         /// The level that it needs.
         level: u32,
@@ -57,7 +59,9 @@ pub enum Error {
         name: String,
     },
     /// Others change the same thing all the time.
-    #[error("it was changed concurrently; check its current state and try again")]
+    #[error(
+        "the budget, price or team was changed concurrently; check its current state and try again"
+    )]
     Contended,
     /// An answer would be too long.
     #[error("too much usage data for one response; ask for fewer days")]

@@ -50,13 +50,13 @@ impl Price {
         let tiers = Tier::PRICED.map(Tier::name);
         if let Some(name) = self.tiers.keys().find(|it| !tiers.contains(&it.as_str())) {
             return Err(Error::Price(format!(
-                "there is no tier {name:?}; tiers: {}",
+                "there is no service tier {name:?}; tiers: {}",
                 tiers.join(", ")
             )));
         }
         if self.long_context.len() > STEPS_MAX {
             return Err(Error::Price(format!(
-                "a price has at most {STEPS_MAX} long-context steps"
+                "a model price may have at most {STEPS_MAX} long-context steps (--above)"
             )));
         }
         Ok(())

@@ -67,7 +67,7 @@ pub(crate) fn refused(name: &Name, target: &str) -> aiex_llm::Error {
         elsewhere: true,
     };
     let hint = format!(
-        "a lead can set a price: aiex create price {target} --input DOLLARS --output DOLLARS"
+        "a user with the role lead can set a price: aiex create price {target} --input DOLLARS --output DOLLARS"
     );
     aiex_llm::Error::new(kind, refused.to_string()).with_hint(hint)
 }

@@ -112,7 +112,7 @@ impl Budgets {
         for key in keys {
             if let Err(error) = quota.lower(&key, 0).await {
                 let error = Error::from(error);
-                tracing::debug!(%error, "could not share a provider's rate limit");
+                tracing::debug!(%error, "could not share a provider's rate limit with the other nodes");
             }
         }
         paused.insert(pause.target, Instant::now());

@@ -15,7 +15,7 @@ pub enum Error {
     #[error("there is no checkpoint {0}")]
     NotFound(String),
     #[error(
-        "no local checkpoint has the whole tree for that turn: it ran elsewhere, or too long ago"
+        "no local checkpoint has all project files for that turn: it ran on another machine, or too long ago"
     )]
     NoTree,
     #[error("{0:?} is not a valid tag")]

@@ -77,7 +77,7 @@ fn change(form: &PageUrl, request_id: String) -> Fetched<SessionChange> {
             role: serde_json::from_value(json!(Some(form.get("role")).filter(|it| *it != "none")))
                 .map_err(|_| PageError::invalid("there is no such role"))?,
         },
-        _ => return Err(PageError::invalid("the form names no action")),
+        _ => return Err(PageError::invalid("the submitted form has no valid action")),
     })
 }
 
@@ -94,7 +94,7 @@ async fn operate(viewer: &Viewer, what: &str, node_id: String) -> Fetched<String
             .decommission_node(v1::DecommissionNodeRequest { node_id })
             .await
             .map(drop)?,
-        _ => return Err(PageError::invalid("the form names no action")),
+        _ => return Err(PageError::invalid("the submitted form has no valid action")),
     }
     Ok("/console/cluster".to_owned())
 }

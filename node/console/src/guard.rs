@@ -68,7 +68,7 @@ fn check<B>(config: &Config, has_tls: bool, request: &http::Request<B>) -> Resul
                 || header("x-forwarded-proto") == Some("http") =>
         {
             return refuse(
-                "the console has another address",
+                "the web console must be opened at its configured address (console.url)",
                 &format!("open {}/console", url.0),
             );
         }
@@ -92,7 +92,7 @@ fn check<B>(config: &Config, has_tls: bool, request: &http::Request<B>) -> Resul
     }
     refuse(
         "this request came from another site",
-        "open the console and do it there",
+        "repeat the action from the web console's own page",
     )
 }
 

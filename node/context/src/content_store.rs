@@ -175,7 +175,7 @@ impl HashFolder {
             tracing::warn!(
                 dropped,
                 folder = %self.root.display(),
-                "dropped project files whose key is missing or that could not be rewritten; clients will upload them again"
+                "dropped project files whose encryption key is missing or that could not be rewritten; clients will upload them again"
             );
         }
         Ok(())
@@ -330,7 +330,10 @@ impl Contents {
             return Ok(None);
         };
         if content_hash(&bytes) != *hash {
-            tracing::warn!(content = hex(hash), "dropped a corrupt blob");
+            tracing::warn!(
+                content = hex(hash),
+                "deleted a corrupt copy of an uploaded project file"
+            );
             self.folder.remove(hash);
             return Ok(None);
         }

@@ -15,16 +15,18 @@ pub enum Error {
     TooManyFiles { files: usize, limit: usize },
     #[error("the node's project file store is full: {used_bytes} bytes of {limit_bytes}")]
     Full { used_bytes: u64, limit_bytes: u64 },
-    #[error("there is no workspace `{workspace_id}`")]
+    #[error("there is no workspace `{workspace_id}` (uploaded project) on this node")]
     UnknownWorkspace { workspace_id: String },
     #[error("{count} files of the workspace are not uploaded, the first is {first}")]
     ContentMissing { count: usize, first: String },
-    #[error("the prompt needs at least {needed_tokens} tokens, but the budget is {budget_tokens}")]
+    #[error(
+        "the prompt needs at least {needed_tokens} tokens, but only {budget_tokens} are available"
+    )]
     BudgetTooSmall {
         needed_tokens: u32,
         budget_tokens: u32,
     },
-    #[error("the transcript has no message {index} to answer")]
+    #[error("cannot build the prompt: the conversation has no message {index}")]
     NoPrompt { index: usize },
     #[error("the tokenizer is not available")]
     Tokenizer,
@@ -49,8 +51,8 @@ impl Error {
             Self::Full { .. } => {
                 "give the node a larger disk, or raise its setting workspaces.disk_bytes_max"
             }
-            Self::UnknownWorkspace { .. } => "sync the project first",
-            Self::ContentMissing { .. } => "sync again and upload what is missing",
+            Self::UnknownWorkspace { .. } => "upload the project's files first",
+            Self::ContentMissing { .. } => "sync the project again and upload the missing files",
             Self::BudgetTooSmall { .. } => {
                 "shorten the request, or choose a model with a larger context window"
             }

@@ -119,7 +119,7 @@ impl ProjectIndex {
             Ok(TextRead::Text(text)) => Some(text),
             Ok(TextRead::Binary | TextRead::Missing) => None,
             Err(error) => {
-                tracing::warn!(%error, path, "cannot read a blob");
+                tracing::warn!(%error, path, "could not read the stored content of a project file");
                 None
             }
         }

@@ -92,7 +92,11 @@ impl BlockOrder {
         match self.find(number) {
             Some(block) => block.text.push_str(text),
             None if text.trim().is_empty() => return Ok(()),
-            None => return Err(Error::Malformed("a fragment belongs to no open block")),
+            None => {
+                return Err(Error::Malformed(
+                    "a streamed delta arrived outside a content block",
+                ));
+            }
         }
         self.pass();
         Ok(())
@@ -101,9 +105,9 @@ impl BlockOrder {
     /// Signs a block; several pieces make one signature.
     pub(crate) fn sign(&mut self, number: usize, signature: Signature) -> Result<(), Error> {
         self.count(signature.value.len())?;
-        let block = self
-            .find(number)
-            .ok_or(Error::Malformed("a signature belongs to no open block"))?;
+        let block = self.find(number).ok_or(Error::Malformed(
+            "a reasoning signature arrived outside a content block",
+        ))?;
         match &mut block.signature {
             Some(known) => known.value.push_str(&signature.value),
             none => *none = Some(signature),

@@ -70,7 +70,7 @@ impl Embedding {
                 (vec![body], Some(asked.wanted()))
             }
             Dialect::Anthropic => {
-                let hint = "it has no embeddings; choose a model of another provider";
+                let hint = "this provider has no embeddings; choose a model of another provider";
                 return Err(Error::unsupported("model", provider, hint));
             }
         };
@@ -125,7 +125,9 @@ impl Embedding {
                 .or(tokens);
         }
         if vectors.len() != wanted.vectors {
-            return Err(Error::Malformed("another number of vectors than of texts"));
+            return Err(Error::Malformed(
+                "the number of embeddings differs from the number of inputs",
+            ));
         }
         let usage = usage(tokens);
         let mut out = JsonText::object();
@@ -147,7 +149,8 @@ impl Embedding {
 }
 
 fn read<'a, T: Deserialize<'a>>(answer: &'a [u8]) -> Result<T, Error> {
-    serde_json::from_slice(answer).map_err(|_| Error::Malformed("an answer without vectors"))
+    serde_json::from_slice(answer)
+        .map_err(|_| Error::Malformed("the response contains no embeddings"))
 }
 
 /// Nothing where the provider does not tell.
@@ -235,11 +238,11 @@ impl ParsedRequest {
 
 fn text(raw: &str) -> Result<String, Error> {
     if raw.starts_with(|first: char| first == '[' || first.is_ascii_digit()) {
-        let hint = "send text: numbers of tokens mean something to one vocabulary only";
+        let hint = "send text, not token ids, which differ between models";
         return Err(Error::unsupported("input", CLIENT, hint));
     }
     serde_json::from_str(raw)
-        .map_err(|_| Error::invalid("input", "neither a text nor a list of texts"))
+        .map_err(|_| Error::invalid("input", "must be a string or a list of strings"))
 }
 
 fn in_base64(vector: &[f32]) -> String {

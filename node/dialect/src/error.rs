@@ -53,7 +53,8 @@ impl Error {
 
     /// A field of a client that only providers of its own dialect understand.
     pub(crate) fn peculiar(field: impl Into<String>, dialect: Dialect) -> Self {
-        let hint = "leave it out, or choose a model whose provider speaks the client's dialect";
+        let hint =
+            "leave it out, or choose a model whose provider uses the same API format as the client";
         Self::unsupported(field, dialect, hint)
     }
 

@@ -73,12 +73,18 @@ impl Assembly {
                     return Err(Error::too_large("content", REPLY_BYTES_MAX, "bytes"));
                 }
                 let said = self.open_block()?.text_mut();
-                said.ok_or(Error::Malformed("this block has no text"))?
-                    .push_str(&text);
+                said.ok_or(Error::Malformed(
+                    "text arrived for a content block that cannot contain text",
+                ))?
+                .push_str(&text);
             }
             Event::Signed(signed) => match self.open_block()? {
                 Block::Thinking { signature, .. } => *signature = Some(signed),
-                _ => return Err(Error::Malformed("this block has no signature")),
+                _ => {
+                    return Err(Error::Malformed(
+                        "a signature arrived for a content block that cannot have one",
+                    ));
+                }
             },
             Event::BlockEnded => self.open = false,
             Event::Finished { stop, usage } => {
@@ -97,7 +103,9 @@ impl Assembly {
             .content
             .last_mut()
             .filter(|_| open)
-            .ok_or(Error::Malformed("no block is open"))
+            .ok_or(Error::Malformed(
+                "streamed content arrived outside a content block",
+            ))
     }
 
     /// Gives the whole answer.

@@ -164,8 +164,9 @@ impl Frames {
             return Ok(());
         }
         mend(&mut data);
-        let text =
-            |bytes| String::from_utf8(bytes).map_err(|_| Error::Malformed("a frame is not UTF-8"));
+        let text = |bytes| {
+            String::from_utf8(bytes).map_err(|_| Error::Malformed("a streamed event is not UTF-8"))
+        };
         out.push(Frame {
             name: text(name)?,
             data: text(data)?,

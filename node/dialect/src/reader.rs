@@ -147,7 +147,7 @@ pub(crate) fn parse<'a, T: serde::Deserialize<'a>>(text: &'a str) -> Result<T, E
     if let Some(refusal) = Refusal::from_frame(text) {
         return Err(Error::Refused(Box::new(refusal)));
     }
-    serde_json::from_str(text).map_err(|_| Error::Malformed("it is not the JSON it should be"))
+    serde_json::from_str(text).map_err(|_| Error::Malformed("it has an unexpected JSON structure"))
 }
 
 #[cfg(test)]

@@ -56,6 +56,6 @@ pub fn output_limit(answer: &[u8]) -> Option<u64> {
 /// [`Error::Malformed`] when it holds no figure.
 pub fn token_count(answer: &[u8]) -> Result<u64, Error> {
     let counted: Result<Counted, _> = serde_json::from_slice(answer);
-    let counted = counted.map_err(|_| Error::Malformed("a count without a figure"))?;
+    let counted = counted.map_err(|_| Error::Malformed("the response contains no token count"))?;
     Ok(counted.input_tokens)
 }

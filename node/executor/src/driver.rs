@@ -279,7 +279,10 @@ impl<F: Frontend> Driver<F> {
                 }
                 DriverEvent::Radar(answer) => self.tell_conflicts(answer)?,
                 DriverEvent::Tool(None) => {
-                    return Err(Error::internal("the tool thread exited").into());
+                    return Err(Error::internal(
+                        "the thread that runs tool calls exited unexpectedly",
+                    )
+                    .into());
                 }
                 DriverEvent::Input(PersonInput::Answer(choice)) => self.chosen(choice)?,
                 DriverEvent::Input(PersonInput::Detach) => self.is_leaving = cancelled.is_none(),

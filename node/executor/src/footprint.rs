@@ -161,7 +161,7 @@ impl UncommittedChanges {
         }
         Err(Error::refused(
             ErrorCode::Unavailable,
-            "another program reports this working tree at the same time",
+            "another aiex process is reporting this working tree's changes for conflict detection",
             "try again",
         ))
     }
@@ -207,6 +207,6 @@ fn check_size(files: usize, bytes: usize) -> Result<(), Error> {
             "{files} files have uncommitted changes; the limits are {FOOTPRINT_FILES_MAX} files and {} MiB",
             FOOTPRINT_BYTES_MAX >> 20
         ),
-        "commit some, or list generated files under exclude in .aiex.toml",
+        "commit some changes, or list generated files under exclude in .aiex.toml",
     ))
 }

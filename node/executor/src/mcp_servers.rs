@@ -107,12 +107,12 @@ pub async fn add(
         servers.push(server.clone());
         let all = announced(servers);
         if all.len() > TOOLS_MAX || serde_json::json!(all).to_string().len() > DESCRIPTIONS_BYTES_MAX {
-            let message = format!("the servers would have more than {TOOLS_MAX} tools or {DESCRIPTIONS_BYTES_MAX} bytes of descriptions");
-            return Err(Error::refused(ErrorCode::LimitReached, message, "remove one; see: aiex list servers"));
+            let message = format!("the MCP servers would have more than {TOOLS_MAX} tools or {DESCRIPTIONS_BYTES_MAX} bytes of descriptions");
+            return Err(Error::refused(ErrorCode::LimitReached, message, "remove an MCP server; see: aiex list servers"));
         }
         let mut names = HashSet::new();
         match all.iter().find(|tool| !names.insert(&tool.name)) {
-            Some(twice) => Err(Error::refused(ErrorCode::Conflict, format!("two tools would have the name {}", twice.name), "give the server a shorter name")),
+            Some(twice) => Err(Error::refused(ErrorCode::Conflict, format!("two tools would have the name {}", twice.name), "give the MCP server a shorter name")),
             None => Ok(server),
         }
     })

@@ -86,11 +86,11 @@ impl AllowRule {
         state.update(FILE, |rules: &mut Vec<Self>| {
             rules.retain(|rule| rule.id != self.id && rule.holds_at(now_unix_ms));
             if rules.len() >= RULES_MAX {
-                let message = format!("the project has {RULES_MAX} rules already");
+                let message = format!("the project has {RULES_MAX} approval rules already");
                 return Err(Error::refused(
                     ErrorCode::LimitReached,
                     message,
-                    "revoke one; see: aiex list rules",
+                    "revoke an approval rule; see: aiex list rules",
                 ));
             }
             rules.push(self.clone());

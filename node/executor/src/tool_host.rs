@@ -313,7 +313,7 @@ fn serve(
 
 /// The error for a thread that is gone.
 pub fn thread_ended() -> Error {
-    Error::internal("the tool thread exited")
+    Error::internal("the thread that runs tool calls exited unexpectedly")
 }
 
 fn capabilities(executor: &Executor) -> Capabilities {

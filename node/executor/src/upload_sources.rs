@@ -79,7 +79,7 @@ pub async fn send_sources(
     Err(Error::refused(
         ErrorCode::Conflict,
         "files of the project keep changing while they are read",
-        "stop what writes them (a build, a generator) and try again",
+        "stop the program that is writing the files (a build, a generator) and try again",
     ))
 }
 
@@ -242,9 +242,9 @@ fn tell_skipped(tree: &Tree, tell: &impl Fn(Notice<'_>)) {
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|_| Error::internal("reading the project ended without a result"))?
+    tokio::task::spawn_blocking(work).await.map_err(|_| {
+        Error::internal("the task that reads the project's files stopped unexpectedly")
+    })?
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ pub(crate) fn check_unchanged(git: &ScratchGit, base: &str, commit: &str) -> Res
     Err(Error {
         kind: ForgeFailure::NeedsApproval,
         message: format!(
-            "CI files changed, and a push would run them with the forge's secrets: {}",
+            "CI files changed, and a push would run them with the repository's CI secrets: {}",
             list(&paths)
         ),
         hint: "review the changes, then run `aiex publish session --allow-ci-changes`".to_owned(),

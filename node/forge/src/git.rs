@@ -197,7 +197,7 @@ impl<'a> ScratchGit<'a> {
         // Git reports a 401 as a failed prompt.
         if let Some((before, _)) = stderr.split_once("fatal: could not read Username") {
             let message = format!(
-                "{failed}: the forge rejected the token (HTTP 401) {}",
+                "{failed}: the Git host rejected the token (HTTP 401) {}",
                 self.repository.quote(before)
             );
             return Error::refused(message.trim_end()).with_remedy(CHECK_TOKEN);

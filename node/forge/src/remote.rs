@@ -52,7 +52,7 @@ pub(crate) fn http_url(text: &str) -> Result<Url, Error> {
     Url::parse(text).ok().filter(is_valid).ok_or_else(|| {
         let shown = without_credentials(text);
         Error::refused(format!(
-            "the forge's URL must be HTTP or HTTPS, without credentials or a query: {shown:?}"
+            "the Git host's URL must be HTTP or HTTPS, without credentials or a query: {shown:?}"
         ))
     })
 }

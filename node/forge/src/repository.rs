@@ -38,7 +38,7 @@ impl ForgeRepository {
 
     pub(crate) fn basic_credentials(&self) -> Result<String, Error> {
         if self.trimmed_token().is_empty() {
-            return Err(Error::refused("the forge's token is empty"));
+            return Err(Error::refused("the Git host's token is empty"));
         }
         let user = match self.kind {
             ForgeKind::Github => "x-access-token",

@@ -104,7 +104,7 @@ pub async fn cosign(services: &NodeParts, request: &CosignRequest) -> CosignRepl
             tracing::error!(
                 log = head.log,
                 size = head.size,
-                "another node has a different audit log"
+                "another node's copy of the audit log differs from this node's"
             );
             return None;
         }
@@ -136,7 +136,7 @@ pub(super) async fn feed_sink(services: Arc<NodeParts>, number: usize) {
             tracing::warn!(
                 sink = number,
                 reason = refusal.message,
-                "could not send audit checkpoints to a sink"
+                "could not send audit checkpoints to a sink (external audit destination)"
             );
         }
         was_failing = fed.is_err();

@@ -57,10 +57,13 @@ pub(crate) async fn learn(services: &NodeParts) -> bool {
     *lacks_keys = false;
     if let Err(refusal) = learn_keys(services).await {
         *lacks_keys = true;
-        tracing::error!(error = refusal.message, "the cluster's keys cannot be read");
+        tracing::error!(
+            error = refusal.message,
+            "the cluster's encryption or provider keys cannot be read"
+        );
     }
     if let Err(error) = learn_templates(services).await {
-        tracing::error!(%error, "the cluster's templates cannot be used");
+        tracing::error!(%error, "the cluster's prompt templates cannot be used");
     }
     policy.is_ok()
 }
@@ -106,7 +109,7 @@ pub(crate) async fn rotate(services: Arc<NodeParts>) {
         };
         let advanced = journal.advance_rotation(followed).await;
         if let Err(error) = &advanced {
-            tracing::debug!(%error, "could not advance the key rotation");
+            tracing::debug!(%error, "could not complete the next step of the encryption key rotation");
         }
         // The store holds the other end.
         let _changed = match advanced {

@@ -50,7 +50,7 @@ impl KmsPlugin {
                 call(KeyManagementServiceClient::new(channel)),
             )
             .await;
-            answer.map_err(|_| Status::deadline_exceeded("it does not answer"))?
+            answer.map_err(|_| Status::deadline_exceeded("the KMS plugin does not answer"))?
         });
         answer
             .map(Response::into_inner)

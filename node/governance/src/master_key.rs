@@ -22,7 +22,7 @@ pub fn from_wire(bytes: &[u8]) -> Result<Arc<MasterKey>, Refusal> {
     let bytes = bytes.try_into().map_err(|_| {
         Refusal::invalid(
             "a master key must be 32 bytes",
-            "generate one with: openssl rand -hex 32",
+            "generate a master key with: openssl rand -hex 32",
         )
     })?;
     MasterKey::from_bytes(bytes)
@@ -83,7 +83,7 @@ pub async fn stage(services: &NodeParts, key: Arc<MasterKey>) -> Result<(), Refu
     if !is_kept.await? {
         return Err(Refusal::invalid(
             "this master key was already retired",
-            "generate a new one: openssl rand -hex 32",
+            "generate a new master key: openssl rand -hex 32",
         ));
     }
     services.journal.cluster_keys().accept_master(key);
@@ -142,7 +142,7 @@ pub(super) async fn follow_key_service(services: Arc<NodeParts>) {
                 .note(AuditRecord::new("master_key.wrapped", now_unix_ms())),
             Err(refusal) if !was_failing => tracing::warn!(
                 reason = refusal.message,
-                "key service failed; still serving, but a restart would fail"
+                "the key management service (KMS) failed; still serving, but a restart would fail"
             ),
             _ => {}
         }

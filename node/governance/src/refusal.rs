@@ -27,7 +27,7 @@ impl Refusal {
 
     /// A defect or damage, which is logged and not told.
     pub fn internal(error: impl std::fmt::Display) -> Self {
-        tracing::error!(%error, "a call failed");
+        tracing::error!(%error, "a request failed with an internal error");
         Self::new(
             ErrorCode::Internal,
             "internal node error",

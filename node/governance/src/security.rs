@@ -78,7 +78,7 @@ pub fn need_level(services: &NodeParts) -> Result<(), Refusal> {
     services.journal.is_audited().then_some(()).ok_or_else(|| {
         Refusal::new(
             ErrorCode::Conflict,
-            format!("this needs feature level {SECURITY_LEVEL}"),
+            format!("this needs feature level {SECURITY_LEVEL}, which an operator enables after upgrading all nodes"),
             format!("once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {SECURITY_LEVEL}"),
         )
     })

@@ -120,7 +120,7 @@ pub fn unknown(name: &str) -> Refusal {
 
 fn hint(hint: &str) -> &str {
     match hint {
-        "" => "what a template may use: docs/operations.md",
+        "" => "docs/operations.md lists what a prompt template may use",
         hint => hint,
     }
 }

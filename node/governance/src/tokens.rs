@@ -34,7 +34,7 @@ const BELIEVED_MAX: usize = 4096;
 
 /// Why a node could not give its cluster an administrator.
 #[derive(Debug, thiserror::Error)]
-#[error("could not create the first token: {0}")]
+#[error("could not create the first admin token: {0}")]
 pub struct FirstTokenError(String);
 
 /// Whether an administrator can enter the cluster.

@@ -17,7 +17,7 @@ pub enum Error {
     #[error("audit log {log} has a damaged record")]
     AuditDamaged { log: u32 },
     /// Its data is unreadable for ever, on purpose.
-    #[error("the key of session {session} was destroyed")]
+    #[error("the encryption key of session {session} was destroyed")]
     KeyDestroyed { session: SessionId },
     /// Its key was wrapped by a version of the cluster's key that this node does not know.
     #[error("session {session} cannot be decrypted: {reason}")]
@@ -31,9 +31,9 @@ pub enum Error {
     #[error("another node now owns the shard")]
     StaleOwner,
     /// The shard answered in a way this build does not know.
-    #[error("the shard refused the append")]
+    #[error("the session's shard refused the write, for a reason unknown to this version")]
     Refused,
-    #[error("a blocking journal task did not finish: {0}")]
+    #[error("a background task of the session store did not finish: {0}")]
     Task(String),
 }
 

@@ -168,7 +168,7 @@ impl Config {
                     name => format!("there is no worker pool {name:.64}"),
                 },
                 remedy: format!(
-                    "ask an operator to add one, or choose with --pool: {}",
+                    "ask an operator to add a worker pool, or choose with --pool: {}",
                     Vec::from_iter(pools).join(", ")
                 ),
             }
@@ -187,10 +187,10 @@ impl Config {
         open.find_map(|forge| Some((forge, repository_url(remote, &forge.url)?)))
             .ok_or_else(|| Obstacle {
                 cause: format!(
-                    "the cluster has no forge token that you may use for {:.200}",
+                    "the cluster has no forge token (Git host access token) that you may use for {:.200}",
                     aiex_forge::without_credentials(remote).trim_start_matches("ssh://")
                 ),
-                remedy: "an operator adds a [[workers.forge]] for it; see docs/workers.md"
+                remedy: "an operator adds a [[workers.forge]] section for the repository; see docs/workers.md"
                     .to_owned(),
             })
     }

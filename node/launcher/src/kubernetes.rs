@@ -120,7 +120,7 @@ impl Launcher for JobWorkers {
         let template = path
             .as_ref()
             .and_then(|it| self.templates.get(it))
-            .ok_or("there is no pod template")?;
+            .ok_or("no pod template is configured for workers")?;
         (launch.is_pod, launch.directory) = (true, "/work".into());
         launch.toolchain = blake3::hash(template.to_string().as_bytes()).to_string();
         if let Some(closed) = self.config.closed_address.as_ref().filter(|_| runs_tools) {

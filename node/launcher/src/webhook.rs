@@ -87,7 +87,7 @@ impl Webhook {
             .status()
         {
             status if status.is_success() => Ok(()),
-            status => Err(format!("the receiver answered {status}")),
+            status => Err(format!("the webhook's receiver answered {status}")),
         }
     }
 }

@@ -364,7 +364,7 @@ fn check_target(target: &str, key: &str, providers: &HashSet<&str>) -> Result<()
                 key,
                 format!("target {target:?}: no provider is named {provider:?}"),
             )
-            .with_hint(format!("configured are: {}", known.join(", "))))
+            .with_hint(format!("configured providers: {}", known.join(", "))))
         }
         None => Err(Error::config(
             key,

@@ -249,9 +249,9 @@ const fn default_hint(kind: &ErrorKind) -> &'static str {
         ErrorKind::Auth => "check the provider's key in the node's configuration",
         ErrorKind::Quota => "the provider's account needs credit, or route to another provider",
         ErrorKind::Budget { .. } => "see: aiex list budgets",
-        ErrorKind::RateLimited { .. } => "wait, or add a second target to the route",
+        ErrorKind::RateLimited { .. } => "wait, or add a fallback target to the model's route",
         ErrorKind::Overloaded { .. } | ErrorKind::Server | ErrorKind::Unavailable { .. } => {
-            "try again, or add a second target to the route"
+            "try again, or add a fallback target to the model's route"
         }
         ErrorKind::Loading => "wait until the model's server is ready",
         ErrorKind::ContextTooLong { .. } => {
@@ -262,9 +262,9 @@ const fn default_hint(kind: &ErrorKind) -> &'static str {
             "check base_url and the network between the node and the provider"
         }
         ErrorKind::Retired => {
-            "name a model in the route that the provider has, or add a second target"
+            "set the route's target to a model that the provider offers, or add a fallback target"
         }
-        ErrorKind::Unsupported => "use a target whose dialect supports this request",
+        ErrorKind::Unsupported => "use a model whose provider's API supports this request",
         _ => "",
     }
 }

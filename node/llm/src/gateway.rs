@@ -377,7 +377,7 @@ impl Gateway {
             Ok(counted) => Ok(counted.unwrap_or(expected)),
             Err(error) if verdict(&error) == RetryDecision::GiveUp => Err(error),
             Err(error) => {
-                tracing::debug!(target = %target.name, code = error.code(), "tokens are estimated");
+                tracing::debug!(target = %target.name, code = error.code(), "the provider could not count the tokens; using an estimate");
                 Ok(expected)
             }
         }

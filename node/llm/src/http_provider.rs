@@ -68,7 +68,7 @@ impl HttpProvider {
     ) -> Result<Self, Error> {
         let dialect = options.dialect.wire().ok_or_else(|| {
             let name = options.dialect.name();
-            let message = format!("dialect {name:?} does not use HTTP");
+            let message = format!("provider dialect {name:?} does not use HTTP");
             Error::config("llm.provider.dialect", message)
         })?;
         options.base_url = options.base_url.trim().to_owned();
@@ -176,9 +176,12 @@ pub(crate) fn client(timeouts: &TimeoutConfig, loopback: bool) -> Result<reqwest
     if loopback {
         builder = builder.no_proxy();
     }
-    builder
-        .build()
-        .map_err(|error| Error::config("llm.provider", format!("no HTTP client: {error}")))
+    builder.build().map_err(|error| {
+        Error::config(
+            "llm.provider",
+            format!("could not create the HTTP client: {error}"),
+        )
+    })
 }
 
 /// True when the base URL is on this machine, where no proxy may stand between.

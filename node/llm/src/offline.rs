@@ -51,7 +51,10 @@ impl Provider for OfflineProvider {
         let (name, model, request) = (self.name.clone(), model.to_owned(), request.clone());
         async move {
             let permit = permits.acquire_owned().await.map_err(|_| {
-                Error::new(ErrorKind::Offline, "the offline engine is shutting down")
+                Error::new(
+                    ErrorKind::Offline,
+                    "the offline engine (used without a model) is shutting down",
+                )
             })?;
             let mut reply = tasks::offline_reply(engine, request, permit).await?;
             reply.provider = name;

@@ -215,11 +215,13 @@ fn kept(block: Block) -> Result<ContentBlock, Error> {
             dialect: KEPT,
             value,
         } => ContentBlock::Other {
-            value: serde_json::from_str(value.as_str())
-                .map_err(|_| Error::new(ErrorKind::Malformed, "a block is nested too deep"))?,
+            value: serde_json::from_str(value.as_str()).map_err(|_| {
+                Error::new(ErrorKind::Malformed, "a content block is nested too deeply")
+            })?,
         },
         _ => {
-            let message = "the answer contains a block that was not asked for";
+            let message =
+                "the model's answer contains a content block of a kind that was not requested";
             return Err(Error::new(ErrorKind::Malformed, message));
         }
     })

@@ -16,7 +16,7 @@ pub enum Error {
     TokenExpired,
     #[error("the token was revoked")]
     TokenRevoked,
-    #[error("{field} is not acceptable: {reason}")]
+    #[error("{field} is not valid: {reason}")]
     Request { field: &'static str, reason: String },
     #[error("unknown role `{name}`")]
     UnknownRole { name: String },
@@ -25,13 +25,15 @@ pub enum Error {
     RecordRefused,
     #[error("the encrypted record has version {version}, which this build cannot read")]
     RecordVersion { version: u8 },
-    #[error("the key was wrapped by master key {wrapped_by}, but {present} is loaded")]
+    #[error(
+        "the key was encrypted with master key {wrapped_by}, but this node has master key {present}"
+    )]
     OtherMasterKey { wrapped_by: String, present: String },
     #[error(
         "it is encrypted with version {version} of the data key, which this node does not have"
     )]
     DataKeyUnknown { version: u32 },
-    #[error("{versions} versions of the cluster's key are in use already")]
+    #[error("cannot rotate yet: {versions} versions of the cluster's key are in use already")]
     RotationUnderWay { versions: usize },
     #[error("this encryption key belongs to another session")]
     OtherSession,
@@ -61,11 +63,11 @@ pub enum Error {
         path: PathBuf,
         source: std::io::Error,
     },
-    #[error("the key service: {0}")]
+    #[error("key management service (KMS) error: {0}")]
     KeyService(String),
     #[error("the system's random generator failed")]
     Entropy,
-    #[error("a key could not be derived")]
+    #[error("an encryption key could not be derived")]
     KeyDerivation,
 
     #[error(
@@ -84,7 +86,7 @@ impl Error {
                 "copy the token again, whole, from where it was created".into()
             }
             Self::TokenUnknown | Self::TokenExpired | Self::TokenRevoked => {
-                "ask for a new one: `aiex create token`".into()
+                "ask for a new token: `aiex create token`".into()
             }
             Self::Request { .. } => "change that field and try again".into(),
             Self::UnknownRole { .. } => {
@@ -104,7 +106,7 @@ impl Error {
             Self::RotationUnderWay { .. } => {
                 "wait until data under the old keys is re-encrypted; see: aiex show keys".into()
             }
-            Self::OtherSession => "use that session's own wrapped key".into(),
+            Self::OtherSession => "use that session's own encryption key".into(),
             Self::RecordTooLarge { .. } => "store large contents as blobs".into(),
             Self::FileModeTooWide { path, .. } => format!("run `chmod 600 {}`", path.display()),
             Self::FileOwner { .. } => "run as the file's owner, or change its owner".into(),
@@ -112,11 +114,12 @@ impl Error {
             Self::FileSize { .. } => "restore the file from its backup".into(),
             Self::FileExists { .. } => "remove it first if it is no longer needed".into(),
             Self::File { .. } => "check that the directory exists and is writable".into(),
-            Self::KeyService(_) => "check cluster.kms_socket, and the log of the plugin".into(),
+            Self::KeyService(_) => "check cluster.kms_socket, and the log of the KMS plugin".into(),
             Self::Entropy => "check that getrandom(2) is allowed for this process".into(),
-            Self::KeyDerivation => "report this: it cannot happen with keys of 32 bytes".into(),
+            Self::KeyDerivation => "this is a bug in key derivation; please report it".into(),
             Self::ClusterSecretShort { .. } => {
-                "generate one with `openssl rand -hex 32` and use it on every node".into()
+                "generate a cluster secret with `openssl rand -hex 32` and use it on every node"
+                    .into()
             }
             Self::Certificate(_) => "check that getrandom(2) is allowed for this process".into(),
         }

@@ -72,7 +72,10 @@ pub(crate) fn decode_value(
     }
     let event: Event = serde_json::from_value(value).map_err(|e| malformed(e.to_string()))?;
     if event.event_type() != event_type {
-        return Err(malformed(format!("it says it is {}", event.event_type())));
+        return Err(malformed(format!(
+            "its content has the event type {}",
+            event.event_type()
+        )));
     }
     Ok(event)
 }

@@ -130,7 +130,7 @@ fn archive(state: &State) -> Result<Vec<Event>, Rejection> {
     if let Some(turn) = &state.turn {
         return Err(Rejection::conflict(
             format!("turn {} is still running", turn.number),
-            "follow it with: aiex resume session ID; Ctrl-C there ends it, then archive",
+            "follow the turn with: aiex resume session ID; Ctrl-C there cancels it, then archive the session",
         ));
     }
     Ok(vec![Event::SessionArchived])
@@ -155,7 +155,7 @@ fn running(state: &State) -> Result<&Turn, Rejection> {
     state
         .turn
         .as_ref()
-        .ok_or_else(|| Rejection::conflict("no turn is running", "send a prompt to start one"))
+        .ok_or_else(|| Rejection::conflict("no turn is running", "send a prompt to start a turn"))
 }
 
 fn need_node(actor: &Actor) -> Result<(), Rejection> {
@@ -163,7 +163,7 @@ fn need_node(actor: &Actor) -> Result<(), Rejection> {
         Actor::Node => Ok(()),
         Actor::User(name) => Err(Rejection::new(
             ErrorCode::PermissionDenied,
-            format!("user {name} may not write the turn's own steps"),
+            format!("user {name} may not record a turn's model calls or tool calls"),
             "only the node that runs the turn records its calls",
         )),
     }
@@ -212,7 +212,7 @@ fn check_name(what: &str, name: &str) -> Result<(), Rejection> {
 
 fn check_id(what: &str, id: &str) -> Result<(), Rejection> {
     if id.is_empty() {
-        let hint = "choose a unique one, for example a UUID";
+        let hint = "choose a unique id, for example a UUID";
         return Err(Rejection::invalid(format!("the {what} is empty"), hint));
     }
     check_name(what, id)

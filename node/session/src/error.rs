@@ -16,9 +16,9 @@ pub enum Error {
     NoUpcaster { event_type: String, from: u32 },
     #[error("{event_type} cannot be decoded: {reason}")]
     Malformed { event_type: String, reason: String },
-    #[error("cannot be encoded: {0}")]
+    #[error("session data cannot be encoded: {0}")]
     Encode(String),
-    #[error("snapshot cannot be decoded: {0}")]
+    #[error("the session's state snapshot cannot be decoded: {0}")]
     Snapshot(String),
     #[error("the session has {head} events, there is no event {seq}")]
     NoSuchEvent { seq: u64, head: u64 },

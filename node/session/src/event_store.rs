@@ -95,13 +95,13 @@ pub struct Appended {
 /// Why the store did not do it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
-    #[error("append conflict: the session is at sequence {actual}")]
+    #[error("the session was changed concurrently; its last event is now {actual}")]
     SeqConflict { actual: Seq },
-    #[error("request {request_id} was used before for other events")]
+    #[error("request id {request_id} was already used to write other session events")]
     IdempotencyConflict { request_id: String },
     #[error("no such session")]
     NotFound,
-    #[error("append of {actual} {unit} is over the limit of {limit}")]
+    #[error("a session write of {actual} {unit} is over the limit of {limit}")]
     TooLarge {
         actual: usize,
         limit: usize,
@@ -111,7 +111,7 @@ pub enum StoreError {
     #[error("another node owns the session")]
     Elsewhere { owner: Option<u64> },
     /// An append without events or without a usable request id.
-    #[error("invalid append: {0}")]
+    #[error("invalid write to the session's event log: {0}")]
     Invalid(String),
     /// No leader, no quorum, shutting down: safe to repeat with the same request id.
     #[error("the session's shard is unavailable: {0}")]

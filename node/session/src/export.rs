@@ -245,7 +245,7 @@ fn read_event(bytes: &[u8], line: usize, expected: Seq) -> Result<Recorded, Impo
         line,
         message: format!("unknown event type {kind:?}"),
         hint: format!(
-            "use a newer aiex; this one knows {} types",
+            "use a newer aiex; this one knows {} event types",
             EVENT_TYPES.len()
         ),
     })?;
@@ -259,7 +259,7 @@ fn read_event(bytes: &[u8], line: usize, expected: Seq) -> Result<Recorded, Impo
     .map_err(|error| damaged(line, error.to_string()))?;
     let opens = matches!(event, Event::SessionCreated { .. });
     if opens != (expected == 1) {
-        let message = "a session begins with session_created and has it only once";
+        let message = "a session export must begin with session_created and have it only once";
         return Err(damaged(line, message.to_owned()));
     }
     Ok(Recorded {

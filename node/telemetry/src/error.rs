@@ -12,9 +12,9 @@ pub enum Error {
     Endpoint { endpoint: String, reason: String },
     #[error("trace_ratio is {ratio}, but must be between 0 and 1")]
     Ratio { ratio: f64 },
-    #[error("metrics cannot be installed: {reason}")]
+    #[error("could not set up metrics: {reason}")]
     Metrics { reason: String },
-    #[error("telemetry is installed already")]
+    #[error("telemetry is already initialized")]
     Installed,
     #[error("telemetry needs a running tokio runtime")]
     NoRuntime,

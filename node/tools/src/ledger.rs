@@ -335,7 +335,7 @@ impl Ledger {
                 // the last line was being written when its writer died: it was never acknowledged
                 tracing::warn!(
                     offset,
-                    "truncated the incomplete last line of the tool call ledger"
+                    "truncated the incomplete last line of the local log of executed tool calls"
                 );
                 let file = OpenOptions::new().write(true).open(path).map_err(failed)?;
                 file.set_len(offset)

@@ -132,7 +132,7 @@ impl WorkerRun {
             .forge
             .clone()
             .zip(self.work.request.remote.clone())
-            .ok_or_else(|| Error::internal("the node named no repository"))?;
+            .ok_or_else(|| Error::internal("the node gave this worker no Git repository to use"))?;
         let kind =
             serde_json::from_value(forge.kind).map_err(|it| Error::internal(it.to_string()))?;
         Ok((

@@ -131,8 +131,11 @@ fn tree_id(text: &str) -> Result<ObjectId, Error> {
 }
 
 fn read(reply: &WorkerStatus) -> Result<BackgroundStatus, Error> {
-    serde_json::from_str(&reply.status_json)
-        .map_err(|error| Error::internal(format!("the node's answer cannot be read: {error}")))
+    serde_json::from_str(&reply.status_json).map_err(|error| {
+        Error::internal(format!(
+            "the node's answer to the worker cannot be read: {error}"
+        ))
+    })
 }
 
 pub(crate) async fn patiently<T, F: Future<Output = Result<T, aiex_client::Error>>>(

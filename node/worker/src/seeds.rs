@@ -29,7 +29,7 @@ impl WorkerLink {
                     "the dependencies have {} MiB when compressed, over the limit of {SEED_MIB_MAX}",
                     bytes >> 20
                 ),
-                "remove those that are not used: mix deps.clean --unused",
+                "remove unused dependencies: mix deps.clean --unused",
             ));
         }
         let mut hashes = Vec::new();
@@ -54,7 +54,13 @@ impl WorkerLink {
         let Some(list) = self.get_part(name, false).await? else {
             return Ok(false);
         };
-        let failed = |error| Error::file("unpack a seed in", into.unwrap_or(Path::new(".")), error);
+        let failed = |error| {
+            Error::file(
+                "unpack cached files in",
+                into.unwrap_or(Path::new(".")),
+                error,
+            )
+        };
         let mut file = tempfile::tempfile().map_err(failed)?;
         let list = String::from_utf8_lossy(&list);
         let mut parts = stream::iter(list.lines())

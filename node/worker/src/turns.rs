@@ -77,7 +77,7 @@ impl WorkerRun {
                 changes,
             )?;
             if driver.run().await? == Stop::Abandoned {
-                return Err(Error::internal("a cancelled call did not end"));
+                return Err(Error::internal("a cancelled tool call did not stop"));
             }
             frontend = { driver }.frontend;
             self.link
@@ -165,7 +165,9 @@ impl Frontend for WorkerFrontend<'_> {
     }
 
     fn ask(&mut self, _: &Asking) -> Result<(), Error> {
-        Err(Error::internal("a worker has nobody to ask"))
+        Err(Error::internal(
+            "a background worker cannot prompt a user for approval",
+        ))
     }
 
     fn withdraw(&mut self) {}

@@ -124,7 +124,7 @@ impl WorkerRun {
             Error::refused(
                 ErrorCode::Conflict,
                 format!("the worker cannot compile the project: {cause}"),
-                "take it back with aiex take session, and send it to a pool that has the project's Elixir",
+                "take the session back with aiex take session, and send it to a pool that has the project's Elixir",
             )
         };
         let (is_built, said) = executor
@@ -200,7 +200,7 @@ impl WorkerRun {
             return Err(Error::refused(
                 ErrorCode::Conflict,
                 cause,
-                "send the session from a checkout that has its dependencies, or let the policy give mix deps.get its hosts",
+                "send the session from a checkout that has its dependencies, or allow the hosts that mix deps.get needs in the policy",
             ));
         }
         let top = &self.launch.directory;

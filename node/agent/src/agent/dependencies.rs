@@ -100,7 +100,9 @@ impl Dependencies {
         };
         Err(Error::Rejected {
             code: ErrorCode::Conflict,
-            message: format!("{what} need feature level {needed}"),
+            message: format!(
+                "{what} need feature level {needed}, which an operator enables after upgrading all nodes"
+            ),
             hint: format!(
                 "once all nodes are upgraded and you will not roll back, run: aiex set cluster --feature-level {needed}"
             ),

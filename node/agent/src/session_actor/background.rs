@@ -114,7 +114,7 @@ impl SessionActor {
             BackgroundChange::Send { .. } if !self.is_sent() && self.is_call_running() => {
                 return Err(Error::Rejected {
                     code: ErrorCode::Conflict,
-                    message: "a call is still running".to_owned(),
+                    message: "a tool call is still running".to_owned(),
                     hint: aiex_contract::background::SEND_AGAIN.to_owned(),
                 });
             }
@@ -211,8 +211,10 @@ impl SessionActor {
             }
             _ if person.is_worker() => Err(Error::Rejected {
                 code: ErrorCode::PermissionDenied,
-                message: "a worker can only plan and answer calls".to_owned(),
-                hint: "use a person's token".to_owned(),
+                message:
+                    "a background worker's token may only report plans and results of tool calls"
+                        .to_owned(),
+                hint: "use a user's token, not a background worker's".to_owned(),
             }),
             _ => Ok(true),
         }

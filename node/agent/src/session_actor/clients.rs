@@ -176,7 +176,10 @@ impl SessionActor {
     pub(super) fn look_after_clients(&mut self) {
         self.forget_gone();
         for attachment in self.holders_of_overdue_calls() {
-            tracing::warn!(attachment, "disconnected an executor that does not answer");
+            tracing::warn!(
+                attachment,
+                "disconnected an unresponsive client that was running the session's tools"
+            );
             metrics::let_go("overdue");
             self.forget_client(attachment);
         }
@@ -227,7 +230,7 @@ impl SessionActor {
         let frame = Outgoing::Refused {
             code: ErrorCode::Unavailable,
             message: error.to_string(),
-            hint: "attach again; nothing that was shown as done is lost".to_owned(),
+            hint: "attach to the session again; nothing that was shown as done is lost".to_owned(),
             retryable: true,
         };
         self.broadcast(&frame);

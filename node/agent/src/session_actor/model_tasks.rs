@@ -74,7 +74,7 @@ pub(super) fn model_call(
         let work = AssertUnwindSafe(work).catch_unwind();
         let outcome = tokio::select! {
             () = task.cancel.cancelled() => return,
-            outcome = work => outcome.unwrap_or_else(|_| Err(defect("the provider panicked"))),
+            outcome = work => outcome.unwrap_or_else(|_| Err(defect("the code that calls the model provider panicked"))),
         };
         if let Err(failure) = outcome {
             let call_id = task.call_id;

@@ -153,7 +153,8 @@ impl SessionActor {
         Err(Error::Rejected {
             code: ErrorCode::Conflict,
             message: format!("the session ends at event {head}, not at {expected}"),
-            hint: "look at what was added since, then try again with the new number".to_owned(),
+            hint: "read the session's new events, then try again with its latest event number"
+                .to_owned(),
         })
     }
 }

@@ -55,7 +55,7 @@ impl SessionActor {
         }
         serde_json::from_str::<CallPlan>(&plan).map_err(|error| Error::Rejected {
             code: ErrorCode::InvalidArgument,
-            message: format!("the plan cannot be read: {error}"),
+            message: format!("the tool call's plan cannot be read: {error}"),
             hint: "send the JSON that docs/approvals.md describes".to_owned(),
         })?;
         let now = self.dependencies.clock.now_unix_ms();

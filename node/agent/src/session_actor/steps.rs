@@ -172,7 +172,7 @@ impl SessionActor {
         commands.push(Command::FinishTurn {
             end: TurnEnd::Failed {
                 code: ErrorCode::ApprovalDenied,
-                message: "a call of this turn was denied".to_owned(),
+                message: "a tool call of this turn was denied".to_owned(),
                 hint: "ask again, or pass --yes to approve file changes in advance".to_owned(),
             },
         });

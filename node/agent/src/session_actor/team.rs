@@ -123,7 +123,8 @@ impl SessionActor {
             {
                 return Err(Error::Rejected {
                     code: ErrorCode::Conflict,
-                    message: "the offline engine cannot be steered".to_owned(),
+                    message: "cannot add instructions to a turn that runs without a model"
+                        .to_owned(),
                     hint: "ask again after the turn has ended".to_owned(),
                 });
             }

@@ -26,14 +26,16 @@ impl Error {
             Self::BadApplicationName { .. } => {
                 "name the directory like an application: shop, my_shop"
             }
-            Self::NoApplication { .. } => "make one first: aiex create project apps/shop",
+            Self::NoApplication { .. } => {
+                "create an application first: aiex create project apps/shop"
+            }
             Self::BadField { .. } => "write name:type, as in quantity:integer or tags:array:string",
-            Self::NoFields { .. } => "fields are for the kinds schema and struct",
+            Self::NoFields { .. } => "fields can be given only with --kind schema or --kind struct",
             Self::NoEcto => {
                 "create a struct instead (--kind struct), or add ecto to the dependencies in mix.exs"
             }
             Self::NoDecimal { .. } => {
-                "add it to the dependencies in mix.exs, or use an integer of the smallest unit: price_cents:integer"
+                "add :decimal to the dependencies in mix.exs, or use an integer of the smallest unit: price_cents:integer"
             }
             Self::NewModule(error) => error.hint(),
         }

@@ -17,7 +17,7 @@ pub enum Error {
     ModuleExists { module: String, path: String },
     #[error("{path} already exists and defines another module")]
     PathTaken { path: String },
-    #[error("cannot tell which application {module} belongs to; name it after one of: {}", .applications.join(", "))]
+    #[error("cannot tell which umbrella application {module} belongs in; start its name with the namespace of one of: {}", .applications.join(", "))]
     AmbiguousApplication {
         module: String,
         applications: Vec<String>,

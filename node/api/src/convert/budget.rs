@@ -16,7 +16,7 @@ pub(crate) fn policy_from_wire(name: &str) -> Result<Option<IsolationPolicy>, Re
         "open" => IsolationPolicy::Open,
         _ => {
             return Err(Refusal::invalid(
-                format!("there is no policy {name:?}"),
+                format!("there is no budget policy {name:?}"),
                 "policies: strict, floor, open",
             ));
         }
@@ -30,8 +30,8 @@ pub(crate) fn unpriced_from_wire(name: &str) -> Result<Option<Unpriced>, Refusal
         ("", _) => Ok(None),
         (_, Some(known)) => Ok(Some(known)),
         _ => Err(Refusal::invalid(
-            format!("models without a price cannot be {name:?}"),
-            "write free or refuse",
+            format!("{name:?} is not a valid setting for models without a price"),
+            "use --unpriced free or --unpriced refuse",
         )),
     }
 }

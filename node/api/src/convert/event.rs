@@ -176,11 +176,11 @@ pub(crate) fn incoming_from_wire(frame: v1::ClientFrame) -> Result<Incoming, Ref
             reason: cancel.reason,
         }),
         Some(Frame::Open(_)) => Err(Refusal::invalid(
-            "the stream is already open",
-            "send Open once, as the first frame",
+            "the session's gRPC stream is already open",
+            "send the Open message only once, at the start of the gRPC stream",
         )),
         None => Err(Refusal::invalid(
-            "an empty frame",
+            "the client sent an empty or unknown message on the session's stream",
             "the client may be newer than the node; upgrade the node",
         )),
     }
@@ -189,7 +189,7 @@ pub(crate) fn incoming_from_wire(frame: v1::ClientFrame) -> Result<Incoming, Ref
 fn prompt_from_wire(prompt: v1::Prompt) -> Result<Prompt, Refusal> {
     let task: Task = serde_json::from_str(&prompt.task_json).map_err(|error| {
         Refusal::invalid(
-            format!("the task cannot be read: {error}"),
+            format!("the task in the request cannot be parsed: {error}"),
             "the client may be newer than the node; upgrade the node",
         )
     })?;

@@ -143,7 +143,7 @@ impl Audit for AuditService {
         let refused = |code, what| {
             Err(Refusal::new(
                 code,
-                format!("there is {what} hold named {name:?}"),
+                format!("there is {what} legal hold named {name:?}"),
                 "see: aiex show audit",
             )
             .into())
@@ -223,8 +223,8 @@ impl Audit for AuditService {
         }
         let record = audit::of_success().ok_or_else(|| {
             Refusal::invalid(
-                "an erasure cannot be relayed between nodes",
-                "use the client port",
+                "a request to erase a session cannot be forwarded between nodes",
+                "send the request to a node's client port",
             )
         })?;
         match self
@@ -267,8 +267,8 @@ fn check_text(what: &str, text: &str) -> Result<(), Refusal> {
     let is_sound = (1..=TEXT_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
     is_sound.then_some(()).ok_or_else(|| {
         Refusal::invalid(
-            format!("{what} is not one line of 1 to {TEXT_BYTES_MAX} bytes"),
-            "a ticket number is enough",
+            format!("{what} must be one line of 1 to {TEXT_BYTES_MAX} bytes"),
+            "give a short text, such as a ticket number",
         )
     })
 }

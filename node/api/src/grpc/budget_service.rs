@@ -188,7 +188,7 @@ impl Budgets for BudgetService {
             leave,
         } = request.into_inner();
         if user.is_empty() || user.len().max(team.len()).max(leave.len()) > NAME_BYTES_MAX {
-            let message = format!("names have 1 to {NAME_BYTES_MAX} bytes");
+            let message = format!("names must have 1 to {NAME_BYTES_MAX} bytes");
             return Err(Refusal::invalid(message, "see: aiex create team --help").into());
         }
         let budgets = &self.services.budgets;
@@ -260,7 +260,7 @@ impl Budgets for BudgetService {
         })?;
         let released = self.services.budgets.release(node.0).await;
         released.map_err(Refusal::from)?;
-        tracing::info!(user = permit.principal().user, %node, "released the budgets of a dead node");
+        tracing::info!(user = permit.principal().user, %node, "released the budget reserved by a dead node");
         Ok(Response::new(v1::ReleaseBudgetsReply {}))
     }
 }

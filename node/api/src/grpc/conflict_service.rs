@@ -140,8 +140,8 @@ impl ConflictService {
         if summary.owner != *user && summary.access.driver(&summary.owner) != user {
             return Err(Refusal::new(
                 ErrorCode::PermissionDenied,
-                "only a session's owner and driver report its changes",
-                "send no session id to compare without reporting",
+                "only the session's owner, or the user who controls it, may report its changed files",
+                "omit the session id to check for conflicts without reporting changes",
             ));
         }
         Ok(Some(session))

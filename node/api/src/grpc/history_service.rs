@@ -84,14 +84,19 @@ pub(super) async fn find(
     wanted: v1::FindSessionsRequest,
 ) -> Result<v1::FindSessionsReply, Refusal> {
     if wanted.projects.len() > PROJECTS_MAX || wanted.words.len() > WORDS_MAX {
-        let message = format!("a list takes at most {PROJECTS_MAX} projects and {WORDS_MAX} words");
-        return Err(Refusal::invalid(message, "name fewer"));
+        let message = format!(
+            "a session search accepts at most {PROJECTS_MAX} projects and {WORDS_MAX} words"
+        );
+        return Err(Refusal::invalid(
+            message,
+            "give fewer projects or search words",
+        ));
     }
     let (person, relation) = (participant(permit), wanted.relation());
     let state = wanted.state.as_str();
     if !["", "idle", "active", "running", "waiting", "archived"].contains(&state) {
         return Err(Refusal::invalid(
-            format!("{state:.40?} is not a state"),
+            format!("{state:.40?} is not a state of a session"),
             "use idle, active, running, waiting or archived",
         ));
     }
@@ -192,7 +197,7 @@ fn place(cursor: &str) -> Result<Option<ListPlace>, Refusal> {
     });
     place.map(Some).ok_or_else(|| {
         Refusal::invalid(
-            format!("{cursor:.80?} is not a cursor"),
+            format!("{cursor:.80?} is not a cursor for pagination"),
             "use the cursor from the previous page",
         )
     })

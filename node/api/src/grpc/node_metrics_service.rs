@@ -32,7 +32,10 @@ pub(crate) async fn of_cluster(
     minutes: u32,
 ) -> Result<v1::ShowMetricsReply, Refusal> {
     let range = last_minutes(minutes, now_unix_ms() / 1000).ok_or_else(|| {
-        Refusal::invalid("metrics are kept for 14 days", "ask for a shorter time")
+        Refusal::invalid(
+            "metrics are kept for 14 days",
+            "ask for a shorter time range",
+        )
     })?;
     let others = services.peers.others();
     let asked = others.clone().into_iter().map(|node| async move {

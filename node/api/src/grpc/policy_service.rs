@@ -201,7 +201,7 @@ impl Policies for PolicyService {
 fn read_json<T: DeserializeOwned>(text: &str) -> Result<T, Refusal> {
     serde_json::from_str(text).map_err(|error| {
         Refusal::invalid(
-            format!("the call cannot be read: {error}"),
+            format!("the tool call to check against the policy cannot be parsed: {error}"),
             "the client may be newer than the node; upgrade the node",
         )
     })
@@ -238,7 +238,7 @@ fn need_level_for_terms(table: &PlacementTable) -> Result<(), Refusal> {
     Err(Refusal::new(
         ErrorCode::Conflict,
         format!(
-            "rules with `risk`, `radar`, `from`, `within_ms`, or paths with `**` or a leading `/` need feature level {TERMS_LEVEL}"
+            "rules with `risk`, `radar`, `from`, `within_ms`, or paths with `**` or a leading `/` need feature level {TERMS_LEVEL}, which an operator enables after upgrading all nodes"
         ),
         format!(
             "once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {TERMS_LEVEL}"

@@ -168,7 +168,7 @@ impl Sessions for SessionService {
         let session = self.readable(&permit, &wanted.session_id).await?;
         let change: SessionChange = serde_json::from_str(&wanted.change_json).map_err(|error| {
             Refusal::invalid(
-                format!("the change cannot be read: {error}"),
+                format!("the requested session change cannot be parsed: {error}"),
                 "the client may be newer than the node; upgrade the node",
             )
         })?;
@@ -247,9 +247,15 @@ impl Sessions for SessionService {
         let mut document = Vec::new();
         while let Some(chunk) = chunks.message().await? {
             if document.len() + chunk.data.len() > DOCUMENT_BYTES_MAX {
-                let message = format!("the document is larger than {DOCUMENT_BYTES_MAX} bytes");
+                let message =
+                    format!("the session export is larger than {DOCUMENT_BYTES_MAX} bytes");
                 let code = aiex_proto::code::ErrorCode::LimitReached;
-                return Err(Refusal::new(code, message, "export a fork of a shorter part").into());
+                return Err(Refusal::new(
+                    code,
+                    message,
+                    "fork the session at an earlier event and export the fork",
+                )
+                .into());
             }
             document.extend_from_slice(&chunk.data);
         }

@@ -155,15 +155,18 @@ async fn read_open(frames: &mut Streaming<v1::ClientFrame>) -> Result<v1::Open, 
     let first = tokio::time::timeout(OPEN_WITHIN, frames.message()).await;
     let first = first.map_err(|_| {
         Refusal::invalid(
-            format!("no frame arrived within {} s", OPEN_WITHIN.as_secs()),
-            "send Open with the session's id first",
+            format!(
+                "the client sent no message on the session's stream within {} s",
+                OPEN_WITHIN.as_secs()
+            ),
+            "start the gRPC stream with an Open message that has the session id",
         )
     })??;
     match first.and_then(|frame| frame.frame) {
         Some(v1::client_frame::Frame::Open(open)) => Ok(open),
         _ => Err(Refusal::invalid(
-            "the first frame is not Open",
-            "send Open with the session's id first",
+            "the first message on the session's gRPC stream must be Open",
+            "start the gRPC stream with an Open message that has the session id",
         )
         .into()),
     }
@@ -235,7 +238,7 @@ fn outgoing(
 fn let_go() -> Refusal {
     Refusal::new(
         ErrorCode::Unavailable,
-        "the session disconnected this client",
-        "attach again with the last event seen",
+        "the node closed this client's connection to the session",
+        "reconnect to the session, resuming from the last event received",
     )
 }

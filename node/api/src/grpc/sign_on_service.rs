@@ -47,7 +47,7 @@ impl SignOn for SignOnService {
             Err(_) => {
                 return Err(Refusal::invalid(
                     "callback_port is not a valid port",
-                    "0 chooses the device flow",
+                    "set callback_port to 0 to log in with a device code",
                 )
                 .into());
             }

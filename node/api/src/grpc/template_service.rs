@@ -44,7 +44,12 @@ impl Templates for TemplateService {
             set_unix_ms: SystemClock.now_unix_ms(),
         };
         let number = self.shelf.set(&name, version.clone()).await?;
-        tracing::info!(name, number, user = version.set_by, "a template was set");
+        tracing::info!(
+            name,
+            number,
+            user = version.set_by,
+            "a prompt template was set"
+        );
         Ok(Response::new(shown(&name, number, Some(&version))))
     }
 
@@ -79,7 +84,11 @@ impl Templates for TemplateService {
         let kept = versions.get(&name).and_then(|kept| kept.get(&version));
         let kept = kept.ok_or_else(|| {
             let message = format!("version {version} of template {name:?} is not kept");
-            Refusal::new(ErrorCode::NotFound, message, "only the last five are kept")
+            Refusal::new(
+                ErrorCode::NotFound,
+                message,
+                "only the last five versions are kept",
+            )
         })?;
         Ok(Response::new(shown(&name, version, Some(kept))))
     }

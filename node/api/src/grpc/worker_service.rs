@@ -54,7 +54,7 @@ impl Workers for WorkerService {
         let (session, _) = self.open(&permit, &request.get_ref().session_id).await?;
         let change = serde_json::from_str(&request.get_ref().change_json).map_err(|error| {
             Refusal::invalid(
-                format!("the change cannot be read: {error}"),
+                format!("the requested session change cannot be parsed: {error}"),
                 "the client may be newer than the node; upgrade the node",
             )
         })?;
@@ -97,8 +97,8 @@ impl Workers for WorkerService {
                 Ok(Response::new(TreePack { pack: pack.shown() }))
             }
             _ => Err(Refusal::invalid(
-                format!("event {seq} holds no files"),
-                "ShowWorker lists those that do",
+                format!("session event {seq} contains no stored files"),
+                "the ShowWorker call lists the events that contain files",
             )
             .into()),
         }
@@ -163,9 +163,11 @@ impl Workers for WorkerService {
             .unwrap_or_default();
         let (session, _) = self.open(&permit, &first.session_id).await?;
         if first.destination.is_empty() {
-            return Err(
-                Refusal::invalid("the first frame names no destination", "send HOST:PORT").into(),
-            );
+            return Err(Refusal::invalid(
+                "the first message of the worker's network tunnel has no destination address",
+                "send HOST:PORT",
+            )
+            .into());
         }
         audit::about(&first.destination, json!({"epoch": first.epoch}));
         let alive = BackgroundChange::News {

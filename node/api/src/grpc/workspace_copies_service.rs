@@ -35,7 +35,11 @@ impl WorkspaceCopies for WorkspaceCopiesService {
         let workspaces = Arc::clone(&self.services.workspaces);
         let found = blocking(move || workspaces.files(&workspace_id)).await??;
         let found = found.ok_or_else(|| {
-            Refusal::new(ErrorCode::NotFound, "the workspace is not on this node", "")
+            Refusal::new(
+                ErrorCode::NotFound,
+                "the project's uploaded files are not on this node",
+                "",
+            )
         })?;
         Ok(Response::new(list_to_wire(found)))
     }
@@ -46,9 +50,11 @@ impl WorkspaceCopies for WorkspaceCopiesService {
     ) -> Result<Response<Self::ReadContentsStream>, Status> {
         let wanted = request.into_inner().hashes;
         if wanted.len() > FILES_MAX {
-            return Err(
-                Refusal::invalid("more hashes than the file limit of a project", "").into(),
-            );
+            return Err(Refusal::invalid(
+                "the request lists more file hashes than a project may have files",
+                "",
+            )
+            .into());
         }
         let workspaces = Arc::clone(&self.services.workspaces);
         let read = move |bytes: Bytes| {

@@ -158,8 +158,8 @@ impl NodeTools {
         let (agent, principal) = (&self.services.agent, &self.principal);
         let none = || {
             Refusal::invalid(
-                "no project of yours is known",
-                "run `aiex create index --json` in it, and give its workspace_id as `workspace`",
+                "the cluster has no indexed project of yours",
+                "run `aiex create index --json` in the project, and give its workspace_id as `workspace`",
             )
         };
         let user = principal.user.clone();

@@ -140,7 +140,9 @@ impl TaskEndpoint {
         })?;
         let task: NewTask =
             serde_json::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes))
-                .map_err(|error| invalid(format!("the task cannot be read: {error}")))?;
+                .map_err(|error| {
+                    invalid(format!("the task in the request cannot be parsed: {error}"))
+                })?;
         if task.text.trim().is_empty() {
             return Err(invalid("the task's text is empty".to_owned()));
         }

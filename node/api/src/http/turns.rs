@@ -116,7 +116,7 @@ async fn begin(
     let question: TurnRequest = serde_json::from_slice(&held.bytes).map_err(|error| {
         Refusal::invalid(
             format!("the question cannot be read: {error}"),
-            "docs/serve-stdio.md describes it",
+            "docs/serve-stdio.md describes the request format",
         )
     })?;
     drop(held);
@@ -142,7 +142,7 @@ fn unread(refusal: aiex_dialect::Refusal) -> Refusal {
     Refusal::new(
         code,
         refusal.message,
-        "the aiex CLI sends only what changed",
+        "use the aiex CLI, which uploads only changed files",
     )
 }
 

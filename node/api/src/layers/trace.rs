@@ -123,7 +123,7 @@ impl CallGuard {
         let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
         slow_calls::record(&self.method, code, ms, &self.span);
         self.span
-            .in_scope(|| tracing::info!(method = &*self.method, code, ms, "call ended"));
+            .in_scope(|| tracing::info!(method = &*self.method, code, ms, "API call ended"));
     }
 }
 

@@ -64,7 +64,7 @@ pub(crate) async fn follow_peers(services: Arc<Services>) {
                 streams.extend(new.map(|node| follow(&services, node).map(move |end| (node, end))));
             }
             Some((node, end)) = streams.next() => {
-                tracing::debug!(peer = %node, ?end, "stopped following a node's footprints");
+                tracing::debug!(peer = %node, ?end, "stopped receiving another node's changed-file reports for conflict detection");
                 followed.remove(&node);
             }
         }

@@ -23,7 +23,7 @@ pub(crate) fn check_limits(report: &ReportFootprintRequest) -> Result<(), Refusa
     {
         return Err(Refusal::invalid(
             format!(
-                "project, executor id and paths have 1 to {NAME_BYTES_MAX} bytes, and digests at most {DIGEST_BYTES_MAX}"
+                "project, executor id and paths must have 1 to {NAME_BYTES_MAX} bytes, and digests at most {DIGEST_BYTES_MAX}"
             ),
             "correct the request",
         ));
@@ -70,8 +70,9 @@ pub(crate) fn update(
         return Ok(());
     }
     if !services.radar.admits_change(&tree.key.user) {
-        let message =
-            format!("the conflict radar takes {CHANGES_MAX} changes a minute from one person");
+        let message = format!(
+            "conflict detection accepts at most {CHANGES_MAX} changes a minute from one person"
+        );
         return Err(Refusal::new(
             ErrorCode::LimitReached,
             message,
@@ -122,7 +123,7 @@ fn too_large() -> Refusal {
     Refusal::new(
         ErrorCode::LimitReached,
         format!(
-            "a footprint has at most {FOOTPRINT_FILES_MAX} files and {} MiB, and {} KiB in one text",
+            "conflict detection accepts at most {FOOTPRINT_FILES_MAX} files and {} MiB of changes, and {} KiB per file",
             FOOTPRINT_BYTES_MAX >> 20,
             FOOTPRINT_TEXT_BYTES_MAX >> 10
         ),

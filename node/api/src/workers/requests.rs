@@ -93,7 +93,7 @@ pub(crate) async fn check_request(
         // the policy's rules about files go by the project
         if request.tree.is_empty() && at_forge != project {
             return Err(Refusal::invalid(
-                format!("the session's project is not {at_forge}"),
+                format!("the session's project is not {at_forge}, the repository in the request"),
                 "create the session for that project",
             ));
         }
@@ -136,7 +136,7 @@ pub(crate) fn project_of(
     if services.security.policy.is_closed(user, project) {
         return Err(Refusal::new(
             ErrorCode::PermissionDenied,
-            format!("the policy closes {project} to you"),
+            format!("the policy denies you access to {project}"),
             "see: aiex show policy",
         ));
     }
@@ -156,7 +156,7 @@ pub(super) async fn webhook(
             .config
             .webhook_secret
             .as_ref()
-            .ok_or("the cluster has no secret to sign it")?,
+            .ok_or("workers.webhook_secret is not set, so the webhook cannot be signed")?,
     )?;
     let key = aiex_launcher::webhook_key(secrecy::ExposeSecret::expose_secret(&secret))?;
     let ruling = services.security.policy.decide(
@@ -175,13 +175,15 @@ pub(super) fn check_enabled(services: &Services) -> Result<(), Refusal> {
         return Err(Refusal::new(
             ErrorCode::Conflict,
             "this cluster has no workers",
-            "an operator turns them on with workers.launcher; see docs/workers.md",
+            "an operator enables background workers with workers.launcher; see docs/workers.md",
         ));
     }
     if services.coordinator.table().feature_level < WORKERS_LEVEL {
         return Err(Refusal::new(
             ErrorCode::Conflict,
-            format!("workers need feature level {WORKERS_LEVEL}"),
+            format!(
+                "workers need feature level {WORKERS_LEVEL}, which an operator enables after upgrading all nodes"
+            ),
             format!(
                 "once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {WORKERS_LEVEL}"
             ),

@@ -56,12 +56,12 @@ pub(super) async fn announce(
             || all.iter().filter(|it| it.row.user == sender.user).count() >= ROWS_PER_USER_MAX)
     {
         let message = format!(
-            "too many sessions have work for workers; the limits are {ROWS_PER_USER_MAX} for a user and {ROWS_MAX} for the cluster"
+            "too many sessions are queued or running on background workers; the limits are {ROWS_PER_USER_MAX} for a user and {ROWS_MAX} for the cluster"
         );
         return Err(Refusal::new(
             ErrorCode::LimitReached,
             message,
-            "wait until some have ended, or cancel them",
+            "wait until some background sessions have ended, or cancel them",
         ));
     }
     let stored = known.unwrap_or(StoredRow {
@@ -113,7 +113,7 @@ impl StoredRow {
         match written {
             Err(aiex_coordinator::Error::VersionMismatch { .. }) => Err(Refusal::new(
                 ErrorCode::Unavailable,
-                "the session's worker is just being changed",
+                "another request is updating the session's background worker",
                 "try again",
             )),
             other => Ok(other.map(drop)?),

@@ -34,8 +34,10 @@ pub(crate) async fn put(
     if given.data.len() > SEED_PART_BYTES {
         return Err(Refusal::new(
             ErrorCode::LimitReached,
-            format!("a part of a seed has at most {SEED_PART_BYTES} bytes"),
-            "split it",
+            format!(
+                "a chunk of a worker's dependency or build cache may have at most {SEED_PART_BYTES} bytes"
+            ),
+            "upload it in smaller chunks",
         ));
     }
     let (cache, sealer, data) = (

@@ -91,7 +91,7 @@ async fn supervise_rows(services: &Services) {
                     match stepped {
                         Ok(true) => break,
                         Ok(false) => {}
-                        Err(refusal) => tracing::debug!(%session, reason = refusal.message, "a step for a worker failed, and is tried again"),
+                        Err(refusal) => tracing::debug!(%session, reason = refusal.message, "an operation to manage a background worker failed; retrying"),
                     }
                 }
                 Ok(revision) = services.coordinator.registry_changed(seen) => {
@@ -352,7 +352,7 @@ impl<'s> Supervised<'s> {
             tracing::warn!(
                 worker = worker.name(),
                 cause,
-                "could not stop a worker; it ends by itself without its token"
+                "could not stop a worker; it exits once its token is no longer valid"
             );
         }
         let stage = self

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 const SELF: Dialect = Dialect::Anthropic;
-const BROKEN: Error = Error::Malformed("a block is not the JSON it should be");
+const BROKEN: Error = Error::Malformed("a content block has an unexpected JSON structure");
 
 #[derive(Deserialize)]
 struct AnthropicEvent<'a> {
@@ -154,7 +154,9 @@ impl Reader {
         // some servers number every block 0, one behind another
         let open = |block: &OpenBlock| !matches!(block.state, State::Ended);
         if self.find(index).is_some_and(|block| open(block)) {
-            return Err(Error::Malformed("a block begins twice"));
+            return Err(Error::Malformed(
+                "a streamed content block was started twice",
+            ));
         }
         let raw = raw.ok_or(BROKEN)?;
         let mut fields = Fields::read(raw.get(), "").map_err(|_| BROKEN)?;
@@ -235,7 +237,9 @@ impl Reader {
         blocks: &mut BlockOrder,
     ) -> Result<(), Error> {
         let open = self.find(index);
-        let open = open.ok_or(Error::Malformed("a fragment belongs to no block"))?;
+        let open = open.ok_or(Error::Malformed(
+            "a streamed delta refers to an unknown content block",
+        ))?;
         let number = match open.state {
             State::Known(number) => number,
             State::Unknown(_) => {
@@ -243,7 +247,11 @@ impl Reader {
                 open.input.push_str(&fragment);
                 return blocks.count(fragment.len());
             }
-            State::Ended => return Err(Error::Malformed("a fragment belongs to an ended block")),
+            State::Ended => {
+                return Err(Error::Malformed(
+                    "a streamed delta refers to a content block that has ended",
+                ));
+            }
         };
         match delta.kind.as_deref().unwrap_or_default() {
             "text_delta" => blocks.add(number, &delta.text.unwrap_or_default()),
@@ -264,7 +272,9 @@ impl Reader {
     /// Closes a block; closing it twice changes nothing.
     fn close(&mut self, index: usize, blocks: &mut BlockOrder) -> Result<(), Error> {
         let open = self.find(index);
-        let open = open.ok_or(Error::Malformed("a block ends that never began"))?;
+        let open = open.ok_or(Error::Malformed(
+            "the stream ends a content block that it never started",
+        ))?;
         match std::mem::replace(&mut open.state, State::Ended) {
             State::Known(number) => {
                 if !open.fragments {

@@ -51,7 +51,7 @@ fn message(text: &str) -> Result<Message, Error> {
         "user" => Role::User,
         "assistant" => Role::Assistant,
         "system" => Role::System,
-        _ => return Err(Error::invalid("role", "neither user, assistant nor system")),
+        _ => return Err(Error::invalid("role", "must be user, assistant or system")),
     };
     let said = fields
         .take("content")
@@ -119,7 +119,10 @@ fn block(text: &str, mut fields: Fields<'_>, in_result: bool) -> Result<Block, E
             }
         }
         "tool_result" if in_result => {
-            return Err(Error::invalid("type", "a result inside a result"));
+            return Err(Error::invalid(
+                "type",
+                "a tool_result cannot contain another tool_result",
+            ));
         }
         "tool_result" => Block::ToolResult {
             id: fields.need("tool_use_id")?,
@@ -208,7 +211,7 @@ fn tool_choice(mut choice: Fields<'_>, request: &mut Request) -> Result<(), Erro
         "none" => ToolChoice::None,
         "any" => ToolChoice::Any,
         "tool" => ToolChoice::Named(choice.need("name")?),
-        _ => return Err(Error::invalid("type", "neither auto, any, tool nor none")),
+        _ => return Err(Error::invalid("type", "must be auto, any, tool or none")),
     });
     request.parallel_tools = choice
         .flag("disable_parallel_tool_use")?
@@ -225,7 +228,7 @@ fn read_thinking(mut thinking: Fields<'_>, request: &mut Request) -> Result<(), 
                 .count("budget_tokens")?
                 .ok_or_else(|| Error::invalid("budget_tokens", "missing"))?,
         ),
-        _ => return Err(Error::invalid("type", "a way of thinking nobody knows")),
+        _ => return Err(Error::invalid("type", "unknown thinking type")),
     });
     request.thinking_shown = thinking
         .text("display")?

@@ -77,7 +77,7 @@ fn put_block(block: &Block, whole: bool, out: &mut JsonText) -> Result<(), Error
             out.key("input").raw(&as_object(arguments));
         }
         other => {
-            let hint = "choose a model whose provider speaks the client's dialect";
+            let hint = "choose a model whose provider uses the same API format as the client";
             return Err(Error::unsupported(other.kind(), SELF, hint));
         }
     }
@@ -172,7 +172,9 @@ impl WriteReply for Writer {
                 frame(out, "content_block_start", data);
             }
             Event::Delta(text) => {
-                let (kind, field) = self.delta.ok_or(Error::Malformed("no block is open"))?;
+                let (kind, field) = self.delta.ok_or(Error::Malformed(
+                    "streamed content arrived outside a content block",
+                ))?;
                 self.put_delta(kind, field, text, out);
             }
             Event::Signed(signature) => {

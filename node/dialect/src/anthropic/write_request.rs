@@ -24,7 +24,7 @@ const THINKING_TOKENS_MIN: u64 = 1_024;
 const ID_BYTES_MAX: usize = 64;
 
 pub(super) fn write(request: &Request, quirks: Quirks) -> Result<Vec<u8>, Error> {
-    let hint = "leave it out: this provider has no penalties";
+    let hint = "leave it out: this provider does not support frequency or presence penalties";
     refuse_penalties(request, SELF, hint)?;
     let mut out = JsonText::object();
     out.put("model", &request.model);
@@ -42,7 +42,7 @@ pub(super) fn write(request: &Request, quirks: Quirks) -> Result<Vec<u8>, Error>
     out.put_some("top_p", request.top_p.filter(|share| *share != 1.0));
     out.put_some("top_k", request.top_k);
     let blank = request.stop_sequences.iter().any(|it| is_blank(it));
-    let hint = "leave it out: this provider takes no stop sequence of white space alone";
+    let hint = "leave it out: this provider rejects stop sequences that are only white space";
     refuse("stop", blank, SELF, hint)?;
     if !request.stop_sequences.is_empty() {
         out.put("stop_sequences", &request.stop_sequences);
@@ -72,7 +72,10 @@ fn put_messages(messages: &[Message], out: &mut JsonText) -> Result<(), Error> {
     // left out, it would have the model go on with its own words
     if is_blank_question && turns.last().is_none_or(|it| it.role == Role::Assistant) {
         let field = format!("messages[{}].content", messages.len() - 1);
-        return Err(Error::invalid(field, "says nothing but white space"));
+        return Err(Error::invalid(
+            field,
+            "the message contains only white space",
+        ));
     }
     out.key("messages").open_list();
     for (number, turn) in turns.iter().enumerate() {
@@ -170,7 +173,7 @@ fn put_block(role: Role, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Resu
         _ => false,
     };
     if misplaced {
-        return Err(Error::invalid(piece.path(), "not a block of this speaker"));
+        return Err(Error::invalid(piece.path(), "wrong content type for role"));
     }
     out.open();
     match piece.block {

@@ -225,7 +225,7 @@ fn stop(reason: String) -> Stop {
 impl Reader {
     fn part(&mut self, raw: &RawValue, blocks: &mut BlockOrder) -> Result<(), Error> {
         let part: Part<'_> = serde_json::from_str(raw.get())
-            .map_err(|_| Error::Malformed("a part is not the JSON it should be"))?;
+            .map_err(|_| Error::Malformed("a content part has an unexpected JSON structure"))?;
         let signed = part.thought_signature.map(|value| Block::RedactedThinking {
             data: Signature::new(SELF, value),
         });

@@ -46,7 +46,7 @@ fn message(text: &str, calls: &mut OpenCalls) -> Result<Message, Error> {
     let role = match fields.text("role")?.as_deref() {
         None | Some("user" | "function") => Role::User,
         Some("model") => Role::Assistant,
-        Some(_) => return Err(Error::invalid("role", "neither user nor model")),
+        Some(_) => return Err(Error::invalid("role", "must be user or model")),
     };
     let content = parts(fields, calls)?;
     Ok(Message { role, content })
@@ -107,7 +107,12 @@ fn tool_result(mut result: Fields<'_>, calls: &mut OpenCalls) -> Result<Block, E
     let name = result.need("name")?;
     let id = calls
         .answer(result.text("id")?, Some(&name))
-        .ok_or_else(|| Error::invalid("functionResponse", "answers no call"))?;
+        .ok_or_else(|| {
+            Error::invalid(
+                "functionResponse",
+                "the tool result matches no earlier tool call",
+            )
+        })?;
     let response = result.take("response").unwrap_or("{}");
     let mut fields = Fields::read(response, "response")?;
     let plain = |raw: Option<&str>| raw.and_then(|raw| serde_json::from_str::<String>(raw).ok());
@@ -223,7 +228,7 @@ fn generation(mut config: Fields<'_>, request: &mut Request) -> Result<(), Error
         .count("candidateCount")?
         .is_some_and(|count| count > 1)
     {
-        let hint = "ask for one answer at a time";
+        let hint = "request only one completion per call";
         return Err(Error::unsupported("candidateCount", SELF, hint));
     }
     let schema = match config.json("responseJsonSchema")? {

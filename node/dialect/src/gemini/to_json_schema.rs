@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 /// Gives JSON Schema for a schema that names its types `STRING`, `OBJECT`, …
 pub(super) fn to_json_schema(schema: &Json) -> Result<Json, Error> {
-    let broken = |_| Error::invalid("", "not a schema");
+    let broken = |_| Error::invalid("", "not a valid JSON schema");
     let mut value: Value = serde_json::from_str(schema.as_str()).map_err(broken)?;
     translate(&mut value);
     Json::parse(&value.to_string())

@@ -97,7 +97,7 @@ impl Writer {
                 parts.raw(value.as_str());
             }
             other => {
-                let hint = "choose a model whose provider speaks the client's dialect";
+                let hint = "choose a model whose provider uses the same API format as the client";
                 return Err(Error::unsupported(other.kind(), SELF, hint));
             }
         }
@@ -145,14 +145,17 @@ impl WriteReply for Writer {
                     }
                     self.put_block(&piece, &mut parts)?;
                 }
-                None => return Err(Error::Malformed("no block is open")),
+                None => {
+                    return Err(Error::Malformed(
+                        "streamed content arrived outside a content block",
+                    ));
+                }
             },
             Event::Signed(_) => {}
             Event::BlockEnded => {
-                let mut block = self
-                    .open
-                    .take()
-                    .ok_or(Error::Malformed("no block is open"))?;
+                let mut block = self.open.take().ok_or(Error::Malformed(
+                    "streamed content arrived outside a content block",
+                ))?;
                 let whole = matches!(block, Block::ToolUse { .. }) || block.text_mut().is_none();
                 if whole {
                     self.put_block(&block, &mut parts)?;

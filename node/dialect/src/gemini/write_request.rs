@@ -133,9 +133,9 @@ fn put_part(
             content,
             is_error,
         } if role == Role::User => {
-            let name = names
-                .get(id.as_str())
-                .ok_or_else(|| Error::invalid(piece.path(), "answers no call"))?;
+            let name = names.get(id.as_str()).ok_or_else(|| {
+                Error::invalid(piece.path(), "the tool result matches no earlier tool call")
+            })?;
             out.open().key("functionResponse").open();
             out.put("id", wire_id(id, ID_BYTES_MAX)).put("name", name);
             put_result(content, *is_error, piece, out)?;
@@ -145,7 +145,9 @@ fn put_part(
             out.raw(value.as_str());
         }
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
-        _ => return Err(Error::invalid(piece.path(), "not a block of this speaker")),
+        _ => {
+            return Err(Error::invalid(piece.path(), "wrong content type for role"));
+        }
     }
     Ok(())
 }
@@ -176,7 +178,12 @@ fn put_result(
         match block {
             Block::Text { text } => texts.push(text.as_str()),
             Block::Image { source, .. } | Block::Document { source, .. } => files.push(source),
-            _ => return Err(Error::invalid(piece.path(), "not a part of a result")),
+            _ => {
+                return Err(Error::invalid(
+                    piece.path(),
+                    "this content type is not allowed in a tool result",
+                ));
+            }
         }
     }
     let name = if is_error { "error" } else { "output" };

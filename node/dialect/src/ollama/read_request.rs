@@ -102,7 +102,9 @@ fn message(text: &str, calls: &mut OpenCalls) -> Result<Message, Error> {
             let name = fields.text("tool_name")?;
             let id = calls.answer(fields.text("tool_call_id")?, name.as_deref());
             content = vec![Block::ToolResult {
-                id: id.ok_or_else(|| Error::invalid("tool_name", "answers no call"))?,
+                id: id.ok_or_else(|| {
+                    Error::invalid("tool_name", "the tool result matches no earlier tool call")
+                })?,
                 content,
                 is_error: false,
             }];

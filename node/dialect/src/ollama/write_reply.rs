@@ -34,7 +34,7 @@ pub(super) fn whole(reply: &Reply) -> Result<Vec<u8>, Error> {
 }
 
 fn unsupported(block: &Block) -> Error {
-    let hint = "choose a model whose provider speaks the client's dialect";
+    let hint = "choose a model whose provider uses the same API format as the client";
     Error::unsupported(block.kind(), SELF, hint)
 }
 

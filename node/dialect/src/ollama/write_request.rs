@@ -29,7 +29,7 @@ pub(super) fn write(request: &Request) -> Result<Vec<u8>, Error> {
         request.tool_choice,
         Some(ToolChoice::Any | ToolChoice::Named(_))
     );
-    let hint = "leave it out: this provider's models choose themselves";
+    let hint = "leave it out: this provider cannot force a tool call";
     refuse("tool_choice", forced, SELF, hint)?;
     let mut said = JsonText::default();
     said.open_list();
@@ -97,9 +97,9 @@ fn put_turn(
             said.push(piece);
             continue;
         };
-        let name = names
-            .get(id.as_str())
-            .ok_or_else(|| Error::invalid(piece.path(), "answers no call"))?;
+        let name = names.get(id.as_str()).ok_or_else(|| {
+            Error::invalid(piece.path(), "the tool result matches no earlier tool call")
+        })?;
         let content = told(content, *is_error, is_told);
         out.open().put("role", "tool").put("tool_name", name);
         put_said(content.iter().map(|block| (block, *piece)), out)?;
@@ -152,16 +152,17 @@ fn put_said<'a>(
                 ..
             } => images.push(data),
             Block::Image { .. } => {
-                let hint = "send the image itself: this provider fetches none";
+                let hint = "send the image itself: this provider does not fetch image URLs";
                 return Err(Error::unsupported(piece.path(), SELF, hint));
             }
             Block::Document { .. } => {
-                let hint = "send the document as text: this provider reads none";
+                let hint =
+                    "send the document as text: this provider does not accept attached documents";
                 return Err(Error::unsupported(piece.path(), SELF, hint));
             }
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
             Block::ToolResult { .. } => {
-                return Err(Error::invalid(piece.path(), "not a block of this speaker"));
+                return Err(Error::invalid(piece.path(), "wrong content type for role"));
             }
             Block::Thinking { .. }
             | Block::RedactedThinking { .. }

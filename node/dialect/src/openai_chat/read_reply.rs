@@ -282,7 +282,7 @@ impl Reader {
         blocks: &mut BlockOrder,
     ) -> Result<(), Error> {
         let call: CallDelta<'_> = serde_json::from_str(raw.get())
-            .map_err(|_| Error::Malformed("a tool call is not the JSON it should be"))?;
+            .map_err(|_| Error::Malformed("a tool call has an unexpected JSON structure"))?;
         let Some(function) = call.function else {
             return blocks.whole(Block::Other {
                 dialect: Dialect::OpenaiChat,

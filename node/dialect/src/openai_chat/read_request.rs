@@ -30,7 +30,7 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Error> {
         return Err(Error::unsupported(
             "n",
             SELF,
-            "ask for one answer at a time",
+            "request only one completion per call",
         ));
     }
     fields.each("messages", |text| {
@@ -52,7 +52,7 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Error> {
         Some(many) => serde_json::from_str(many),
         None => Ok(Vec::new()),
     }
-    .map_err(|_| Error::invalid("stop", "neither a string nor a list of them"))?;
+    .map_err(|_| Error::invalid("stop", "must be a string or a list of strings"))?;
     if let Some(effort) = fields.text("reasoning_effort")? {
         set_effort(&effort, &mut request)
             .ok_or_else(|| Error::invalid("reasoning_effort", "unknown"))?;
@@ -242,7 +242,7 @@ pub(crate) fn choice_word(text: &str) -> Option<Result<ToolChoice, Error>> {
         "\"auto\"" => Ok(ToolChoice::Auto),
         "\"none\"" => Ok(ToolChoice::None),
         "\"required\"" => Ok(ToolChoice::Any),
-        _ => Err(Error::invalid("", "neither auto, none nor required")),
+        _ => Err(Error::invalid("", "must be auto, none or required")),
     })
 }
 

@@ -167,7 +167,7 @@ fn put_said(role: &str, pieces: &[CacheableBlock<'_>], out: &mut JsonText) -> Re
 
 fn put_part(role: &str, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Result<(), Error> {
     if is_media(piece.block) && role != "user" {
-        let hint = "send images and documents in a message of the user";
+        let hint = "send images and documents in a user message";
         return Err(Error::unsupported(piece.path(), SELF, hint));
     }
     match piece.block {
@@ -205,7 +205,9 @@ fn put_part(role: &str, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Resul
             out.raw(value.as_str());
         }
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
-        _ => return Err(Error::invalid(piece.path(), "not a block of this speaker")),
+        _ => {
+            return Err(Error::invalid(piece.path(), "wrong content type for role"));
+        }
     }
     Ok(())
 }
@@ -217,7 +219,7 @@ pub(crate) const fn is_openai(dialect: Dialect) -> bool {
 
 fn foreign_file(piece: &CacheableBlock<'_>, source: &Source) -> Error {
     let hint = match source {
-        Source::File { .. } => "send the file itself: it was uploaded elsewhere",
+        Source::File { .. } => "send the file itself: it was uploaded to another provider",
         _ => "send the file itself: this dialect fetches images alone",
     };
     Error::unsupported(piece.path(), SELF, hint)
@@ -266,7 +268,9 @@ fn put_assistant(turn: &Turn<'_>, quirks: Quirks, out: &mut JsonText) -> Result<
             Block::Thinking { .. } => {}
             Block::RedactedThinking { data } => sealed.add_sealed(data),
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
-            _ => return Err(Error::invalid(piece.path(), "not a block of this speaker")),
+            _ => {
+                return Err(Error::invalid(piece.path(), "wrong content type for role"));
+            }
         }
     }
     let echoed = quirks.echo_reasoning && !reasoning.is_empty();

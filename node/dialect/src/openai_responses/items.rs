@@ -80,7 +80,7 @@ pub(super) fn put_item(
             out.raw(value.as_str());
         }
         other => {
-            let hint = "choose a model whose provider speaks the client's dialect";
+            let hint = "choose a model whose provider uses the same API format as the client";
             return Err(Error::unsupported(other.kind(), SELF, hint));
         }
     }

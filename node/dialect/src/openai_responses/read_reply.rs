@@ -18,7 +18,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 const SELF: Dialect = Dialect::OpenaiResponses;
-const BROKEN: Error = Error::Malformed("an item is not the JSON it should be");
+const BROKEN: Error = Error::Malformed("an output item has an unexpected JSON structure");
 
 #[derive(Deserialize)]
 struct ResponsesEvent<'a> {
@@ -152,7 +152,7 @@ impl ReadReply for Reader {
             }
             "response.function_call_arguments.delta" => {
                 let open = self.open.iter_mut().find(|open| open.place == item);
-                let open = open.ok_or(Error::Malformed("arguments belong to no call"))?;
+                let open = open.ok_or(Error::Malformed("streamed arguments match no tool call"))?;
                 open.fed = true;
                 blocks.add(open.number, &text)?;
             }

@@ -86,7 +86,7 @@ fn item(text: &str) -> Result<Message, Error> {
             (Role::User, result)
         }
         "item_reference" => {
-            let hint = "send the item itself: nothing is stored here";
+            let hint = "send the item itself, not its id: Aiex does not store response items";
             return Err(Error::unsupported("id", SELF, hint));
         }
         _ => {

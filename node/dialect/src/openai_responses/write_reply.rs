@@ -224,10 +224,9 @@ impl Writer {
     }
 
     fn end(&mut self, out: &mut Vec<u8>) -> Result<(), Error> {
-        let open = self
-            .open
-            .take()
-            .ok_or(Error::Malformed("no block is open"))?;
+        let open = self.open.take().ok_or(Error::Malformed(
+            "streamed content arrived outside a content block",
+        ))?;
         if let Some((_, done, field)) = words(&open.0) {
             self.send_part(done, &open, out, |data| {
                 data.put(field, said(&open.0));
@@ -276,12 +275,12 @@ impl WriteReply for Writer {
             }
             Event::BlockStarted(block) => self.begin(block, out)?,
             Event::Delta(delta) => {
-                let mut open = self
-                    .open
-                    .take()
-                    .ok_or(Error::Malformed("no block is open"))?;
-                let (kind, ..) =
-                    words(&open.0).ok_or(Error::Malformed("this block has no text"))?;
+                let mut open = self.open.take().ok_or(Error::Malformed(
+                    "streamed content arrived outside a content block",
+                ))?;
+                let (kind, ..) = words(&open.0).ok_or(Error::Malformed(
+                    "text arrived for a content block that cannot contain text",
+                ))?;
                 self.send_part(kind, &open, out, |data| {
                     data.put("delta", delta);
                     if matches!(open.0, Block::Text { .. }) {

@@ -76,9 +76,9 @@ pub(super) fn write(request: &Request) -> Result<Vec<u8>, Error> {
 }
 
 fn refuse_figures(request: &Request) -> Result<(), Error> {
-    let hint = "leave it out: this dialect has temperature and top_p alone";
+    let hint = "leave it out: the OpenAI Responses API supports only temperature and top_p";
     refuse_penalties(request, SELF, hint)?;
-    let hint = "leave them out: this dialect has no stop sequences";
+    let hint = "leave them out: the OpenAI Responses API has no stop sequences";
     refuse("stop", !request.stop_sequences.is_empty(), SELF, hint)
 }
 
@@ -88,7 +88,7 @@ fn instructions(system: &[Message]) -> Result<String, Error> {
         for piece in turn.blocks {
             match piece.block {
                 Block::Text { text } => texts.push(text.as_str()),
-                _ => return Err(Error::invalid(piece.path(), "not a text")),
+                _ => return Err(Error::invalid(piece.path(), "only text is allowed here")),
             }
         }
     }
@@ -167,7 +167,7 @@ fn is_item(value: &str) -> bool {
 
 fn put_part(block: &Block, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Result<(), Error> {
     let foreign = || {
-        let hint = "send the file itself: it was uploaded elsewhere";
+        let hint = "send the file itself: it was uploaded to another provider";
         Error::unsupported(piece.path(), SELF, hint)
     };
     match block {
@@ -203,7 +203,9 @@ fn put_part(block: &Block, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Re
         }
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
         Block::CachePoint { .. } => {}
-        _ => return Err(Error::invalid(piece.path(), "not a block of this speaker")),
+        _ => {
+            return Err(Error::invalid(piece.path(), "wrong content type for role"));
+        }
     }
     Ok(())
 }
@@ -241,7 +243,9 @@ fn put_assistant(turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
                 out.raw(value.as_str());
             }
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
-            _ => return Err(Error::invalid(piece.path(), "not a block of this speaker")),
+            _ => {
+                return Err(Error::invalid(piece.path(), "wrong content type for role"));
+            }
         }
     }
     Ok(())

@@ -202,7 +202,9 @@ fn results_inside_results_are_refused() {
         .parse_request(body.as_bytes())
         .unwrap_err();
     assert!(
-        error.to_string().ends_with("a result inside a result"),
+        error
+            .to_string()
+            .ends_with("a tool_result cannot contain another tool_result"),
         "{error}"
     );
 }

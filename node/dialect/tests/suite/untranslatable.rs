@@ -235,12 +235,12 @@ fn mistakes_of_a_client_are_named() {
         (
             Ollama,
             r#"{"model":"m","messages":[{"role":"tool","content":"x"}]}"#,
-            "messages[0].tool_name: answers no call",
+            "messages[0].tool_name: the tool result matches no earlier tool call",
         ),
         (
             Gemini,
             r#"{"contents":[{"parts":[{"functionResponse":{"name":"f"}}]}]}"#,
-            "contents[0].parts[0].functionResponse: answers no call",
+            "contents[0].parts[0].functionResponse: the tool result matches no earlier tool call",
         ),
         (Gemini, "nonsense", "body: not a JSON object"),
     ];

@@ -39,7 +39,9 @@ impl TokenDirectory {
         if self.coordinator.table().feature_level < LEVEL {
             return Err(Refusal::new(
                 ErrorCode::Conflict,
-                format!("a sign-in link needs feature level {LEVEL}"),
+                format!(
+                    "a sign-in link needs feature level {LEVEL}, which an operator enables after upgrading all nodes"
+                ),
                 "open /console on a node and paste your token",
             ));
         }
@@ -139,6 +141,6 @@ fn unusable() -> Refusal {
     Refusal::new(
         ErrorCode::Unauthenticated,
         "this sign-in link was already used, or is not valid",
-        "get a new one with: aiex open console",
+        "get a new sign-in link with: aiex open console",
     )
 }

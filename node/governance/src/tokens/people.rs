@@ -91,7 +91,7 @@ impl TokenDirectory {
                     "{} already has {WORKLOAD_TOKENS_MAX} unexpired tokens",
                     token.user
                 ),
-                "wait until one expires, or lower token_ms in its [[sign_on.workload]]",
+                "wait until a token expires, or lower token_ms in its [[sign_on.workload]]",
             ));
         }
         for old in expired.into_iter().take(REMOVED_PER_EXCHANGE_MAX) {

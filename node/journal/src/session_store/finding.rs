@@ -112,7 +112,7 @@ impl SessionStore {
                 .propose(shard, to_bytes(&Entry::BeginChangeFeed).into())
                 .await
         {
-            tracing::debug!(%error, "could not start the shard's change feed");
+            tracing::debug!(%error, "could not subscribe to session changes on a shard");
         }
     }
 

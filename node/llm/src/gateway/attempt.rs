@@ -126,7 +126,7 @@ async fn try_targets<Q: Redactable>(
             Ok(steps) => return Ok((Arc::clone(target), steps)),
             Err(error) => error,
         };
-        tracing::debug!(target = %error.target, code = error.code(), attempts, "an attempt failed");
+        tracing::debug!(target = %error.target, code = error.code(), attempts, "an attempt to call a model provider failed");
         if error.amended && amended < AMENDED_MAX {
             // another request, not the same once more
             (attempts, amended, last) = (attempts - 1, amended + 1, Some(error));
@@ -192,7 +192,7 @@ fn next(
             ErrorKind::RateLimited {
                 retry_after_ms: Some(wait_ms),
             },
-            format!("every target of this model is at its rate limit for another {wait_ms} ms"),
+            format!("every provider of this model is at its rate limit for another {wait_ms} ms"),
         ),
         Rest::Failing => Error::new(
             ErrorKind::Unavailable {
@@ -200,9 +200,9 @@ fn next(
             },
             match last.or(reason.as_ref()) {
                 Some(last) => {
-                    format!("every target of this model is in cooldown; last error: {last}")
+                    format!("every provider of this model is in cooldown; last error: {last}")
                 }
-                None => "every target of this model is in cooldown after failures".to_owned(),
+                None => "every provider of this model is in cooldown after failures".to_owned(),
             },
         ),
     })
@@ -215,7 +215,7 @@ fn is_quarantined(reason: &Error) -> bool {
 fn no_target() -> Error {
     Error::new(
         ErrorKind::Unavailable { retry_after_ms: 0 },
-        "this model has no target left to try",
+        "this model has no provider left to try",
     )
 }
 

@@ -62,7 +62,7 @@ pub(super) async fn reload(gateway: &Arc<GatewayState>) {
         .await;
     };
     if tokio::time::timeout(PATIENCE, read).await.is_err() {
-        tracing::warn!("reading a key file timed out; calls use the last key");
+        tracing::warn!("reading a provider's API key file timed out; calls use the last key");
     }
 }
 
@@ -78,7 +78,7 @@ fn read_all(gateway: &GatewayState) {
             targets
                 .filter(|it| it.provider.name() == provider)
                 .for_each(|it| it.resume());
-            tracing::info!(provider, "a key file has a new key");
+            tracing::info!(provider, "loaded a new provider API key from its file");
         }
     }
 }

@@ -98,7 +98,7 @@ impl Attempt {
     fn tell_amended(&self, error: &Error) {
         if error.amended {
             let (provider, model) = (&self.provider, &self.model);
-            tracing::info!(provider, model, reason = %error, "the model refused a field; requests to it are adjusted from now on");
+            tracing::info!(provider, model, reason = %error, "the model rejected a request parameter; later requests to it are adjusted");
         }
     }
 }

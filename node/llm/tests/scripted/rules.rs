@@ -207,7 +207,7 @@ async fn a_refusal_names_the_clients_field_and_the_providers_dialect() {
         ),
         (
             ("n", json!(2)),
-            "n: cannot be translated (anthropic); ask for one answer",
+            "n: cannot be translated (anthropic); request only one completion",
         ),
         (
             ("logprobs", json!(true)),

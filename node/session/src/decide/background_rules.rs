@@ -38,7 +38,7 @@ pub fn decide_background(
             return Err(Rejection::new(
                 ErrorCode::PermissionDenied,
                 "this token cannot make that change",
-                "only a person sends and takes a session, and only its worker reports on it",
+                "only a user can move a session to or from a worker, and only that worker can report its progress",
             ));
         }
         check_open(state)?;
@@ -90,7 +90,7 @@ pub fn check_not_sent(state: &State) -> Result<(), Rejection> {
         None => Ok(()),
         Some(_) => Err(Rejection::conflict(
             "the session is on a worker",
-            "bring it back with: aiex take session; or go on there with: aiex ask --background --continue TEXT",
+            "bring it back with: aiex take session; or continue on the worker with: aiex ask --background --continue TEXT",
         )),
     }
 }
@@ -132,14 +132,14 @@ fn send(state: &State, mut request: Box<WorkerRequest>, read_at: Seq) -> Decided
     check_not_sent(state)?;
     if state.finished_calls.values().any(|(seq, _)| *seq > read_at) {
         return Err(Rejection::conflict(
-            "a call has ended since the files were read",
+            "a tool call finished after the files were read for the worker, so they may be out of date",
             aiex_contract::background::SEND_AGAIN,
         ));
     }
     if request.tree.is_empty() && (request.remote.is_none() || state.turns > 0) {
         return Err(Rejection::invalid(
-            "the request has no tree",
-            "name one, or a repository for a new session",
+            "the request for a background worker includes no project files",
+            "send the project's files, or name a repository for a new session",
         ));
     }
     let started = request
@@ -161,7 +161,7 @@ fn start(state: &State, prompt: BackgroundPrompt, workspace_id: &str) -> Decided
     if !matches!(prompt.task, Task::Ask { .. }) {
         return Err(Rejection::invalid(
             "only `ask` starts a turn on a worker",
-            "take the session back first",
+            "first move the session back from its worker: aiex take session",
         ));
     }
     turn_rules::start_turn(
@@ -358,15 +358,15 @@ fn sent(state: &State) -> Result<&SentWork, Rejection> {
 fn ready(state: &State) -> Result<&SentWork, Rejection> {
     match sent(state)? {
         work if work.is_recalled => Err(Rejection::conflict(
-            "the session is being taken back",
+            "the session is being taken back from its worker",
             "finish that with: aiex take session",
         )),
         work if work.tree.is_empty() => Err(Rejection::conflict(
-            "the repository has not been fetched",
+            "the worker has not fetched the repository yet",
             "see why with: aiex show worker",
         )),
         work if work.is_publish_due => Err(Rejection::conflict(
-            "the session is being published",
+            "the session is being published to a Git branch",
             "wait for it with: aiex show worker --wait",
         )),
         work => Ok(work),

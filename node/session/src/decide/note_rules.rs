@@ -23,7 +23,7 @@ pub(super) fn add_note(
     need_user(actor, "leave a note")?;
     check_id("request id", &request_id)?;
     if text.trim().is_empty() {
-        let hint = "say something";
+        let hint = "provide some text";
         return Err(Rejection::invalid("the note is empty", hint));
     }
     if text.len() > NOTE_BYTES_MAX {

@@ -59,7 +59,9 @@ pub(super) fn check_named(
         return Ok(());
     }
     Err(Rejection::conflict(
-        format!("the plan of {call_id} has changed, and this approval is not for the new plan"),
+        format!(
+            "the plan of tool call {call_id} has changed, and this approval is not for the new plan"
+        ),
         "read it with aiex list approvals (0.3.0 or later), and approve it with --plan",
     ))
 }

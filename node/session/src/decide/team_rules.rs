@@ -107,7 +107,7 @@ pub fn need_role(
         None => "the session is not your own, and not shared with you".to_owned(),
     };
     let hint = format!(
-        "its owner changes that with: aiex share session --with {} --role {}",
+        "the session's owner can give you access with: aiex share session --with {} --role {}",
         person.user,
         needed.as_str()
     );
@@ -125,13 +125,13 @@ fn share(
     let hands_over = role == Some(SessionRole::Drive);
     if hands_over && !with.starts_with("user:") {
         return Err(Rejection::invalid(
-            "the driver must be a user, not a role",
+            "control of a session can be handed only to a user, not to a role",
             "name a user",
         ));
     }
     if is_owner && !hands_over {
         return Err(Rejection::invalid(
-            "the owner can always watch and approve",
+            "the session's owner can always watch and approve",
             "name somebody else",
         ));
     }
@@ -154,7 +154,7 @@ fn share(
         && open.any(|call| call.approval.is_some())
     {
         return Err(Rejection::conflict(
-            "an approved call is running on the driver's machine",
+            "an approved tool call is running on the machine of the user who controls the session",
             "wait for it to finish, or cancel it with: aiex cancel turn",
         ));
     }
@@ -182,12 +182,12 @@ fn steer(state: &State, request_id: String, text: String) -> Result<Vec<Event>, 
     let turn = running(state)?;
     if !matches!(turn.task, Task::Ask { .. }) {
         return Err(Rejection::conflict(
-            "only a question can be steered",
+            "instructions can be added only to a turn started by a question (ask or chat)",
             "ask when the turn has ended",
         ));
     }
     if text.trim().is_empty() {
-        return Err(Rejection::invalid("the text is empty", "say something"));
+        return Err(Rejection::invalid("the text is empty", "provide some text"));
     }
     check_count("bytes to steer with", text.len(), NOTE_BYTES_MAX)?;
     check_count(
@@ -235,7 +235,7 @@ fn request_approval(
         Some(open) if open.terms.from == terms.from => Ok(Vec::new()),
         Some(open) => Err(Rejection::conflict(
             format!("the approvers are already fixed: {}", open.terms.reason),
-            "let more people answer with: aiex share session --with USER --role approve",
+            "let more people approve with: aiex share session --with USER --role approve",
         )),
     }
 }

@@ -31,14 +31,14 @@ pub(super) fn start_turn(
     if let Some(turn) = &state.turn {
         return Err(Rejection::conflict(
             format!("turn {} is still running", turn.number),
-            "follow it with: aiex resume session; Ctrl-C there ends it",
+            "follow the running turn with: aiex resume session; Ctrl-C there ends it",
         ));
     }
     let Some(turn) = state.turns.checked_add(1) else {
         return Err(Rejection::new(
             ErrorCode::LimitReached,
             "the session has reached its turn limit",
-            "fork it to continue",
+            "fork the session to continue",
         ));
     };
     Ok(vec![Event::TurnStarted {
@@ -112,7 +112,7 @@ pub(super) fn decide_for_node(
         }
         Command::IntendToolCalls { calls } => intend_tool_calls(state, turn, calls),
         _ => Err(Rejection::invalid(
-            "not a step of a turn",
+            "this command cannot be recorded as part of a turn",
             "this is a bug in the caller",
         )),
     }
@@ -151,7 +151,7 @@ fn intend_tool_calls(
         if known || !ids.insert(&call.call_id) {
             return Err(Rejection::conflict(
                 format!("tool call {} was already recorded", call.call_id),
-                "give every call its own id; retry an open call under its id without recording it again",
+                "give every tool call its own id; retry a pending call with the same id, without recording it again",
             ));
         }
     }
@@ -180,14 +180,16 @@ fn check_tool_uses(state: &State, turn: &Turn, calls: &[ToolCallIntent]) -> Resu
         let id = call.tool_use_id.as_ref().unwrap_or(&call.call_id).as_str();
         if !taken.insert(id) {
             return Err(Rejection::conflict(
-                format!("tool use {id} is answered by another open call"),
-                "one call answers one tool use",
+                format!("another pending tool call already handles the model's tool request {id}"),
+                "record only one tool call for each tool request of the model",
             ));
         }
         if results_begun && !asked.contains(id) {
             return Err(Rejection::conflict(
-                format!("the model did not ask for {id}, and its own calls are half done"),
-                "finish the open calls first",
+                format!(
+                    "the model did not request tool call {id}, and the calls it did request are not finished"
+                ),
+                "finish the pending tool calls first",
             ));
         }
     }
@@ -213,7 +215,7 @@ pub(super) fn decide_approval(
         Some(known) if known.granted == granted => Ok(Vec::new()),
         Some(known) => Err(Rejection::conflict(
             format!("{} already decided tool call {call_id}", known.by),
-            "the first decision is final",
+            "a tool call's first approval or denial is final",
         )),
         None => Ok(vec![Event::ApprovalDecided {
             turn: turn.number,
@@ -255,7 +257,7 @@ pub(super) fn finish_tool_call(
         Some((_, digest)) if *digest == outcome_digest(&event) => Ok(Vec::new()),
         Some(_) => Err(Rejection::conflict(
             format!("tool call {call_id} already ended with another outcome"),
-            "the first outcome is final; an executor must answer a retry from its ledger",
+            "a tool call's first result is final; on a retry, the client must send the same result",
         )),
     }
 }
@@ -296,12 +298,12 @@ fn need_open_model_call(turn: &Turn, call_id: &str) -> Result<(), Rejection> {
     match &turn.open_model_call {
         Some(open) if open.call_id == call_id => Ok(()),
         Some(open) => Err(Rejection::conflict(
-            format!("the open model call is {}, not {call_id}", open.call_id),
-            "record the outcome of the latest call",
+            format!("the running model call is {}, not {call_id}", open.call_id),
+            "record the outcome of the latest model call",
         )),
         None => Err(Rejection::conflict(
-            format!("model call {call_id} is not open"),
-            "record the call's intent first",
+            format!("model call {call_id} is not running"),
+            "record the start of the model call first",
         )),
     }
 }

@@ -137,14 +137,14 @@ fn one_model_call_is_open_at_a_time() {
     let given = Given::events([created(), started(1, "p1", ask("?"))]);
     given
         .when(&node, reply("m1", vec![]))
-        .refused(ErrorCode::Conflict, "m1 is not open");
+        .refused(ErrorCode::Conflict, "m1 is not running");
     let given = given.and(&node, intend_model("m1"));
     given
         .when(&node, intend_model("m2"))
         .refused(ErrorCode::Conflict, "call m1 has no outcome");
     given
         .when(&node, reply("m2", vec![]))
-        .refused(ErrorCode::Conflict, "the open model call is m1");
+        .refused(ErrorCode::Conflict, "the running model call is m1");
     given
         .when(&node, intend_tools(&["c1"]))
         .refused(ErrorCode::Conflict, "not answered yet");

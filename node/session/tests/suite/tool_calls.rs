@@ -197,17 +197,17 @@ fn one_open_call_answers_one_tool_use() {
     let node = Actor::Node;
     asked()
         .when(&node, calls(&[("x", "a"), ("y", "a")]))
-        .refused(ErrorCode::Conflict, "tool use a");
+        .refused(ErrorCode::Conflict, "tool request a");
     let given = asked().and(&node, calls(&[("x", "a")]));
     given
         .when(&node, calls(&[("y", "a")]))
-        .refused(ErrorCode::Conflict, "tool use a");
+        .refused(ErrorCode::Conflict, "tool request a");
     let given = given
         .and(&node, calls(&[("y", "b")]))
         .and(&node, finish("x", "done"));
     given
         .when(&node, calls(&[("z", "own")]))
-        .refused(ErrorCode::Conflict, "did not ask for own");
+        .refused(ErrorCode::Conflict, "did not request tool call own");
     let given = given.and(&node, finish("y", "done"));
     assert!(given.when(&node, calls(&[("z", "own")])).result.is_ok());
 }

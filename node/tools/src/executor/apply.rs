@@ -77,7 +77,7 @@ impl Executor {
         match self.apply_all(key, files) {
             Ok(()) => self.ledger.applied(key, intent),
             Err(error) => {
-                tracing::warn!(%error, "an interrupted write could not be completed");
+                tracing::warn!(%error, "an interrupted file write could not be completed");
                 let mut trail = AccessLog::default();
                 for file in files {
                     trail.refused("write", &file.path, &error);

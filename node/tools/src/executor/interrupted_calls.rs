@@ -25,7 +25,7 @@ impl Executor {
     /// Each call is told once.
     pub fn left_unverified(&self) -> Vec<String> {
         let left = self.ledger.unanswered_writes().unwrap_or_else(|error| {
-            tracing::warn!(%error, "could not read the tool call ledger");
+            tracing::warn!(%error, "could not read the local log of executed tool calls");
             Vec::new()
         });
         let file = self.config.state_dir.join("told");

@@ -37,7 +37,7 @@ pub fn reexec_main_if_child() {
         }
         _ => return READY.store(true, Ordering::Relaxed),
     };
-    tracing::error!(problem, "sandbox child failed");
+    tracing::error!(problem, "could not start the sandboxed process");
     let message = format!("sandbox: {problem}\n");
     rustix::io::write(rustix::stdio::stderr(), message.as_bytes()).ok();
     std::process::exit(FENCE_FAILED);

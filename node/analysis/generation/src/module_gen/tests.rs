@@ -126,7 +126,7 @@ fn neighbours_decide_the_application() {
         generate(ModuleKind::Plain, "New.Thing", "", &umbrella).expect_err("two applications");
     assert_eq!(
         error.to_string(),
-        "cannot tell which application New.Thing belongs to; name it after one of: apps/shop, apps/shop_web"
+        "cannot tell which umbrella application New.Thing belongs in; start its name with the namespace of one of: apps/shop, apps/shop_web"
     );
 }
 
