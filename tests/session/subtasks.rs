@@ -114,7 +114,8 @@ fn it_goes_on_with_its_parent_after_the_death_of_the_program() -> Result<()> {
 
 #[test]
 fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
-    let order = "<file path=\"lib/shop/order.ex\">\ndefmodule Shop.Order do\n  def sum(lines), do: max(Enum.sum(lines), 0)\nend\n</file>";
+    let order = "<think>\nlib/shop/draft.ex\n```elixir\ndefmodule Draft do\nend\n```\n</think>\n\
+        ```elixir\ndef sum(lines), do: max(Enum.reduce(lines, 0, &Price.add/2), 0)\n```\nUse it so:\n```elixir\nsum([])\n```";
     let script = Script::default()
         .with_conversation(
             "Change Shop.Order.sum/1: let it return",
@@ -129,9 +130,22 @@ fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
     ask("Rename Shop.Order.total/1 to sum, and let it return at least 0")?.expect(0)?;
     check_has(
         &world.requests()[0].to_string(),
-        &["def sum(lines), do: Enum.reduce(lines, 0, &Price.add/2)"],
+        &[
+            "def sum(lines), do: Enum.reduce(lines, 0, &Price.add/2)",
+            "only the new function `sum`",
+            " /think",
+        ],
     )?;
-    check_has(&world.read("lib/shop/order.ex")?, &["max("])?;
+    check_has(
+        &world.read("lib/shop/order.ex")?,
+        &["defmodule Shop.Order", "max("],
+    )?;
+    ensure!(world.read("lib/shop/draft.ex").is_err());
+    ask("Who calls Shop.Price.add/2?")?.expect(0)?;
+    check_has(
+        &world.requests()[1].to_string(),
+        &["is called by:", "- Shop.Order.sum/1 (lib/shop/order.ex:"],
+    )?;
     let half = ask("Rename Shop.Order.sum/1 to all, and make it faster")?;
     half.expect(1)?;
     check_has(&half.stderr, &["the rename is done, but not the rest"])

@@ -127,3 +127,16 @@ fn files_commands_and_sessions_are_picked_from_lists() -> Result<()> {
     terminal.enter("/resume", "Open which session?")?;
     terminal.enter("vouch", "An earlier answer.").map(drop)
 }
+
+#[test]
+fn mentioned_files_that_the_prompt_lacks_are_named() -> Result<()> {
+    let world = World::scripted_shop(Script::of_steps([Step::text("They are empty.")]))?;
+    let mut request = "Compare".to_owned();
+    for n in 1..=12 {
+        world.write(&format!("lib/m{n}.ex"), format!("defmodule M{n} do\nend\n"))?;
+        request += &format!(" @lib/m{n}.ex");
+    }
+    let ran = world.run(&["ask", "--model", "scripted", &request])?;
+    ran.expect(0)?;
+    check_has(&ran.stderr, &["left out: lib/m11.ex, lib/m12.ex\n"])
+}

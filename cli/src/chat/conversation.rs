@@ -167,7 +167,7 @@ impl Conversation {
                 ..
             } => {
                 self.prompt_tokens = prompt_tokens;
-                self.told(&transcript::rules_line(&shown, THEME).unwrap_or_default());
+                self.told(&transcript::context_lines(&shown, THEME).unwrap_or_default());
             }
             Event::ConversationCompacted(compaction) => self.compacted(actor, &compaction),
             Event::ModelReplied { content, .. } => {

@@ -6,7 +6,7 @@ use super::verification_line::ladder;
 use crate::output::printable;
 use crate::theme::Theme;
 use aiex_client::event_of;
-use aiex_contract::{Event, RULES_KIND, RULES_SHORTENED, Shown, TurnEnd, text_of};
+use aiex_contract::{Event, MENTIONS_CUT, RULES_KIND, RULES_SHORTENED, Shown, TurnEnd, text_of};
 use aiex_proto::v1::SessionEvent;
 use jiff::tz::TimeZone;
 use std::collections::HashMap;
@@ -138,8 +138,23 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
     }
 }
 
+/// What the user should know about the files in a prompt.
+pub(crate) fn context_lines(shown: &[Shown], theme: Theme) -> Option<String> {
+    let cut = shown
+        .iter()
+        .filter(|it| it.reason == MENTIONS_CUT)
+        .map(|it| {
+            theme.warning(&format!(
+                "the prompt has no room for all mentioned files; shortened or left out: {}",
+                printable(&it.source)
+            ))
+        });
+    let lines = Vec::from_iter(rules_line(shown, theme).into_iter().chain(cut));
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
 /// `rules: AGENTS.md`, if a call is the first to show them to the model.
-pub(crate) fn rules_line(shown: &[Shown], theme: Theme) -> Option<String> {
+fn rules_line(shown: &[Shown], theme: Theme) -> Option<String> {
     let rules = shown.iter().find(|it| it.kind == RULES_KIND)?;
     let line = format!("rules: {}", printable(&rules.source));
     Some(if rules.reason.ends_with(RULES_SHORTENED) {

@@ -101,7 +101,7 @@ impl<'a> View<'a> {
                         theme,
                     ),
                     Event::ModelCallIntended { shown, .. } => {
-                        crate::present::transcript::rules_line(shown, theme)
+                        crate::present::transcript::context_lines(shown, theme)
                     }
                     Event::ApprovalDecided { call_id, .. } if !progress.is_guarded(call_id) => None,
                     _ => team_events::line(other, theme),

@@ -33,6 +33,7 @@ mod session_forks;
 mod session_memory;
 mod session_operations;
 mod session_reads;
+mod single_function;
 mod tasks;
 mod tool_outcome;
 mod turn;

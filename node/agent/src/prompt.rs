@@ -11,6 +11,7 @@ use crate::prompt_context::{LookUp, Seen, ShownWith, take_standing};
 use crate::proposed_tests::{self, Proposed};
 use crate::session_actor::ModelFailure;
 use crate::session_memory::SessionMemory;
+use crate::single_function;
 use aiex_context::{
     AssembleInput, Assembled, Budget, Earlier, ProjectIndex, Rules, Tokenizer, assemble,
 };
@@ -138,9 +139,11 @@ pub(crate) fn prepare(
         Tools::None => as_written(assembled.messages),
         Tools::All | Tools::Few => assembled.messages,
     };
+    let reasoning =
+        single_function::reasoning_request(&call.task).filter(|_| limits.tools == Tools::None);
     let request = ModelRequest {
         model: call.model,
-        system: assembled.system,
+        system: assembled.system + reasoning.unwrap_or_default(),
         messages,
         tools,
         output_tokens_max: limits.output_tokens_max,

@@ -12,6 +12,7 @@ use crate::prompt::{PromptInput, refused, template_failure};
 use crate::prompt_facts::{self, Facts};
 use crate::request_intent::asks_for_change;
 use crate::session_actor::ModelFailure;
+use crate::single_function;
 use aiex_context::{FileView, Hit, ProjectIndex, ProjectRules, Tokenizer, fitted_rules};
 use aiex_llm::{PromptContext, Templates};
 use aiex_session::{Content, RULES_SHORTENED, Shown, Task};
@@ -123,14 +124,13 @@ impl LookUp<'_> {
             Task::CreateModule { dry_run, .. } => !dry_run,
             _ => false,
         };
-        (wanted && self.tools != Tools::All).then(|| {
-            item(
-                "task",
-                "template",
-                "a small model is told here",
-                HOW_TO_CHANGE.to_owned(),
-            )
-        })
+        let index = self.index.filter(|_| self.tools == Tools::None);
+        let how = match index.and_then(|index| single_function::located(&self.call.task, index)) {
+            Some((_, name)) => single_function::how_to_change(&name),
+            None => HOW_TO_CHANGE.to_owned(),
+        };
+        (wanted && self.tools != Tools::All)
+            .then(|| item("task", "template", "a small model is told here", how))
     }
 
     /// The words that all tasks share, and those of this one.
@@ -264,15 +264,14 @@ impl LookUp<'_> {
         let mut room = self.prompt_tokens / 4;
         let mut files: Vec<Shown> = Vec::new();
         let first = "These files are as they are now.\n\n";
-        for (path, reason) in wanted.into_iter().take(FILES_MAX) {
+        for (path, reason) in wanted.iter().take(FILES_MAX) {
             if room < FILE_TOKENS_MIN {
                 break;
             }
-            let is_seen = index
-                .version(&path)
-                .is_some_and(|version| self.seen.has_whole(&path, &version));
-            let view = index.file_view(question, &path, &hits).filter(|_| !is_seen);
-            let shown = view.and_then(|view| self.file(&view, &hits, &reason, room));
+            let view = index
+                .file_view(question, path, &hits)
+                .filter(|_| !self.has_seen(index, path));
+            let shown = view.and_then(|view| self.file(&view, &hits, reason, room));
             if let Some((mut file, tokens)) = shown {
                 if files.is_empty() {
                     file.text = Content::Inline(first.to_owned() + &file.text.shown());
@@ -281,10 +280,44 @@ impl LookUp<'_> {
                 files.push(file);
             }
         }
+        files.extend(self.cut_mentions(index, &wanted, &files));
         if !copies.is_empty() && !self.seen.has_text(&copies) {
             files.push(item("task", "search", "near copies are only named", copies));
         }
         files
+    }
+
+    fn has_seen(&self, index: &ProjectIndex, path: &str) -> bool {
+        index
+            .version(path)
+            .is_some_and(|version| self.seen.has_whole(path, &version))
+    }
+
+    /// Tells the model and the user which files of the request the prompt does not have whole.
+    fn cut_mentions(
+        &self,
+        index: &ProjectIndex,
+        wanted: &[(String, String)],
+        files: &[Shown],
+    ) -> Option<Shown> {
+        let is_whole = |path: &str| {
+            self.has_seen(index, path)
+                || files
+                    .iter()
+                    .any(|it| it.source == path && it.reason.ends_with("whole"))
+        };
+        let named = wanted
+            .iter()
+            .filter(|(_, reason)| reason == relevant_files::NAMED);
+        let mut cut = named
+            .map(|(path, _)| path.as_str())
+            .filter(|path| !is_whole(path));
+        let mut paths = Vec::from_iter(cut.by_ref().take(FILES_MAX)).join(", ");
+        if let more @ 1.. = cut.count() {
+            paths += &format!(" and {more} more");
+        }
+        let text = format!("Not shown, or only in part: {paths}.");
+        (!paths.is_empty()).then(|| item("task", &paths, aiex_contract::MENTIONS_CUT, text))
     }
 
     /// The whole file when it is small beside the room, else the parts that were found; nothing when they do not fit.

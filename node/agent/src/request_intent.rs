@@ -69,7 +69,7 @@ pub(crate) fn asks_for_change(text: &str) -> bool {
 }
 
 /// The sentences of a request from one of these verbs on, unless a negation stands before it.
-fn orders<'t>(text: &'t str, verbs: &[&str]) -> Vec<Vec<&'t str>> {
+pub(crate) fn orders<'t>(text: &'t str, verbs: &[&str]) -> Vec<Vec<&'t str>> {
     let is_among = |words: &[&str], word: &str| words.contains(&word.to_lowercase().as_str());
     let sentences = text.split(". ").flat_map(|it| it.split([';', '\n']));
     let orders = sentences.map(|sentence| {

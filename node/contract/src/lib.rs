@@ -47,8 +47,8 @@ pub use restrictions::{
     wildcard_matches,
 };
 pub use rule_files::{
-    OutsideSkill, RULE_FILE_NAMES, RULE_FILES_PATH, RULES_KIND, RULES_SHORTENED, RuleFile,
-    RuleFiles, SKILL_FOLDERS,
+    MENTIONS_CUT, OutsideSkill, RULE_FILE_NAMES, RULE_FILES_PATH, RULES_KIND, RULES_SHORTENED,
+    RuleFile, RuleFiles, SKILL_FOLDERS,
 };
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};

@@ -12,6 +12,8 @@ pub const SKILL_FOLDERS: [&str; 3] = [".agents/skills/", ".claude/skills/", ".op
 pub const RULES_KIND: &str = "rules";
 /// Ends the reason with which rules are shown when the model gets only a part of them.
 pub const RULES_SHORTENED: &str = "; shortened";
+/// The reason of the note that lists, as its source, the mentioned files that a prompt lacks or has only in part.
+pub const MENTIONS_CUT: &str = "mentioned, but not included whole";
 
 /// What a model is always told, and what it may look up.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

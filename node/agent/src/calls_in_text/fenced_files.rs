@@ -2,6 +2,7 @@
 
 use super::resulting_file_text::{Rewrite, definitions, is_elixir};
 use crate::request_intent::{asks_for_change, functions_to_add, is_file};
+use crate::single_function;
 use aiex_context::ProjectIndex;
 use aiex_session::{ContentBlock, Task, Turn};
 use aiex_tool_calls::{EditFiles, WriteFile};
@@ -90,7 +91,7 @@ impl AnswerFiles<'_> {
                 continue;
             };
             let (mut rest, mut from) = (String::new(), 0);
-            for file in written(text) {
+            for file in self.files_in(text) {
                 let earlier = files.iter().find(|it| it.path == file.path);
                 match self.new_text(&file, text, request, earlier) {
                     Ok(None) => {}
@@ -127,6 +128,26 @@ impl AnswerFiles<'_> {
             arguments: arguments.to_string(),
         });
         (said, Vec::new())
+    }
+
+    /// Code without a path counts if one function is to change: the last piece that defines it. Reasoning has only drafts.
+    fn files_in(&self, text: &str) -> Vec<Written> {
+        let mut files = written(text);
+        if text.trim_start().starts_with("<think>") {
+            let answer_begins = text.find("</think>").unwrap_or(text.len());
+            files.retain(|it| it.range.start >= answer_begins);
+        }
+        if !self.has_tools
+            && let Some((path, name)) = single_function::located(self.task, self.index)
+            && files.iter().all(|it| it.path != path)
+            && let Some(piece) = files.iter_mut().rfind(|it| {
+                it.path.is_empty() && definitions(&it.code).any(|(_, defined)| defined == name)
+            })
+        {
+            piece.path = path;
+        }
+        files.retain(|it| !it.path.is_empty());
+        files
     }
 
     /// Says which function the request asks for that neither these files nor earlier ones of the turn define.
@@ -206,6 +227,7 @@ impl AnswerFiles<'_> {
 /// A file in a text.
 #[derive(Debug, PartialEq, Eq)]
 struct Written {
+    /// Empty for code that names no file.
     path: String,
     code: String,
     /// Where it stands with its marks.
@@ -264,11 +286,11 @@ fn written(text: &str) -> Vec<Written> {
         if !code.ends_with('\n') {
             code.push('\n');
         }
-        found.extend(path.map(|path| Written {
-            path,
+        found.push(Written {
+            path: path.unwrap_or_default(),
             code,
             range: begins..ends,
-        }));
+        });
         above = "";
     }
     found
@@ -326,6 +348,6 @@ mod tests {
         }
         let unclosed = written("<file path=\"a.ex\">\n1\n<file path=\"b.ex\">\n2\n");
         assert!(unclosed.iter().map(|file| &file.code).eq(["1\n", "2\n"]));
-        assert_eq!(written("<file path=\"no file\">\nx\n</file>"), []);
+        assert_eq!(written("<file path=\"no file\">\nx\n</file>")[0].path, "");
     }
 }

@@ -6,6 +6,7 @@ use aiex_analysis::ChunkKind;
 use aiex_context::{Hit, ProjectIndex};
 use aiex_session::{ContentBlock, Task};
 
+pub(super) const NAMED: &str = "named in the request";
 /// Hits below this share of the best are left out.
 const NEAR: f32 = 0.2;
 /// The first hits count however weak they are beside one that the request names.
@@ -93,9 +94,7 @@ pub(super) fn paths(index: &ProjectIndex, question: &str, hits: &[Hit]) -> Vec<(
         let named = index
             .paths()
             .filter(|known| *known == path || known.ends_with(&ending));
-        named
-            .take(2)
-            .for_each(|path| push(path, "named in the request".to_owned()));
+        named.take(2).for_each(|path| push(path, NAMED.to_owned()));
     }
     let best = hits.first().map_or(0.0, |hit| hit.score);
     for (rank, hit) in hits.iter().enumerate() {
