@@ -11,7 +11,6 @@ use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{Login, RenewSignOnRequest};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File};
-use std::io::Write as _;
 use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
@@ -159,13 +158,10 @@ impl LoginFile {
 
     /// Whole or not at all, with mode 0600.
     fn write(&self, stored: StoredLogin) -> Result<StoredLogin, Error> {
-        let write = || -> std::io::Result<File> {
-            let mut file = tempfile::NamedTempFile::new_in(self.path.with_file_name("."))?;
-            file.write_all(&serde_json::to_vec(&stored)?)?;
-            file.as_file().sync_data()?;
-            Ok(file.persist(&self.path)?)
-        };
-        write().map_err(|error| Error::file("write", &self.path, &error))?;
+        aiex_executor::project_state::replace_file(
+            &self.path,
+            serde_json::json!(stored).to_string().as_bytes(),
+        )?;
         Ok(stored)
     }
 

@@ -31,7 +31,7 @@ impl Coordinator {
     /// Returns when this node's own replicas run. A member does not wait for the others: see [`Handle::ready`].
     ///
     /// # Errors
-    /// [`Error::ReadOnly`], [`Error::Locked`], [`Error::Format`] and [`Error::Quarantined`] name what is wrong with the
+    /// [`Error::DataDirectory`] names what is wrong with the
     /// directory, [`Error::Port`] what is wrong with an address; [`Error::NotAdmitted`], [`Error::Storage`] and
     /// [`Error::Unavailable`] what failed on the way.
     pub async fn start(

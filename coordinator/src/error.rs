@@ -1,6 +1,6 @@
 //! The one error type of the cluster side.
 
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
 use aiex_placement::NodeId;
 use thiserror::Error;
@@ -73,40 +73,9 @@ pub enum Error {
         /// Which value.
         what: String,
     },
-    /// Acknowledged data is missing or damaged: the node must not serve with this disk.
-    #[error(
-        "this disk is quarantined as damaged: {reason}; restore the data directory or rejoin with an empty one"
-    )]
-    Quarantined {
-        /// What is missing.
-        reason: String,
-    },
-    /// The data directory may not be written.
-    #[error("data directory {path} is not writable; give the node a directory it owns")]
-    ReadOnly {
-        /// The directory.
-        path: PathBuf,
-    },
-    /// Another process has the data directory open.
-    #[error(
-        "data directory {path} is in use by another process; stop it or choose another directory"
-    )]
-    Locked {
-        /// The directory.
-        path: PathBuf,
-    },
-    /// The data directory was written in a format this program does not know, or is not a data directory at all.
-    #[error(
-        "data directory {path} has another format ({found}); this program reads format {expected}"
-    )]
-    Format {
-        /// The directory.
-        path: PathBuf,
-        /// What was found.
-        found: String,
-        /// What this program writes.
-        expected: u32,
-    },
+    /// The data directory is read-only, locked, of another format, or quarantined.
+    #[error(transparent)]
+    DataDirectory(aiex_storage::Error),
     /// An address cannot be listened on.
     #[error("{address} cannot be used for node-to-node connections: {reason}")]
     Port {
@@ -178,18 +147,9 @@ impl From<aiex_storage::Error> for Error {
     fn from(error: aiex_storage::Error) -> Self {
         use aiex_storage::Error as E;
         match error {
-            E::ReadOnly { path } => Self::ReadOnly { path },
-            E::Locked { path } => Self::Locked { path },
-            E::Format {
-                path,
-                found,
-                expected,
-            } => Self::Format {
-                path,
-                found,
-                expected,
-            },
-            E::Quarantined { reason } => Self::Quarantined { reason },
+            E::ReadOnly { .. } | E::Locked { .. } | E::Format { .. } | E::Quarantined { .. } => {
+                Self::DataDirectory(error)
+            }
             E::Damaged { what } => Self::Damaged { what },
             E::BlobMissing { hash } => Self::BlobMissing { hash },
             E::TooLarge { what, size, limit } => Self::TooLarge { what, size, limit },

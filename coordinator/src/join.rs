@@ -80,11 +80,7 @@ async fn instance(directory: &Path) -> Result<[u8; 16], Error> {
         }
         std::fs::create_dir_all(&directory)?;
         let fresh = Uuid::new_v4();
-        let unfinished = directory.join("INSTANCE.new");
-        std::fs::write(&unfinished, format!("{fresh}\n"))?;
-        std::fs::File::open(&unfinished)?.sync_all()?;
-        std::fs::rename(&unfinished, &file)?;
-        std::fs::File::open(&directory)?.sync_all()?;
+        aiex_atomic_file::replace(&file, format!("{fresh}\n").as_bytes())?;
         Ok(*fresh.as_bytes())
     };
     let made = blocking(read_or_make).await?;

@@ -47,7 +47,7 @@ pub use aiex_placement::{
     shard_count, slot_of,
 };
 pub use aiex_quota::{IsolationPolicy, Limit, LimitKind, LimitUsage, Rate};
-pub use aiex_storage::{BlobHash, MAX_BLOB_BYTES, RocksDbLimits};
+pub use aiex_storage::{BlobHash, Error as StorageError, MAX_BLOB_BYTES, RocksDbLimits};
 
 pub use aiex_membership::GossipKeys;
 pub use backup::BackupLink;

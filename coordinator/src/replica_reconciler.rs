@@ -92,7 +92,7 @@ impl ReplicaReconciler {
             };
             match erased.await {
                 Ok(()) => {
-                    tracing::info!(%shard, "removed the local replica of a shard that moved off this node")
+                    tracing::info!(%shard, "removed the local replica of a shard that moved off this node");
                 }
                 Err(error) => {
                     tracing::error!(%shard, %error, "could not remove the local replica of a shard that moved off this node");

@@ -35,10 +35,10 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
     }
     let cluster = error.chain().find_map(|cause| cause.downcast_ref::<E>());
     match cluster {
-        Some(E::Locked { .. }) => {
+        Some(E::DataDirectory(aiex_coordinator::StorageError::Locked { .. })) => {
             return "a data directory belongs to one running node; name another with --data-dir";
         }
-        Some(E::ReadOnly { .. }) => {
+        Some(E::DataDirectory(aiex_coordinator::StorageError::ReadOnly { .. })) => {
             return "check its owner, its mode and whether its file system is mounted read-only, or name another with --data-dir";
         }
         Some(E::Storage { .. }) => return "check node.data_dir and the space left on its disk",
@@ -51,7 +51,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         Some(E::Cloned { .. }) => {
             return "give this node an empty data directory and --join; it then gets its own id";
         }
-        Some(E::Format { .. }) => {
+        Some(E::DataDirectory(aiex_coordinator::StorageError::Format { .. })) => {
             return "start the release that wrote it (docs/operations.md), or name another directory with --data-dir";
         }
         Some(E::Backup { .. }) => {

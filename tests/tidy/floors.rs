@@ -30,7 +30,7 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-analysis", Side::Node, 5, true),
     ("aiex-dialect", Side::Node, 0, true),
     ("aiex-tool-calls", Side::Node, 1, true),
-    ("aiex-tools", Side::Node, 2, false),
+    ("aiex-tools", Side::Node, 3, false),
     ("aiex-checkpoints", Side::Node, 1, false),
     ("aiex-project-files", Side::Node, 0, false),
     ("aiex-forge", Side::Node, 0, false),
@@ -43,6 +43,7 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-security", Side::Node, 1, false),
     ("aiex-profile", Side::Node, 0, false),
     ("aiex-telemetry", Side::Node, 0, false),
+    ("aiex-atomic-file", Side::Cluster, 0, false),
     ("aiex-placement", Side::Cluster, 0, true),
     ("aiex-quota", Side::Cluster, 0, true),
     ("aiex-storage", Side::Cluster, 0, false),
@@ -63,7 +64,7 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-console", Side::Node, 3, false),
     ("aiex-governance", Side::Node, 7, false),
     ("aiex-api", Side::Node, 8, false),
-    ("aiex-launcher", Side::Node, 3, false),
+    ("aiex-launcher", Side::Node, 4, false),
     ("aiex-worker", Side::People, 8, false),
     ("aiex", Side::People, 9, false),
     ("aiex-node", Side::Node, 9, false),
@@ -78,6 +79,7 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
 
 /// What the terminal program may see of our own crates.
 const PEOPLE_MAY_SEE: &[&str] = &[
+    "aiex-atomic-file",
     "aiex-worker",
     "aiex-code-map",
     "aiex-display",

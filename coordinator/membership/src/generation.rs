@@ -4,11 +4,7 @@
 //! `max(now, last + 1)` in milliseconds. A damaged file counts as absent; when the clock stood back as well, peers
 //! still know the higher number, and the service restarts its gossip above it.
 
-use std::{
-    fs::{self, File},
-    io::{self, Write as _},
-    path::Path,
-};
+use std::{fs, io, path::Path};
 
 use crate::Error;
 
@@ -40,7 +36,7 @@ pub(crate) fn claim(path: &Path, now_unix_ms: u64, floor: u64) -> Result<Claimed
             "the system clock or the stored timestamp is thousands of years ahead",
         )));
     }
-    write_durably(path, &render(generation)).map_err(failed)?;
+    aiex_atomic_file::replace(path, render(generation).as_bytes()).map_err(failed)?;
     Ok(Claimed {
         generation,
         damaged,
@@ -63,20 +59,6 @@ fn parse(bytes: &[u8]) -> Option<u64> {
         .ok()?;
     // Rendering covers the checksum and every other byte.
     (generation <= MAX_GENERATION && render(generation) == text).then_some(generation)
-}
-
-fn write_durably(path: &Path, text: &str) -> io::Result<()> {
-    let temporary = path.with_extension("new");
-    let mut file = File::create(&temporary)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&temporary, path)?;
-    let directory = match path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => parent,
-        _ => Path::new("."),
-    };
-    // The rename is durable only once its directory is.
-    File::open(directory)?.sync_all()
 }
 
 #[cfg(test)]

@@ -128,13 +128,13 @@ pub(crate) async fn keep_resolving(
                     publish(&found, &by_seed);
                 }
                 Ok(Ok(_)) => {
-                    tracing::debug!(%host, "a gossip seed's host name currently resolves to no address")
+                    tracing::debug!(%host, "a gossip seed's host name currently resolves to no address");
                 }
                 Ok(Err(error)) => {
-                    tracing::debug!(%host, %error, "a gossip seed's host name does not resolve")
+                    tracing::debug!(%host, %error, "a gossip seed's host name does not resolve");
                 }
                 Err(_) => {
-                    tracing::debug!(%host, "a gossip seed's host name takes too long to resolve")
+                    tracing::debug!(%host, "a gossip seed's host name takes too long to resolve");
                 }
             }
         }

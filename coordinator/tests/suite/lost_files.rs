@@ -61,7 +61,9 @@ async fn a_cut_log_is_quarantined_at_every_start() {
         .unwrap();
     for start in 1..=2 {
         match Coordinator::start(Config::new(dir.path()), Arc::new(Counter)).await {
-            Err(error @ Error::Quarantined { .. }) => {
+            Err(
+                error @ Error::DataDirectory(aiex_coordinator::StorageError::Quarantined { .. }),
+            ) => {
                 let text = error.to_string();
                 assert!(
                     text.contains("acknowledged") && text.contains("restore"),

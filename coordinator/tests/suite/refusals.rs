@@ -30,7 +30,10 @@ async fn a_directory_in_use_by_another_process_is_refused_until_that_dies() {
     assert_eq!(node.hear().as_deref(), Some("ready"));
     let error = refused(dir.path()).await;
     assert!(
-        matches!(error, Error::Locked { .. }) && is_one_clear_line(&error),
+        matches!(
+            error,
+            Error::DataDirectory(aiex_coordinator::StorageError::Locked { .. })
+        ) && is_one_clear_line(&error),
         "{error}"
     );
     node.kill();
@@ -46,7 +49,7 @@ async fn another_format_is_refused() {
     fs::write(dir.path().join("NODE"), "format = 77\n").unwrap();
     let error = refused(dir.path()).await;
     assert!(
-        matches!(&error, Error::Format { found, .. } if found == "format 77"),
+        matches!(&error, Error::DataDirectory(aiex_coordinator::StorageError::Format { found, .. }) if found == "format 77"),
         "{error}"
     );
     assert!(is_one_clear_line(&error), "{error}");

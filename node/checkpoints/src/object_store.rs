@@ -120,11 +120,7 @@ impl Objects {
 
 /// Replaces a file of the store durably; the caller holds the store's lock.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Error> {
-    let new = path.with_extension("new");
-    fs::write(&new, bytes).at(&new)?;
-    sync(&new)?;
-    fs::rename(&new, path).at(path)?;
-    path.parent().map_or(Ok(()), sync)
+    aiex_atomic_file::replace(path, bytes).at(path)
 }
 
 fn sync(path: &Path) -> Result<(), Error> {

@@ -18,11 +18,6 @@ pub(crate) fn content_hash(bytes: &[u8]) -> ContentHash {
     *blake3::hash(bytes).as_bytes()
 }
 
-/// Gives a hash as 64 hexadecimal digits.
-pub(crate) fn hex(hash: &ContentHash) -> String {
-    blake3::Hash::from_bytes(*hash).to_hex().to_string()
-}
-
 /// Reads 64 hexadecimal digits.
 pub(crate) fn from_hex(text: &str) -> Option<ContentHash> {
     blake3::Hash::from_hex(text)
@@ -284,7 +279,7 @@ impl HashFolder {
     }
 
     fn path(&self, name: &ContentHash) -> PathBuf {
-        let name = hex(name);
+        let name = hex::encode(name);
         self.root.join(&name[..2]).join(name)
     }
 }
@@ -331,7 +326,7 @@ impl Contents {
         };
         if content_hash(&bytes) != *hash {
             tracing::warn!(
-                content = hex(hash),
+                content = hex::encode(hash),
                 "deleted a corrupt copy of an uploaded project file"
             );
             self.folder.remove(hash);

@@ -1,6 +1,5 @@
 //! A file on its way into a prompt: whole, or the parts that a question is about, in their order and with their `end`.
 
-use crate::content_store::hex;
 use crate::project_index::{Hit, ProjectIndex};
 use crate::search_terms::{Term, terms};
 use aiex_syntax::chunk::Span;
@@ -27,7 +26,7 @@ pub struct FileView {
 impl ProjectIndex {
     /// Tells which version of a file this is, by its hash.
     pub fn version(&self, path: &str) -> Option<String> {
-        self.file(path).map(|file| hex(&file.hash))
+        self.file(path).map(|file| hex::encode(file.hash))
     }
 
     /// Gives a file with its parts that hits of a search lie in; `None` when its text is gone or none.

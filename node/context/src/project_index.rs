@@ -1,7 +1,7 @@
 //! One workspace, understood: its graph, its texts, and search over its chunks. Immutable.
 
 use crate::analysis_cache::IndexedFile;
-use crate::content_store::{ContentHash, hex};
+use crate::content_store::ContentHash;
 use crate::metrics::SEARCH_SECONDS;
 use crate::ranking::{Chunks, Features, Question, RankedFile, measured, rank};
 use crate::text_cache::{TextRead, Texts};
@@ -78,7 +78,7 @@ impl ProjectIndex {
         for (path, of_file) in &traced {
             // A trace says nothing about a text that is another one now.
             let file = files.iter().find(|file| file.path == *path);
-            if file.is_some_and(|file| hex(&file.hash) == of_file.hash) {
+            if file.is_some_and(|file| hex::encode(file.hash) == of_file.hash) {
                 graph.trace(path, &of_file.calls);
             }
         }

@@ -137,7 +137,7 @@ impl WorkspaceStore {
             .map(|file| file.hash)
             .collect();
         Ok(SyncResult {
-            workspace_id: content_store::hex(&id),
+            workspace_id: hex::encode(id),
             missing,
         })
     }

@@ -9,7 +9,6 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The newest decisions, and those before them.
 const DECISIONS: [&str; 2] = ["decisions.ndjson", "decisions.earlier.ndjson"];
@@ -185,24 +184,8 @@ pub fn create_private_dir(dir: &Path) -> Result<(), Error> {
 
 /// Replaces a file as a whole, mode 0600: a crash leaves the old one or the new one. Of several writers the last one counts.
 pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
-    static WRITES: AtomicU64 = AtomicU64::new(0);
-    let write = WRITES.fetch_add(1, Ordering::Relaxed);
-    let fresh = path.with_extension(format!("new-{}-{write}", std::process::id()));
-    let write = || {
-        let mut file = OpenOptions::new()
-            .create(true)
-            .write(true)
-            .truncate(true)
-            .mode(0o600)
-            .open(&fresh)?;
-        file.write_all(bytes)?;
-        file.sync_data()?;
-        fs::rename(&fresh, path)
-    };
-    write().map_err(|error| {
-        let _nothing_left_behind = fs::remove_file(&fresh);
-        Error::file("write", path, error)
-    })
+    aiex_atomic_file::replace_private(path, bytes)
+        .map_err(|error| Error::file("write", path, error))
 }
 
 #[cfg(test)]

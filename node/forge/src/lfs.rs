@@ -53,7 +53,7 @@ pub(crate) fn check_unchanged(
         }
         if let (Some(now), Some(blob)) = (now, tree.tracked.get(&path)) {
             let pointer = git.local(&["cat-file", "blob", blob])?;
-            if now == hex(&Sha256::digest(&pointer))
+            if now == hex::encode(Sha256::digest(&pointer))
                 || text(&pointer).contains(&format!("\noid sha256:{now}"))
             {
                 continue;
@@ -81,7 +81,7 @@ fn digest(tree: &ListedTree, path: &Path) -> Result<Option<String>, Error> {
 
 fn sha256(source: &Path) -> io::Result<String> {
     if source.is_symlink() {
-        return Ok(hex(&Sha256::digest(
+        return Ok(hex::encode(Sha256::digest(
             source.read_link()?.as_os_str().as_encoded_bytes(),
         )));
     }
@@ -90,12 +90,8 @@ fn sha256(source: &Path) -> io::Result<String> {
     let mut buffer = [0; 16 * 1024];
     loop {
         match file.read(&mut buffer)? {
-            0 => return Ok(hex(&hash.finalize())),
+            0 => return Ok(hex::encode(hash.finalize())),
             count => hash.update(&buffer[..count]),
         }
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -167,15 +167,13 @@ impl From<aiex_coordinator::Error> for Refusal {
             }
             E::Quota(_) => Self::invalid(message, "see the node's log"),
             // the node gives up, and others have what it had
-            E::Quarantined { .. } => {
+            E::DataDirectory(aiex_coordinator::StorageError::Quarantined { .. }) => {
                 tracing::error!(%message, "the disk is damaged");
                 Self::new(ErrorCode::Unavailable, message, "try again")
             }
             E::BlobMissing { .. }
             | E::Damaged { .. }
-            | E::ReadOnly { .. }
-            | E::Locked { .. }
-            | E::Format { .. }
+            | E::DataDirectory(_)
             | E::Port { .. }
             | E::NotAdmitted { .. }
             | E::NoWayBack

@@ -6,7 +6,7 @@
 
 use crate::error::Error;
 use crate::metrics as names;
-use crate::sealed_event::{Address, Moved, Outside, Patch, hex};
+use crate::sealed_event::{Address, Moved, Outside, Patch};
 use crate::session_keys::SessionKeys;
 use crate::session_store::GARBAGE_AGE;
 use crate::text_patch::{patch, patched, unpacked};
@@ -63,7 +63,7 @@ impl SealedBlobs {
             };
             let text: Arc<str> = std::mem::take(text).into();
             let plain = *blake3::hash(text.as_bytes()).as_bytes();
-            let (hash, size_bytes) = (hex(&plain), text.len() as u64);
+            let (hash, size_bytes) = (hex::encode(plain), text.len() as u64);
             *content = Content::Blob { hash, size_bytes };
             let known = self.addresses.get(&(keys.session(), plain));
             let (blob, patch) = put_text(handle, keys, (plain, text), known.or(similar)).await?;
@@ -129,7 +129,11 @@ pub(crate) async fn apply_patch(
     patch: Patch,
 ) -> Result<String, Error> {
     let damaged = move |reason: String| {
-        Error::damaged(session, format!("content {}", hex(&patch.plain)), reason)
+        Error::damaged(
+            session,
+            format!("content {}", hex::encode(patch.plain)),
+            reason,
+        )
     };
     blocking(move || {
         let text =
@@ -180,7 +184,7 @@ fn seal_text(keys: &SessionKeys, plain: &[u8; 32], text: &str) -> Result<Vec<u8>
 }
 
 fn open_text(keys: &SessionKeys, plain: &[u8; 32], sealed: &[u8]) -> Result<String, Error> {
-    let what = || format!("content {}", hex(plain));
+    let what = || format!("content {}", hex::encode(plain));
     let damaged = |reason: String| Error::damaged(keys.session(), what(), reason);
     let packed = keys
         .open(&place(plain), sealed)

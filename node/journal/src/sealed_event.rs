@@ -144,17 +144,19 @@ pub(crate) fn open(keys: &SessionKeys, seq: Seq, sealed: &[u8]) -> Result<Opened
 impl Outside {
     /// The blob of the content with this hash, and the patch that makes the content of it, if it needs one.
     pub(crate) fn find(&self, hash: &str) -> Option<(Moved, Option<&Patch>)> {
-        let whole = self.blobs.iter().find(|moved| hex(&moved.plain) == hash);
-        let patched = || self.patches.iter().find(|patch| hex(&patch.plain) == hash);
+        let whole = self
+            .blobs
+            .iter()
+            .find(|moved| hex::encode(moved.plain) == hash);
+        let patched = || {
+            self.patches
+                .iter()
+                .find(|patch| hex::encode(patch.plain) == hash)
+        };
         whole
             .map(|moved| (*moved, None))
             .or_else(|| patched().map(|patch| (patch.base, Some(patch))))
     }
-}
-
-/// Lower-case hex.
-pub(crate) fn hex(bytes: &[u8; 32]) -> String {
-    blake3::Hash::from_bytes(*bytes).to_hex().to_string()
 }
 
 fn place(seq: Seq) -> Vec<u8> {

@@ -192,7 +192,5 @@ fn save(file: &Path, lines: &[StoredLine], is_anew: bool) -> std::io::Result<()>
             .open(file)?
             .write_all(&text);
     }
-    let beside = file.with_extension("new");
-    std::fs::write(&beside, text)?;
-    std::fs::rename(beside, file)
+    aiex_atomic_file::replace(file, &text)
 }

@@ -5,7 +5,6 @@
 //! node holds two: it trusts both, and the old authority vouches for the new one. So two nodes talk if they share any.
 
 use crate::Error;
-use crate::token::hex;
 use hkdf::Hkdf;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
@@ -75,7 +74,7 @@ impl ClusterSecret {
             .map_err(|_| Error::KeyDerivation)?;
         Ok(Self {
             authority_seed,
-            fingerprint: hex(&fingerprint),
+            fingerprint: hex::encode(fingerprint),
         })
     }
 

@@ -9,7 +9,6 @@
 
 use crate::Error;
 use crate::entropy::{random_bytes, random_nonce};
-use crate::token::hex;
 use crate::xaes::{self, KEY_BYTES, NONCE_BYTES, TAG_BYTES};
 use hkdf::Hkdf;
 use sha2::Sha256;
@@ -73,7 +72,7 @@ impl MasterKey {
 
     /// Gives the public name of the key, for logs and error messages.
     pub fn id(&self) -> String {
-        hex(&self.id)
+        hex::encode(self.id)
     }
 
     /// Makes a session's key and gives its wrapped form, to be stored with the session.
@@ -108,7 +107,7 @@ impl MasterKey {
             .ok_or(Error::RecordRefused)?;
         if *id != self.id {
             return Err(Error::OtherMasterKey {
-                wrapped_by: hex(id),
+                wrapped_by: hex::encode(id),
                 present: self.id(),
             });
         }
@@ -199,7 +198,7 @@ impl SessionSealer {
 
 impl fmt::Debug for SessionSealer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "SessionSealer({})", hex(&self.session))
+        write!(f, "SessionSealer({})", hex::encode(self.session))
     }
 }
 

@@ -4,7 +4,6 @@
 //! mode 0600 or narrower, owned by the user who runs the process; anything else is refused.
 
 use crate::entropy::random_bytes;
-use crate::token::hex;
 use crate::{Error, MasterKey};
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{ErrorKind, Read, Write};
@@ -143,7 +142,7 @@ fn temporary_beside(path: &Path) -> Result<PathBuf, Error> {
     };
     let mut hidden = std::ffi::OsString::from(".");
     hidden.push(name);
-    hidden.push(format!(".{}", hex(random_bytes::<16>()?.as_ref())));
+    hidden.push(format!(".{}", hex::encode(random_bytes::<16>()?.as_ref())));
     Ok(path.with_file_name(hidden))
 }
 

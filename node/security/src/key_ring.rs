@@ -7,7 +7,6 @@
 //! master key, unless one was made of the other's backup; so no name of a cluster is needed, and a restored ring opens.
 
 use crate::entropy::random_bytes;
-use crate::token::hex;
 use crate::xaes::KEY_BYTES;
 use crate::{DataKeys, Error, KeyId, MasterKey, SessionSealer, wrapped_by};
 use secrecy::{ExposeSecret, SecretString};
@@ -235,7 +234,7 @@ impl KeyRing {
         }
         self.keeping(
             DATA_KEYS,
-            hex(random_bytes::<KEY_BYTES>()?.as_ref()).as_bytes(),
+            hex::encode(random_bytes::<KEY_BYTES>()?.as_ref()).as_bytes(),
             "",
             0,
         )?

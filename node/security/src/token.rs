@@ -188,7 +188,7 @@ impl PresentedToken {
 /// Makes a token. `now_unix_ms` is the creation time. Fails on unacceptable fields.
 pub fn mint(request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
     mint_as(
-        hex(random_bytes::<ID_BYTES>()?.as_ref()),
+        hex::encode(random_bytes::<ID_BYTES>()?.as_ref()),
         request,
         now_unix_ms,
     )
@@ -280,10 +280,6 @@ fn checksum(id: &str, secret: &[u8; SECRET_BYTES]) -> [u8; CHECKSUM_BYTES] {
     let mut sum = [0; CHECKSUM_BYTES];
     hasher.finalize_xof().fill(&mut sum);
     sum
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

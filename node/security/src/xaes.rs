@@ -93,7 +93,6 @@ fn double(block: &mut [u8; 16]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::token::hex;
 
     const NONCE: &[u8; NONCE_BYTES] = b"ABCDEFGHIJKLMNOPQRSTUVWX";
 
@@ -102,13 +101,13 @@ mod tests {
     fn agrees_with_the_published_vectors() {
         let sealed = encrypt(&[1; 32], NONCE, b"", b"XAES-256-GCM").unwrap();
         assert_eq!(
-            hex(&sealed),
+            hex::encode(&sealed),
             "ce546ef63c9cc60765923609b33a9a1974e96e52daf2fcf7075e2271"
         );
         let aad = b"c2sp.org/XAES-256-GCM";
         let sealed = encrypt(&[3; 32], NONCE, aad, b"XAES-256-GCM").unwrap();
         assert_eq!(
-            hex(&sealed),
+            hex::encode(&sealed),
             "986ec1832593df5443a179437fd083bf3fdb41abd740a21f71eb769d"
         );
         assert_eq!(

@@ -19,6 +19,10 @@ pub struct MixFile {
     pub application: Option<(String, u32)>,
     /// `apps_path: "apps"`: where an umbrella has its applications.
     pub apps_path: Option<String>,
+    /// `build_path: "../../_build"`.
+    pub build_path: Option<String>,
+    /// By task, from `preferred_envs` or `preferred_cli_env`.
+    pub preferred_environments: BTreeMap<String, String>,
     /// `elixir: "~> 1.14"`.
     pub elixir: Option<String>,
     /// Names of the dependencies that are packages: neither a directory nor an application of the umbrella.
@@ -47,17 +51,21 @@ pub fn read_mix_file(text: &str) -> MixFile {
     let (root, text) = (tree.root(), tree.text());
     let mut mix = MixFile::default();
     walk(root, |node| {
-        if is_project(node, text) {
+        if defines(node, "project", text) {
             let value = |key: &str| option(node, key, text).map(|it| written(root, it, text));
             mix.application = value("app")
                 .filter(|it| it.kind_id() == kinds().atom)
                 .map(|it| (atom_name(it, text), line(it)));
             mix.apps_path = value("apps_path").and_then(|it| string_value(it, text));
+            mix.build_path = value("build_path").and_then(|it| string_value(it, text));
             mix.elixir = value("elixir").and_then(|it| string_value(it, text));
         } else if node.kind_id() == kinds().tuple {
             mix.path_dependencies
                 .extend(path_dependency(root, node, text));
             mix.packages.extend(package(node, text));
+        } else if node.kind_id() == kinds().keywords {
+            mix.preferred_environments
+                .extend(preferred_environments(root, node, text));
         }
         true
     });
@@ -140,13 +148,12 @@ fn leaves(file: &str, path: &str) -> bool {
     false
 }
 
-/// `def project do … end`.
-fn is_project(node: Node<'_>, text: &str) -> bool {
+/// `def name do … end`.
+fn defines(node: Node<'_>, name: &str, text: &str) -> bool {
     let head = || argument_nodes(node).first().copied();
-    call_name(node, text) == Some("def")
-        && head().is_some_and(|head| {
-            call_name(head, text).unwrap_or_else(|| slice(head, text)) == "project"
-        })
+    matches!(call_name(node, text), Some("def" | "defp"))
+        && head()
+            .is_some_and(|head| call_name(head, text).unwrap_or_else(|| slice(head, text)) == name)
 }
 
 /// The first value under a key, not counting what stands in tuples: those are dependencies.
@@ -178,6 +185,34 @@ fn written<'t>(root: Node<'t>, value: Node<'t>, text: &str) -> Node<'t> {
         set.is_none()
     });
     set.unwrap_or(value)
+}
+
+/// The list may be written in place, in a module attribute, or in a function of its own.
+fn preferred_environments(root: Node<'_>, options: Node<'_>, text: &str) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for (key, value) in keyword_pairs(options, text) {
+        if !matches!(key, "preferred_envs" | "preferred_cli_env") {
+            continue;
+        }
+        let mut list = written(root, value, text);
+        if let Some(name) = call_name(list, text) {
+            walk(root, |node| {
+                if defines(node, name, text) {
+                    list = node;
+                }
+                true
+            });
+        }
+        walk(list, |node| {
+            if node.kind_id() == kinds().keywords {
+                let pairs = keyword_pairs(node, text).into_iter();
+                let atoms = pairs.filter(|(_, it)| it.kind_id() == kinds().atom);
+                found.extend(atoms.map(|(task, it)| (task.to_owned(), atom_name(it, text))));
+            }
+            true
+        });
+    }
+    found
 }
 
 /// What follows the `@` of a module attribute.

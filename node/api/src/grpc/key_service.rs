@@ -158,12 +158,7 @@ fn key_to_wire(kept: KeptSecret) -> v1::KeyInfo {
 fn use_to_wire(used: &KeyUse) -> v1::ClusterKeyVersion {
     v1::ClusterKeyVersion {
         version: used.key.version,
-        id: used
-            .key
-            .id
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect(),
+        id: hex::encode(used.key.id),
         created_unix_ms: used.key.created_unix_ms,
         sessions: used.sessions,
         keys: used.key.secrets as u64,

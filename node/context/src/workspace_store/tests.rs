@@ -419,7 +419,7 @@ fn what_nobody_has_is_told_as_before() {
 fn calls_that_the_compiler_saw_hold_for_the_text_it_compiled() {
     let dir = tempfile::tempdir().unwrap();
     let store = store(dir.path());
-    let hash = content_store::hex(&content_hash(CART.as_bytes()));
+    let hash = hex::encode(content_hash(CART.as_bytes()));
     let call =
         r#"{"line":7,"from_module":"Shop.Cart","from":["put",2],"to":["Shop.Tax","apply_vat",1]}"#;
     let traced = format!(r#"{{"lib/cart.ex":{{"hash":"{hash}","calls":[{call}]}}}}"#);

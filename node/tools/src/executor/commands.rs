@@ -37,11 +37,9 @@ use crate::{
     lock::Lock,
     path::WorkspacePath,
     sandbox::{Access, Finished, Job, Mount, ServerProcess, Tier, WriteWatch},
-    verification_plan::{
-        mixfile::{self, preferred_environment},
-        obstacles,
-    },
+    verification_plan::{mixfile, obstacles},
 };
+use aiex_graph::mix_file::read_mix_file;
 use changed_files::Sources;
 pub use checkup::CheckupLine;
 use exchange::Exchange;
@@ -311,10 +309,11 @@ fn mix_environment(wanted: &RunCommand, mixfile: &str) -> String {
         [mix, task, ..] if mix == "mix" => Some(task.as_str()),
         _ => None,
     });
-    let preferred = task.and_then(|task| preferred_environment(mixfile, task));
+    let preferred =
+        task.and_then(|task| read_mix_file(mixfile).preferred_environments.remove(task));
     let is_test = matches!(task, Some("test" | "test.coverage"));
     let name = asked
-        .or(preferred)
+        .or(preferred.as_deref())
         .unwrap_or(if is_test { "test" } else { "dev" });
     let plain = !name.is_empty()
         && name.len() <= 32

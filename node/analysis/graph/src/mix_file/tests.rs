@@ -131,3 +131,17 @@ fn packages_come_from_elsewhere() {
     assert_eq!(mix.packages, ["ecto_sql", "jason"]);
     assert_eq!(mix.elixir.as_deref(), Some("~> 1.14"));
 }
+
+#[test]
+fn preferred_environments_are_found_wherever_their_list_is() {
+    const LIST: &str = "[precommit: :test, \"test.ci\": :ci]";
+    for code in [
+        format!("def cli, do: [preferred_envs: {LIST}, docs: :dev]"),
+        format!("@envs {LIST}\ndef project, do: [app: :a, preferred_cli_env: @envs]"),
+        format!("def cli, do: [preferred_envs: envs()]\ndefp envs, do: {LIST}"),
+    ] {
+        let found = read_mix_file(&format!("defmodule A do\n{code}\nend")).preferred_environments;
+        let found = Vec::from_iter(found.iter().map(|(task, it)| format!("{task}={it}")));
+        assert_eq!(found, ["precommit=test", "test.ci=ci"], "{code}");
+    }
+}

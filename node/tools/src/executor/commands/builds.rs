@@ -3,10 +3,8 @@
 use std::path::PathBuf;
 
 use super::super::{Executor, create_private};
-use crate::{
-    build_seed::BuildSeed, digest::parts_hash, error::Result, path::WorkspacePath,
-    verification_plan::mixfile,
-};
+use crate::{build_seed::BuildSeed, digest::parts_hash, error::Result, path::WorkspacePath};
+use aiex_graph::mix_file::read_mix_file;
 
 impl Executor {
     /// Build output of our own, so that a developer's `_build` is neither locked nor spoilt. Projects that stand
@@ -79,7 +77,12 @@ impl Executor {
         let chosen =
             chosen.or_else(|| Some(directory.join(variable("MIX_BUILD_ROOT")?).join(&name)));
         let usual = directory
-            .join(mixfile::build_path(&text).unwrap_or("_build"))
+            .join(
+                read_mix_file(&text)
+                    .build_path
+                    .as_deref()
+                    .unwrap_or("_build"),
+            )
             .join(name);
         let build = chosen.or_else(|| self.workspace.may_lend(&usual).then_some(usual))?;
         let build = build.canonicalize().ok()?;

@@ -10,8 +10,8 @@ use crate::{
     path::WorkspacePath,
     project_vm::BOOT,
     sandbox::{Access, Job, Mount, Tier},
-    verification_plan::mixfile::preferred_environment,
 };
+use aiex_graph::mix_file::read_mix_file;
 
 /// The environments that such a command finds built; in the order in which their locks are taken.
 pub(super) const ENVIRONMENTS: [&str; 2] = ["dev", "test"];
@@ -86,7 +86,8 @@ pub(super) fn test_tasks(parts: &[Vec<String>], mixfile: &str) -> String {
         .iter()
         .filter(|it| it[0] == "mix")
         .filter_map(|it| it.get(1));
-    let preferred = named.filter(|task| preferred_environment(mixfile, task) == Some("test"));
+    let environments = read_mix_file(mixfile).preferred_environments;
+    let preferred = named.filter(|task| environments.get(*task).is_some_and(|it| it == "test"));
     Vec::from_iter(
         ["test", "test.coverage"]
             .into_iter()

@@ -20,6 +20,7 @@ use crate::{
     },
     walk::{WalkFilter, walk},
 };
+use aiex_graph::mix_file::read_mix_file;
 
 /// Not searched for protected entries: build output that commands own.
 const UNSEARCHED: &[&str] = &["_build", "node_modules", ".git"];
@@ -251,8 +252,8 @@ impl Executor {
         loop {
             let mixfile = self.workspace.project().read_text(&place.child("mix.exs"));
             let holds = mixfile.is_ok_and(|file| {
-                mixfile::apps_path(&file.content).is_some_and(|apps| {
-                    WorkspacePath::parse(apps).is_ok_and(|apps| {
+                read_mix_file(&file.content).apps_path.is_some_and(|apps| {
+                    WorkspacePath::parse(&apps).is_ok_and(|apps| {
                         applications.as_str() == place.child(apps.as_str()).as_str()
                     })
                 })
