@@ -131,8 +131,8 @@ fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
     check_has(
         &world.requests()[0].to_string(),
         &[
-            "def sum(lines), do: Enum.reduce(lines, 0, &Price.add/2)",
-            "only the new function `sum`",
+            "def sum(lines) do\\n  Enum.reduce(lines, 0, &Price.add/2)",
+            "alias Shop.Price",
             " /think",
         ],
     )?;

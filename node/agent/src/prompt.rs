@@ -139,8 +139,8 @@ pub(crate) fn prepare(
         Tools::None => as_written(assembled.messages),
         Tools::All | Tools::Few => assembled.messages,
     };
-    let reasoning =
-        single_function::reasoning_request(&call.task).filter(|_| limits.tools == Tools::None);
+    let reasoning = single_function::reasoning_request(&call.task)
+        .filter(|_| assembled.system.starts_with(single_function::SYSTEM));
     let request = ModelRequest {
         model: call.model,
         system: assembled.system + reasoning.unwrap_or_default(),

@@ -86,6 +86,18 @@ impl LookUp<'_> {
     /// # Errors
     /// The engine's refusal when the task is about something that is not there, and a template's failure.
     pub(crate) fn look(&self) -> Result<Vec<Shown>, ModelFailure> {
+        if let Some(index) = self
+            .index
+            .filter(|_| self.tools == Tools::None && self.call.shown.is_empty())
+            && let Some(function) = single_function::excerpt(&self.call.task, index)
+        {
+            let shown = [
+                self.instructions(single_function::SYSTEM.to_owned()),
+                self.rules(index),
+                Some(function),
+            ];
+            return Ok(shown.into_iter().flatten().collect());
+        }
         let question = relevant_files::question_of(self.call);
         let facts = self.index.map_or_else(
             || Ok(Facts::default()),
@@ -126,7 +138,7 @@ impl LookUp<'_> {
         };
         let index = self.index.filter(|_| self.tools == Tools::None);
         let how = match index.and_then(|index| single_function::located(&self.call.task, index)) {
-            Some((_, name)) => single_function::how_to_change(&name),
+            Some((_, function)) => single_function::how_to_change(&function.name),
             None => HOW_TO_CHANGE.to_owned(),
         };
         (wanted && self.tools != Tools::All)

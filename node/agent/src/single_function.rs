@@ -1,10 +1,11 @@
 //! A request to change one named function, for a model without tools: it writes that function alone, because small models
 //! garble what they only copy. Where no test will show a mistake, it is asked to reason first.
 
+use crate::prompt_context::item;
 use crate::request_intent::{asks_for_change, is_file, orders, removals};
-use aiex_analysis::Target;
+use aiex_analysis::{Chunk, Target, syntax_errors};
 use aiex_context::ProjectIndex;
-use aiex_session::Task;
+use aiex_session::{Shown, Task};
 
 const VERBS: [&str; 11] = [
     "adapt", "adjust", "change", "correct", "extend", "fix", "improve", "make", "mend", "repair",
@@ -25,9 +26,14 @@ const WIDENING: [&str; 12] = [
     "update",
     "write",
 ];
+/// Told to be brief, or shown a whole file, a small model copies the file instead of reasoning.
+pub(crate) const SYSTEM: &str = "You are an expert Elixir programmer.";
+const DECLARATIONS: [&str; 5] = ["alias ", "defstruct ", "import ", "require ", "use "];
+/// A longer function is shown like any other code, within the prompt's budget.
+const EXCERPT_BYTES_MAX: usize = 2_000;
 /// `/think` turns on the reasoning mode of SmolLM3 and Qwen3.
 const REASON_FIRST: &str =
-    "\nReason step by step between <think> and </think>, then give the solution. /think";
+    " Reason step by step between <think> and </think>, then give the solution. /think";
 
 /// `Shop.Cart.total/1`, if the task changes that function and nothing else.
 pub(crate) fn named(task: &Task) -> Option<&str> {
@@ -56,13 +62,62 @@ pub(crate) fn functions_in(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// The file and the bare name of the [`named`] function, if the project has it in a file with one module.
-pub(crate) fn located(task: &Task, index: &ProjectIndex) -> Option<(String, String)> {
-    let Target::Function { module, name, .. } = index.graph().resolve(named(task)?).ok()? else {
+/// The [`named`] function with its path, if the project has it in a file with one module.
+pub(crate) fn located<'i>(task: &Task, index: &'i ProjectIndex) -> Option<(&'i str, &'i Chunk)> {
+    let graph = index.graph();
+    let Target::Function {
+        module,
+        name,
+        arity,
+    } = graph.resolve(named(task)?).ok()?
+    else {
         return None;
     };
-    let (_, file) = index.graph().module(&module)?;
-    (file.modules.len() == 1).then(|| (file.path.clone(), name))
+    let (function, file) = graph.chunk(&graph.function(&module, &name, arity)?.id)?;
+    (file.modules.len() == 1).then_some((file.path.as_str(), function))
+}
+
+/// All the code that a reasoning model is shown: the function, below the one-line declarations of its module.
+pub(crate) fn excerpt(task: &Task, index: &ProjectIndex) -> Option<Shown> {
+    reasoning_request(task)?;
+    let (path, function) = located(task, index)?;
+    let text = index.source(path)?;
+    let declarations = text
+        .lines()
+        .filter_map(|it| it.strip_prefix("  "))
+        .filter(|line| {
+            DECLARATIONS.iter().any(|it| line.starts_with(it)) && syntax_errors(line).is_empty()
+        });
+    let parts = function
+        .spans
+        .iter()
+        .filter_map(|it| text.get(it.start_byte as usize..it.end_byte as usize));
+    let lines = parts
+        .flat_map(str::lines)
+        .map(|it| it.strip_prefix("  ").unwrap_or(it));
+    let lines = Vec::from_iter(declarations.chain(lines));
+    let blocks = Vec::from_iter(lines.iter().map(|it| as_block(it))).join("\n");
+    let code = if syntax_errors(&blocks).is_empty() {
+        blocks
+    } else {
+        lines.join("\n")
+    };
+    (code.len() <= EXCERPT_BYTES_MAX).then(|| {
+        item(
+            "task",
+            path,
+            "the function to change",
+            format!("```elixir\n{code}\n```"),
+        )
+    })
+}
+
+/// A small model keeps the form of a `do:` clause, which has no room for a second case.
+fn as_block(line: &str) -> String {
+    match line.split_once(", do: ") {
+        Some((head, body)) if line.starts_with("def") => format!("{head} do\n  {body}\nend"),
+        _ => line.to_owned(),
+    }
 }
 
 pub(crate) fn how_to_change(name: &str) -> String {

@@ -138,13 +138,14 @@ impl AnswerFiles<'_> {
             files.retain(|it| it.range.start >= answer_begins);
         }
         if !self.has_tools
-            && let Some((path, name)) = single_function::located(self.task, self.index)
+            && let Some((path, function)) = single_function::located(self.task, self.index)
             && files.iter().all(|it| it.path != path)
             && let Some(piece) = files.iter_mut().rfind(|it| {
-                it.path.is_empty() && definitions(&it.code).any(|(_, defined)| defined == name)
+                it.path.is_empty()
+                    && definitions(&it.code).any(|(_, defined)| defined == function.name)
             })
         {
-            piece.path = path;
+            path.clone_into(&mut piece.path);
         }
         files.retain(|it| !it.path.is_empty());
         files
