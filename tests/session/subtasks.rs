@@ -133,7 +133,6 @@ fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
         &[
             "def sum(lines) do\\n  Enum.reduce(lines, 0, &Price.add/2)",
             "alias Shop.Price",
-            " /think",
         ],
     )?;
     check_has(

@@ -11,7 +11,6 @@ use crate::prompt_context::{LookUp, Seen, ShownWith, take_standing};
 use crate::proposed_tests::{self, Proposed};
 use crate::session_actor::ModelFailure;
 use crate::session_memory::SessionMemory;
-use crate::single_function;
 use aiex_context::{
     AssembleInput, Assembled, Budget, Earlier, ProjectIndex, Rules, Tokenizer, assemble,
 };
@@ -139,11 +138,9 @@ pub(crate) fn prepare(
         Tools::None => as_written(assembled.messages),
         Tools::All | Tools::Few => assembled.messages,
     };
-    let reasoning = single_function::reasoning_request(&call.task)
-        .filter(|_| assembled.system.starts_with(single_function::SYSTEM));
     let request = ModelRequest {
         model: call.model,
-        system: assembled.system + reasoning.unwrap_or_default(),
+        system: assembled.system,
         messages,
         tools,
         output_tokens_max: limits.output_tokens_max,

@@ -86,18 +86,6 @@ impl LookUp<'_> {
     /// # Errors
     /// The engine's refusal when the task is about something that is not there, and a template's failure.
     pub(crate) fn look(&self) -> Result<Vec<Shown>, ModelFailure> {
-        if let Some(index) = self
-            .index
-            .filter(|_| self.tools == Tools::None && self.call.shown.is_empty())
-            && let Some(function) = single_function::excerpt(&self.call.task, index)
-        {
-            let shown = [
-                self.instructions(single_function::SYSTEM.to_owned()),
-                self.rules(index),
-                Some(function),
-            ];
-            return Ok(shown.into_iter().flatten().collect());
-        }
         let question = relevant_files::question_of(self.call);
         let facts = self.index.map_or_else(
             || Ok(Facts::default()),
@@ -117,6 +105,12 @@ impl LookUp<'_> {
         shown.extend(self.instructions(system));
         if let Some(index) = self.index {
             shown.extend(self.rules(index));
+            if self.tools == Tools::None
+                && let Some(function) = single_function::excerpt(&self.call.task, index)
+            {
+                shown.push(function);
+                return Ok(shown);
+            }
             shown.extend(self.paths(index));
             shown.extend(facts.examples);
             shown.extend(self.files(index, &question));
@@ -136,13 +130,14 @@ impl LookUp<'_> {
             Task::CreateModule { dry_run, .. } => !dry_run,
             _ => false,
         };
-        let index = self.index.filter(|_| self.tools == Tools::None);
-        let how = match index.and_then(|index| single_function::located(&self.call.task, index)) {
-            Some((_, function)) => single_function::how_to_change(&function.name),
-            None => HOW_TO_CHANGE.to_owned(),
-        };
-        (wanted && self.tools != Tools::All)
-            .then(|| item("task", "template", "a small model is told here", how))
+        (wanted && self.tools != Tools::All).then(|| {
+            item(
+                "task",
+                "template",
+                "a small model is told here",
+                HOW_TO_CHANGE.to_owned(),
+            )
+        })
     }
 
     /// The words that all tasks share, and those of this one.

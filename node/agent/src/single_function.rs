@@ -1,5 +1,5 @@
 //! A request to change one named function, for a model without tools: it writes that function alone, because small models
-//! garble what they only copy. Where no test will show a mistake, it is asked to reason first.
+//! garble what they only copy.
 
 use crate::prompt_context::item;
 use crate::request_intent::{asks_for_change, is_file, orders, removals};
@@ -11,7 +11,7 @@ const VERBS: [&str; 11] = [
     "adapt", "adjust", "change", "correct", "extend", "fix", "improve", "make", "mend", "repair",
     "simplify",
 ];
-/// With one of these, more than the function may have to change.
+/// With one of these, the model may have to read or change more than the function.
 const WIDENING: [&str; 12] = [
     "argument",
     "caller",
@@ -26,30 +26,21 @@ const WIDENING: [&str; 12] = [
     "update",
     "write",
 ];
-/// Told to be brief, or shown a whole file, a small model copies the file instead of reasoning.
-pub(crate) const SYSTEM: &str = "You are an expert Elixir programmer.";
+const HOW: &str = "Reply with code only: the whole new function, in one code block. Keep the old code for all cases that do not change.";
 const DECLARATIONS: [&str; 5] = ["alias ", "defstruct ", "import ", "require ", "use "];
 /// A longer function is shown like any other code, within the prompt's budget.
 const EXCERPT_BYTES_MAX: usize = 2_000;
-/// `/think` turns on the reasoning mode of SmolLM3 and Qwen3.
-const REASON_FIRST: &str =
-    " Reason step by step between <think> and </think>, then give the solution. /think";
 
 /// `Shop.Cart.total/1`, if the task changes that function and nothing else.
-pub(crate) fn named(task: &Task) -> Option<&str> {
+fn named(task: &Task) -> Option<&str> {
     let text = task.to_carry_out()?;
-    let ordered = orders(text, &VERBS).concat();
-    let besides = orders(text, &["add", "create", "update", "write"]).concat();
-    let is_wider = ordered
-        .iter()
-        .chain(&besides)
-        .any(|it| WIDENING.contains(&&*plain(it).to_lowercase()))
-        || !removals(text).is_empty()
-        || text.split_whitespace().map(plain).any(is_file);
+    let mut words = text.split_whitespace().map(plain);
+    let is_wider = words.any(|it| is_file(it) || WIDENING.contains(&&*it.to_lowercase()))
+        || !removals(text).is_empty();
+    let is_change = asks_for_change(text) && orders(text, &VERBS).iter().any(|it| !it.is_empty());
     let mut functions = functions_in(text);
     let first = functions.next()?;
-    (asks_for_change(text) && !ordered.is_empty() && !is_wider && functions.all(|it| it == first))
-        .then_some(first)
+    (is_change && !is_wider && functions.all(|it| it == first)).then_some(first)
 }
 
 /// The words of a text that look like `total/1` or `Shop.Cart.total/1`.
@@ -77,9 +68,8 @@ pub(crate) fn located<'i>(task: &Task, index: &'i ProjectIndex) -> Option<(&'i s
     (file.modules.len() == 1).then_some((file.path.as_str(), function))
 }
 
-/// All the code that a reasoning model is shown: the function, below the one-line declarations of its module.
+/// All the code that the model is shown: the function, below the one-line declarations of its module.
 pub(crate) fn excerpt(task: &Task, index: &ProjectIndex) -> Option<Shown> {
-    reasoning_request(task)?;
     let (path, function) = located(task, index)?;
     let text = index.source(path)?;
     let declarations = text
@@ -107,7 +97,7 @@ pub(crate) fn excerpt(task: &Task, index: &ProjectIndex) -> Option<Shown> {
             "task",
             path,
             "the function to change",
-            format!("```elixir\n{code}\n```"),
+            format!("```elixir\n{code}\n```\n\n{HOW}"),
         )
     })
 }
@@ -120,21 +110,6 @@ fn as_block(line: &str) -> String {
     }
 }
 
-pub(crate) fn how_to_change(name: &str) -> String {
-    format!(
-        "Answer with only the new function `{name}`, written with `do` and `end`, in one elixir code block."
-    )
-}
-
-/// What the system prompt ends with. Reasoning takes several times as long, so not when a test shows the fault.
-pub(crate) fn reasoning_request(task: &Task) -> Option<&'static str> {
-    named(task)?;
-    let mut words = task.to_carry_out()?.split_whitespace().map(plain);
-    let is_tested = words.any(|it| matches!(it, "test" | "tests"));
-    let is_declined = task.ask_options()?.effort.as_deref() == Some("none");
-    (!is_tested && !is_declined).then_some(REASON_FIRST)
-}
-
 fn plain(word: &str) -> &str {
     word.trim_matches(|it: char| !it.is_alphanumeric())
 }
@@ -145,24 +120,22 @@ mod tests {
 
     #[test]
     fn only_a_change_within_one_function_counts() {
-        for (text, is_single, reasons) in [
-            ("Make `A.sum/1` return 0 for nil.", true, true),
-            ("Change A.sum/1: let it add 1.", true, true),
+        for (text, is_single) in [
+            ("Make `A.sum/1` return 0 for nil.", true),
+            ("Change A.sum/1: let it add 1.", true),
             (
                 "A test fails in A.sum/1. Fix the code, not the test.",
-                true,
                 false,
             ),
-            ("Fix the test of A.sum/1.", false, false),
-            ("Fix A.sum/1. Add a test.", false, false),
-            ("Fix A.sum/1 and its callers.", false, false),
-            ("Fix A.sum/1 and count/1.", false, false),
-            ("Fix A.sum/1 and README.md.", false, false),
-            ("How would I fix A.sum/1?", false, false),
+            ("Fix the test of A.sum/1.", false),
+            ("Fix A.sum/1. Add a test.", false),
+            ("Fix A.sum/1 and its callers.", false),
+            ("Fix A.sum/1 and count/1.", false),
+            ("Fix A.sum/1 and README.md.", false),
+            ("How would I fix A.sum/1?", false),
         ] {
             let task = Task::ask(text.to_owned());
             assert_eq!(named(&task), is_single.then_some("A.sum/1"), "{text}");
-            assert_eq!(reasoning_request(&task).is_some(), reasons, "{text}");
         }
     }
 }
