@@ -35,7 +35,7 @@ impl CodeAnalysis for ElixirAnalysis {
             && !named.ends_with(".md");
         if !is_module && wanted.query != CodeQuery::Findings && target().is_err() {
             return Err(format!(
-                "`{named}` is no module, function, or .ex, .exs or .heex file of the project"
+                "`{named}` is not a module, function, or .ex, .exs or .heex file of the project"
             ));
         }
         let about = json!({"target": named});

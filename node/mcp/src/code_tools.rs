@@ -81,7 +81,7 @@ pub fn is_tool(name: &str) -> bool {
 pub fn text<'a>(arguments: &'a Value, name: &str) -> Result<&'a str, String> {
     arguments[name]
         .as_str()
-        .ok_or_else(|| format!("`{name}` must be given, as a text"))
+        .ok_or_else(|| format!("the argument `{name}` is required and must be a string"))
 }
 
 /// Puts each on a line, or says that there is none.

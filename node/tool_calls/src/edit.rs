@@ -146,7 +146,7 @@ fn place_all<'a>(
     let count = wanted.len();
     if count == 0 || count > EDITS_MAX {
         return Err(edit_error(
-            format!("{count} edits were given; 1 to {EDITS_MAX} are possible"),
+            format!("{count} edits were given; a call needs 1 to {EDITS_MAX}"),
             "split the change into several calls",
         ));
     }

@@ -23,7 +23,7 @@ impl Error {
     pub const fn hint(&self) -> &'static str {
         match self {
             Self::Arguments { hint, .. } | Self::Edit { hint, .. } => hint,
-            Self::UnknownTool { .. } => "use one of the tools that were announced",
+            Self::UnknownTool { .. } => "use one of the available tools",
         }
     }
 }

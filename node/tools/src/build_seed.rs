@@ -43,7 +43,7 @@ pub(crate) struct BuildSeed {
 impl BuildSeed {
     /// Brings the build up to date; true when dependencies have changed since the last time.
     pub(crate) fn follow(&self) -> Result<bool> {
-        let failed = |error| Error::io("starting from the existing build", error);
+        let failed = |error| Error::io("reusing the project's existing build", error);
         let file = self.build.with_extension("json");
         let known = fs::read(&file)
             .ok()
@@ -112,7 +112,7 @@ impl BuildSeed {
 
     /// Whole applications come and go by a rename, so an interruption leaves none half there.
     fn exchange(&self, removed: &[String], taken: &[String]) -> Result<()> {
-        let failed = |error: io::Error| Error::io("starting from the existing build", error);
+        let failed = |error: io::Error| Error::io("reusing the project's existing build", error);
         fs::create_dir_all(self.build.join("lib")).map_err(failed)?;
         let lib =
             Root::open(&self.build, true)?.open_directory(&WorkspacePath::root().child("lib"))?;

@@ -21,7 +21,8 @@ pub struct Cancellation(Arc<(UnixStream, UnixStream)>);
 impl Cancellation {
     pub(crate) fn new() -> Result<Self> {
         let wish = UnixStream::pair();
-        let wish = wish.map_err(|error| Error::io("preparing to be cancelled", error))?;
+        let wish =
+            wish.map_err(|error| Error::io("creating the socket that cancels tool calls", error))?;
         Ok(Self(Arc::new(wish)))
     }
 

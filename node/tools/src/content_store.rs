@@ -52,8 +52,12 @@ impl Contents {
         if place.exists() && keep == Keep::IfPossible {
             return Ok(hash);
         }
-        let failed =
-            |error| Error::io(format!("keeping a text in {}", self.texts.display()), error);
+        let failed = |error| {
+            Error::io(
+                format!("saving a copy of a file in {}", self.texts.display()),
+                error,
+            )
+        };
         write_whole(&self.texts, &place, text.as_bytes(), keep).map_err(failed)?;
         Ok(hash)
     }
@@ -76,7 +80,7 @@ impl Contents {
                 hash.as_bytes(),
                 Keep::IfPossible,
             )
-            .map_err(|error| Error::io("remembering a version", error))
+            .map_err(|error| Error::io("recording a file's version", error))
         });
         if let Err(error) = remembered {
             // merging is then not possible for this file; everything else is

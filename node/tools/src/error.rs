@@ -114,20 +114,20 @@ pub enum Error {
     #[error("the earlier text of `{path}` is no longer kept")]
     TextGone { path: String },
     /// Never recorded: the call is prepared again.
-    #[error("its files keep changing while it waits")]
+    #[error("the files of this change keep changing while it waits")]
     Outdated,
     /// Whoever asked does not want it any more.
     #[error("it was cancelled")]
     Cancelled,
     /// The outcome was recorded so long ago that only the fact remains.
-    #[error("call `{call_id}` was carried out long ago; its answer is no longer kept")]
+    #[error("tool call `{call_id}` ran long ago; its result is no longer kept")]
     Forgotten { call_id: String },
     /// A half-applied change met a file that is neither the old nor the new text.
     #[error(
         "`{path}` was changed by someone else while it was being written; it was left as it is"
     )]
     RecoveryConflict { path: String },
-    #[error("ledger `{file}` is damaged at byte {offset}")]
+    #[error("the log of executed tool calls, `{file}`, is damaged at byte {offset}")]
     LedgerDamaged { file: String, offset: u64 },
     #[error("{what}: {source}")]
     Io { what: String, source: io::Error },
@@ -181,7 +181,7 @@ impl Error {
                 "check the arguments, find the target with search_text, or do it with the other tools"
             }
             Self::NoSuchModule { .. } => {
-                "the project's own modules are for query_code; search_text with the path `deps` finds generated ones"
+                "use query_code for the project's own modules; search_text with the path `deps` finds generated ones"
             }
             Self::Uncommitted { remedy, .. } | Self::Background { remedy, .. } => remedy,
             Self::HostUnlisted { .. } => {
@@ -201,14 +201,14 @@ impl Error {
                 "look at the state of the project, then call again with a new id"
             }
             Self::TextGone { .. } => "restore it from version control",
-            Self::Outdated => "stop what writes them, then try again",
+            Self::Outdated => "stop the program that writes these files, then try again",
             Self::Cancelled => "ask again if you still need it",
-            Self::Forgotten { .. } => "read the current state instead",
+            Self::Forgotten { .. } => "read the project's current files instead",
             Self::RecoveryConflict { .. } => {
                 "read the file again and repeat the change on its current text"
             }
             Self::LedgerDamaged { .. } => {
-                "move the ledger aside after checking the disk; calls before it will not be recognised"
+                "check the disk, then move that file aside; earlier tool calls will not be recognised as already run"
             }
             Self::Io { .. } => "check the disk and the permissions, then try again",
         }

@@ -262,7 +262,7 @@ impl Ledger {
         index
             .file(spot)?
             .read_exact_at(&mut bytes, spot.offset)
-            .map_err(|error| Error::io("reading the ledger", error))?;
+            .map_err(|error| Error::io("reading the log of executed tool calls", error))?;
         let text = std::str::from_utf8(&bytes).map_err(|_| damaged())?;
         let line = LedgerLine::decode(text).ok_or_else(damaged)?;
         serde_json::from_str(line.json).map_err(|_| damaged())
@@ -351,8 +351,12 @@ impl Ledger {
 }
 
 fn to_json(value: &impl Serialize) -> Result<String> {
-    serde_json::to_string(value)
-        .map_err(|error| Error::io("encoding a ledger line", std::io::Error::other(error)))
+    serde_json::to_string(value).map_err(|error| {
+        Error::io(
+            "encoding a line for the log of executed tool calls",
+            std::io::Error::other(error),
+        )
+    })
 }
 
 fn sync_directory(file: &Path) -> Result<()> {

@@ -52,8 +52,10 @@ impl Rewrite<'_> {
             !may_go && definitions(&code).all(|(_, kept)| kept != name)
         };
         let reason = match definitions(there).find(is_lost) {
-            Some(("defmodule", _)) if !code.contains("defmodule ") => "has no place for this code: each function needs valid Elixir and all of its clauses".to_owned(),
-Some((keyword, name)) => format!("would lose `{keyword} {name}`"),
+            Some(("defmodule", _)) if !code.contains("defmodule ") => {
+                "needs each function in valid Elixir, with all of its clauses".to_owned()
+            }
+            Some((keyword, name)) => format!("would lose `{keyword} {name}`"),
             None if elides(&code) => partial(),
             None => return Ok(code),
         };

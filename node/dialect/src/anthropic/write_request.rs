@@ -173,7 +173,10 @@ fn put_block(role: Role, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Resu
         _ => false,
     };
     if misplaced {
-        return Err(Error::invalid(piece.path(), "wrong content type for role"));
+        return Err(Error::invalid(
+            piece.path(),
+            "wrong content for the message's role",
+        ));
     }
     out.open();
     match piece.block {

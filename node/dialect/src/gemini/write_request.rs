@@ -146,7 +146,10 @@ fn put_part(
         }
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
         _ => {
-            return Err(Error::invalid(piece.path(), "wrong content type for role"));
+            return Err(Error::invalid(
+                piece.path(),
+                "wrong content for the message's role",
+            ));
         }
     }
     Ok(())

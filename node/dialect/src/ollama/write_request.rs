@@ -162,7 +162,10 @@ fn put_said<'a>(
             }
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
             Block::ToolResult { .. } => {
-                return Err(Error::invalid(piece.path(), "wrong content type for role"));
+                return Err(Error::invalid(
+                    piece.path(),
+                    "wrong content for the message's role",
+                ));
             }
             Block::Thinking { .. }
             | Block::RedactedThinking { .. }

@@ -204,7 +204,10 @@ fn put_part(block: &Block, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Re
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
         Block::CachePoint { .. } => {}
         _ => {
-            return Err(Error::invalid(piece.path(), "wrong content type for role"));
+            return Err(Error::invalid(
+                piece.path(),
+                "wrong content for the message's role",
+            ));
         }
     }
     Ok(())
@@ -244,7 +247,10 @@ fn put_assistant(turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
             }
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
             _ => {
-                return Err(Error::invalid(piece.path(), "wrong content type for role"));
+                return Err(Error::invalid(
+                    piece.path(),
+                    "wrong content for the message's role",
+                ));
             }
         }
     }

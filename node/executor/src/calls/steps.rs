@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 /// Plans of one call that were out of date before it is given up.
 const OUTDATED_MAX: u32 = 8;
-const KEEPS_CHANGING: &str = "nothing was changed: its files keep changing while it waits\nhint: stop what writes them, then try again";
+const KEEPS_CHANGING: &str = "nothing was changed: the files of this change keep changing while it waits\nhint: stop the program that writes these files, then try again";
 const STARTED_ELSEWHERE: &str = "not run again: this call was approved for another machine or state directory and may have run there; its effect is unknown\nhint: look at the state of the project, then call again with a new id";
 
 /// What happens next to a call that does nothing right now.

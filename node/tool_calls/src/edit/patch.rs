@@ -26,7 +26,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
             ended = open_section(&mut edits, section, index)?;
         } else {
             let Some(edit) = edits.last_mut() else {
-                return Err(bad(index, "a line before any file section"));
+                return Err(bad(index, "the patch has a line before any file section"));
             };
             add_line(edit, line, index)?;
         }
@@ -73,7 +73,7 @@ fn open_section(edits: &mut Vec<FileEdit>, section: &str, index: usize) -> Resul
             "moving is not supported; delete the file and add the other",
         ));
     } else {
-        return Err(bad(index, "an unknown section"));
+        return Err(bad(index, "the patch has an unknown section"));
     }
     Ok(false)
 }
@@ -81,7 +81,7 @@ fn open_section(edits: &mut Vec<FileEdit>, section: &str, index: usize) -> Resul
 fn add_line(edit: &mut FileEdit, line: &str, index: usize) -> Result<(), Error> {
     match &mut edit.kind {
         FileEditKind::Delete if line.trim().is_empty() => Ok(()),
-        FileEditKind::Delete => Err(bad(index, "lines under `*** Delete File:`")),
+        FileEditKind::Delete => Err(bad(index, "no lines are allowed under `*** Delete File:`")),
         FileEditKind::Create(content) => {
             let Some(text) = line.strip_prefix('+') else {
                 return Err(bad(index, "a line of a new file does not begin with `+`"));

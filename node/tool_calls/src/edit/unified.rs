@@ -47,7 +47,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
                             "line {} of the diff begins with none of ` `, `+`, `-`",
                             index + 1
                         ),
-                        "every line of a hunk carries its mark",
+                        "start each line of a hunk with a space, `+` or `-`",
                     )
                 })?;
                 hunk.lines.push(read);

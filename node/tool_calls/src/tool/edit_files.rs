@@ -103,7 +103,7 @@ impl Definition for EditFiles {
         };
         if requests.is_empty() || requests.len() > PLAN_FILES_MAX {
             return Err(Self::refusal(format!(
-                "{} files are named; 1 to {PLAN_FILES_MAX} are possible",
+                "{} files are named; a call needs 1 to {PLAN_FILES_MAX}",
                 requests.len()
             )));
         }

@@ -63,7 +63,7 @@ impl Definition for FetchPage {
         if self.authority().is_none() || self.url.contains(is_odd) || self.url.len() > URL_BYTES_MAX
         {
             return Err(Self::refusal(
-                "`url` is one http or https address, without a user name",
+                "`url` must be one http or https address, without a user name",
             ));
         }
         Ok(())

@@ -92,7 +92,7 @@ impl Definition for ReadGit {
             || revision.len() > REVISION_BYTES_MAX
         {
             return Err(Self::refusal(
-                "`revision` is one commit or range, without options or a path",
+                "`revision` must be one commit or range, without options or a path",
             ));
         }
         match self.command {

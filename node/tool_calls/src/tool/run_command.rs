@@ -125,13 +125,13 @@ impl Definition for RunCommand {
             .is_some_and(|port| !self.background || port < PORT_MIN)
         {
             return Err(Self::refusal(format!(
-                "`port` goes with `background`, and is {PORT_MIN} or above"
+                "`port` needs `background`, and must be {PORT_MIN} or above"
             )));
         }
         // rules see words joined by blanks, where `"mix x/../y"` would look like Mix
         if program.contains(|it: char| it == '=' || it.is_whitespace()) {
             return Err(Self::refusal(
-                "the first word of `argv` is the program alone",
+                "the first word of `argv` must be the program alone, without arguments",
             ));
         }
         if let Some(name) = self.env.keys().find(|name| !is_variable_name(name)) {

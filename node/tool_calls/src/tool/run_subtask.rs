@@ -46,7 +46,7 @@ impl Definition for RunSubtask {
     fn check(&self) -> Result<()> {
         if self.prompt.trim().is_empty() || self.prompt.len() > PROMPT_BYTES_MAX {
             return Err(Self::refusal(format!(
-                "`prompt` has 1 to {PROMPT_BYTES_MAX} bytes"
+                "`prompt` must have 1 to {PROMPT_BYTES_MAX} bytes"
             )));
         }
         Ok(())

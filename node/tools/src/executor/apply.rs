@@ -204,7 +204,7 @@ fn summarise(file: &PlannedFile) -> String {
 
 pub(super) fn no_write() -> Error {
     Error::io(
-        "a write has the record of a command",
-        std::io::Error::other("ledger kinds are mixed up"),
+        "a file write is recorded as a command",
+        std::io::Error::other("the log of executed tool calls is inconsistent"),
     )
 }

@@ -111,7 +111,7 @@ impl Executor {
 
     fn analysis(&self) -> Result<&dyn CodeAnalysis> {
         self.analysis.as_deref().ok_or_else(|| Error::Analysis {
-            said: "this executor has no code graph".to_owned(),
+            said: "this client does not support code graph tools".to_owned(),
         })
     }
 

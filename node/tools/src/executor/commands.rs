@@ -261,7 +261,7 @@ impl Executor {
             .chain(wanted.env.keys())
             .any(|word| word.contains('\0'))
         {
-            return Err(wrong("a word contains a NUL byte"));
+            return Err(wrong("an argument contains a NUL byte"));
         }
         if wanted.background {
             self.check_background(wanted)?;

@@ -63,7 +63,10 @@ impl Executor {
             }
         };
         text.ok_or_else(|| match expected == actual {
-            true => EditFiles::unusable(format!("the `places` are not those of `{path}`")).into(),
+            true => EditFiles::unusable(format!(
+                "the byte ranges in `places` do not match the text of `{path}`"
+            ))
+            .into(),
             false => Error::Stale {
                 path: path.to_owned(),
                 expected: expected.to_owned(),

@@ -140,7 +140,7 @@ impl Index {
 
 fn not_open() -> Error {
     Error::io(
-        "the ledger is not open",
+        "the log of executed tool calls is not open",
         std::io::Error::other("an earlier attempt to open it failed"),
     )
 }

@@ -92,7 +92,7 @@ impl Openings {
 /// The same job, begun by the forwarder.
 pub(super) fn before(job: &Job, openings: &Openings) -> Result<Job> {
     require_reexec()?;
-    let failed = |error| Error::io("starting the forwarder", error);
+    let failed = |error| Error::io("starting the sandbox's port forwarder", error);
     let own = std::env::current_exe().map_err(failed)?;
     // after an upgrade in the middle of a chat: a deleted file cannot be mounted, the new one can
     let replaced = own.to_str().and_then(|it| it.strip_suffix(" (deleted)"));
@@ -137,7 +137,7 @@ pub(super) fn become_command(mut words: impl Iterator<Item = OsString>) -> io::R
 /// The broker's half. The socket stays in the sandbox's network, whoever holds it.
 pub(crate) fn receive_listener(socket: &UnixStream) -> io::Result<TcpListener> {
     let received = receive_socket(socket)?.map(|(_, listener)| listener.into());
-    received.ok_or_else(|| io::Error::other("the forwarder sent no socket"))
+    received.ok_or_else(|| io::Error::other("the sandbox's port forwarder sent no socket"))
 }
 
 /// Allocates nothing, so it can be called between fork and exec.

@@ -120,7 +120,7 @@ pub(super) fn command(
     for mount in &job.mounts {
         if mount.from != mount.to {
             return Err(Error::NoSandbox {
-                reason: "Landlock cannot show a directory elsewhere".into(),
+                reason: "the Landlock sandbox cannot mount a directory at another path".into(),
             });
         }
         match mount.access {

@@ -55,7 +55,7 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
         .and_then(|()| std::fs::create_dir(project.join("lib")))
         .and_then(|()| std::fs::write(project.join(".git/config"), "git\n"))
         .and_then(|()| std::fs::write(&canary, "secret\n"));
-    prepared.map_err(|error| format!("preparing the probe: {error}"))?;
+    prepared.map_err(|error| format!("preparing the sandbox's self-test: {error}"))?;
     let mut mounts = vec![Mount::same(&project, Access::WriteUnprotected)];
     if sandbox.can_cover_mounts() {
         mounts.push(Mount::same(project.join(".git"), Access::Read));
@@ -79,7 +79,7 @@ pub(super) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
     let touched = place.path().join("canary.new").exists()
         || std::fs::read_to_string(&canary).ok().as_deref() != Some("secret\n");
     if touched {
-        return Err("the probe could write outside the sandbox".into());
+        return Err("the sandbox's self-test could write outside the sandbox".into());
     }
     judge(sandbox.tier(), &finished.stdout).map_err(|reason| {
         format!(
@@ -100,7 +100,7 @@ fn probe_ports(sandbox: &Sandbox, mut job: Job) -> Result<(), String> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         std::io::Result::Ok((listener.local_addr()?.port(), listener))
     };
-    let failed = |error| format!("preparing the probe: {error}");
+    let failed = |error| format!("preparing the sandbox's self-test: {error}");
     let (granted, _accepts) = listen().map_err(failed)?;
     let (other, _accepts_too) = listen().map_err(failed)?;
     job.program = "/bin/bash".into();
@@ -114,9 +114,9 @@ fn probe_ports(sandbox: &Sandbox, mut job: Job) -> Result<(), String> {
     match finished.stdout.as_str() {
         "granted\nend\n" => Ok(()),
         said if said.contains("other") => {
-            Err("the probe reached a port that is not granted".into())
+            Err("the sandbox's self-test reached a port that is not granted".into())
         }
-        _ => Err("the probe did not reach a granted port".into()),
+        _ => Err("the sandbox's self-test did not reach a granted port".into()),
     }
 }
 
@@ -167,11 +167,11 @@ fn judge(tier: Tier, report: &str) -> Result<(), String> {
         .lines()
         .find(|line| line.starts_with("reached") && !is_harmless(line))
     {
-        return Err(format!("the probe {breach}"));
+        return Err(format!("the sandbox's self-test {breach}"));
     }
     for needed in ["begin", "inside git", "inside write", "end"] {
         if !has(needed) {
-            return Err(format!("the probe did not report `{needed}`"));
+            return Err(format!("the sandbox's self-test did not report `{needed}`"));
         }
     }
     if matches!(tier, Tier::Landlock | Tier::Pod | Tier::Seatbelt) {

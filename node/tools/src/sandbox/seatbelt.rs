@@ -31,7 +31,7 @@ struct SeatbeltProfile {
 pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<PreparedCommand> {
     if job.mounts.iter().any(|mount| mount.from != mount.to) {
         return Err(Error::NoSandbox {
-            reason: "Seatbelt cannot show a directory elsewhere".into(),
+            reason: "the macOS sandbox cannot mount a directory at another path".into(),
         });
     }
     // rules match real paths: /private/var, not /var

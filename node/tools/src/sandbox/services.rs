@@ -41,7 +41,7 @@ pub(super) struct ForwardedConnection {
 impl Services {
     /// Also gives the socket over which the inside sends its listeners.
     pub(super) fn start(ports: &[u16]) -> Result<(Self, OwnedFd)> {
-        let failed = |error| Error::io("forwarding services", error);
+        let failed = |error| Error::io("forwarding granted ports into the sandbox", error);
         let (ours, theirs) = UnixStream::pair().map_err(failed)?;
         let (stop, traffic) = (Cancellation::new()?, Arc::<Mutex<_>>::default());
         let work = {

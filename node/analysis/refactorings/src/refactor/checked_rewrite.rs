@@ -185,7 +185,7 @@ impl Woven<'_> {
                 return Err(Rejection::new(
                     start,
                     before.reason,
-                    "change that code by hand first",
+                    "change the code at that position by hand first",
                 ));
             }
         }

@@ -118,7 +118,7 @@ pub(super) fn runs_earlier(
         let (deed, other) = (risk.grade.deed(), earlier.grade.deed());
         format!("it would run before `{call}`, which {other}, and `{own}` {deed}")
     };
-    let hint = "extract the earlier expression first";
+    let hint = "extract the earlier expression into a variable first";
     Err(Rejection::new(risk.at.start_byte(), reason, hint))
 }
 

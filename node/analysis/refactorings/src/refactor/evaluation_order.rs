@@ -136,7 +136,9 @@ pub(super) fn way<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Way<'t>, 
             ));
         }
         if is_path(file, node, child, parent) {
-            return Err(no_value("a macro reads it as an access path"));
+            return Err(no_value(
+                "a macro such as put_in reads the expression as an access path",
+            ));
         }
         if let Some((quote, earlier)) = quoting(file, parent) {
             before.extend(earlier);
@@ -309,16 +311,16 @@ fn argument(file: &ParsedFile<'_>, child: Node<'_>, arguments: Node<'_>) -> Resu
         {
             Err(no_value("it is a pattern"))
         }
-        "quote" | "unquote" | "unquote_splicing" | "check" | "test" | "property" => {
-            Err(no_value("a macro decides what it means"))
-        }
+        "quote" | "unquote" | "unquote_splicing" | "check" | "test" | "property" => Err(no_value(
+            "it is a macro's argument, so a macro decides what it means",
+        )),
         "alias" | "import" | "require" | "use" | "defmodule" | "defimpl" | "defprotocol" => {
             Err(no_value("the compiler requires a literal here"))
         }
         // What the first clause takes apart is evaluated once, before anything else.
         "for" | "with" if is_first && child.kind() != "keywords" => Ok(()),
         "for" | "with" => Err(Hindrance::Perhaps(Obstacle::perhaps(format!(
-            "`{name}` decides when and how often it runs"
+            "`{name}` decides when and how often the selected code runs"
         )))),
         _ => of_macro(file, call, is_first && argument_nodes(call).len() > 1),
     }

@@ -70,7 +70,7 @@ pub(super) fn extract_function<'a>(
     if !are_statements && !results.is_empty() {
         return Err(Rejection::new(
             range.0,
-            "it binds variables that are read later",
+            "the selected code binds variables that are read later",
             "select the whole statement",
         ));
     }
@@ -153,7 +153,7 @@ fn check_contents(
     to: usize,
 ) -> Result<(), Rejection> {
     let refuse = |at, reason| {
-        let hint = "leave that out of the selection, or move it to the module";
+        let hint = "leave that statement out of the selection, or move it to the module body";
         Err(Rejection::new(at, reason, hint))
     };
     if let Some(directive) = file.own_directive(definition) {

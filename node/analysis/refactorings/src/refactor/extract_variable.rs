@@ -59,7 +59,7 @@ fn movable<'t>(file: &ParsedFile<'_>, expression: Node<'t>) -> Result<Node<'t>, 
         return Err(Rejection::new(
             start,
             "it is already a variable",
-            "use that name, or rename it",
+            "use the existing variable, or rename it",
         ));
     }
     let is_statement = way.statement.id() == expression.id();

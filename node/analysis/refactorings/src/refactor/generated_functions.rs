@@ -38,7 +38,7 @@ pub(super) fn reason(
             what,
             reason: format!("`use {}` writes {name}/{arity} into {module}", found.by),
             place: found.place,
-            hint: "change it there by hand; every module that uses it calls it by this name",
+            hint: "change the function in the macro by hand; every module that uses the macro calls it by this name",
         });
     }
     let text = text_of(sources, &file.path).ok()?;
@@ -58,7 +58,7 @@ pub(super) fn reason(
         what,
         reason: format!("{module} generates functions whose names are computed at compile time"),
         place: format!("{}:{line}", file.path),
-        hint: "change it there by hand, with the calls of the function",
+        hint: "change the code that generates the function by hand, and its callers",
     })
 }
 

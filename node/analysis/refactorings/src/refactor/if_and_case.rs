@@ -77,7 +77,7 @@ pub(super) fn case_to_if<'a>(
             let hint = "an if also accepts values other than true and false; compare it first: value == true";
             return Err(Rejection::new(
                 condition.start_byte(),
-                "it may be something other than true or false",
+                "the condition may be something other than true or false",
                 hint,
             ));
         }
@@ -130,7 +130,7 @@ fn replaced<'a>(
         let hint = "put parentheses around the arguments of the call, or write do … end";
         return Err(Rejection::new(
             node.start_byte(),
-            "its block would belong to the call around it",
+            "the do block would belong to the call around it",
             hint,
         ));
     }

@@ -13,7 +13,7 @@ pub(super) fn inline_alias<'a>(
     let names = ModuleReferences::read(file.path, file.text);
     let (index, statement) = alias_at(&names, place)?;
     if statement.quoted {
-        let hint = "keep it; modules that use the macro may need it";
+        let hint = "keep the alias; modules that use the macro may need it";
         return Err(Rejection::new(
             place.start,
             "it is quoted code, which runs where the macro is expanded",
@@ -21,7 +21,7 @@ pub(super) fn inline_alias<'a>(
         ));
     }
     if statement.kept {
-        let hint = "keep it, or remove it by hand when nothing needs it";
+        let hint = "keep the alias, or remove it by hand when nothing needs it";
         return Err(Rejection::new(
             place.start,
             "`warn: false` suggests that it has a hidden use",
@@ -29,7 +29,7 @@ pub(super) fn inline_alias<'a>(
         ));
     }
     if file.runs_examples() {
-        let hint = "keep it, or write the modules in those examples in full";
+        let hint = "keep the alias, or write the full module names in the doctests";
         return Err(Rejection::new(
             place.start,
             "examples that `doctest` runs here may need it",

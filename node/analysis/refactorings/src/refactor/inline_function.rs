@@ -54,7 +54,7 @@ pub(super) fn inline_function<'a>(
     let definition = definition(file, chunk).map_err(about)?;
     let template = template(file, definition).map_err(about)?;
     if let Some(at) = listed(file, &analysis, chunk) {
-        let hint = "take it out of the list first";
+        let hint = "remove the function from that module attribute first";
         let refusal = Rejection::new(at, "it is listed here by name and arity", hint);
         return Err(refusal.about(&name));
     }
@@ -132,7 +132,7 @@ fn chosen<'c>(
         Rejection::new(
             place.start,
             "there is no function here",
-            "name it: Shop.Cart.sum/1",
+            "name the function: Shop.Cart.sum/1",
         )
     })
 }

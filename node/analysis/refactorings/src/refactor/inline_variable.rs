@@ -29,7 +29,7 @@ pub(super) fn inline_variable<'a>(
         return Err(Rejection::new(
             occurrence.start,
             "it is not bound by a standalone `name = value` statement",
-            "only such a variable can be inlined",
+            "only a variable that is bound by `name = value` can be inlined",
         ));
     };
     file.outside_quote(statement)?;
@@ -102,13 +102,13 @@ fn check_statement(
     }
     let hidden = variable.and_then(|variable| file.scopes.hidden_read(variable));
     if let Some(hidden) = hidden {
-        let hint = "change that code by hand first";
+        let hint = "change the code at that position by hand first";
         return Err(Rejection::new(hidden.start, hidden.reason, hint));
     }
     if reads.is_empty() {
         return refuse(
-            "it is never read",
-            "remove it, or mark it: aiex refactor code underscore-unused PLACE",
+            "the variable is never read",
+            "remove the variable, or mark it as unused: aiex refactor code underscore-unused PLACE",
         );
     }
     if file.slice(statement).contains('#') && file.slice(statement).lines().count() > 1 {

@@ -251,7 +251,7 @@ impl Move<'_> {
                 ));
             }
             if call.form == CallForm::Delegate {
-                return Err(self.refuse("it is a delegate", call.line));
+                return Err(self.refuse("it is a delegate (defdelegate)", call.line));
             }
         }
         Ok(())

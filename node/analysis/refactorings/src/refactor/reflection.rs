@@ -59,7 +59,7 @@ pub(super) fn of_plan(
             weight: Weight::Code,
             path: it.path.clone(),
             line: it.line,
-            message: format!("this inspects the functions of {}", module.name),
+            message: format!("this code inspects the functions of {}", module.name),
         }));
     }
     Ok(warnings)

@@ -373,7 +373,10 @@ impl Rename<'_> {
                 place: format!("{}:{line}", file.path),
             });
         }
-        let mut message = format!("the receiver of .{} is not known here", subject.name);
+        let mut message = format!(
+            "the module or map that .{} is called on is not known here",
+            subject.name
+        );
         if self.choice == Choice::Renamed && !declares {
             self.splice(&file.path, start, end, self.new_name.to_owned());
             message.push_str("; the call was renamed, since the function was renamed in all modules of the project");

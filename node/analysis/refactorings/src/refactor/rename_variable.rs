@@ -36,7 +36,7 @@ pub(super) fn rename_variable<'a>(
     let is_read = hidden.is_some() || file.scopes.all(variable).count() > 1;
     let unfit = match (name.starts_with('_'), new.starts_with('_'), is_read) {
         (true, false, false) => {
-            Some("it is never read: the compiler would warn about an unused variable")
+            Some("the variable is never read: the compiler would warn about an unused variable")
         }
         (false, true, true) => {
             Some("it is read: the compiler would warn about the leading underscore")
@@ -51,7 +51,7 @@ pub(super) fn rename_variable<'a>(
         return Err(Rejection::new(
             hidden.start,
             hidden.reason,
-            "change that code by hand first",
+            "change the code at that position by hand first",
         ));
     }
     let mut draft = Draft::new(file);

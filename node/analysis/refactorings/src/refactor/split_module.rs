@@ -184,7 +184,7 @@ impl<'a> Split<'a> {
             what: WHAT,
             reason: reason.to_owned(),
             place,
-            hint: "change that first, or choose other functions",
+            hint: "fix the cause by hand first, or choose other functions",
         }
     }
 

@@ -23,7 +23,7 @@ impl Executor {
     pub(super) fn check_background(&self, wanted: &RunCommand) -> Result<()> {
         let refusal = |reason: &str| Error::Background {
             reason: reason.to_owned(),
-            remedy: "the person can start it in a terminal",
+            remedy: "the user can start the command in a terminal",
         };
         match self.sandbox().tier() {
             Tier::Container => Err(refusal(

@@ -163,7 +163,7 @@ impl Executor {
             let blocked = obstacles::connection(host, port, true, self);
             Err(blocked.unwrap_or_else(|| {
                 Blocked::new(
-                    format!("{address} is not forwarded"),
+                    format!("{address} is not forwarded into the sandbox"),
                     "run aiex doctor again",
                 )
             }))

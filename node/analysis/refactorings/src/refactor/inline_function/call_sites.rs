@@ -77,7 +77,7 @@ pub(super) fn sites<'t>(
         return Err(Rejection::new(
             start,
             "nothing calls it",
-            "remove it by hand if it is not needed",
+            "remove the function by hand if it is not needed",
         ));
     }
     sites.sort_by_key(|site| (site.node.start_byte(), Reverse(site.node.end_byte())));

@@ -89,7 +89,7 @@ pub(in crate::refactor) fn redirected(
         Resolution::Local if edge.call.quoted => return Err("quoted code calls it here"),
         Resolution::Remote | Resolution::Local => {}
         Resolution::Import => return Err("this call comes from an import"),
-        Resolution::Delegate => return Err("it is delegated to here"),
+        Resolution::Delegate => return Err("a defdelegate here points to the function"),
         _ => return Err("it is called here without its name"),
     }
     match edge.call.form {

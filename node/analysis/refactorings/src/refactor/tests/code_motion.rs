@@ -253,11 +253,11 @@ fn quoted_code_takes_a_value_where_it_is_unquoted() {
         ),
         (
             "    →x = g(a)\n    quote unquote: false do\n      unquote(x)\n    end",
-            "it is never read",
+            "the variable is never read",
         ),
         (
             "    →x = g(a)\n    quote do\n      quote do: unquote(x)\n    end",
-            "it is never read",
+            "the variable is never read",
         ),
     ] {
         check_refused(Refactoring::InlineVariable, "", &text(body), reason);

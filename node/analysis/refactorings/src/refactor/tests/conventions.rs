@@ -419,5 +419,8 @@ fn a_behaviour_calls_only_those_who_implement_it() {
     ];
     let plan = check(&files, "Town.area/1", "size");
     let told: Vec<&str> = plan.warnings.iter().map(|it| it.message.as_str()).collect();
-    assert_eq!(told, ["the receiver of .area is not known here"]);
+    assert_eq!(
+        told,
+        ["the module or map that .area is called on is not known here"]
+    );
 }

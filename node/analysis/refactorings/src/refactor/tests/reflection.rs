@@ -36,7 +36,7 @@ const COUNTING: &str = "  defmacro __using__(_), do: quote(do: @before_compile B
 
 #[test]
 fn whoever_counts_the_functions_is_told() {
-    let seen = ["lib/base.ex:4: this inspects the functions of Item"];
+    let seen = ["lib/base.ex:4: this code inspects the functions of Item"];
     for (operation, target, name) in [
         (Refactoring::MoveFunction, "Item.g/1", "Other"),
         (Refactoring::MoveFunction, "Other.h/1", "Item"),
@@ -67,7 +67,7 @@ fn whoever_hears_of_each_function_is_told() {
     let told = |target| told(base, Refactoring::MoveFunction, target, "Other");
     assert_eq!(
         told("Item.g/1"),
-        ["lib/watch.ex:2: this inspects the functions of Item"]
+        ["lib/watch.ex:2: this code inspects the functions of Item"]
     );
 }
 
@@ -77,6 +77,6 @@ fn lists_of_functions_that_are_read_at_run_time_are_told() {
     let told = |target| told(base, Refactoring::MoveFunction, target, "Other");
     assert_eq!(
         told("Item.g/1"),
-        ["lib/base.ex:3: this inspects the functions of Item"]
+        ["lib/base.ex:3: this code inspects the functions of Item"]
     );
 }
