@@ -251,12 +251,31 @@ mod tests {
     }
 
     #[test]
+    fn components_are_compared_by_their_templates() {
+        let component = |name: &str, tag: &str| {
+            let lines = String::from_iter(
+                (0..8).map(|n| format!("    <{tag} id=\"{n}\">{{@{name}}}</{tag}>\n")),
+            );
+            format!("\n  def {name}(assigns) do\n    ~H\"\"\"\n{lines}    \"\"\"\n  end\n")
+        };
+        let found = grouped(&[
+            component("card", "p"),
+            component("tile", "p"),
+            component("menu", "li"),
+        ]);
+        assert_eq!(found, [["M0.card/1", "M1.tile/1"]]);
+    }
+
+    #[test]
     fn any_text_is_read_to_its_end() {
         let marks = Vec::from_iter("\"'#{}\\~?:é\n/[sS \"\"\"".split_inclusive(|_| true));
         for seed in 0..5_000 {
             let drawn = (0..seed % 24).map(|at| marks[mix(seed, at) as usize % marks.len()]);
             let text = format!("def {}", String::from_iter(drawn));
-            assert!(tokens(&text, "a").len() <= text.len(), "{text}");
+            assert!(
+                tokens(&text, "a").len() <= text.len() * tokens::LINE_TOKENS,
+                "{text}"
+            );
         }
     }
 }

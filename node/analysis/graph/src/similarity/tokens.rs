@@ -2,6 +2,8 @@
 
 use aiex_syntax::chunk::FunctionKind;
 
+/// A line of a template or a heredoc weighs about as much as a line of code.
+pub(super) const LINE_TOKENS: usize = 5;
 /// Words that give code its shape.
 const KEYWORDS: [&str; 24] = [
     "after", "and", "case", "catch", "cond", "do", "else", "end", "false", "fn", "for", "if", "in",
@@ -32,7 +34,13 @@ pub(super) fn tokens(text: &str, own_name: &str) -> Vec<CodeToken> {
             && (matches!(before, b"." | b"@") || rest.starts_with(b"("));
         match token {
             [b'"' | b'\'' | b'~', _, ..] => {
-                found.extend(token.split(|it| *it == b'\n').map(line_of_text));
+                let weight = if token.contains(&b'\n') {
+                    LINE_TOKENS
+                } else {
+                    1
+                };
+                let lines = token.split(|it| *it == b'\n').map(line_of_text);
+                found.extend(lines.flat_map(|it| std::iter::repeat_n(it, weight)));
             }
             _ => found.push(classified(
                 if is_head { b"do" } else { token },
