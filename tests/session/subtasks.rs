@@ -115,7 +115,7 @@ fn it_goes_on_with_its_parent_after_the_death_of_the_program() -> Result<()> {
 #[test]
 fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
     let order = "<think>\nlib/shop/draft.ex\n```elixir\ndefmodule Draft do\nend\n```\n</think>\n\
-        ```elixir\ndef sum(lines), do: max(Enum.reduce(lines, 0, &Price.add/2), 0)\n```\nUse it so:\n```elixir\nsum([])\n```";
+        ```elixir\ndefmodule Shop.Order do\n  def sum(lines), do: max(Enum.reduce(lines, 0, &Price.add/2), 0)\nend\n```\nUse it so:\n```elixir\nsum([])\n```";
     let script = Script::default()
         .with_conversation(
             "Change Shop.Order.sum/1: let it return",
@@ -137,7 +137,7 @@ fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
     )?;
     check_has(
         &world.read("lib/shop/order.ex")?,
-        &["defmodule Shop.Order", "max("],
+        &["alias Shop.Price", "max("],
     )?;
     ensure!(world.read("lib/shop/draft.ex").is_err());
     ask("Who calls Shop.Price.add/2?")?.expect(0)?;

@@ -7,9 +7,8 @@ use aiex_analysis::{Chunk, Target, syntax_errors};
 use aiex_context::ProjectIndex;
 use aiex_session::{Shown, Task};
 
-const VERBS: [&str; 11] = [
+const VERBS: [&str; 10] = [
     "adapt", "adjust", "change", "correct", "extend", "fix", "improve", "make", "mend", "repair",
-    "simplify",
 ];
 /// With one of these, the model may have to read or change more than the function.
 const WIDENING: [&str; 12] = [

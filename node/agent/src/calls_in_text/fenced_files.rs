@@ -217,6 +217,9 @@ impl AnswerFiles<'_> {
             there,
             request,
             may_merge: is_meant,
+            must_merge: !self.has_tools
+                && single_function::excerpt(self.task, self.index)
+                    .is_some_and(|it| it.source == file.path),
         };
         match rewrite.text(file.code.clone()) {
             Err(reason) if is_meant || !self.has_tools => Err(reason),

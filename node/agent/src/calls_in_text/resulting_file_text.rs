@@ -16,6 +16,8 @@ pub(super) struct Rewrite<'a> {
     pub(super) request: &'a str,
     /// Whether some of its definitions may stand for the whole.
     pub(super) may_merge: bool,
+    /// The model saw only a part of the file, so its code cannot replace the whole.
+    pub(super) must_merge: bool,
 }
 
 impl Rewrite<'_> {
@@ -52,7 +54,7 @@ impl Rewrite<'_> {
             !may_go && definitions(&code).all(|(_, kept)| kept != name)
         };
         let reason = match definitions(there).find(is_lost) {
-            Some(("defmodule", _)) if !code.contains("defmodule ") => {
+            _ if self.must_merge => {
                 "needs each function in valid Elixir, with all of its clauses".to_owned()
             }
             Some((keyword, name)) => format!("would lose `{keyword} {name}`"),
@@ -122,6 +124,7 @@ mod tests {
             there: Some(THERE),
             request,
             may_merge,
+            must_merge: false,
         }
         .text(code.to_owned())
     }
@@ -196,6 +199,7 @@ mod tests {
                 there,
                 request: "",
                 may_merge: true,
+                must_merge: false,
             };
             assert_eq!(rewrite.text(code.to_owned()).as_deref(), Ok(code));
         }
