@@ -34,7 +34,7 @@ for (const mode of ["legacy", "auto"]) {
     await check(client, "list_findings", { path: "lib" }, /risky.ex:2/);
     await check(client, "budget", {}, /money\/month\/all/);
     await check(client, "explain_code", { target: "Nowhere" }, /Nowhere/, true);
-    await check(client, "explain_code", { target: 7 }, /must be given/, true);
+    await check(client, "explain_code", { target: 7 }, /must be a string/, true);
     await assert.rejects(client.callTool({ name: "write_file", arguments: { path: "a", content: "" } }), /no tool/);
     await client.close();
   }

@@ -86,7 +86,7 @@ fn what_no_provider_can_carry_is_refused_by_name() {
             r#"{"model":"m","input":[[1]]}"#,
             "input: cannot be translated",
         ),
-        (r#"{"model":"m","input":{}}"#, "input: neither"),
+        (r#"{"model":"m","input":{}}"#, "input: must be"),
         (
             r#"{"model":"m","input":"x","encoding_format":"int8"}"#,
             "encoding_format: neither",

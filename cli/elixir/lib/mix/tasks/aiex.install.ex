@@ -44,7 +44,7 @@ defmodule Mix.Tasks.Aiex.Install do
     root = umbrella_root(Path.dirname(File.cwd!()))
 
     if root do
-      Mix.raise("this is an application of the umbrella #{root}\nhint: run this task in the umbrella's root",
+      Mix.raise("this is an application of the umbrella #{root}\nhint: run it there",
         exit_status: 2
       )
     end

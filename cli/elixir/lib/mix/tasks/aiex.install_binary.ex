@@ -33,7 +33,7 @@ defmodule Mix.Tasks.Aiex.InstallBinary do
     sums = Keyword.get_values(options, :sha256)
 
     if length(sums) > length(sources) do
-      Mix.raise("more --sha256 checksums were given than files or URLs to install", exit_status: 2)
+      Mix.raise("there are more checksums than sources", exit_status: 2)
     end
 
     sources
