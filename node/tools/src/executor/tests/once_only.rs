@@ -253,7 +253,7 @@ fn a_large_change_is_a_small_call() {
         json!({"files": [{"path": "b", "places": [{"steps": [9999], "length": 1, "text": ""}]}]}),
     );
     assert!(
-        outcome.output.contains("are not those of `b`"),
+        outcome.output.contains("do not match the text of `b`"),
         "{}",
         outcome.output
     );
