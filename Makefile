@@ -28,7 +28,7 @@ REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-workers test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
-.PHONY: install shipped check-platforms console-pictures console-assets test-keycloak
+.PHONY: install shipped check-platforms console-pictures console-assets test-keycloak coverage
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -68,7 +68,7 @@ test: ## everything CI runs
 	@tests/setup test
 	@tests/source_times before $(CARGO_TARGET_DIR)
 	@$(MAKE) --no-print-directory check
-	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
+	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/coverage/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
 		tests/{rocksdb,prebuilt_rocksdb,actionlint,gitea,platforms} node/tools/src/executor/commands/*.sh \
 		tests/console/with_clock tests/keycloak/setup node/console/assets/renew
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
@@ -76,7 +76,7 @@ test: ## everything CI runs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
-		tests/supply_chain/advisories tests/source_times tests/keycloak
+		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
 	mix format --check-formatted packaging/*.exs tests/bench/src/radar/*.exs node/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
@@ -84,6 +84,10 @@ test: ## everything CI runs
 	cargo build --workspace --all-targets --locked
 	@tests/source_times after $(CARGO_TARGET_DIR)
 	@tests/suite
+
+coverage: ## which lines of the Rust and Elixir code the tests run; fails below a floor
+	@tests/setup test
+	@tests/coverage/run
 
 advisories: ## known flaws of the crates in use; needs GitHub, or DATABASE=DIR, a clone of RustSec's
 	@tests/setup advisories

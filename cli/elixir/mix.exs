@@ -14,6 +14,7 @@ defmodule Aiex.MixProject do
           "with Aiex, a self-hosted coding assistant.",
       package: package(),
       docs: docs(),
+      test_coverage: [summary: [threshold: 55]],
       deps: deps(Mix.env())
     ]
   end
