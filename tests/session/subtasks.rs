@@ -143,7 +143,7 @@ fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
     ask("Who calls Shop.Price.add/2?")?.expect(0)?;
     check_has(
         &world.requests()[1].to_string(),
-        &["is called by:", "- Shop.Order.sum/1 (lib/shop/order.ex:"],
+        &["# Shop.Price.add/2", "Shop.Order.sum/1"],
     )?;
     let half = ask("Rename Shop.Order.sum/1 to all, and make it faster")?;
     half.expect(1)?;

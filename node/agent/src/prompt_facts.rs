@@ -3,9 +3,9 @@
 
 use crate::offline_engine::{EngineRefusal, IndexedSources, module_of, resolve};
 use crate::prompt_context::item;
-use crate::single_function;
+use crate::single_function::functions_in;
 use aiex_analysis::module_gen::{self, ModuleKind, ModuleRequest, ProjectConventions};
-use aiex_analysis::{ChunkKind, Target, explain, read_mix_file, render_markdown};
+use aiex_analysis::{Target, explain, read_mix_file, render_markdown};
 use aiex_context::{ProjectIndex, Tokenizer};
 use aiex_session::{Shown, Task};
 
@@ -15,8 +15,6 @@ const EXAMPLE_SHARE: u32 = 3;
 /// Modules that are shown as examples, and how many are looked at to find some that fit.
 const EXAMPLES: usize = 2;
 const EXAMPLES_TRIED_MAX: usize = 12;
-/// Functions of a question whose callers are listed.
-const FUNCTIONS_MAX: usize = 8;
 /// Stands where facts were left out.
 const LEFT_OUT: &str = "(More is known; it is left out to save room. Read the files.)";
 
@@ -78,8 +76,7 @@ fn explained(index: &ProjectIndex, target: &Target) -> String {
     facts.trim_end().to_owned()
 }
 
-/// Who calls what is in no single file: a question about it gets the callers of the functions that it names, or else the
-/// facts of the module that it means.
+/// Who calls what is in no single file: a question about it gets the facts of the function or module that it means.
 fn related(index: &ProjectIndex, question: &str) -> String {
     const WORDS: [&str; 7] = [
         "affect", "break", "call", "depend", "impact", "uses", "used",
@@ -94,10 +91,8 @@ fn related(index: &ProjectIndex, question: &str) -> String {
     if !asks {
         return String::new();
     }
-    let functions = single_function::functions_in(question).filter_map(|it| callers(index, it));
-    let functions = Vec::from_iter(functions.take(FUNCTIONS_MAX));
-    if !functions.is_empty() {
-        return index.closed().noted(functions.join("\n"));
+    if let Some(function) = functions_in(question).find_map(|it| resolve(index, it).ok()) {
+        return explained(index, &function);
     }
     let is_module = |word: &&str| word.starts_with(|first: char| first.is_ascii_uppercase());
     let mut named = words().filter(is_module).filter_map(|word| {
@@ -117,37 +112,6 @@ fn related(index: &ProjectIndex, question: &str) -> String {
     module.map_or_else(String::new, |name| {
         explained(index, &Target::Module { name })
     })
-}
-
-/// `None` without known callers: the module's facts then tell more.
-fn callers(index: &ProjectIndex, function: &str) -> Option<String> {
-    let graph = index.graph();
-    let Target::Function {
-        module,
-        name,
-        arity,
-    } = graph.resolve(function).ok()?
-    else {
-        return None;
-    };
-    let lines = graph
-        .callers(&module, &name, arity)
-        .into_iter()
-        .map(|edge| {
-            let (path, line) = (edge.path, edge.call.line);
-            match graph
-                .chunk_at(path, line)
-                .filter(|it| matches!(it.kind, ChunkKind::Function { .. }))
-            {
-                Some(by) => format!(
-                    "\n- {}.{}/{} ({path}:{line})",
-                    by.module, by.name, by.arity.1
-                ),
-                None => format!("\n- {path}:{line}"),
-            }
-        });
-    let lines = String::from_iter(lines);
-    (!lines.is_empty()).then(|| format!("{module}.{name}/{arity} is called by:{lines}"))
 }
 
 fn is_prose(index: &ProjectIndex, target: &str) -> bool {

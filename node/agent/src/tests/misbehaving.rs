@@ -465,3 +465,10 @@ async fn without_tools_a_repair_of_another_file_does_not_hide_a_failure() {
     assert_eq!(story.run, ["write_file", "write_file", "verify"]);
     assert_eq!((story.end, story.asked), (TurnEnd::Completed, 2));
 }
+
+#[tokio::test(start_paused = true)]
+async fn without_tools_the_named_function_needs_no_path() {
+    let answer = "```elixir\ndef total(items) do\n  abs(Enum.sum(items))\nend\n```";
+    let story = ask_without_tools("Make Cart.total/1 positive.", &[answer]).await;
+    assert_eq!(story.run, ["write_file"]);
+}

@@ -56,8 +56,13 @@ pub fn read_mix_file(text: &str) -> MixFile {
             mix.application = value("app")
                 .filter(|it| it.kind_id() == kinds().atom)
                 .map(|it| (atom_name(it, text), line(it)));
-            mix.apps_path = value("apps_path").and_then(|it| string_value(it, text));
-            mix.build_path = value("build_path").and_then(|it| string_value(it, text));
+            // these may also be in a list that `project` only joins to its own
+            let path = |key: &str| {
+                let found = value(key).or_else(|| option(root, key, text))?;
+                string_value(written(root, found, text), text)
+            };
+            mix.apps_path = path("apps_path");
+            mix.build_path = path("build_path");
             mix.elixir = value("elixir").and_then(|it| string_value(it, text));
         } else if node.kind_id() == kinds().tuple {
             mix.path_dependencies

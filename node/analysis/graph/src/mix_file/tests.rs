@@ -145,3 +145,12 @@ fn preferred_environments_are_found_wherever_their_list_is() {
         assert_eq!(found, ["precommit=test", "test.ci=ci"], "{code}");
     }
 }
+
+#[test]
+fn paths_are_found_in_a_list_that_is_joined_to_the_project() {
+    let mix = read_mix_file(
+        "defmodule A do\n  def project, do: [version: \"1\"] ++ paths()\n  defp paths, do: [apps_path: \"apps\", build_path: \"out\"]\nend",
+    );
+    assert_eq!(mix.apps_path.as_deref(), Some("apps"));
+    assert_eq!(mix.build_path.as_deref(), Some("out"));
+}
