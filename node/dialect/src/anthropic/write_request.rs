@@ -173,10 +173,7 @@ fn put_block(role: Role, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Resu
         _ => false,
     };
     if misplaced {
-        return Err(Error::invalid(
-            piece.path(),
-            "wrong content for the message's role",
-        ));
+        return Err(Error::invalid(piece.path(), "not valid for message role"));
     }
     out.open();
     match piece.block {

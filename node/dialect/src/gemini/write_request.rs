@@ -146,10 +146,7 @@ fn put_part(
         }
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
         _ => {
-            return Err(Error::invalid(
-                piece.path(),
-                "wrong content for the message's role",
-            ));
+            return Err(Error::invalid(piece.path(), "not valid for message role"));
         }
     }
     Ok(())

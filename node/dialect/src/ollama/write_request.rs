@@ -162,10 +162,7 @@ fn put_said<'a>(
             }
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
             Block::ToolResult { .. } => {
-                return Err(Error::invalid(
-                    piece.path(),
-                    "wrong content for the message's role",
-                ));
+                return Err(Error::invalid(piece.path(), "not valid for message role"));
             }
             Block::Thinking { .. }
             | Block::RedactedThinking { .. }

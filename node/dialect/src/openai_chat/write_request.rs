@@ -206,10 +206,7 @@ fn put_part(role: &str, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Resul
         }
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
         _ => {
-            return Err(Error::invalid(
-                piece.path(),
-                "wrong content for the message's role",
-            ));
+            return Err(Error::invalid(piece.path(), "not valid for message role"));
         }
     }
     Ok(())
@@ -272,10 +269,7 @@ fn put_assistant(turn: &Turn<'_>, quirks: Quirks, out: &mut JsonText) -> Result<
             Block::RedactedThinking { data } => sealed.add_sealed(data),
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
             _ => {
-                return Err(Error::invalid(
-                    piece.path(),
-                    "wrong content for the message's role",
-                ));
+                return Err(Error::invalid(piece.path(), "not valid for message role"));
             }
         }
     }

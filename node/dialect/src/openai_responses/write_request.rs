@@ -204,10 +204,7 @@ fn put_part(block: &Block, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Re
         Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
         Block::CachePoint { .. } => {}
         _ => {
-            return Err(Error::invalid(
-                piece.path(),
-                "wrong content for the message's role",
-            ));
+            return Err(Error::invalid(piece.path(), "not valid for message role"));
         }
     }
     Ok(())
@@ -247,10 +244,7 @@ fn put_assistant(turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
             }
             Block::Other { dialect, .. } => return Err(Error::peculiar(piece.path(), *dialect)),
             _ => {
-                return Err(Error::invalid(
-                    piece.path(),
-                    "wrong content for the message's role",
-                ));
+                return Err(Error::invalid(piece.path(), "not valid for message role"));
             }
         }
     }
