@@ -5,7 +5,7 @@ use crate::offline_engine::{EngineRefusal, IndexedSources, module_of, resolve};
 use crate::prompt_context::item;
 use crate::single_function::functions_in;
 use aiex_analysis::module_gen::{self, ModuleKind, ModuleRequest, ProjectConventions};
-use aiex_analysis::{Target, explain, read_mix_file, render_markdown};
+use aiex_analysis::{ChunkKind, Target, explain, read_mix_file, render_markdown};
 use aiex_context::{ProjectIndex, Tokenizer};
 use aiex_session::{Shown, Task};
 
@@ -92,7 +92,8 @@ fn related(index: &ProjectIndex, question: &str) -> String {
         return String::new();
     }
     if let Some(function) = functions_in(question).find_map(|it| resolve(index, it).ok()) {
-        return explained(index, &function);
+        let facts = explained(index, &function);
+        return facts + &callers(index, &function).unwrap_or_default();
     }
     let is_module = |word: &&str| word.starts_with(|first: char| first.is_ascii_uppercase());
     let mut named = words().filter(is_module).filter_map(|word| {
@@ -112,6 +113,34 @@ fn related(index: &ProjectIndex, question: &str) -> String {
     module.map_or_else(String::new, |name| {
         explained(index, &Target::Module { name })
     })
+}
+
+/// The calling functions; an explanation names only their modules.
+fn callers(index: &ProjectIndex, function: &Target) -> Option<String> {
+    let graph = index.graph();
+    let Target::Function {
+        module,
+        name,
+        arity,
+    } = function
+    else {
+        return None;
+    };
+    let lines = graph.callers(module, name, *arity).into_iter().map(|edge| {
+        let (path, line) = (edge.path, edge.call.line);
+        match graph
+            .chunk_at(path, line)
+            .filter(|it| matches!(it.kind, ChunkKind::Function { .. }))
+        {
+            Some(by) => format!(
+                "\n- {}.{}/{} ({path}:{line})",
+                by.module, by.name, by.arity.1
+            ),
+            None => format!("\n- {path}:{line}"),
+        }
+    });
+    let lines = String::from_iter(lines);
+    (!lines.is_empty()).then(|| format!("\n\n{module}.{name}/{arity} is called by:{lines}"))
 }
 
 fn is_prose(index: &ProjectIndex, target: &str) -> bool {
