@@ -47,7 +47,13 @@ fn tests(report: &TestReport) -> String {
     )];
     lines.extend(failed.iter().take(TESTS_SHOWN).map(|test| {
         let message = test.message.as_deref().unwrap_or_default().trim();
-        let message = message.lines().next().unwrap_or_default();
+        // ExUnit begins with the test's name and its place
+        let mut lines = message.lines().map(str::trim);
+        let first = lines.next().unwrap_or_default();
+        let message = lines
+            .nth(1)
+            .filter(|_| first.contains(&test.name))
+            .unwrap_or(first);
         format!("{}: {message}", test.name)
     }));
     let more = failed.len().saturating_sub(TESTS_SHOWN);
