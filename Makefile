@@ -79,7 +79,7 @@ test: ## everything CI runs
 		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
-	mix format --check-formatted packaging/*.exs tests/bench/src/radar/*.exs node/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
+	mix format --check-formatted packaging/*.exs node/agent/src/boundary_check/*.exs tests/bench/src/radar/*.exs node/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
 		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/mix/stored/*.ex
 	cargo build --workspace --all-targets --locked
 	@tests/source_times after $(CARGO_TARGET_DIR)

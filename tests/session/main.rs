@@ -5,6 +5,7 @@ mod background_commands;
 mod bad_input;
 mod bad_node;
 mod bad_tool_calls;
+mod boundary_check;
 mod changing_files;
 mod chat;
 mod code_tools;

@@ -7,7 +7,7 @@ mod lenient_json;
 mod plain_transcript;
 mod resulting_file_text;
 
-pub(crate) use fenced_files::{AnswerFiles, ChangedFiles};
+pub(crate) use fenced_files::{AnswerFiles, ChangedFiles, WholeFile};
 pub(crate) use plain_transcript::as_written;
 
 use aiex_session::ContentBlock;

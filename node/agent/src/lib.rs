@@ -6,6 +6,7 @@
 mod agent;
 mod answer_checks;
 mod attachment;
+mod boundary_check;
 mod calls_in_text;
 mod check_against_project;
 mod client_frames;

@@ -3,6 +3,7 @@
 //! Deterministic in the session's state and the workspace: a repeated call sends the same bytes.
 
 use crate::agent::Dependencies;
+use crate::boundary_check::without_copies;
 use crate::calls_in_text::as_written;
 use crate::config::Tools;
 use crate::learned_token_ratios::TokenRatio;
@@ -106,7 +107,7 @@ impl PromptInput {
             task,
             workspace_id: turn.workspace_id.clone(),
             earlier: Arc::clone(earlier),
-            messages: conversation.messages,
+            messages: without_copies(conversation.messages),
             turn_begins: conversation.turn_begins.unwrap_or_default(),
             project: state.project.clone(),
             payer: state.access.driver(&state.owner).to_owned(),

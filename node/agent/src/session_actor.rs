@@ -42,7 +42,7 @@ pub use notes::{Note, NoteAdded};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-pub(crate) use steps::told;
+pub(crate) use steps::{not_run, told};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;

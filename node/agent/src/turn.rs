@@ -4,6 +4,7 @@
 //! same question; the answer is the same, so the work goes on where it stood (ADR 0003).
 
 use crate::answer_checks::ends_with_verdict;
+use crate::boundary_check;
 use crate::config::Config;
 use crate::confirmation;
 use crate::invalid_or_repeated_calls::{self, RequestedCall};
@@ -110,6 +111,9 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
     }
     if !unanswered.is_empty() {
         return step_of_calls(state, turn, unanswered);
+    }
+    if let Some(call) = boundary_check::wanted(state, turn, session) {
+        return Step::IntendTools(vec![call]);
     }
     let answered = state
         .turn_messages()

@@ -18,14 +18,14 @@ pub(super) const CLOSES: &str = "</file>";
 
 /// A file as the writing tools take it.
 #[derive(Serialize, Deserialize)]
-pub(super) struct WholeFile {
-    pub(super) path: String,
-    pub(super) content: String,
+pub(crate) struct WholeFile {
+    pub(crate) path: String,
+    pub(crate) content: String,
 }
 
 impl WholeFile {
     /// The files of a call that writes nothing but whole ones.
-    pub(super) fn of_call(name: &str, arguments: &str) -> Option<Vec<Self>> {
+    pub(crate) fn of_call(name: &str, arguments: &str) -> Option<Vec<Self>> {
         #[derive(Deserialize)]
         struct Several {
             files: Vec<WholeFile>,

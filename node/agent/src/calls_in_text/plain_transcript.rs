@@ -3,8 +3,9 @@
 
 use super::fenced_files::{CLOSES, OPENS, WholeFile};
 use crate::answer_checks::CHECK;
+use crate::boundary_check::QUESTION;
 use aiex_session::{ContentBlock, Message, Role};
-use aiex_tool_calls::{Refactor, RunSubtask};
+use aiex_tool_calls::{Refactor, RunSubtask, RunTests};
 
 /// The first line of a verdict. What stands above it repeats the file.
 const VERDICT: &str = "\nparse ";
@@ -39,11 +40,11 @@ fn write_out(content: &mut Vec<ContentBlock>) -> Vec<(String, String)> {
         else {
             return true;
         };
-        if name.starts_with(CHECK) {
+        if name.starts_with(CHECK) || name == QUESTION {
             begins.push((id.clone(), String::new()));
             return false;
         }
-        if [Refactor::NAME, RunSubtask::NAME].contains(&name.as_str()) {
+        if [Refactor::NAME, RunSubtask::NAME, RunTests::NAME].contains(&name.as_str()) {
             texts.push("(Aiex tries this by itself.)".to_owned());
             begins.push((id.clone(), String::new()));
             return false;

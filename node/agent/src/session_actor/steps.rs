@@ -205,7 +205,7 @@ pub(crate) fn told(call_id: String, text: String) -> Command {
     not_run(call_id, "failed", text)
 }
 
-pub(super) fn not_run(call_id: String, status: &str, text: String) -> Command {
+pub(crate) fn not_run(call_id: String, status: &str, text: String) -> Command {
     Command::FinishToolCall {
         call_id,
         outcome: ToolCallOutcome {
