@@ -130,7 +130,7 @@ fn keep_key(
             "this node's configured master key was replaced; configure the new one, which new nodes and backups need"
         ),
         Some(_) if is_taken => anyhow::bail!(
-            "the data directory contains a cluster with another master key; name an empty one with --data-dir"
+            "the data directory contains a cluster with another master key; use that key, or give --data-dir an empty directory"
         ),
         _ => place.install(&key)?,
     }

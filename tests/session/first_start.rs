@@ -93,7 +93,7 @@ fn a_restore_over_a_cluster_changes_nothing() -> Result<()> {
         anyhow::Ok(command)
     };
     let ran = run_to_end(&mut restoring(&other_key)?)?;
-    let says = "the data directory contains a cluster with another master key; name an empty one with --data-dir";
+    let says = "the data directory contains a cluster with another master key; use that key, or give --data-dir an empty directory";
     check("another key", &ran, 1, says)?;
     // With the key of this cluster it is the command line that once restored it, and starts it again.
     let log = world.home.path().join("again.log");

@@ -174,7 +174,7 @@ fn splice_all(text: &str, mut splices: Vec<Splice>) -> Result<String, Error> {
                     "two edits overlap at line {}",
                     Source::new(text).line_number(splice.range.start)
                 ),
-                "join edits that touch the same lines; each is placed in the text as it was before the call",
+                "combine them into one edit; all edits of a call apply to the original text",
             ));
         }
         content.push_str(&text[done..splice.range.start]);

@@ -177,9 +177,7 @@ impl Error {
             Self::NoRepository => "continue without Git, or run `git init` in a terminal",
             Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
             Self::Git { .. } => "check the revision and the path; `status` shows the branch",
-            Self::Analysis { .. } => {
-                "check the arguments, find the target with search_text, or do it with the other tools"
-            }
+            Self::Analysis { .. } => "if you meant other code, find its name with search_text",
             Self::NoSuchModule { .. } => {
                 "use query_code for the project's own modules; search_text with the path `deps` finds generated ones"
             }

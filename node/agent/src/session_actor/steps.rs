@@ -66,6 +66,16 @@ impl SessionActor {
     /// A step the aggregate or a limit refuses would be refused for ever: it ends the turn, never the session.
     pub(super) async fn end_impossible(&mut self, error: Error) -> Result<(), Error> {
         let (code, message, hint) = match error {
+            // the session's own hints are for the code that records a turn
+            Error::Rejected {
+                code: code @ ErrorCode::Conflict,
+                message,
+                ..
+            } => (
+                code,
+                format!("the node could not record this step of the turn: {message}"),
+                "ask again; if it fails again, report it as a bug".to_owned(),
+            ),
             Error::Rejected {
                 code,
                 message,

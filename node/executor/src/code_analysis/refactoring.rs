@@ -24,7 +24,10 @@ pub(super) fn planned(
     let refused = |error: refactor::Error| format!("{error}; {}", error.hint());
     let mut plan = refactor::plan(graph, sources, &request).map_err(refused)?;
     if plan.edits.is_empty() {
-        return Err(format!("there is nothing to change to {}", plan.title));
+        return Err(format!(
+            "no edit is needed to {}: the code already has that form",
+            plan.title
+        ));
     }
     plan.warnings.sort();
     let mut files = Vec::new();

@@ -202,8 +202,13 @@ impl SessionStore {
         let (fork, mut first) = (keys.session(), range.first);
         let count = COPIED_AT_ONCE.min(range.last + 1 - first) as usize;
         let events = self.read_bounded(fork, first - 1, count).await?;
-        let damaged =
-            |reason: &dyn ToString| Error::damaged(fork, "a shared event", reason.to_string());
+        let damaged = |reason: &dyn ToString| {
+            Error::damaged(
+                fork,
+                "the history inherited from the parent",
+                reason.to_string(),
+            )
+        };
         let events = events.filter(|events| !events.is_empty());
         let events = events.ok_or_else(|| damaged(&"it is missing"))?;
         for append in appends_of(fork, events, "copy").map_err(|it| damaged(&it))? {

@@ -156,7 +156,7 @@ impl Move<'_> {
             what: WHAT,
             reason: reason.to_owned(),
             place,
-            hint: "change that first; a function can be moved only if everything it uses is public",
+            hint: "nothing was changed; choose another function or destination, or move it by hand",
         }
     }
 
@@ -166,7 +166,7 @@ impl Move<'_> {
 
     fn check(&self) -> Result<(), Error> {
         if self.from.0.name == self.to.0.name {
-            return Err(self.refuse("it is there already", 0));
+            return Err(self.refuse("it is already in that module", 0));
         }
         if self.to.1.path.ends_with(".exs") && self.to.1.path != self.from.1.path {
             return Err(self.refuse("other files cannot call what a script or a test defines", 0));

@@ -270,7 +270,7 @@ fn opened_by_path(
                 weight: Weight::Chance,
                 path: file.path.clone(),
                 line: text[..at].matches('\n').count() as u32 + 1,
-                message: format!("{path} is not renamed, because this code may open it by name"),
+                message: format!("this line may open the file {path}, so that file keeps its name"),
             }));
         }
     }
