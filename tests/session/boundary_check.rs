@@ -29,7 +29,7 @@ fn an_operator_changes_only_where_the_example_and_the_old_code_agree() -> Result
             "```elixir\ndef plus(a, b), do: if(a {operator} 9999, do: \"#{{a}}\\n\", else: a + b)\n```"
         );
         script = script.with_conversation(
-            &format!("Case {case}"),
+            format!("Case {case}"),
             [Step::text(&code), Step::text(*example)],
         );
     }
