@@ -8,6 +8,7 @@ use crate::config::Config;
 use crate::session_actor::not_run;
 use crate::single_function;
 use crate::turn::call_id;
+use aiex_analysis::measurement::{SANDBOXES, application};
 use aiex_analysis::mutation::{Mutant, mutants};
 use aiex_analysis::{Chunk, ChunkKind, FunctionKind, analyze_file, parse, syntax_errors};
 use aiex_context::ProjectIndex;
@@ -103,7 +104,7 @@ impl Boundary {
                     && it.contains(self.function())
                     && syntax_errors(it).is_empty()
             })?;
-        let (project, _) = self.other.path.split_once("lib/")?;
+        let project = application(&self.other.path);
         let source = &self.other.path[project.len()..];
         let given = [
             &*self.other.module,
@@ -114,7 +115,7 @@ impl Boundary {
         ];
         Some(json!({
             "path": format!("{project}test/aiex_boundary_test.exs"),
-            "content": format!("given = {{{}}}\n{TRIAL}", given.map(literal).join(", ")),
+            "content": format!("given = {{{}}}\n{SANDBOXES}{TRIAL}", given.map(literal).join(", ")),
         }))
     }
 }
@@ -202,7 +203,7 @@ pub(crate) fn wanted(state: &State, turn: &Turn, session: SessionId) -> Option<T
 
 fn is_off_by_one(run: &FinishedToolCall) -> bool {
     let report = run.output.text().map(serde_json::from_str::<TestReport>);
-    matches!(report, Some(Ok(report)) if report.passed() && report.printed.contains(OFF_BY_ONE))
+    matches!(report, Some(Ok(report)) if report.printed.contains(OFF_BY_ONE))
 }
 
 fn intent(

@@ -1,5 +1,5 @@
 # Runs one example against the old module, the new one, and the new one with the other operator.
-# `given` is bound in a line above this text.
+# `given` and `Aiex.Sandboxes` are defined above this text.
 defmodule AiexBoundaryTest do
   use ExUnit.Case
 
@@ -8,14 +8,20 @@ defmodule AiexBoundaryTest do
   test "the model's example" do
     {module, path, example, new, corrected} = @given
     code = "import ExUnit.Assertions\nimport #{module}\nalias #{module}\n#{example}"
+    Aiex.Sandboxes.close()
     Code.put_compiler_option(:ignore_module_conflict, true)
 
     case Enum.map(["", new, corrected], &outcome(&1, path, code)) do
       [_, :passed, _] -> :ok
-      [:passed, :failed, :passed] -> IO.puts("aiex: off by one")
+      [:passed, :failed, :passed] -> off_by_one(example)
       [_, :failed, _] -> flunk("`#{example}` fails with the new code; one of them is wrong")
       [_, :raised, _] -> flunk("`#{example}` could not be run, so the boundary is unchecked")
     end
+  end
+
+  defp off_by_one(example) do
+    IO.puts("aiex: off by one")
+    flunk("`#{example}` shows an off-by-one error; Aiex corrects the comparison")
   end
 
   defp outcome(source, path, code) do
@@ -25,5 +31,7 @@ defmodule AiexBoundaryTest do
   rescue
     ExUnit.AssertionError -> :failed
     _ -> :raised
+  catch
+    _, _ -> :raised
   end
 end

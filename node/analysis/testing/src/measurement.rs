@@ -20,6 +20,8 @@ use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// The source of `Aiex.Sandboxes`, which keeps generated calls from writing to a database.
+pub const SANDBOXES: &str = include_str!("measurement/sandboxes.exs");
 /// Most mutants of one run; the time limit of a run is reached before on all but small modules.
 pub const MUTANTS_MAX: usize = 400;
 /// Most test files of one module that are run.
