@@ -258,7 +258,7 @@ fn read_bytes(file: &Path) -> Result<Option<Vec<u8>>, Error> {
         Ok(metadata) if metadata.len() > FILE_BYTES_MAX => {
             return Err(Error::usage(
                 format!("{} is larger than {FILE_BYTES_MAX} bytes", file.display()),
-                "a configuration file is short; check the path",
+                "check that the path points to the right file",
             ));
         }
         Ok(_) => {}

@@ -65,7 +65,10 @@ impl From<Status> for Error {
             .and_then(|value| value.to_bytes().ok())
             .map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let message = if status.message().is_empty() {
-            format!("the cluster answered {:?} without a message", status.code())
+            format!(
+                "the request failed with status {:?}; the cluster gave no reason",
+                status.code()
+            )
         } else {
             status.message().to_owned()
         };

@@ -328,7 +328,7 @@ impl SessionStream {
                 ));
             }
             self.fall(format!(
-                "event {} came after event {}",
+                "session events arrived out of order: {} after {}",
                 event.seq, self.open.last_seq
             ));
             return Ok(());

@@ -215,7 +215,7 @@ impl<'a> Runner<'a> {
             let text = bytes.and_then(|it| {
                 is_text(&it)
                     .then_some(it)
-                    .ok_or_else(|| "it is not text".to_owned())
+                    .ok_or_else(|| "not a text file".to_owned())
             });
             browser.set_preview(text.map(|it| String::from_utf8_lossy(&it).into_owned()));
         }

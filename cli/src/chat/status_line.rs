@@ -140,7 +140,7 @@ impl Chat {
             (Some(_), Some(_)) if self.facts.drives() => {
                 "no machine runs the tools · /resume session".to_owned()
             }
-            (Some(_), Some(presence)) => format!("the tools wait for {}", presence.driver),
+            (Some(_), Some(presence)) => format!("waiting for {} to run tools", presence.driver),
             (Some(since), None) => {
                 let doing = Some(self.conversation.activity.as_str())
                     .filter(|it| !it.is_empty())

@@ -133,7 +133,7 @@ impl Chat {
         {
             return Err(Error::usage(
                 "this chat has no session yet",
-                "ask something, or open one: /resume",
+                "ask a question, or open a session: /resume",
             ));
         }
         if let Command::Show(ShowWhat::Context(context)) = &mut cli.command {

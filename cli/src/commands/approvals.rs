@@ -124,7 +124,7 @@ pub(super) fn request(
     if calls.is_empty() {
         return Err(Error::refused(
             ErrorCode::NotFound,
-            "the session has no call waiting for your approval",
+            "the session has no tool call waiting for your approval",
             "see: aiex list approvals",
         ));
     }
@@ -138,7 +138,9 @@ pub(super) fn request(
             .as_ref()
             .map(|it| format!("\nor in a browser: {}", printable(it)))
             .unwrap_or_default();
-        format!("they will see it in their chat, or with: aiex list approvals{link}")
+        format!(
+            "the approver will see the request in their chat, or with: aiex list approvals{link}"
+        )
     })?;
     Ok(Exit::Done)
 }

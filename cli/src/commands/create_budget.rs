@@ -18,7 +18,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
     if !set.name.is_empty() {
         budget.name.clone_from(&set.name);
     } else if args.subject.user.is_some() && args.subject.model.is_some() {
-        output.warn("this budget binds nothing until the nodes are upgraded");
+        output.warn("this budget is not enforced until the nodes are upgraded");
     }
     let mut document = json_replies::derived(&budget);
     if args.measure == "money" {

@@ -137,7 +137,7 @@ fn refuse_where_limited(site: &TargetDirectory) -> Result<(), Error> {
         denied_tools: settings.deny_tools,
     };
     limits.refusal(TOOL).map_or(Ok(()), |reason| {
-        let hint = "this is set in the umbrella's .aiex.toml";
+        let hint = "check read_only and deny_tools in the umbrella's .aiex.toml";
         Err(Error::refused(ErrorCode::PermissionDenied, reason, hint))
     })
 }

@@ -32,7 +32,9 @@ pub(super) fn run(invocation: &Invocation, args: DecommissionNode) -> Result<Exi
     let document = json!({"node_id": id, "state": state});
     invocation.output.either(&document, |_| match wait {
         true => format!("{id} has left the cluster; its process can be stopped"),
-        false => format!("{id} is leaving; stop it when its state is gone in: aiex show node {id}"),
+        false => format!(
+            "{id} is leaving the cluster; stop it once 'aiex show node {id}' shows the state 'gone'"
+        ),
     })?;
     Ok(Exit::Done)
 }

@@ -250,7 +250,7 @@ fn git_check(invocation: &Invocation) -> Check {
             "git",
             State::Warn,
             "git was not found",
-            "aiex works without it; undo does not need it",
+            "Git is optional: aiex, including undo, works without it",
         ),
     }
 }

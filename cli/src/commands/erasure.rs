@@ -42,7 +42,7 @@ pub(super) fn erase(
     };
     if forks.as_ref().is_some_and(|forks| !forks.is_empty()) {
         invocation.output.note(
-            "events shared with its forks are copied to them first; if that is interrupted, run the erasure again",
+            "forks of this session first get their own copy of the shared history; if that is interrupted, run this command again",
         );
     }
     invocation.call(async |client| Ok(client.erase_session(request).await?))?;

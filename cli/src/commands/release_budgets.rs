@@ -14,7 +14,7 @@ pub(super) fn run(invocation: &Invocation, node: String) -> Result<Exit, Error> 
     let document = json!({"released": node});
     let output = &invocation.output;
     output.either(&document, |_| {
-        format!("released the budgets that {node} held")
+        format!("released the budget amounts reserved by node {node}")
     })?;
     Ok(Exit::Done)
 }

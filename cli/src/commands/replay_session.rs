@@ -173,7 +173,7 @@ async fn replay(
 fn differences(then: &RecordedCall, now: &ToolOutcome) -> Vec<String> {
     if then.status != now.status.as_str() {
         return vec![format!(
-            "was {}, is {}: {}",
+            "status was {} in the recording, now {}: {}",
             then.status,
             now.status.as_str(),
             now.output.trim_end()

@@ -135,7 +135,7 @@ fn report(invocation: &Invocation, root: &Path, since_unix_ms: i64) -> Result<Va
             .get("files_left_out")
             .filter(|count| **count != 0)
         {
-            let rest = json!({"operation": "left out", "reason": format!("{count} more stand in the session's event")});
+            let rest = json!({"operation": "left out", "reason": format!("{count} more files are listed in the session's event log")});
             accesses.add(&[&place, &fields, &rest])?;
         }
         files(&record).try_for_each(|file| accesses.add(&[&place, &fields, file]))

@@ -48,7 +48,7 @@ if tokens.iter().any(|it| it.token_id == own) {
         return Err(Error::refused(
             ErrorCode::NotFound,
             format!("found no token of {user:?} to revoke"),
-            "see: aiex list tokens; only the role admin can revoke those of others",
+            "see: aiex list tokens; only admins can revoke other users' tokens",
         ));
     }
     let ids = Vec::from_iter(revoked.iter().map(|it| it.token_id.as_str()));

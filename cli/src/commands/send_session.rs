@@ -71,7 +71,7 @@ pub(super) fn ask(
                 if widens || away.best_of.is_some() || away.terms != WorkerOptions::default() {
                     return Err(Error::usage("the session already runs on a background worker, so its options cannot be changed", "omit the worker options, or first run: aiex take session"));
                 }
-                invocation.output.note("it goes on with the worker's files; what you have changed here since is not sent");
+                invocation.output.note("the session continues with the worker's copy of the files; your newer local changes are not uploaded");
                 return Ok((id.clone(), (link.change(BackgroundChange::Ask { prompt }).await?, Vec::new())));
             }
         }
@@ -150,7 +150,7 @@ async fn send(
     for _ in 0..READINGS_MAX {
         let mut held = link.change(hold.clone()).await?;
         while held.is_call_running {
-            output.progress("waiting for the running call");
+            output.progress("waiting for a tool call to finish");
             tokio::time::sleep(CALL_POLL).await;
             held = link.change(hold.clone()).await?;
         }

@@ -76,7 +76,7 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
     let project = &workplace.project;
     if !is_in_repository(&project.root) {
         return Ok(ConflictReport {
-            not_checked: "this directory is in no Git repository".to_owned(),
+            not_checked: "this directory is not in a Git repository".to_owned(),
             ..Default::default()
         });
     }
@@ -109,7 +109,7 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
     .await?;
     for path in &changes.skipped {
         invocation.output.warn(&one_line(&format!(
-            "{path} was not compared: it is too large, is no UTF-8 text, or has only another mode"
+            "{path} was not compared: it is too large, is not UTF-8 text, or only its permissions changed"
         )));
     }
     let request = ReportFootprintRequest {
@@ -153,7 +153,7 @@ fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {
         .flat_map(|it| it.1)
         .any(|it| it.other.is_none())
     {
-        end += "\nYou see who it is, and their lines, once they share that session with you (aiex share session).";
+        end += "\nThe other user's name and changes are hidden until they share their session with you (aiex share session).";
     }
     parts.push(end);
     parts.join("\n\n")

@@ -207,7 +207,7 @@ fn verify(
     if let Some(reason) = workplace
         .limits()
         .refusal(aiex_tool_calls::Verify::NAME)
-        .or_else(|| texts.is_empty().then(|| "no text has changed".to_owned()))
+        .or_else(|| texts.is_empty().then(|| "no text file changed".to_owned()))
     {
         invocation.output.note(&format!("not verified: {reason}"));
         return Ok(None);
@@ -227,7 +227,7 @@ fn conclude(
 ) -> Result<Exit, Error> {
     let output = &invocation.output;
     output.note(if status.is_turn_running {
-        "its turn has not ended; finish it here with: aiex resume session"
+        "the worker's turn is unfinished; continue it here with: aiex resume session"
     } else {
         "read the model's answer with: aiex show session"
     });

@@ -56,7 +56,7 @@ fn refuse_where_limited(workplace: &Workplace) -> Result<(), Error> {
         Err(Error::refused(
             ErrorCode::PermissionDenied,
             reason,
-            "this is set in the project's .aiex.toml; aiex analyze code runs no code",
+            "check read_only and deny_tools in .aiex.toml; to analyse without running tests: aiex analyze code",
         ))
     })
 }

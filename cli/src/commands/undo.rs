@@ -100,7 +100,7 @@ fn undo_turn(
         None if work.last_recorded().is_some() => {
             return undoing.failed(
                 "no change of this session is left to undo",
-                "a rewind has already reverted them; if they are back, name the turn with --turn",
+                "a rewind already reverted the changes; if you have restored them since, name the turn with --turn",
             );
         }
         // the node says why there is nothing to undo
@@ -197,7 +197,7 @@ impl Undoing<'_> {
         if !conflicts.is_empty() {
             return self.failed(
                 &format!("the files were not restored: {} changed since turn {turn}, and the changes cannot be merged", conflicts.join(", ")),
-                &format!("to keep those and revert the rest of this and all later turns: aiex rewind session --turn {turn} --only code"),
+                &format!("to keep the conflicting files but revert everything else from this turn on: aiex rewind session --turn {turn} --only code"),
             );
         }
         for remark in view.remarks(Theme::default()).lines() {

@@ -180,7 +180,7 @@ fn line(diff: &PathDiff, telling: Telling, theme: Theme) -> String {
 const fn why(reason: Reason) -> &'static str {
     match reason {
         Reason::ChangedSince => "it was changed since, and the two changes cannot be merged",
-        Reason::AuthorUnknown => "it changed while a step ran, and that may be your work",
+        Reason::AuthorUnknown => "it changed during a tool call, and the edit may be yours",
         Reason::SavedMeanwhile => "someone else saved it while a command ran",
         Reason::MayBeRenamed => "it may be the new name of a file that cannot be restored",
         Reason::NotKept => "it is or contains something that checkpoints exclude",

@@ -57,17 +57,17 @@ pub(super) async fn check(
             } else {
                 "read"
             };
-            let message = format!("this would have to {verb} `{path}`, which is {why}");
+            let message = format!("this operation needs to {verb} `{path}`, which is {why}");
             let deed = vec![(kind, path)].into();
             let _only_for_its_record = rulings::ask(client, workplace, Door::Task, deed).await;
             (
                 message,
-                "a user who is not subject to the rule can do it; see: aiex show policy",
+                "ask a user whom this policy rule does not restrict; see: aiex show policy",
             )
         }
         Need::Knowledge(message) => (
             message,
-            "the policy restricts files that this needs; see: aiex show policy",
+            "the policy restricts files that this operation needs; see: aiex show policy",
         ),
     };
     Err(Error::refused(ErrorCode::PermissionDenied, message, hint))

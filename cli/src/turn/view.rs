@@ -341,7 +341,7 @@ impl<'a> View<'a> {
             TurnEnd::LimitReached { limit } => self.output.failure(
                 ErrorCode::LimitReached.as_str(),
                 &format!("the turn reached its limit of {limit}"),
-                "ask for less, or continue with: aiex ask --continue",
+                "split the task, or continue with: aiex ask --continue",
             ),
         }
     }

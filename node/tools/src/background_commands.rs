@@ -97,7 +97,7 @@ impl BackgroundCommands {
             }
             let lines = self.running().join("\n");
             return Ok(if lines.is_empty() {
-                "no command runs in the background".to_owned()
+                "no command is running in the background".to_owned()
             } else {
                 lines
             });
@@ -105,7 +105,7 @@ impl BackgroundCommands {
         let mut kept = self.kept();
         let (line, process) = kept.by_id.get_mut(&id).ok_or_else(|| Error::Background {
             reason: format!(
-                "there is no background command {id}; they end with the program that started them"
+                "there is no background command {id}; background commands stop when aiex exits"
             ),
             remedy: "start it again with run_command",
         })?;

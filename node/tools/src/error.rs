@@ -114,7 +114,7 @@ pub enum Error {
     #[error("the earlier text of `{path}` is no longer kept")]
     TextGone { path: String },
     /// Never recorded: the call is prepared again.
-    #[error("the files of this change keep changing while it waits")]
+    #[error("the change was not applied: something else keeps modifying its files")]
     Outdated,
     /// Whoever asked does not want it any more.
     #[error("it was cancelled")]
@@ -151,7 +151,7 @@ impl Error {
                 "name the real file inside the project; links and `..` are not followed"
             }
             Self::Protected { .. } => {
-                "leave .git and .aiex files to their own tools; change another file"
+                ".git and .aiex files cannot be edited with this tool; change another file"
             }
             Self::ReadOnly { .. } => {
                 "only the project root is writable; copy the file inside first"
@@ -165,7 +165,7 @@ impl Error {
             Self::NotRegular { .. } => "name a regular file; list_files lists a directory",
             Self::NotDirectory { .. } => "name a directory",
             Self::Binary { .. } | Self::NotUtf8 { .. } => {
-                "only text can be read, and only UTF-8 edited"
+                "only text files can be read, and only UTF-8 files can be edited"
             }
             Self::TooLarge { .. } => "work on a smaller file, or split this one",
             Self::Call(error) => error.hint(),
@@ -183,7 +183,7 @@ impl Error {
             }
             Self::Uncommitted { remedy, .. } | Self::Background { remedy, .. } => remedy,
             Self::HostUnlisted { .. } => {
-                "read_docs needs no network; an `allow` rule with `connect` in the policy lists a host"
+                "use read_docs, which works offline, or add the host to `connect` in an `allow` rule of the policy"
             }
             Self::Unfetched { .. } => "check the address",
             Self::NoSandbox { reason } => crate::sandbox::remedy(reason),

@@ -346,7 +346,7 @@ impl Executor {
             Ok(Tool::QueryCode(wanted)) => read(|trail| self.query_code(&wanted, trail)),
             Ok(Tool::ReadDocs(wanted)) => read(|trail| self.read_docs(&wanted, trail)),
             Ok(Tool::ReadOutput(wanted)) => read(|_| self.background.read(&wanted)),
-            Ok(Tool::UpdateSteps(_)) => read(|_| Ok("the person sees the list".to_owned())),
+            Ok(Tool::UpdateSteps(_)) => read(|_| Ok("the user can see the steps".to_owned())),
             Ok(Tool::FetchPage(wanted)) => read(|trail| self.fetch_page(&wanted, trail)),
             Ok(Tool::Commit(wanted)) => self.commit(&wanted, key)?,
             Ok(

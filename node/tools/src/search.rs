@@ -170,7 +170,9 @@ impl TextSearch {
                 more => format!(" and {more} more"),
             };
             let why = match reason {
-                SkipReason::OverBudget => ", as one search reads 512 MiB; give a file as `path`",
+                SkipReason::OverBudget => {
+                    ", as a search reads at most 512 MiB; give a file as `path`"
+                }
                 SkipReason::TooLarge => ", above 4 GiB",
                 SkipReason::LongLine => " from a line above 32 MiB on",
                 SkipReason::Unreadable => ", cannot be read",

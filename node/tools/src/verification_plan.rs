@@ -107,7 +107,7 @@ pub(crate) fn is_same_failure(one: &str, other: &str) -> bool {
 /// The parse step: every Elixir file must parse.
 pub(crate) fn parse(changes: &[FileChange], check: Option<&dyn SyntaxCheck>) -> VerdictStep {
     let Some(check) = check else {
-        return step("parse", "skipped", "no parser was given", 0);
+        return step("parse", "skipped", "no parser is available", 0);
     };
     let mut problems = Vec::new();
     for change in changes.iter().filter(|change| is_elixir(&change.path)) {

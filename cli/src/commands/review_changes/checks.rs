@@ -51,7 +51,7 @@ pub(super) fn run(
                 .push(change);
         } else {
             report.not_done.push(format!(
-                "{} has changed since; the tests ran with its current content",
+                "{} was edited after the reviewed changes; the tests ran with its current content",
                 change.path
             ));
         }

@@ -82,7 +82,7 @@ pub fn explain(graph: &CodeGraph, sources: &dyn SourceText, target: &Target) -> 
     };
     found.unwrap_or_else(|| Explanation {
         subject: format!("{target:?}"),
-        headline: "This is not in the index.".to_owned(),
+        headline: "This code was not found in the project's index.".to_owned(),
         evidence: Vec::new(),
         sections: Vec::new(),
     })
@@ -198,7 +198,7 @@ impl Reader<'_> {
         let scanner = if file.parser == ParserUsed::Fallback
             || file.chunks.iter().any(|c| c.parser == ParserUsed::Fallback)
         {
-            "; what follows was partly read from its indentation"
+            "; the structure below was partly inferred from indentation"
         } else {
             ""
         };

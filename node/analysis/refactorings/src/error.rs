@@ -51,7 +51,7 @@ pub enum Error {
     UnknownFile { path: String },
     #[error("{path} does not parse, so a rename could miss references in it; fix it first")]
     BrokenFile { path: String },
-    #[error("the text of {path} is not available")]
+    #[error("the source of {path} could not be read")]
     MissingSource { path: String },
     #[error(transparent)]
     NewModule(#[from] aiex_graph::module_path::Error),
@@ -74,7 +74,9 @@ impl Error {
             }
             Self::UnknownModule { .. } => "use the full name: Shop.Cart",
             Self::BadFunctionName { .. } | Self::NameTaken { .. } => "choose another name",
-            Self::RenameRefused { .. } => "change that code first, or choose another name",
+            Self::RenameRefused { .. } => {
+                "nothing was changed; choose another name if the new one is the problem, otherwise rename by hand"
+            }
             Self::Refused { hint, .. } => hint,
             Self::BadPlace { .. } => {
                 "write path:LINE, path:LINE:COLUMN or path:LINE-LINE, all inside the file"

@@ -191,7 +191,7 @@ impl<'a> Resolver<'a> {
     /// One level deeper, or a hidden place when that is too deep.
     fn deeper(&mut self, node: Node<'a>, run: impl FnOnce(&mut Self)) {
         if self.depth >= DEPTH_MAX {
-            return self.hide(node, "the code is nested too deeply to follow");
+            return self.hide(node, "the code is nested too deeply to analyse");
         }
         self.depth += 1;
         run(self);

@@ -10,7 +10,7 @@ pub enum Error {
         module: String,
         candidates: Vec<String>,
     },
-    #[error("the text of {path} is not available")]
+    #[error("the source of {path} could not be read")]
     MissingSource { path: String },
     #[error("{module} has no public function to test")]
     NothingToTest { module: String },

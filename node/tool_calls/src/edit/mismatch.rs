@@ -34,8 +34,8 @@ impl Problem {
                 "give the text to replace; write_file replaces a whole file",
             ),
             Self::NoContext => edit_error(
-                format!("{which} has no old line that proves its place"),
-                "include a line or more of the present text around the change",
+                format!("{which} has no context lines to locate it in the file"),
+                "include at least one existing line around the change",
             ),
             Self::Ambiguous { lines, grade } => {
                 let numbers: Vec<String> = lines.iter().map(ToString::to_string).collect();
@@ -45,7 +45,7 @@ impl Problem {
                         lines.len(),
                         numbers.join(", ")
                     ),
-                    "include more surrounding lines so that the old text stands in one place only",
+                    "include more surrounding lines so that the old text matches only once",
                 )
             }
             Self::NotFound { old } => edit_error(
@@ -65,7 +65,7 @@ struct NearMatch {
 fn explain(source: &Source<'_>, old: &[String]) -> String {
     let candidates = candidates(source, old);
     let Some(best) = candidates.first() else {
-        return " No line of it is in the file.".to_owned();
+        return " No line of the old text is in the file.".to_owned();
     };
     let mut text = String::new();
     let differing = old

@@ -33,7 +33,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
     }
     if !ended {
         return Err(edit_error(
-            "the patch has no `*** End Patch`; it may be cut".to_owned(),
+            "the patch has no `*** End Patch`; it may be truncated".to_owned(),
             HINT,
         ));
     }
@@ -70,7 +70,7 @@ fn open_section(edits: &mut Vec<FileEdit>, section: &str, index: usize) -> Resul
     } else if section.starts_with("Move to:") {
         return Err(bad(
             index,
-            "moving is not supported; delete the file and add the other",
+            "moving is not supported; delete the file and add it at the new path",
         ));
     } else {
         return Err(bad(index, "the patch has an unknown section"));
@@ -104,7 +104,7 @@ fn add_line(edit: &mut FileEdit, line: &str, index: usize) -> Result<(), Error> 
                 hunks.push(Hunk::default());
             }
             let line = hunk_line(line)
-                .ok_or_else(|| bad(index, "a hunk line begins with none of ` `, `+`, `-`"))?;
+                .ok_or_else(|| bad(index, "a hunk line must begin with a space, `+` or `-`"))?;
             if let Some(hunk) = hunks.last_mut() {
                 hunk.lines.push(line);
             }

@@ -117,7 +117,7 @@ fn shifted_indentation_is_shifted_back() {
 fn refuses_empty_blank_equal_and_overlapping() {
     assert!(refused(COUNTER, &pair("", "x")).contains("empty `old`"));
     assert!(refused(COUNTER, &pair("n + 1", "n + 1")).contains("changes nothing"));
-    assert!(refused("a\n\nb\n", &pair("  \n", "x\n")).contains("no old line"));
+    assert!(refused("a\n\nb\n", &pair("  \n", "x\n")).contains("no context lines"));
     let two = Change::Replace(vec![
         Replacement {
             old: "n + 1\n  end".into(),
@@ -153,7 +153,7 @@ fn several_edits_are_placed_in_the_old_text() {
 fn not_found_offers_candidates() {
     let message = refused(COUNTER, &pair("def down(m) do", "x"));
     assert!(message.contains("Closest place: line 6"), "{message}");
-    assert!(refused(COUNTER, &pair("wholly elsewhere", "x")).contains("No line of it"));
+    assert!(refused(COUNTER, &pair("wholly elsewhere", "x")).contains("No line of the old text"));
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn an_anchor_chooses_but_never_makes_a_place() {
     );
     let only_added = patched(COUNTER, &update("@@ def down(n) do\n+    log()\n")).unwrap_err();
     assert!(
-        only_added.to_string().contains("no old line"),
+        only_added.to_string().contains("no context lines"),
         "{only_added}"
     );
     let at_end = patched("a\nb\na\n", &update("@@\n-a\n+c\n*** End of File\n")).unwrap();

@@ -44,7 +44,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<FileEdit>, Error> {
                 let read = hunk_line(line).ok_or_else(|| {
                     edit_error(
                         format!(
-                            "line {} of the diff begins with none of ` `, `+`, `-`",
+                            "line {} of the diff does not begin with a space, `+` or `-`",
                             index + 1
                         ),
                         "start each line of a hunk with a space, `+` or `-`",

@@ -124,11 +124,11 @@ fn patched(path: &str, patch: &str) -> Result<(Change, bool)> {
     if !edit.path.is_empty() && edit.path.trim_start_matches("./") != path.trim_start_matches("./")
     {
         return Err(EditFile::refusal(format!(
-            "the patch is for `{}`, the call for `{path}`",
+            "the patch is for `{}`, but the `path` argument is `{path}`",
             edit.path
         )));
     }
     let is_new = matches!(edit.kind, FileEditKind::Create(_));
-    let deletes = || EditFile::refusal(format!("deleting is done with {several}"));
+    let deletes = || EditFile::refusal(format!("to delete a file, use {several}"));
     Ok((edit.kind.into_change().ok_or_else(deletes)?, is_new))
 }

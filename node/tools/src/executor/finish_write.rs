@@ -84,7 +84,7 @@ impl Executor {
             if (before.is_some(), after.is_some()) != (file.before.is_some(), file.after.is_some())
             {
                 // dropped from the store since the crash; half a change must not look like a deletion
-                output.push_str(&format!("{}: the texts are no longer kept\n", file.path));
+                output.push_str(&format!("{}: the diff is no longer available\n", file.path));
                 continue;
             }
             if let Some(after) = &after {

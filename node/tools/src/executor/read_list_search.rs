@@ -188,7 +188,7 @@ fn show_lines(shown: &str, file: impl BufRead, version: &str, wanted: &ReadFile)
     let (all, text) = (lines.lines_of_file, &lines.text);
     let (end, last) = (end.min(all), start - 1 + lines.count);
     if start > all.max(1) || (start > end && all > 0) {
-        let reason = format!("lines {start}-{end} are asked for, the file has {all}");
+        let reason = format!("lines {start}-{end} were requested, but the file has {all}");
         return Err(ReadFile::unusable(reason).into());
     }
     let note = if let Some(bytes) = lines.cut_line_bytes {

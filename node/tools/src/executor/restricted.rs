@@ -117,7 +117,7 @@ impl Executor {
                 None => Ok(Masks::default()),
                 Some(place) => Err(Error::Unenforceable {
                     reason: format!(
-                        "{} is unreadable, and a pod cannot hide it; take the session back and send it again",
+                        "the policy forbids reading {}, but the worker's pod cannot hide it; run aiex take session, then aiex send session",
                         place.display()
                     ),
                 }),

@@ -205,7 +205,7 @@ fn entries_beside(hidden: &[&Path], found: Vec<PathBuf>) -> std::io::Result<Vec<
 pub(super) fn become_command(text: &str) -> String {
     let fence: Fence = match serde_json::from_str(text) {
         Ok(fence) => fence,
-        Err(error) => return format!("the description of the command is unreadable: {error}"),
+        Err(error) => return format!("the sandbox launcher cannot parse its command: {error}"),
     };
     if let Err(reason) = restrict(&fence) {
         return reason;

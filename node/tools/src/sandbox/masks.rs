@@ -178,7 +178,7 @@ impl Masks {
             }
         }
         if self.places.len() > MASKS_MAX {
-            let reason = format!("its rules need more than {MASKS_MAX} mounts");
+            let reason = format!("the file rules need more than {MASKS_MAX} mounts");
             return Err(io::Error::other(reason));
         }
         Ok(())

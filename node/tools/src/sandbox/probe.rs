@@ -198,7 +198,9 @@ fn judge(tier: Tier, report: &str) -> Result<(), String> {
         })
         .collect();
     if devices != ["lo"] {
-        return Err(format!("network devices are {devices:?}"));
+        return Err(format!(
+            "the sandbox should have only the loopback interface, but has {devices:?}"
+        ));
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ pub fn reexec_main_if_child() {
         Some(landlock::CHILD_ARGUMENT) => {
             match arguments.next().and_then(|text| text.into_string().ok()) {
                 Some(text) => landlock::become_command(&text),
-                None => "the description of the command is missing".to_owned(),
+                None => "the sandbox launcher received no command".to_owned(),
             }
         }
         Some(forwarder::ARGUMENT) => {
@@ -47,7 +47,7 @@ pub fn reexec_main_if_child() {
 pub(super) fn require_reexec() -> Result<()> {
     if !READY.load(Ordering::Relaxed) {
         return Err(Error::NoSandbox {
-            reason: "this program cannot start itself as a sandbox child".into(),
+            reason: "this executable cannot relaunch itself inside the sandbox".into(),
         });
     }
     Ok(())

@@ -92,7 +92,7 @@ impl Blocked {
     pub(crate) fn unexplained(what: &str, output: &str, likely: Option<Self>) -> Self {
         let told = telling_line(output).unwrap_or_else(|| "no output".to_owned());
         let mut blocked = Self::new(
-            format!("{what} in the sandbox, also without the change: {told}"),
+            format!("{what} in the sandbox, even without the change: {told}"),
             "run `mix test` yourself; if that works, `aiex doctor` and docs/verification.md show what the sandbox lacks",
         );
         if let Some(likely) = likely {
@@ -106,7 +106,7 @@ impl Blocked {
     pub(crate) fn out_of_time(what: &str, seconds: u64) -> Self {
         Self::new(
             format!("{what} did not finish within {seconds} s"),
-            "run `mix test` yourself once: aiex starts from your build",
+            "run `mix test` yourself once, so that aiex can reuse your compiled build",
         )
     }
 
@@ -279,7 +279,7 @@ fn socket(path: &str) -> Blocked {
 fn own_database(repo: &str) -> Blocked {
     Blocked::new(
         format!("{repo} could not create a separate test database"),
-        "let its user create databases, or set share_test_database = true in your config.toml to use yours",
+        "let the database user create databases, or set share_test_database = true in your config.toml to use your own test database",
     )
 }
 

@@ -15,7 +15,7 @@ pub(super) const RULE: Rule = Rule {
     severity: Severity::Hint,
     summary: "one clause is longer than eighty lines",
     reason: "it does several things, and none of them has a name or a test of its own",
-    fix: "give the parts names: extract private functions along the empty lines and comments",
+    fix: "extract private functions; blank lines and comments often show where to split",
     words: &[],
     check: check_lines,
 };

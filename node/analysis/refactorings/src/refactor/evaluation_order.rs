@@ -103,7 +103,7 @@ pub(super) fn way<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Way<'t>, 
         operator(node, file.text),
         "=>" | "|" | "<-" | "when" | "::" | "\\\\"
     ) {
-        return Err(no_value("it is not a standalone expression"));
+        return Err(no_value("this is not a standalone expression"));
     }
     let parts = named_children(node);
     if parts
@@ -111,14 +111,16 @@ pub(super) fn way<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Way<'t>, 
         .is_some_and(|part| part.kind() == "stab_clause")
         && node.kind() == "block"
     {
-        return Err(no_value("these are clauses of the enclosing construct"));
+        return Err(no_value(
+            "the code here consists of clauses, not an expression",
+        ));
     }
     let (mut before, mut obstacle) = (Vec::new(), None);
     let mut child = node;
     loop {
         let parent = child
             .parent()
-            .ok_or_else(|| no_value("it is not part of a statement"))?;
+            .ok_or_else(|| no_value("this is not part of a statement"))?;
         // `(a + b)` is one operand, not a block.
         let is_operand = parent.kind() == "block" && named_children(parent).len() == 1;
         if is_sequence(parent) && !is_operand && child.kind() != "stab_clause"
@@ -222,40 +224,46 @@ fn step<'t>(
             before.extend(parent.parent().and_then(target).and_then(left));
             return argument(file, child, parent);
         }
-        ("binary_operator", "=" | "<-") if !is_right => return Err(no_value("it is a pattern")),
+        ("binary_operator", "=" | "<-") if !is_right => {
+            return Err(no_value("this is a pattern"));
+        }
         ("binary_operator", "=" | "<-") => {}
         // What is piped is an argument, too.
         ("binary_operator", "|>") if !is_right => {
             return right(parent).map_or(Ok(()), |call| of_macro(file, call, true));
         }
         ("binary_operator", "&&" | "||" | "and" | "or") if is_right => {
-            return Err(Perhaps(Obstacle::perhaps("it does not always run")));
+            return Err(Perhaps(Obstacle::perhaps("this does not always run")));
         }
         ("binary_operator", "::" | "when" | "\\\\") if is_right => {
-            return Err(no_value("it is not a standalone expression"));
+            return Err(no_value("this is not a standalone expression"));
         }
         ("binary_operator", _) if is_right => before.extend(left(parent)),
         ("unary_operator", "&") if names_function(file, parent) => {
             return Err(no_value("it is a function capture or a capture argument"));
         }
-        ("unary_operator", "@") => return Err(no_value("it is the name of an attribute")),
+        ("unary_operator", "@") => {
+            return Err(no_value("this is the name of an attribute"));
+        }
         ("unary_operator", "&") => {
             return Err(Perhaps(Obstacle::elsewhere(
                 "it is part of a capture, which runs only when called",
             )));
         }
-        ("unary_operator", "^") => return Err(no_value("it is part of a pattern")),
+        ("unary_operator", "^") => return Err(no_value("this is part of a pattern")),
         ("dot", _) if is_right => {
-            return Err(no_value("it is the name of a function or a field"));
+            return Err(no_value("this is the name of a function or a field"));
         }
         ("call", _) if target(parent) == Some(child) && child.kind() == "identifier" => {
-            return Err(no_value("it is the name of a function"));
+            return Err(no_value("this is the name of a function"));
         }
         ("dot", _) if child.kind() == "alias" => {
-            return Err(no_value("it is the name of a module that is called"));
+            return Err(no_value("this is the module name in a call"));
         }
         ("stab_clause", _) if is_condition(file, parent) => {}
-        ("struct" | "stab_clause", _) => return Err(no_value("it is not a standalone expression")),
+        ("struct" | "stab_clause", _) => {
+            return Err(no_value("this is not a standalone expression"));
+        }
         ("binary_operator" | "unary_operator" | "pair" | "dot", _) => {}
         _ => before.extend(
             named_children(parent)
@@ -289,11 +297,11 @@ fn argument(file: &ParsedFile<'_>, child: Node<'_>, arguments: Node<'_>) -> Resu
     let Some(call) = arguments.parent().filter(|call| call.kind() == "call") else {
         let clause = arguments.parent();
         return match clause.filter(|clause| is_condition(file, *clause)) {
-            None => Err(no_value("it is in the head of a clause")),
+            None => Err(no_value("this is in the head of a clause")),
             // The first condition is always asked.
             Some(clause) if clause.prev_named_sibling().is_none() => Ok(()),
             Some(_) => Err(Hindrance::Perhaps(Obstacle::perhaps(
-                "it does not always run",
+                "this does not always run",
             ))),
         };
     };
@@ -303,16 +311,16 @@ fn argument(file: &ParsedFile<'_>, child: Node<'_>, arguments: Node<'_>) -> Resu
     let is_first = argument_nodes(call).first() == Some(&child);
     match name {
         _ if is_first && FunctionKind::from_keyword(name).is_some() => {
-            Err(no_value("it is in the head of a definition"))
+            Err(no_value("this is in the head of a definition"))
         }
         "match?" | "destructure" | "assert_receive" | "assert_received" | "refute_receive"
         | "refute_received"
             if is_first =>
         {
-            Err(no_value("it is a pattern"))
+            Err(no_value("this is a pattern"))
         }
         "quote" | "unquote" | "unquote_splicing" | "check" | "test" | "property" => Err(no_value(
-            "it is a macro's argument, so a macro decides what it means",
+            "this is an argument of a macro, which may not evaluate it normally",
         )),
         "alias" | "import" | "require" | "use" | "defmodule" | "defimpl" | "defprotocol" => {
             Err(no_value("the compiler requires a literal here"))

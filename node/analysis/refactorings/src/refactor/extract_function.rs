@@ -60,7 +60,10 @@ pub(super) fn extract_function<'a>(
     let parameters = read_inside(file, range);
     let results = read_later(file, range);
     if parameters.len() > PARAMETERS_MAX {
-        let reason = format!("it reads {} variables from outside", parameters.len());
+        let reason = format!(
+            "the selection reads {} variables from outside, too many to pass as parameters",
+            parameters.len()
+        );
         return Err(Rejection::new(
             range.0,
             reason,
@@ -128,8 +131,8 @@ fn enclosing<'t>(file: &ParsedFile<'_>, node: Node<'t>) -> Result<Node<'t>, Reje
     let definition = file.definition(node).ok_or_else(|| {
         Rejection::new(
             node.start_byte(),
-            "it is not inside a function",
-            "select code of a function's body",
+            "the selection is not inside a function",
+            "select code inside a function body",
         )
     })?;
     let holder = definition

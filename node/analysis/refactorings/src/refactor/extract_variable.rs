@@ -58,7 +58,7 @@ fn movable<'t>(file: &ParsedFile<'_>, expression: Node<'t>) -> Result<Node<'t>, 
     if operator(expression, file.text) == "=" || expression.kind() == "identifier" {
         return Err(Rejection::new(
             start,
-            "it is already a variable",
+            "the selection is already a variable",
             "use the existing variable, or rename it",
         ));
     }
@@ -103,7 +103,7 @@ fn open_body(
         })
         .and_then(|call| argument_nodes(call).into_iter().rev().nth(1));
     let Some((definition, head)) = definition.zip(head) else {
-        let hint = "write it with do … end first";
+        let hint = "rewrite the `do:` as a do … end block first";
         return Err(Rejection::new(
             body.start_byte(),
             "a statement cannot be inserted after `do:`",

@@ -56,7 +56,7 @@ pub(super) fn call_left_behind(
                 } if enclosing_module(file, start) == Some(chunk.module.as_str())
                     && takes_functions(call, &text) =>
                 {
-                    ("an atom here may refer to it", line)
+                    ("an atom here may refer to the function", line)
                 }
                 _ => continue,
             };

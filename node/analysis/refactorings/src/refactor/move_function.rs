@@ -64,7 +64,7 @@ pub(super) fn move_function(
     let modules = [moved.from.0.name.as_str(), moved.to.0.name.as_str()];
     if let Some(node) = own_operator(graph, &file, moved.chunk, &modules) {
         let operator = operator(node, file.text);
-        let reason = format!("`{operator}` would resolve to another function there");
+        let reason = format!("`{operator}` would resolve to another function in the target module");
         return Err(moved.refuse(&reason, line(node)));
     }
     let text = body::written(&moved, &file)?;
@@ -75,7 +75,10 @@ pub(super) fn move_function(
         .copied()
         .ok_or_else(|| moved.refuse("its source is not available", 0))?;
     if let Some(above) = companion(&file, span.start_byte as usize) {
-        let reason = format!("`{}` above may belong to it", file.slice(above));
+        let reason = format!(
+            "the preceding `{}` may belong to the function",
+            file.slice(above)
+        );
         return Err(moved.refuse(&reason, line(above)));
     }
     let (start, end) = whole_lines(&from_text, span.start_byte as usize, span.end_byte as usize);
@@ -166,7 +169,7 @@ impl Move<'_> {
 
     fn check(&self) -> Result<(), Error> {
         if self.from.0.name == self.to.0.name {
-            return Err(self.refuse("it is already in that module", 0));
+            return Err(self.refuse("it is already in the target module", 0));
         }
         if self.to.1.path.ends_with(".exs") && self.to.1.path != self.from.1.path {
             return Err(self.refuse("other files cannot call what a script or a test defines", 0));

@@ -39,7 +39,7 @@ pub(super) fn rename_variable<'a>(
             Some("the variable is never read: the compiler would warn about an unused variable")
         }
         (false, true, true) => {
-            Some("it is read: the compiler would warn about the leading underscore")
+            Some("the variable is used: the compiler would warn about the leading underscore")
         }
         _ => None,
     };

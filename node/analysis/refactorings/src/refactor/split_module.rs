@@ -224,7 +224,8 @@ impl<'a> Split<'a> {
             }
             if let Some(node) = own_operator(self.graph, file, chunk, &[&self.module.name]) {
                 let operator = operator(node, file.text);
-                let reason = format!("`{operator}` would resolve to another function there");
+                let reason =
+                    format!("`{operator}` would resolve to another function in the target module");
                 return Err(self.refuse(&reason, line(node)));
             }
             let start = chunk

@@ -45,14 +45,18 @@ pub(super) fn treatment(file: &ParsedFile<'_>, call: Node<'_>, is_first: bool) -
         _ if call.kind() == "identifier" => file.slice(call),
         _ => return Treatment::Evaluates,
     };
-    let reads = || Treatment::ReadsCode(format!("the macro `{name}` may read it as code"));
+    let reads = || {
+        Treatment::ReadsCode(format!(
+            "the macro `{name}` may depend on how its argument is written"
+        ))
+    };
     let named = target(call).unwrap_or(call);
     let named = right(named).filter(|_| remote.is_some()).unwrap_or(named);
     match (file.macros.get(&named.start_byte()), remote) {
         (Some(true), _) => return reads(),
         (Some(false), _) => return Treatment::Evaluates,
         (None, Some(("Logger", _))) => {
-            let reason = "Logger does not evaluate it when the log level is disabled";
+            let reason = "Logger does not evaluate its arguments when the log level is disabled";
             return Treatment::MayLeaveOut(reason.to_owned());
         }
         (None, Some((module, _))) => {

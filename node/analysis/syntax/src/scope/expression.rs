@@ -113,7 +113,7 @@ impl<'a> Resolver<'a> {
         let name = children.first().map_or("", |name| slice(*name, self.text));
         if is_template(name) {
             let text = slice(node, self.text);
-            self.hide_some(node, "the template here may use it", |variable| {
+            self.hide_some(node, "the template here may use the variable", |variable| {
                 variable == "assigns" || template_reads(text, variable)
             });
         }

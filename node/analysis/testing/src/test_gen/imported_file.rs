@@ -59,7 +59,7 @@ pub fn written(graph: &CodeGraph, module: &str, text: &str) -> Result<TestPropos
             }),
             UnitKind::Several { line } => proposal.skipped.push(Skipped {
                 function: format!("line {line}"),
-                reason: "tests that are made in a loop cannot be judged one by one".to_owned(),
+                reason: "tests generated in a loop cannot be evaluated individually".to_owned(),
             }),
             UnitKind::Group | UnitKind::Helper { .. } => {}
         }

@@ -220,7 +220,7 @@ type Seen<'a> = HashMap<&'a str, &'a Observation>;
 fn unfit(test: &ProposedTest, own: &[&CandidateCall], seen: &Seen<'_>) -> Option<&'static str> {
     let observed = || own.iter().filter_map(|call| seen.get(call.id.as_str()));
     if observed().next().is_none() {
-        return Some("was not tried: the module has more candidates than one run reports");
+        return Some("was not tried: the module has too many candidate tests for one run");
     }
     match test.plan {
         TestBody::Doctest { .. } => (!observed().any(|o| o.outcome == CallOutcome::Compiled))

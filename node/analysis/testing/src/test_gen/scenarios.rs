@@ -203,7 +203,7 @@ pub(super) fn add_found<'o>(
     for planned in proposal.database.iter().flat_map(|plan| &plan.functions) {
         let function = &planned.function;
         let prefix = format!("{function} scenario");
-        let mut reason = Some("was not tried: the run ended before its turn");
+        let mut reason = Some("was not tried: the test run ended before reaching it");
         for (id, scenario) in seen.clone().filter(|(id, _)| id.starts_with(&prefix)) {
             match scenario {
                 Scenario::Missing { reason: told } => reason = Some(told),

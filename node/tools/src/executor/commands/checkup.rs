@@ -192,7 +192,7 @@ fn dependencies(facts: &[Vec<&str>]) -> Tried {
         (0, 0) => "the project has none".to_owned(),
         (built, 0) => format!("all {built} match mix.lock"),
         (built, unbuilt) => format!(
-            "all {} match mix.lock; the first check compiles {unbuilt}, unless you run `mix test` before",
+            "all {} match mix.lock; the first check compiles {unbuilt} of them, unless you run `mix test` first",
             built + unbuilt
         ),
     })

@@ -25,7 +25,7 @@ use crate::{
 const SCRIPT: &str = include_str!("commit.sh");
 const DIFF_BYTES_MAX: usize = 1 << 20;
 const EXIT_OUTDATED: i32 = 90;
-const YOURSELF: &str = "the person commits this in a terminal";
+const YOURSELF: &str = "the user must run git commit in a terminal";
 /// The script's exit codes from 91 on: cause and remedy.
 const REFUSALS: [(&str, &str); 6] = [
     (
@@ -100,7 +100,7 @@ impl Executor {
         if wanted.message.is_some() && git.author.is_none() {
             return refusal(
                 "Git has no user.name or user.email",
-                "the person sets them with git config --global",
+                "the user must set both with git config --global",
             );
         }
         let (finished, exchange) = self.run_commit_script(git.job.clone(), wanted, None)?;
@@ -258,9 +258,10 @@ fn check(finished: Finished) -> Result<()> {
         .and_then(|code| usize::try_from(code - EXIT_OUTDATED - 1).ok());
     let (reason, remedy) = match known.and_then(|at| REFUSALS.get(at)) {
         Some(refusal) => *refusal,
-        None if finished.exit == Some(EXIT_OUTDATED) => {
-            ("the files changed meanwhile", "try again")
-        }
+        None if finished.exit == Some(EXIT_OUTDATED) => (
+            "the files changed after the commit was prepared",
+            "try again",
+        ),
         None => return output_of(finished).map(drop),
     };
     let reason = reason.to_owned();

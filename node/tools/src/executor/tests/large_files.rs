@@ -122,7 +122,7 @@ fn a_search_names_what_it_left_out() {
     assert_eq!(
         search(&kit, "needle", ""),
         "no matches in 2 files\n\
-         [not searched, as one search reads 512 MiB; give a file as `path`: dump]\n\
+         [not searched, as a search reads at most 512 MiB; give a file as `path`: dump]\n\
          [not searched, above 4 GiB: huge]\n\
          [not searched from a line above 32 MiB on: one_line]\n\
          [not searched, binary: 0.png, 1.png, 2.png, 3.png, 4.png and 2 more]"

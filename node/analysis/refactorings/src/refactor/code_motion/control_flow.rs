@@ -77,7 +77,7 @@ fn obstacle(file: &ParsedFile<'_>, owner: Node<'_>) -> Option<Obstacle> {
         "if" | "unless" | "case" | "cond" | "with" => {
             Obstacle::perhaps(format!("it is in a branch of `{name}`, which may not run"))
         }
-        "for" => Obstacle::perhaps("`for` may run it many times or never"),
+        "for" => Obstacle::perhaps("`for` may run the expression many times or never"),
         "try" => Obstacle::perhaps("it is inside a `try`, which may rescue what it raises"),
         "receive" => Obstacle::perhaps("it comes after a `receive`, which blocks"),
         _ => Obstacle::elsewhere(format!("it is inside the block of the macro `{name}`")),

@@ -8,7 +8,7 @@ use aiex_syntax::{
 };
 use tree_sitter::Node;
 
-const HINT: &str = "leave that out, or change it by hand first";
+const HINT: &str = "select code without that expression, or refactor by hand";
 
 /// Refuses code that would mean something else at another place of its module, in another function.
 pub(in crate::refactor) fn means_the_same(
@@ -88,7 +88,10 @@ pub(in crate::refactor) fn of_its_module(
                 _ => false,
             };
         if is_own && found.is_none() {
-            let reason = format!("{} would differ there", file.slice(node));
+            let reason = format!(
+                "{} would have a different value at the new location",
+                file.slice(node)
+            );
             found = Some((node.start_byte(), reason));
         }
         found.is_none()
@@ -189,12 +192,12 @@ fn touched(
                 let read = operand(node).filter(|_| operator(node, file.text) == "@");
                 let read = read.filter(|name| name.kind() == "identifier");
                 let is_set = read.is_some_and(|read| set.is_none_or(|set| set == file.slice(read)));
-                is_set.then(|| format!("it reads {text}, which is set between the two places"))
+                is_set.then(|| format!("the code reads {text}, which is set between the old and new locations"))
             }
             What::Alias => {
                 let first = text.split('.').next().unwrap_or_default().trim();
                 let is_named = node.kind() == "alias" && shorts.contains(&first);
-                is_named.then(|| format!("this alias makes {first} refer to another module there"))
+                is_named.then(|| format!("this alias makes {first} refer to another module at the new location"))
             }
             What::Import => {
                 let name = call_name(node, file.text);
@@ -206,7 +209,7 @@ fn touched(
                         && !file.text.contains(&private)
                 });
                 name.map(|name| {
-                    format!("`{name}` may come from this import, which is not in scope there")
+                    format!("`{name}` may come from this import, which is not in scope at the new location")
                 })
             }
         };

@@ -90,7 +90,7 @@ pub(in crate::refactor) fn redirected(
         Resolution::Remote | Resolution::Local => {}
         Resolution::Import => return Err("this call comes from an import"),
         Resolution::Delegate => return Err("a defdelegate here points to the function"),
-        _ => return Err("it is called here without its name"),
+        _ => return Err("it is called indirectly here"),
     }
     match edge.call.form {
         CallForm::Plain | CallForm::Piped | CallForm::Capture => {}
@@ -100,7 +100,9 @@ pub(in crate::refactor) fn redirected(
         }
         CallForm::Traced => return Err("this call is not visible in the source"),
         CallForm::Route => return Err("a router dispatches requests to it here"),
-        CallForm::Child | CallForm::Association => return Err("its module is referenced here"),
+        CallForm::Child | CallForm::Association => {
+            return Err("the function's module is referenced here");
+        }
     }
     let start = edge.call.name_start_byte as usize;
     let name = root

@@ -45,7 +45,8 @@ pub(super) fn naming<'a>(
         None => Ok(found),
         Some(other) => Err(Error::RenameRefused {
             reference: subject.reference(),
-            reason: "nothing calls it, and more than one atom may refer to it".to_owned(),
+            reason: "it is never called directly, and more than one atom may refer to it"
+                .to_owned(),
             place: format!("{}:{}", other.path, other.line),
         }),
     }

@@ -99,7 +99,7 @@ fn what_may_fail_or_act_runs_next_or_stays() {
             "→n = Map.fetch!(m, :a)\nsend(p, 1)\nn + 1",
             "after `send(p, 1)`, which may have side effects",
         ),
-        ("→n = a + 1\nc && n", "it does not always run"),
+        ("→n = a + 1\nc && n", "this does not always run"),
         ("→n = a + 1\nfn -> n end", "inside an anonymous function"),
         ("→n = hd(a)\nEnum.map(b, &(&1 + n))", "part of a capture"),
         ("→n = a / b\nfor c <- d, do: c * n", "many times or never"),
@@ -131,7 +131,7 @@ fn what_may_fail_or_act_runs_next_or_stays() {
         ),
         (
             "→assigns = %{a: 1}\n~H\"<p>{@a}</p>\"",
-            "the template here may use it",
+            "the template here may use the variable",
         ),
     ] {
         check_refused(Refactoring::InlineVariable, "", &within(marked), reason);
@@ -176,31 +176,31 @@ fn what_a_macro_reads_as_code_stays_in_its_arguments() {
     for (body, reason) in [
         (
             format!("{show}  def f(a), do: show(«a + 1»)"),
-            "the macro `show` may read it as code",
+            "the macro `show` may depend on how its argument is written",
         ),
         (
             format!("{show}  def f(a), do: «{{a, 1}}» |> show()"),
-            "the macro `show` may read it as code",
+            "the macro `show` may depend on how its argument is written",
         ),
         (
             "  def f(q, a), do: where(q, [u], u.age > «a + 1»)".to_owned(),
-            "the macro `where` may read it as code",
+            "the macro `where` may depend on how its argument is written",
         ),
         (
             "  def f(q, a), do: limit_to(q, ^a, «a + 1»)".to_owned(),
-            "the macro `limit_to` may read it as code",
+            "the macro `limit_to` may depend on how its argument is written",
         ),
         (
             "  import Ecto.Query\n  def f(a), do: from(\"items\", limit: «a + 1»)".to_owned(),
-            "the macro `from` may read it as code",
+            "the macro `from` may depend on how its argument is written",
         ),
         (
             "  require Kit\n  def f(a), do: Kit.show(«a + 1»)".to_owned(),
-            "the macro `show` may read it as code",
+            "the macro `show` may depend on how its argument is written",
         ),
         (
             "  def f(a), do: match?(«{1, 2}», a)".to_owned(),
-            "it is a pattern",
+            "this is a pattern",
         ),
     ] {
         for operation in [Refactoring::ExtractVariable, Refactoring::ExtractFunction] {
@@ -225,7 +225,12 @@ fn code_is_written_in_another_way_where_no_macro_sees_it() {
         (Refactoring::IfToCase, "show(‸if(a, do: 1))"),
     ] {
         let text = module(&format!("{show}  def f(a), do: {body}"));
-        check_refused(operation, "", &text, "the macro `show` may read it as code");
+        check_refused(
+            operation,
+            "",
+            &text,
+            "the macro `show` may depend on how its argument is written",
+        );
     }
     let text = |body: &str| module(&format!("  test \"a\" do\n    {body}\n  end"));
     check(Refactoring::FromPipe, "", &text("a ‸|> g()"), &text("g(a)"));
@@ -289,11 +294,11 @@ fn a_function_moves_into_callers_where_it_means_the_same() {
     for (body, reason) in [
         (
             "  @unit \"kg\"\n  def f(x), do: g(x)\n  @unit \"g\"\n  →defp g(x), do: \"#{x}#{@unit}\"",
-            "it reads @unit, which is set between the two places (lib/a.ex:4:3)",
+            "the code reads @unit, which is set between the old and new locations (lib/a.ex:4:3)",
         ),
         (
             "  def f(x), do: g(x)\n  Module.put_attribute(__MODULE__, :unit, 1)\n  →defp g(x), do: {x, @unit}",
-            "it reads @unit",
+            "the code reads @unit",
         ),
         (
             "  def f(x), do: g(x)\n  →defp g(x), do: {x, __ENV__.function}",
@@ -301,7 +306,7 @@ fn a_function_moves_into_callers_where_it_means_the_same() {
         ),
         (
             "  alias Shop.Cart\n  def f(x), do: g(x)\n  alias Other.Cart\n  →defp g(x), do: Cart.add(x)",
-            "this alias makes Cart refer to another module there",
+            "this alias makes Cart refer to another module at the new location",
         ),
         (
             "  def f(x), do: g(String.to_integer(x), 1)\n  →defp g(x, y), do: if(y, do: x)",
@@ -337,11 +342,11 @@ fn code_becomes_a_function_where_it_means_the_same() {
         ),
         (
             "  def f(x), do: case(x, do: «(1 -> 2; _ -> 3)»)",
-            "these are clauses",
+            "consists of clauses",
         ),
         (
             "  @a 1\n  def f(1), do: «{@a, 1}»\n  @a 2\n  def f(x), do: {@a, x}",
-            "it reads @a, which is set between the two places",
+            "the code reads @a, which is set between the old and new locations",
         ),
     ] {
         check_refused(Refactoring::ExtractFunction, "new", &module(body), reason);

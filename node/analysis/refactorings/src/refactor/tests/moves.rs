@@ -128,7 +128,7 @@ fn a_function_that_needs_its_module_stays() {
         ),
         (
             "def f, do: 1\n  parser(traverse: :f)",
-            "an atom here may refer to it",
+            "an atom here may refer to the function",
         ),
         (
             "def f, do: 1\n  def g(x), do: x.f()",
@@ -138,11 +138,11 @@ fn a_function_that_needs_its_module_stays() {
             "@doc \"\"\"\n      iex> f()\n  \"\"\"\n  def g, do: 1\n  def f, do: 1",
             "an example here calls it without its module",
         ),
-        ("def f, do: __ENV__.module", "__ENV__ would differ there"),
-        ("use B\n  def f, do: super()", "super would differ there"),
+        ("def f, do: __ENV__.module", "__ENV__ would have a"),
+        ("use B\n  def f, do: super()", "super would have a"),
         (
             "doc_since(1)\n  def f, do: 1",
-            "`doc_since(1)` above may belong to it",
+            "the preceding `doc_since(1)` may belong to the function",
         ),
         (
             "defp f, do: 1\n  def g, do: f()",
@@ -313,7 +313,7 @@ fn an_operator_means_another_function_in_a_module_that_defines_it() {
     let refused = refused.map(|error| error.to_string()).unwrap_or_default();
     assert_eq!(
         refused,
-        "cannot move the function: `+` would resolve to another function there (lib/bag.ex:2)"
+        "cannot move the function: `+` would resolve to another function in the target module (lib/bag.ex:2)"
     );
     moved(&files, "Bag.g/1", "Sum").unwrap_or_else(|error| panic!("{error}"));
 }

@@ -116,7 +116,7 @@ fn a_rename_that_would_change_a_meaning_is_refused() {
         ("y", "def f(‸x), do: x + y", "would mean something else"),
         ("x", "‸x = 1", "it has this name already"),
         ("new", "‸_x = 1", "the variable is never read"),
-        ("_x", "‸x = 1\nx", "it is read"),
+        ("_x", "‸x = 1\nx", "the variable is used"),
         ("end", "‸x = 1", "not a valid variable name"),
         ("X", "‸x = 1", "not a valid variable name"),
         ("_", "‸x = 1", "not a valid variable name"),
@@ -129,7 +129,11 @@ fn a_rename_that_would_change_a_meaning_is_refused() {
             "there are several variables here: x at 1:2, y at 1:5",
         ),
         ("new", "‸x = 1\nbinding()", "variables by name"),
-        ("new", "‸x = 1\n~H\"{x}\"", "the template here may use it"),
+        (
+            "new",
+            "‸x = 1\n~H\"{x}\"",
+            "the template here may use the variable",
+        ),
         ("new", "quote do\n  ‸x = 1\nend", "it is quoted code"),
     ] {
         check_refused(Refactoring::RenameVariable, name, marked, reason);
@@ -198,7 +202,7 @@ fn an_expression_gets_a_name() {
         ),
         ("a && «f(1)»", "does not always run"),
         ("&f(«g(&1)»)", "an enclosing capture"),
-        ("{«a»} = 1", "it is a pattern"),
+        ("{«a»} = 1", "this is a pattern"),
         ("x |> «f(1)»", "a step of a pipe"),
         ("f(«1, 2»)", "no whole expression"),
         ("fn «{a}» -> a end", "in the head of a clause"),
@@ -209,7 +213,7 @@ fn an_expression_gets_a_name() {
         ),
         ("quote do\n  f(«g(1)»)\nend", "quoted code"),
         ("for x <- xs, «f(1)», do: x", "`for` decides"),
-        ("«x = 1»", "it is already a variable"),
+        ("«x = 1»", "the selection is already a variable"),
         ("«f(1)»\nx", "its value is never used"),
         ("f(%{«a: 1»})", "no whole expression"),
         ("f(%{«a => 1»})", "not a standalone expression"),
@@ -220,7 +224,7 @@ fn an_expression_gets_a_name() {
         ("pop_in(«x.a»[1])", "an access path"),
         ("«x.a» |> put_in(1)", "an access path"),
         ("«f»(1)", "the name of a function"),
-        ("«A.B».f(1)", "the name of a module"),
+        ("«A.B».f(1)", "the module name in a call"),
     ] {
         check_refused(Refactoring::ExtractVariable, "new", marked, reason);
     }

@@ -40,7 +40,7 @@ fn a_controller_is_given_its_renamed_view() {
 #[test]
 fn a_view_keeps_its_name_where_a_plug_would_not_do() {
     let renders = controller("\n  def show(c, _), do: render(c, :show)");
-    let reason = "W.OrderController finds W.OrderJSON by its own name";
+    let reason = "W.OrderController finds its view W.OrderJSON by naming convention";
     // Nothing says that this controller is one of Phoenix.
     check_refused(RENAME, VIEW_NAMES, &[VIEW, ("lib/c.ex", &renders)], reason);
     let router =
@@ -117,7 +117,7 @@ fn views_that_only_a_default_names_keep_their_names() {
     );
     let errors = ("lib/v.ex", "defmodule W.«ErrorView→Errors» do\nend\n");
     let names = ("W.ErrorView", "W.Errors");
-    let reason = "W.Endpoint finds W.ErrorView by its own name";
+    let reason = "Phoenix derives the name W.ErrorView from W.Endpoint";
     check_refused(RENAME, names, &[endpoint, errors], reason);
     check_refused(
         RENAME,
@@ -132,7 +132,7 @@ fn views_that_only_a_default_names_keep_their_names() {
         &[endpoint, errors, ("config/config.exs", config)],
     );
     let layout = "defmodule W.LayoutView do\nend\ndefmodule W.AController do\n  use Phoenix.Controller, namespace: W\nend\n";
-    let reason = "W.AController finds W.LayoutView";
+    let reason = "W.LayoutView from W.AController";
     check_refused(
         RENAME,
         ("W.LayoutView", "W.FrameView"),

@@ -174,7 +174,7 @@ fn every_planned_function_has_tests_or_a_reason() {
     assert!(text.starts_with(start), "{text}");
     assert_eq!(
         reasons(&found)[3],
-        "change/2: was not tried: the run ended before its turn"
+        "change/2: was not tried: the test run ended before reaching it"
     );
     let printed = r#"{"aiex_probe": "list/0 scenario", "reason": "it takes too long"}"#;
     let found = with_observations(proposal, &read_observations(printed));

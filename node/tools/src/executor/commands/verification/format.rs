@@ -149,7 +149,7 @@ impl Executor {
                     remarks.push(message.clone());
                 }
                 (Some(Err(Complaint::Text(message))), Some(Err(_))) => {
-                    remarks.push(format!("as before, {}: {message}", change.path));
+                    remarks.push(format!("existing problem in {}: {message}", change.path));
                 }
                 (Some(Err(Complaint::Text(message) | Complaint::Formatter(message))), _) => {
                     wrong.push(format!("{}: {message}", change.path));

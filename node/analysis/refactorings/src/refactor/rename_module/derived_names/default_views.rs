@@ -27,7 +27,7 @@ pub(super) fn check(renamed: Renamed<'_>) -> Result<(), Error> {
     match graph.modules().map(|(it, _)| &it.name).find(assumes) {
         None => Ok(()),
         Some(controller) => {
-            let hint = "name it in `use Phoenix.Controller, layouts: [html: …]`, then rename it";
+            let hint = "set the layout in `use Phoenix.Controller, layouts: [html: …]` first";
             Err(refuse(graph, controller, renamed.old, hint))
         }
     }
@@ -65,7 +65,7 @@ fn refuse(graph: &CodeGraph, finder: &str, view: &str, hint: &'static str) -> Er
     let place = place.map(|(it, file)| format!("{}:{}", file.path, it.span.start_line));
     Error::Refused {
         what: WHAT,
-        reason: format!("{finder} finds {view} by its own name"),
+        reason: format!("Phoenix derives the name {view} from {finder}"),
         place: place.unwrap_or_default(),
         hint,
     }

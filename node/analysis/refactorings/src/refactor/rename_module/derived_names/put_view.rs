@@ -41,7 +41,7 @@ pub(super) fn keep(renamed: Renamed<'_>, kept: &mut Kept) -> Result<(), Error> {
     }
     let may_plug = is_of_phoenix && !is_chosen_earlier(renamed, &endings)?;
     let Some(above) = last_directive(&file, controller).filter(|_| may_plug) else {
-        let reason = format!("{name} finds {} by its own name", renamed.old);
+        let reason = format!("{name} finds its view {} by naming convention", renamed.old);
         let at = controller.span.start_byte as usize;
         return Err(refuse((&home.path, &text, at), reason, HINT));
     };
