@@ -132,8 +132,9 @@ impl Blobs {
                 Some((node, Ok(_))) => stored += usize::from(replicas.contains(&node)),
                 Some((_, Err(error))) => reason = error.to_string(),
                 None => {
-                    let reason =
-                        format!("a large value reached {stored} of {quorum} nodes: {reason}");
+                    let reason = format!(
+                        "a blob was stored on only {stored} of {quorum} required nodes: {reason}"
+                    );
                     return Err(Error::Unavailable { reason });
                 }
             }

@@ -98,7 +98,7 @@ pub enum Error {
     },
     /// The directory belongs to a member that has no way to the others now.
     #[error(
-        "this node was admitted to a cluster but never heard from it; set cluster.secret and cluster.join"
+        "this node was admitted to a cluster but never finished joining; set cluster.secret and cluster.join"
     )]
     NoWayBack,
     /// An empty directory would have become a second cluster.

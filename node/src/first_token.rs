@@ -143,7 +143,7 @@ fn holds(file: &Path, entrance: &Entrance) -> bool {
             if !file.exists() {
                 tracing::info!(
                     file = %file.display(),
-                    "the cluster has an administrator already, so no first token is written; if all are lost, start once with --new-admin-token FILE"
+                    "the cluster has an administrator already, so no first token is written; if all admin tokens are lost, start once with --new-admin-token FILE"
                 );
             }
             true

@@ -74,7 +74,7 @@ pub(crate) fn master_key_copy(
     store: &MasterKeyStore,
 ) -> anyhow::Result<[u8; KEY_FILE_BYTES]> {
     let saved = read_secret_file(path)?;
-    let saved = saved.with_context(|| format!("there is no key {}", path.display()))?;
+    let saved = saved.with_context(|| format!("there is no key file {}", path.display()))?;
     binary_key(&store.unwrapped(saved)?).with_context(|| {
         let path = path.display();
         format!("{path} is not a master key of {KEY_FILE_BYTES} bytes; copy keys/master.key from a node again")

@@ -63,10 +63,10 @@ pub(crate) async fn run(app: App, mut signals: StopSignals) -> anyhow::Result<()
     tokio::select! {
         done = timeout(grace, orderly) => match done {
             Ok(done) => done,
-            Err(_) => anyhow::bail!("shutdown took longer than {} ms; what was acknowledged is on disk", grace.as_millis()),
+            Err(_) => anyhow::bail!("shutdown took longer than {} ms; all acknowledged writes are on disk", grace.as_millis()),
         },
         () = signals.asked_again() => {
-            anyhow::bail!("stopped at once by a second signal; what was acknowledged is on disk")
+            anyhow::bail!("stopped at once by a second signal; all acknowledged writes are on disk")
         }
     }
 }
@@ -113,7 +113,7 @@ async fn end_port(
     match timeout_at(until, &mut port).await {
         Ok(ended) => Ok(ended??),
         Err(_) => {
-            tracing::warn!("shutting down: clients were cut off: they did not finish in time");
+            tracing::warn!("shutting down: disconnected clients that did not finish in time");
             port.abort();
             Ok(())
         }

@@ -89,7 +89,7 @@ await sees(doomed, /This page shows data from [\d-]+ [\d:]+ UTC/);
 await doomed.getByText("Show as a table").last().click();
 await sees(doomed, "scripted ($)");
 await doomed.close();
-await sees(page, /n3 does not answer \(since .*Work goes on/);
+await sees(page, /n3 does not answer \(since .*Requests are still being served/);
 await judge(page, "overview");
 await follow(page, "See each shard");
 await sees(page, "too few replicas; n3 does not answer");

@@ -150,7 +150,7 @@ class SignOn(TestCase):
         self.keycloak.call("PUT", user, {"enabled": False})
         self.assertIn("User disabled", self.laptop.refusal())
         self.keycloak.call("PUT", user, {"enabled": True})
-        self.assertIn("the login has ended", self.laptop.run("list sessions", REFUSED))
+        self.assertIn("expired or was revoked", self.laptop.run("list sessions", REFUSED))
 
     def test_logout_revokes_the_login_at_keycloak_and_keeps_another(self) -> None:
         user = self.keycloak.create_user("hal", "elixir")

@@ -357,7 +357,7 @@ fn what_cannot_run_on_a_worker_ends_with_its_cause() -> Result<()> {
         &Company::start(1, "")?
             .admin
             .ends(1, "ask --background work")?,
-        "this cluster has no workers",
+        "this cluster has no background workers",
     );
     Ok(())
 }

@@ -97,7 +97,7 @@ impl Gossip {
         tokio::select! {
             changed = self.live.changed() => match changed {
                 Ok(()) => GossipEvent::Changed,
-                Err(_) => GossipEvent::Ended("its state channel was closed".to_owned()),
+                Err(_) => GossipEvent::Ended("the gossip service's state channel was closed".to_owned()),
             },
             end = &mut self.ended => GossipEvent::Ended(match end {
                 Ok(()) => "it stopped".to_owned(),

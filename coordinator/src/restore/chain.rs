@@ -54,7 +54,7 @@ pub(super) fn broken(error: Error, before: Option<&Path>) -> Error {
     match (error, before) {
         (Error::Backup { reason }, Some(before)) => Error::Backup {
             reason: format!(
-                "{reason}, or restore {}, which loses what came after it",
+                "{reason}, or restore {} instead and lose the changes made after that backup",
                 before.display()
             ),
         },

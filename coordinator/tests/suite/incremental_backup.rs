@@ -169,7 +169,7 @@ async fn a_link_that_is_missing_damaged_or_foreign_is_named() {
     let mut damaged = sound.clone();
     *damaged.last_mut().unwrap() ^= 1;
     let foreign = fs::read(&other.files[2]).unwrap();
-    let otherwise = ", or restore chain.000001-time.increment, which loses what came after it";
+    let otherwise = ", or restore chain.000001-time.increment instead and lose the changes made after that backup";
     for (bytes, said) in [
         (
             &damaged[..],

@@ -36,7 +36,7 @@ pub fn describe_metrics() {
     describe_histogram!(
         MODEL_CALL_SECONDS,
         Unit::Seconds,
-        "Model calls, their prompts' assembly included"
+        "Model calls, including prompt assembly"
     );
     describe_histogram!(
         TOOL_CALL_SECONDS,
@@ -44,8 +44,11 @@ pub fn describe_metrics() {
         "Tool calls, from dispatch to recorded outcome"
     );
     describe_gauge!(ATTACHMENTS, "Clients attached to sessions");
-    describe_gauge!(SESSIONS_AT_WORK, "Sessions at work on this node");
-    describe_counter!(LET_GO_TOTAL, "Clients that a session let go, by reason");
+    describe_gauge!(SESSIONS_AT_WORK, "Active sessions on this node");
+    describe_counter!(
+        LET_GO_TOTAL,
+        "Clients disconnected from a session by the node, by reason"
+    );
     describe_counter!(COMPACTIONS_TOTAL, "Conversations compacted, by strategy");
     describe_counter!(
         COMPACTION_SAVED_TOKENS_TOTAL,

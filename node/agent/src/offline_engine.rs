@@ -77,7 +77,7 @@ impl OfflineEngine for AnalysisEngine {
         if request.workspace_id.is_empty() {
             return Err(refused(EngineRefusal::new(
                 "the offline engine (used without a model) received no project files",
-                "run aiex inside a project; it sends the sources by itself",
+                "run aiex inside a project; it uploads the source files automatically",
             )));
         }
         let index = self

@@ -16,7 +16,7 @@ pub(crate) fn to_session_outcome(json: &str) -> Result<ToolCallOutcome, Error> {
         return Err(Error::Rejected {
             code: ErrorCode::LimitReached,
             message: format!(
-                "the outcome has {} bytes, over the limit of {OUTCOME_BYTES_MAX}",
+                "the tool result has {} bytes, over the limit of {OUTCOME_BYTES_MAX}",
                 json.len()
             ),
             hint: "change fewer or smaller files in one call".to_owned(),
@@ -24,8 +24,8 @@ pub(crate) fn to_session_outcome(json: &str) -> Result<ToolCallOutcome, Error> {
     }
     let outcome: ToolOutcome = serde_json::from_str(json).map_err(|error| Error::Rejected {
         code: ErrorCode::InvalidArgument,
-        message: format!("the outcome of the tool cannot be read: {error}"),
-        hint: "the executor and the node may be of different versions".to_owned(),
+        message: format!("the tool result cannot be parsed: {error}"),
+        hint: "the aiex client and the node may be different versions".to_owned(),
     })?;
     Ok(ToolCallOutcome {
         status: outcome.status.as_str().to_owned(),

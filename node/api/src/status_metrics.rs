@@ -93,7 +93,7 @@ fn set_cluster(view: &ClusterView) {
     let node = view.node(view.here).unwrap_or_default();
     for (name, help, value) in [
         ("aiex_cluster_quorum", "1 when this node reaches a majority", usize::from(cluster.quorum)),
-        ("aiex_cluster_moves_paused", "1 when an operator has stopped moves", usize::from(cluster.paused)),
+        ("aiex_cluster_moves_paused", "1 when an operator has paused shard moves", usize::from(cluster.paused)),
         ("aiex_cluster_nodes", "Members", cluster.nodes.len()),
         ("aiex_cluster_nodes_silent", "Members that do not answer this node", cluster.suspects.len()),
         ("aiex_cluster_shards_without_leader", "Shards without a leader", cluster.shards_without_leader.len()),
@@ -101,7 +101,7 @@ fn set_cluster(view: &ClusterView) {
         ("aiex_cluster_shards_moving", "Shards moving between nodes", cluster.shards_moving.len()),
         ("aiex_node_shards_led", "Shards that this node leads", node.shards_led as usize),
         ("aiex_node_shards_held", "Shards with a replica on this node", node.shards_total as usize),
-        ("aiex_node_lag_entries", "Log entries that its slowest replica is behind", node.lag as usize),
+        ("aiex_node_lag_entries", "Raft log entries by which this node's slowest replica lags", node.lag as usize),
     ] {
         set(name, help, value as f64);
     }

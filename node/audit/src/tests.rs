@@ -211,7 +211,7 @@ fn no_log_can_be_left_out_or_stand_for_another() {
     files.insert("1/checkpoint".to_owned(), files["0/checkpoint"].clone());
     assert_eq!(
         keeper.verify(&files, &[]).unwrap_err().0,
-        "1/checkpoint: it belongs to another log"
+        "1/checkpoint: the checkpoint belongs to another audit log"
     );
 }
 
@@ -232,7 +232,7 @@ fn checkpoints_from_before_a_split_hide_no_log() {
         let refusal = verify(counts, &[]).unwrap_err();
         assert_eq!(
             refusal,
-            "1/checkpoint: its number of logs differs from the first checkpoint's"
+            "1/checkpoint: this checkpoint reports a different number of audit logs than the first one"
         );
     }
     let refusal = verify([2, 2], &[export(2, 3).0]).unwrap_err();

@@ -52,7 +52,7 @@ impl Verifier<'_> {
             // A split adds logs under the same key; a checkpoint from before it must not hide them.
             require(
                 signed.head.logs == logs,
-                "its number of logs differs from the first checkpoint's",
+                "this checkpoint reports a different number of audit logs than the first one",
             )
             .map_err(|error| error.at(&format!("{log}/checkpoint")))?;
             self.walk(&signed.head, &mut missing, &mut |record| {
@@ -71,7 +71,11 @@ impl Verifier<'_> {
         let opened = || {
             let signed =
                 SignedHead::open(&String::from_utf8_lossy(&note), self.keys, self.cosigners)?;
-            require(signed.head.log == log, "it belongs to another log").map(|()| signed)
+            require(
+                signed.head.log == log,
+                "the checkpoint belongs to another audit log",
+            )
+            .map(|()| signed)
         };
         opened().map_err(|error| error.at(&format!("{log}/checkpoint")))
     }

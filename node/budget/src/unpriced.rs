@@ -83,8 +83,9 @@ pub(crate) fn refused_gap(name: &Name, target: &str, gap: &PriceGap<'_>) -> aiex
         ),
         PriceGap::Search => ("web search".to_owned(), Some("--search DOLLARS".to_owned())),
     };
-    let mut message =
-        format!("the budget {name} cannot limit what {what} costs at {target}; leave it out");
+    let mut message = format!(
+        "the budget {name} has no price for {what} at {target}; send the request without it"
+    );
     if let Some(option) = option {
         message.push_str(&format!(", or ask a lead to add {option} to the price"));
     }

@@ -35,7 +35,7 @@ impl PageError {
         Self::new(
             ErrorCode::InvalidArgument,
             message,
-            "go back and correct it",
+            "go back and correct your input",
         )
     }
 

@@ -102,7 +102,7 @@ impl Viewer {
             Err(PageError::new(
                 ErrorCode::Unavailable,
                 "still loading",
-                "if this lasts, see the Cluster page",
+                "if this persists, see the Cluster page",
             ))
         };
         Some(

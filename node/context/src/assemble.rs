@@ -288,7 +288,8 @@ fn into_messages(
         items.push(Item {
             kind: ItemKind::Ledger,
             source: "earlier messages".to_owned(),
-            reason: "summed up when the window filled; the session keeps them".to_owned(),
+            reason: "summarized when the context window filled; the originals stay in the session"
+                .to_owned(),
             tokens,
             text: text.clone(),
         });

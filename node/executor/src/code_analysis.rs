@@ -14,7 +14,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 const ANALYSED: [&str; 3] = [".ex", ".exs", ".heex"];
-const ONLY_WRITTEN: &str = "[calls through a variable, `apply` or a library's macro are not seen]";
+const ONLY_WRITTEN: &str =
+    "[calls through a variable, `apply` or a library's macro are not detected]";
 
 /// The last analysis of each file, with the hash of its text.
 #[derive(Default)]
@@ -49,7 +50,7 @@ impl CodeAnalysis for ElixirAnalysis {
             CodeQuery::Tests => {
                 let tests = ask("affected_tests", about)?;
                 Ok(format!(
-                    "{tests}\n[tests that reach it through a request or a process are not seen]"
+                    "{tests}\n[tests that reach this code through a request or a process are not detected]"
                 ))
             }
             CodeQuery::Findings => {
@@ -111,7 +112,8 @@ fn file_of<'g>(graph: &'g CodeGraph, target: &Target) -> Option<&'g FileAnalysis
 
 /// The definitions of the target's file, each with its lines.
 fn outline(graph: &CodeGraph, target: &Target) -> Result<String, String> {
-    let file = file_of(graph, target).ok_or("the target has no file")?;
+    let file =
+        file_of(graph, target).ok_or("the module or function has no source file in the project")?;
     let line = |chunk: &Chunk| {
         let what = match &chunk.kind {
             ChunkKind::ModuleHeader => format!("head of defmodule {}", chunk.module),

@@ -63,7 +63,8 @@ impl<F: Frontend> Driver<F> {
             };
             if std::mem::take(&mut turn_runs) {
                 // whoever worked on it is gone, and nobody resumed it
-                self.stream.cancel_turn("its program ended");
+                self.stream
+                    .cancel_turn("the aiex process running the turn exited");
             }
             self.calls.reply(&call_id, outcome);
         }

@@ -169,7 +169,7 @@ impl Connections {
             };
             if pin(&link.tools().await?) != server.pin() {
                 return Err(format!(
-                    "the tools of {0} changed since they were pinned\nhint: the user can review them with: aiex create server {0}",
+                    "the tools of the MCP server {0} changed since they were pinned\nhint: the user can review them with: aiex create server {0}",
                     server.name
                 ));
             }
@@ -268,7 +268,7 @@ async fn unless_cancelled(executor: &Executor, work: impl Future<Output = ToolRe
             return reply;
         }
     }
-    Err("it was cancelled; what the server has done is unknown".to_owned())
+    Err("the call was cancelled; the MCP server may or may not have completed it".to_owned())
 }
 
 fn announced(servers: &[PinnedServer]) -> Vec<ExternalTool> {

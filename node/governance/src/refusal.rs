@@ -96,7 +96,7 @@ impl From<aiex_agent::Error> for Refusal {
             E::Unavailable(_) | E::Elsewhere { .. } | E::ShuttingDown => Self::new(
                 ErrorCode::Unavailable,
                 message,
-                "try again; nothing that was shown as done is lost",
+                "try again; completed steps are saved",
             ),
             E::Damaged(_) => {
                 tracing::error!(%message, "stored data is damaged");
@@ -130,7 +130,11 @@ impl From<aiex_session::StoreError> for Refusal {
                 message,
                 "reload the session, then try again",
             ),
-            E::TooLarge { .. } => Self::new(ErrorCode::LimitReached, message, "send less at once"),
+            E::TooLarge { .. } => Self::new(
+                ErrorCode::LimitReached,
+                message,
+                "split the request into smaller ones",
+            ),
             E::Invalid(_) => Self::invalid(message, "the client may be newer than the node"),
             E::Unavailable(_) | E::Elsewhere { .. } => {
                 Self::new(ErrorCode::Unavailable, message, "try again")
@@ -154,12 +158,12 @@ impl From<aiex_coordinator::Error> for Refusal {
             E::Overloaded { .. } | E::TooLarge { .. } | E::RegistryFull { .. } => Self::new(
                 ErrorCode::LimitReached,
                 message,
-                "try again with less at once",
+                "try again with fewer or smaller requests",
             ),
             E::VersionMismatch { .. } | E::IdempotencyConflict { .. } => Self::new(
                 ErrorCode::Conflict,
                 message,
-                "it was changed concurrently; check its current state",
+                "another request conflicts with this one; check the current state, then try again",
             ),
             E::Placement(_) => Self::new(ErrorCode::Conflict, message, "see: aiex list nodes"),
             E::LimitReached { .. } => {
@@ -242,7 +246,7 @@ impl From<aiex_audit_trail::Error> for Refusal {
             error => Self::new(
                 ErrorCode::Unavailable,
                 error.to_string(),
-                "use another node, and look at this one's disk and log",
+                "use another node, and check this node's disk and log",
             ),
         }
     }

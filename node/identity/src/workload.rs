@@ -45,7 +45,7 @@ impl WorkloadRule {
             (self.audience.is_empty(), "audience is empty"),
             (
                 !self.claims.iter().any(restricts),
-                "claims would admit every job of this issuer; require your repository or project",
+                "`claims` would accept every job of this issuer; add a claim that names your repository or project",
             ),
             (
                 self.claims.values().any(has_inner_star),

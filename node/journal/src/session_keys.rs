@@ -89,7 +89,7 @@ impl OpenedKeys {
         let damaged =
             |reason: &dyn ToString| Error::damaged(session, "the key", reason.to_string());
         let record: KeyRecord<'_> =
-            from_bytes(record).ok_or_else(|| damaged(&"not a key record"))?;
+            from_bytes(record).ok_or_else(|| damaged(&"its record has an invalid format"))?;
         let id = session.as_bytes();
         let sealer = self.cluster.ring().sealer(id, record.wrapped);
         let sealer = sealer.map_err(|error| match error {
@@ -104,7 +104,7 @@ impl OpenedKeys {
             .map_err(|error| damaged(&error))?;
         let digest_key = digest_key
             .try_into()
-            .map_err(|_| damaged(&"a key of the wrong length"))?;
+            .map_err(|_| damaged(&"the key has the wrong length"))?;
         Ok(SessionKeys {
             session,
             sealer,
@@ -153,7 +153,8 @@ pub(crate) fn wrapped_anew(
     record: &[u8],
 ) -> Result<Option<Vec<u8>>, Error> {
     let refused = |reason: &dyn ToString| Error::damaged(session, "the key", reason.to_string());
-    let record: KeyRecord<'_> = from_bytes(record).ok_or_else(|| refused(&"not a key record"))?;
+    let record: KeyRecord<'_> =
+        from_bytes(record).ok_or_else(|| refused(&"its record has an invalid format"))?;
     let anew = ring.wrapped_anew(session.as_bytes(), record.wrapped);
     let anew = anew.map_err(|error| refused(&error))?;
     Ok(anew.map(|wrapped| {

@@ -225,7 +225,8 @@ fn stored_head(state: &dyn StateReader, session: SessionId) -> Result<Seq, Error
         return Ok(0);
     };
     let head: Option<crate::entry::Head> = crate::entry::from_bytes(&bytes);
-    let head = head.ok_or_else(|| Error::damaged(session, "the head", "not a head record"))?;
+    let head = head
+        .ok_or_else(|| Error::damaged(session, "the head", "its record has an invalid format"))?;
     Ok(head.seq)
 }
 

@@ -202,7 +202,7 @@ async fn resolve(address: &str) -> Result<SocketAddr, String> {
         .map_err(|error| format!("cannot resolve {address}: {error}"))?;
     found
         .next()
-        .ok_or_else(|| format!("{address} has no address"))
+        .ok_or_else(|| format!("{address} resolves to no IP address"))
 }
 
 fn cause(error: kube::Error) -> String {

@@ -194,7 +194,7 @@ fn watch(
             };
         }
         LaunchState::Running if age_ms > config.start_ms_max => {
-            "it never reached a node".to_owned()
+            "it never connected to a node".to_owned()
         }
         LaunchState::Unknown if age_ms > config.silence_ms => Some(waiting)
             .filter(|it| !it.is_empty())

@@ -244,7 +244,7 @@ const fn default_hint(kind: &ErrorKind) -> &'static str {
     match kind {
         ErrorKind::UnknownModel => "list the models with: aiex list models",
         ErrorKind::Forbidden => "see: aiex show policy",
-        ErrorKind::Unrecorded => "use another node, and look at this one's disk and log",
+        ErrorKind::Unrecorded => "use another node, and check this node's disk and log",
         ErrorKind::OpenFiles => OPEN_FILES_HINT,
         ErrorKind::Auth => "check the provider's key in the node's configuration",
         ErrorKind::Quota => "the provider's account needs credit, or route to another provider",

@@ -426,7 +426,7 @@ fn build_targets(
         let Some((provider, provider_name, model)) = found else {
             return Err(Error::config(
                 "llm.route",
-                format!("target {name:?} names no provider"),
+                format!("the provider of target {name:?} is not configured"),
             ));
         };
         if targets.contains_key(name) {

@@ -101,7 +101,7 @@ impl Approvals {
                 if all.from.is_empty() {
                     let rules = all.explanation;
                     return Err(format!(
-                        "{rules} have no approver in common; do one thing at a time"
+                        "{rules} have no approver in common; split the change so that each part falls under one rule"
                     ));
                 }
             }

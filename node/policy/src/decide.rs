@@ -174,7 +174,10 @@ impl PolicyRule {
     fn first_hit(&self, request: &AccessRequest) -> Option<String> {
         use AccessKind::{Command, Connect, Grant, Model, Project, Read, Tool, Write};
         if let Some(risk) = self.first_risk(request) {
-            return Some(format!("a call that counts among {}", risk.plural()));
+            return Some(format!(
+                "a tool call in the risk category \"{}\"",
+                risk.plural()
+            ));
         }
         let files = std::cell::LazyCell::new(|| self.for_executor());
         let names = |name: &str| match self.action {
@@ -241,7 +244,7 @@ impl PolicyRule {
     fn for_executor(&self) -> Vec<PathRule> {
         let explanation = match self.effect {
             RuleEffect::Approve => format!(
-                "{} wants approvals; edit the file under its full path",
+                "{} requires approval; edit the file by its full path",
                 self.explanation()
             ),
             _ => format!("denied by {}", self.explanation()),

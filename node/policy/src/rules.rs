@@ -214,7 +214,7 @@ impl PolicyRule {
             ),
             (
                 connects != (self.effect == RuleEffect::Allow),
-                "`allow` and `connect` must be used together: commands have no network, and all else is allowed already",
+                "`allow` and `connect` must be used together: network access is the only thing denied by default",
             ),
             (
                 approves && !matches!(self.action, Write | Command | AccessKind::Risk),
@@ -234,7 +234,7 @@ impl PolicyRule {
             ),
             (
                 !connects && !self.commands.is_empty(),
-                "`commands` goes with `connect`",
+                "`commands` is valid only in a `connect` rule",
             ),
             (
                 connects && !(self.except.is_empty() && all(is_host)),

@@ -93,7 +93,7 @@ impl Collision {
                 format!("removes or renames {name}, or changes its arity; you add a call of it")
             }
             CollisionKind::RemovesCalled => {
-                format!("adds a call of {name}, which your change takes away")
+                format!("adds a call of {name}, which your change removes")
             }
             CollisionKind::AddedTwice => format!("also adds {name}"),
             CollisionKind::MigrationVersion => {

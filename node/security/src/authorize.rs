@@ -62,7 +62,8 @@ impl<A: Marker> Permit<A> {
                 "{} is allowed on your own sessions and tokens only",
                 A::ACTION
             ),
-            hint: "ask the owner, or fork or export it from an account that may read it".into(),
+            hint: "ask the owner, or fork or export the session from an account that may read it"
+                .into(),
         })
     }
 }

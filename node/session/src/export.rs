@@ -63,7 +63,7 @@ impl SessionDocument {
     pub fn settled(mut self, by: &Recorder) -> Vec<Recorded> {
         if let Some(turn) = State::replay(&self.events).turn {
             let end = TurnEnd::Cancelled {
-                reason: "imported while it ran".to_owned(),
+                reason: "the turn was still running when the session was exported".to_owned(),
             };
             let seq = self.events.last().map_or(1, |event| event.seq + 1);
             self.events.push(Recorded {

@@ -93,7 +93,7 @@ impl Forking {
     /// The end of a turn that still runs.
     pub fn end(self) -> Option<Recorded> {
         let end = TurnEnd::Cancelled {
-            reason: "forked while it ran".to_owned(),
+            reason: "the session was forked during this turn".to_owned(),
         };
         let turn = self.running?;
         Some(

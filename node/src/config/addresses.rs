@@ -131,8 +131,7 @@ fn found_by_nodes(config: &Config) -> Result<(), ConfigError> {
     let keys: Vec<_> = keys.collect();
     Err(ConfigError {
         message: format!(
-            "cluster.{name}_address = {listens} is where this node listens, not where others find it; \
-             cluster.{name}_advertise is not set"
+            "other machines cannot connect to the listen address cluster.{name}_address = {listens}, and cluster.{name}_advertise is not set"
         ),
         hint: format!(
             "set the address where others reach this node: {}",

@@ -112,9 +112,9 @@ impl WorkerRun {
         let mut rules = self
             .link
             .doing(if seed.used.is_some() {
-                "compiling from a seed"
+                "compiling from a cached build"
             } else {
-                "compiling without a seed; later tasks reuse this build"
+                "compiling without a cached build; later tasks reuse this build"
             })
             .await?
             .restrictions;
@@ -145,7 +145,9 @@ impl WorkerRun {
             && let Err(error) = self.save_seed(&seed.names).await
         {
             self.link
-                .doing(&format!("the build was not saved as a seed: {error}"))
+                .doing(&format!(
+                    "the build was not cached for later tasks: {error}"
+                ))
                 .await?;
         }
         Ok(())
@@ -158,11 +160,14 @@ impl WorkerRun {
         {
             _ if is_built => compiled_files(said, &self.trees.root.join("deps")),
             _ if began.elapsed() >= aiex_tools::Policy::COMMAND_MAX => {
-                ", at its time limit; the first check goes on from there".to_owned()
+                ", at its time limit; compilation resumes when the first change is verified"
+                    .to_owned()
             }
             cause => format!(
                 ": {:.300}",
-                cause.unwrap_or("the first check says why").trim()
+                cause
+                    .unwrap_or("the error will be shown when the first change is verified")
+                    .trim()
             ),
         };
         let ended = if is_built {

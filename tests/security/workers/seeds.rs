@@ -79,7 +79,7 @@ fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again()
         );
         assert_has(&(taken + &story), &format!("+{}", company.read("../cold")?));
         assert_eq!(
-            story.contains("compiling from a seed"),
+            story.contains("compiling from a cached build"),
             round > 0,
             "{story}"
         );

@@ -67,7 +67,7 @@ impl Stores {
         if applied < bounds.purged {
             let (had, purged) = (at(applied), at(bounds.purged));
             return quarantined(format!(
-                "the state of group {group} has applied {had}, but the log before {purged} is purged"
+                "Raft group {group} is missing log entries: it applied {had}, but its log is purged up to {purged}"
             ));
         }
         // With other voters the log may trail: they may have committed what was not yet on this disk.
@@ -75,7 +75,7 @@ impl Stores {
         if alone && applied > bounds.last {
             let (had, end) = (at(applied), at(bounds.last));
             return quarantined(format!(
-                "the log of group {group} ends at {end}, but {had} was applied"
+                "Raft group {group} is missing log entries: its log ends at {end}, but {had} was applied"
             ));
         }
         Ok(())

@@ -292,7 +292,7 @@ async fn lost_state_behind_a_purged_log_is_quarantined() {
     };
     let reason = quarantine(&bare).await;
     assert!(
-        reason.contains("state of group g7 has applied nothing"),
+        reason.contains("g7 is missing log entries: it applied nothing"),
         "{reason}"
     );
 }
@@ -311,7 +311,7 @@ async fn a_log_that_is_gone_while_the_state_is_not_is_quarantined() {
     };
     let reason = quarantine(&bare).await;
     assert!(
-        reason.contains("the log of group g7 ends at nothing"),
+        reason.contains("g7 is missing log entries: its log ends at nothing"),
         "{reason}"
     );
 }

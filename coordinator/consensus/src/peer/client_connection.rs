@@ -141,7 +141,7 @@ impl ClientConnection {
             loop {
                 match answers.message().await {
                     Ok(Some(batch)) => batch.frames.into_iter().for_each(|f| pending.deliver(f)),
-                    Ok(None) => return "the peer closed it".to_owned(),
+                    Ok(None) => return "the peer closed the connection".to_owned(),
                     Err(status) => return status.message().to_owned(),
                 }
             }

@@ -196,7 +196,7 @@ impl AppendStream<'_> {
             Some(Body::Appended(appended)) => Ok(appended),
             Some(Body::Refused(refused)) => Err(RequestError::Refused(refused.reason)),
             Some(_) => Err(RequestError::Refused(
-                "a response to a different request".to_owned(),
+                "its response does not match the request".to_owned(),
             )),
             None => Err(self.handle.lost()),
         }

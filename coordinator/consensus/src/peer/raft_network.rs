@@ -100,7 +100,7 @@ impl PeerClient {
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         match self.ask(ballot, option.soft_ttl()).await? {
             Body::Voted(voted) => get_voted(voted).map_err(|e| malformed(&e)),
-            _ => Err(malformed(&Malformed("answer to a vote"))),
+            _ => Err(malformed(&Malformed("response to a Raft vote request"))),
         }
     }
 
@@ -182,7 +182,9 @@ impl NetTransferLeader<TypeConfig> for PeerClient {
         let question = Body::Transfer(put_transfer(&request));
         match self.ask(question, option.soft_ttl()).await? {
             Body::Transferred(answer) => get_transferred(answer).map_err(|e| malformed(&e)),
-            _ => Err(malformed(&Malformed("answer to a transfer"))),
+            _ => Err(malformed(&Malformed(
+                "response to a Raft leadership transfer",
+            ))),
         }
     }
 }

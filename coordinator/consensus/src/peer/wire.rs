@@ -139,7 +139,7 @@ fn get_entry(entry: v1::Entry) -> Result<Entry, Malformed> {
         0 => EntryKind::Blank,
         1 => EntryKind::Normal,
         2 => EntryKind::Membership,
-        _ => return Err(Malformed("kind of entry")),
+        _ => return Err(Malformed("Raft log entry type")),
     };
     openraft_entry(LogEntry {
         id: stored(entry.id.ok_or(Malformed("log id"))?),
@@ -179,7 +179,7 @@ pub(crate) fn get_append(
         .map(|e: &Entry| e.log_id.index)
         .eq(expected)
     {
-        return Err(Malformed("run of entries"));
+        return Err(Malformed("sequence of Raft log entries"));
     }
     Ok(request)
 }
@@ -203,7 +203,10 @@ pub(crate) fn get_appended(
 ) -> Result<StreamAppendResult<TypeConfig>, Malformed> {
     use v1::appended::Result as R;
     Ok(
-        match appended.result.ok_or(Malformed("answer to an append"))? {
+        match appended
+            .result
+            .ok_or(Malformed("response to a Raft append request"))?
+        {
             R::Matched(position) => Ok(position.id.map(get_id)),
             R::Conflict(at) => Err(StreamAppendError::Conflict(get_id(at))),
             R::Higher(vote) => Err(StreamAppendError::HigherVote(get_vote(Some(vote))?)),
@@ -281,7 +284,7 @@ pub(crate) fn get_transferred(
     use v1::transferred::Result as R;
     let result = transferred
         .result
-        .ok_or(Malformed("answer to a transfer"))?;
+        .ok_or(Malformed("response to a Raft leadership transfer"))?;
     Ok(match result {
         R::Accepted(_) => Ok(()),
         R::VoteChanged(changed) => Err(TransferLeaderError::VoteChanged {

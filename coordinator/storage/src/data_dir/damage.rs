@@ -56,7 +56,7 @@ impl Damage {
         let (target, temporary) = (self.directory.join(FILE), self.directory.join(NEW_FILE));
         let written = write_durably(&target, &temporary, format!("{reason}\n").as_bytes());
         if let Err(error) = written {
-            tracing::error!(%error, "could not write the file DAMAGED; after a restart the node may trust this damaged disk");
+            tracing::error!(%error, "could not write the marker file DAMAGED; after a restart the node may use this damaged disk again");
         }
     }
 }

@@ -33,7 +33,7 @@ pub(crate) fn recover(backend: &dyn LogBackend, acknowledged: u64) -> Result<Rec
     };
     if round < acknowledged {
         let reason = format!(
-            "the log ends at write round {round}, but round {acknowledged} was acknowledged"
+            "the Raft log lost writes: it ends at write round {round}, but round {acknowledged} was acknowledged"
         );
         return Err(Error::Quarantined { reason });
     }

@@ -16,7 +16,7 @@ use aiex_tool_calls::{RunCommand, needs_approval};
 use tokio::sync::oneshot;
 
 const HOLD_MS: i64 = 30_000;
-const IN_ADVANCE: &str = "approved in advance, when the session was sent";
+const IN_ADVANCE: &str = "approved in advance, when the session was sent to a background worker";
 
 pub(crate) struct BackgroundMessage {
     /// `None` is the node.

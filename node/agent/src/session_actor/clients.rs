@@ -230,7 +230,7 @@ impl SessionActor {
         let frame = Outgoing::Refused {
             code: ErrorCode::Unavailable,
             message: error.to_string(),
-            hint: "attach to the session again; nothing that was shown as done is lost".to_owned(),
+            hint: "attach to the session again; completed steps are saved".to_owned(),
             retryable: true,
         };
         self.broadcast(&frame);

@@ -152,7 +152,9 @@ impl SessionActor {
         }
         Err(Error::Rejected {
             code: ErrorCode::Conflict,
-            message: format!("the session ends at event {head}, not at {expected}"),
+            message: format!(
+                "the session's latest event is {head}, but the request expected {expected}"
+            ),
             hint: "read the session's new events, then try again with its latest event number"
                 .to_owned(),
         })

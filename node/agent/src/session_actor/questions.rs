@@ -67,7 +67,9 @@ impl SessionActor {
         self.asked.retain(|(asked, _)| asked != call_id);
         match self.commit(events, &Actor::Node).await {
             Err(error @ Error::LimitReached { .. }) => {
-                let text = format!("nothing was changed: its plan cannot be recorded: {error}");
+                let text = format!(
+                    "nothing was changed: the tool call's planned changes cannot be recorded: {error}"
+                );
                 self.command(told(call_id.to_owned(), text), &Actor::Node)
                     .await
             }

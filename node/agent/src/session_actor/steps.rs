@@ -82,7 +82,7 @@ impl SessionActor {
                 hint,
             } => (code, message, hint),
             Error::LimitReached { .. } => {
-                let hint = "ask for less in one step".to_owned();
+                let hint = "split the request into smaller steps".to_owned();
                 (ErrorCode::LimitReached, error.to_string(), hint)
             }
             other => return Err(other),

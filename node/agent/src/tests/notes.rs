@@ -88,11 +88,11 @@ async fn a_wrong_number_is_told_with_the_true_one() {
     );
     is_conflict(
         leave(&agent, session, at(1, "b")).await,
-        "at event 2, not at 1",
+        "is 2, but the request expected 1",
     );
     is_conflict(
         leave(&agent, session, at(9, "b")).await,
-        "at event 2, not at 9",
+        "is 2, but the request expected 9",
     );
     // a repeat comes before the number: the first answer may have been lost
     assert_eq!(leave(&agent, session, at(1, "a")).await, Ok(added(2, true)));

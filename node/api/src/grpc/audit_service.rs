@@ -120,7 +120,7 @@ impl Audit for AuditService {
             name,
             session_id: session,
         } = hold.unwrap_or_default();
-        check_text("the name of a hold", &name)?;
+        check_text("the name of a legal hold", &name)?;
         let session = if session.is_empty() {
             session
         } else {

@@ -14,7 +14,7 @@ use aiex_session::SessionId;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-const NO_FOOTPRINT: &str = "no Git working tree has reported changes for this session; only the latest session in each has them, for a day";
+const NO_FOOTPRINT: &str = "no uncommitted changes are on record for this session; they are kept for a day, and only for the latest session in each Git working tree";
 
 /// Serves `aiex.v1.Conflicts`.
 pub(crate) struct ConflictService(pub(crate) SessionService);

@@ -133,7 +133,9 @@ impl SignOn for SignOnService {
                 provider.config.login_ms,
             )
             .await?;
-        let (now, ended) = (now_unix_ms(), || sign_on_again("the login has ended"));
+        let (now, ended) = (now_unix_ms(), || {
+            sign_on_again("your login has expired or was revoked")
+        });
         let (mut token, version) = tokens.find(&token_id).await?.ok_or_else(ended)?;
         audit::describe(|record| (record.user, record.token_id) = (token.user.clone(), token_id));
         let sign_on = token

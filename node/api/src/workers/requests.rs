@@ -174,7 +174,7 @@ pub(super) fn check_enabled(services: &Services) -> Result<(), Refusal> {
     if services.workers.launcher.is_none() {
         return Err(Refusal::new(
             ErrorCode::Conflict,
-            "this cluster has no workers",
+            "this cluster has no background workers",
             "an operator enables background workers with workers.launcher; see docs/workers.md",
         ));
     }

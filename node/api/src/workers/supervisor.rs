@@ -213,7 +213,7 @@ impl<'s> Supervised<'s> {
     }
 
     async fn give_up(&self, cause: String) -> Result<(), Refusal> {
-        tracing::warn!(session = %self.stored.session, cause, "gave up on a session's worker");
+        tracing::warn!(session = %self.stored.session, cause, "stopped trying to run a session on a background worker");
         let remedy = match self.status.needs {
             Some(WorkerJob::Fetch) => "once this is fixed, create the task again",
             Some(WorkerJob::Publish) => {
@@ -249,7 +249,10 @@ impl<'s> Supervised<'s> {
             .await?
         else {
             return self
-                .give_up("the token that sent the session was revoked".to_owned())
+                .give_up(
+                    "the token used to send the session to a background worker was revoked"
+                        .to_owned(),
+                )
                 .await;
         };
         let (pool, launch) = match self.describe(work, job, token.text.expose_secret()) {

@@ -29,7 +29,7 @@ pub(crate) async fn dial(destination: String, hosts: Vec<String>) -> Result<TcpS
         .any(|it| it.is_loopback() || it.is_unspecified())
     {
         return Err(denied(
-            "a worker cannot reach the node's loopback".to_owned(),
+            "a worker may not connect to the node's loopback address".to_owned(),
         ));
     }
     let dialled = timeout(DIAL_WITHIN, TcpStream::connect(&addresses[..]))
@@ -38,7 +38,7 @@ pub(crate) async fn dial(destination: String, hosts: Vec<String>) -> Result<TcpS
     dialled.map_err(|error| {
         Refusal::new(
             ErrorCode::Unavailable,
-            format!("the node cannot connect: {error}"),
+            format!("the node cannot connect to the host that the worker requested: {error}"),
             "check the nodes' network policy",
         )
     })

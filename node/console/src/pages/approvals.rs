@@ -99,7 +99,7 @@ pub(super) async fn list(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
         @if inbox.is_partial {
             p.card { "Not every waiting session was checked. For all of them, run " code { "aiex list approvals" } "." }
         } @else if inbox.calls.is_empty() {
-            p.card { "Nothing waits for you. A call appears here as soon as it needs your approval." }
+            p.card { "No approvals are pending. A tool call appears here as soon as it needs your approval." }
         }
     };
     Ok(ConsolePage::new("Approvals", body).live(&[Topic::Sessions]))
@@ -141,7 +141,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                     // in a textarea, Enter submits nothing
                     label id="reason" { "Reason (optional, kept in the session)" textarea name="text" rows="2" {} }
                     div.answers id="answers" { (action("deny", "Deny")) (action("approve", "Approve")) }
-                } @else { p { b { "It waits for somebody else." } } }
+                } @else { p { b { "This call is waiting for someone else's approval." } } }
             }
         } @else {
             p.notice role="alert" { "The change is no longer the one that you were reading. " a href=(here) { "Review the new one" } "." }

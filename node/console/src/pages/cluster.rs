@@ -81,7 +81,7 @@ pub(super) fn health(cluster: &v1::ClusterStatus) -> Markup {
     let Some((worst, others)) = cluster.problems.split_first() else {
         return html! { p.dot.ok {
             "The cluster is healthy: " (counted(cluster.nodes.len(), "node")) ", " (counted(cluster.shards.len(), "shard")) "."
-            @if cluster.paused { " Moves are paused." }
+            @if cluster.paused { " Shard moves are paused." }
         } };
     };
     let said = |it: &v1::HealthProblem| html! { (it.message) @if it.since_unix_ms > 0 { " (since " (time(it.since_unix_ms)) " UTC)" } ". " };
@@ -89,7 +89,7 @@ pub(super) fn health(cluster: &v1::ClusterStatus) -> Markup {
         div.notice.health {
             span.warn { (icon(WARNING)) }
             div {
-                h2 { (said(worst)) @if cluster.health == "degraded" && cluster.nodes.iter().all(|it| it.problems.is_empty()) { "Work goes on." } }
+                h2 { (said(worst)) @if cluster.health == "degraded" && cluster.nodes.iter().all(|it| it.problems.is_empty()) { "Requests are still being served." } }
                 p.faint { @for it in others { (said(it)) } a href="/console/cluster" { "See each shard" } }
             }
             div.row {

@@ -107,7 +107,7 @@ fn month(usage: &v1::ShowUsageReply) -> (Markup, String) {
     let forecast = daily
         .forecast(today())
         .pop()
-        .map(|(_, more)| format!("About {} by its end", dollars(spent + more)));
+        .map(|(_, more)| format!("About {} by the end of the month", dollars(spent + more)));
     let first = today().first_of_month().to_string();
     let has_unpriced = usage
         .rows

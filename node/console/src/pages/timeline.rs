@@ -138,7 +138,7 @@ fn session_change(event: &Event, who: &str) -> Option<String> {
         ),
         Event::TurnFinished { end, .. } => match end {
             TurnEnd::Completed => return None,
-            TurnEnd::Failed { .. } => "the turn ended with the denial".to_owned(),
+            TurnEnd::Failed { .. } => "the turn ended because a tool call was denied".to_owned(),
             TurnEnd::Cancelled { reason } => format!("turn cancelled: {reason}"),
             TurnEnd::LimitReached { limit } => format!("the turn reached a limit: {limit}"),
         },

@@ -98,7 +98,7 @@ fn figures(period: &v1::ShowUsageReply, daily: &DailySpend) -> Markup {
             format!("≈ {}", dollars(daily.month_until(today()) + more)),
             "By weekday, from up to four weeks",
         ),
-        None => ("–".to_owned(), "A forecast needs one whole day"),
+        None => ("–".to_owned(), "A forecast needs a full day of usage"),
     };
     html! { dl.card.figures {
         (figure("Spent", dollars(sum.micro_usd), html! {

@@ -220,7 +220,7 @@ pub(crate) const fn is_openai(dialect: Dialect) -> bool {
 fn foreign_file(piece: &CacheableBlock<'_>, source: &Source) -> Error {
     let hint = match source {
         Source::File { .. } => "send the file itself: it was uploaded to another provider",
-        _ => "send the file itself: this dialect fetches images alone",
+        _ => "send the file itself: this provider accepts URLs only for images",
     };
     Error::unsupported(piece.path(), SELF, hint)
 }

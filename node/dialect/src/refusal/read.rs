@@ -180,12 +180,12 @@ impl Fault {
             RefusalKind::Invalid => "the provider refused the request",
             RefusalKind::TooLarge => "the prompt does not fit the model's window",
             RefusalKind::Authentication => "the provider refused the key",
-            RefusalKind::Permission => "the provider's key may not do this",
-            RefusalKind::Billing => "the provider's account is exhausted",
+            RefusalKind::Permission => "the provider's API key lacks permission for this request",
+            RefusalKind::Billing => "the provider's account is out of credit or quota",
             RefusalKind::NotFound => "the provider does not know the model",
             RefusalKind::RateLimited => "the provider's rate limit is reached",
             RefusalKind::Overloaded => "the provider is overloaded",
-            RefusalKind::Timeout => "the provider ran out of time",
+            RefusalKind::Timeout => "the request timed out at the provider",
             RefusalKind::Server => "the provider failed",
         };
         // a refused key is sometimes repeated in the provider's text

@@ -109,7 +109,7 @@ fn doc_text(doc: &Doc) -> &str {
     match doc {
         Doc::Text(text) => text.trim(),
         Doc::Hidden => "It is marked as internal.",
-        Doc::Missing => "No documentation stands in its source as text.",
+        Doc::Missing => "Its source contains no documentation text.",
     }
 }
 

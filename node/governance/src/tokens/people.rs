@@ -127,7 +127,7 @@ impl TokenDirectory {
             return Err(Refusal::new(
                 ErrorCode::PermissionDenied,
                 message,
-                "an administrator can free the name by revoking all of its logins, including expired ones",
+                "an administrator can release the user name by revoking all of that user's logins, including expired ones",
             ));
         }
         Ok(logins)

@@ -152,8 +152,9 @@ pub(super) fn shard_heads(state: &dyn StateReader) -> Result<Vec<(SessionId, Seq
                 continue;
             };
             let head: Option<Head> = from_bytes(value);
-            let head =
-                head.ok_or_else(|| Error::damaged(session, "the head", "not a head record"))?;
+            let head = head.ok_or_else(|| {
+                Error::damaged(session, "the head", "its record has an invalid format")
+            })?;
             heads.push((session, head.seq));
         }
     }

@@ -196,7 +196,7 @@ fn open_records(
         found.push(match from_bytes(&record) {
             Some(Record::Here(sealed)) => Found::Opened(Box::new(open(keys, seq, &sealed)?)),
             Some(Record::There(address)) => Found::Elsewhere(seq, address),
-            None => return Err(damaged("not an event record")),
+            None => return Err(damaged("its record has an invalid format")),
         });
     }
     metrics::counter!(names::EVENTS_READ_TOTAL).increment(found.len() as u64);
@@ -239,7 +239,7 @@ async fn fetch(
             continue;
         };
         let Some((blob, patch)) = outside.find(hash) else {
-            let reason = format!("it does not say where content {hash} is");
+            let reason = format!("the location of its content {hash} is not recorded");
             return Err(Error::damaged(session, format!("event {seq}"), reason));
         };
         let text = elsewhere(session, seq, get_text(handle, keys, blob).await)?;

@@ -52,7 +52,13 @@ pub(super) fn stretch(
         }
         let past = open_past(&found.keys, &range)?;
         let (there, count) = past.in_parent(seq);
-        let missing = || Error::damaged(past.parent, "the key", "a fork needs it");
+        let missing = || {
+            Error::damaged(
+                past.parent,
+                "the key",
+                "the key is missing, but a fork of this session needs it",
+            )
+        };
         found = Stretch {
             keys: stored_keys(state, opened, past.parent)?.ok_or_else(missing)?,
             after: there - 1,
@@ -73,7 +79,13 @@ pub(super) fn with_second_look<T>(
 fn open_past(keys: &SessionKeys, range: &SharedRange) -> Result<SharedPast, Error> {
     let plain = keys.open(PLACE, &range.sealed).ok();
     let past = plain.and_then(|plain| from_bytes(&plain));
-    past.ok_or_else(|| Error::damaged(keys.session(), "the link to the parent", "not readable"))
+    past.ok_or_else(|| {
+        Error::damaged(
+            keys.session(),
+            "the parent session reference",
+            "not readable",
+        )
+    })
 }
 
 impl SharingStore for SessionStore {
@@ -179,7 +191,8 @@ impl SessionStore {
                 return Ok(None);
             };
             let found = shared_range(state, fork).zip(stored_keys(state, opened, fork)?);
-            let missing = || Error::damaged(fork, "the link to the parent", "it is missing");
+            let missing =
+                || Error::damaged(fork, "the parent session reference", "not found in storage");
             found.ok_or_else(missing).map(Some)
         };
         let (shard, mut last) = (self.shard_of(parent), None);
@@ -203,14 +216,10 @@ impl SessionStore {
         let count = COPIED_AT_ONCE.min(range.last + 1 - first) as usize;
         let events = self.read_bounded(fork, first - 1, count).await?;
         let damaged = |reason: &dyn ToString| {
-            Error::damaged(
-                fork,
-                "the history inherited from the parent",
-                reason.to_string(),
-            )
+            Error::damaged(fork, "the pre-fork history", reason.to_string())
         };
         let events = events.filter(|events| !events.is_empty());
-        let events = events.ok_or_else(|| damaged(&"it is missing"))?;
+        let events = events.ok_or_else(|| damaged(&"not found in storage"))?;
         for append in appends_of(fork, events, "copy").map_err(|it| damaged(&it))? {
             let payloads = encode_append(&append).map_err(|it| damaged(&it))?;
             let sealed = self

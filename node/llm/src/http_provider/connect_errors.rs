@@ -149,10 +149,12 @@ pub(super) fn misdirected(
     let moved = found.location.as_deref().zip(end.as_deref());
     let moved = moved.and_then(|(location, end)| location.strip_suffix(end));
     let hint = match moved.filter(|base| base.starts_with("http")) {
-        Some(base) => format!("write {base} in base_url"),
+        Some(base) => format!("set base_url to {base}"),
         None => {
             let form = match dialect {
-                Dialect::OpenaiChat | Dialect::OpenaiResponses => "ends with the version, as /v1",
+                Dialect::OpenaiChat | Dialect::OpenaiResponses => {
+                    "ends with the API version, such as /v1"
+                }
                 _ => "needs no path",
             };
             let name = dialect.name();

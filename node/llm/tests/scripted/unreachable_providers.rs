@@ -71,7 +71,7 @@ async fn a_wrong_address_is_not_the_fault_of_the_request() {
                 )
             },
             "answers 404",
-            "check base_url (for openai it ends with the version, as /v1)",
+            "check base_url (for openai it ends with the API version, such as /v1)",
         ),
         (
             |_| response("405 Method Not Allowed", "", ""),
@@ -84,7 +84,7 @@ async fn a_wrong_address_is_not_the_fault_of_the_request() {
                 response("308 Permanent Redirect", to, "")
             },
             "redirects to https://api.example.org/v2/chat/completions",
-            "write https://api.example.org/v2 in base_url",
+            "set base_url to https://api.example.org/v2",
         ),
         (
             |_| response("302 Found", "location: /login", ""),

@@ -66,7 +66,7 @@ pub fn decide_background(
             "run aiex take session again",
         )),
         Change::Take { tree } => Ok([
-            release(state, "the session was taken back"),
+            release(state, "the session was taken back from its worker"),
             one(Step::SessionTaken { tree }),
         ]
         .concat()),
@@ -160,7 +160,7 @@ fn send(state: &State, mut request: Box<WorkerRequest>, read_at: Seq) -> Decided
 fn start(state: &State, prompt: BackgroundPrompt, workspace_id: &str) -> Decided {
     if !matches!(prompt.task, Task::Ask { .. }) {
         return Err(Rejection::invalid(
-            "only `ask` starts a turn on a worker",
+            "a background worker can run only `aiex ask` requests",
             "first move the session back from its worker: aiex take session",
         ));
     }
@@ -266,7 +266,7 @@ fn cancel(state: &State) -> Vec<Event> {
             state,
             &Obstacle {
                 cause: reason,
-                remedy: "create a new one".to_owned(),
+                remedy: "create a new task".to_owned(),
             },
         ),
     }
@@ -274,7 +274,7 @@ fn cancel(state: &State) -> Vec<Event> {
 
 fn give_up(state: &State, failure: &Obstacle) -> Vec<Event> {
     let (cause, remedy) = (cut(&failure.cause), cut(&failure.remedy));
-    let mut events = release(state, "it could not go on");
+    let mut events = release(state, "it could not continue");
     match &state.turn {
         Some(turn) => events.push(Event::TurnFinished {
             turn: turn.number,
@@ -337,7 +337,7 @@ fn store(state: &State, pack: String) -> Decided {
         return Err(Rejection::new(
             ErrorCode::LimitReached,
             message,
-            "take the session back, add generated files to .gitignore, and send it again",
+            "run aiex take session, add generated files to .gitignore, then run aiex send session",
         ));
     }
     Ok(one(Step::PackStored {
@@ -385,7 +385,7 @@ fn check_idle(state: &State) -> Result<(), Rejection> {
 fn replaced() -> Rejection {
     Rejection::conflict(
         "this worker was replaced, or is no longer needed",
-        "the node starts another when one is needed",
+        "the node starts another worker when one is needed",
     )
 }
 

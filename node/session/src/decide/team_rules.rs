@@ -66,7 +66,7 @@ pub fn decide_change(
         } => {
             owns_or_drives()?;
             let terms = ApprovalTerms {
-                reason: format!("{} asks for it", person.user),
+                reason: format!("{} requested approval", person.user),
                 people: 1,
                 from,
                 expires_unix_ms: now_unix_ms.saturating_add_unsigned(within_ms),
@@ -99,7 +99,7 @@ pub fn need_role(
     let message = match state.access.role_of(&state.owner, person) {
         Some(role) if role >= needed => return Ok(()),
         Some(role) => format!(
-            "you may {} in this session, not {}; {} drives",
+            "you may {} in this session, not {}; {} controls the session",
             role.as_str(),
             needed.as_str(),
             state.access.driver(&state.owner)
@@ -189,9 +189,9 @@ fn steer(state: &State, request_id: String, text: String) -> Result<Vec<Event>, 
     if text.trim().is_empty() {
         return Err(Rejection::invalid("the text is empty", "provide some text"));
     }
-    check_count("bytes to steer with", text.len(), NOTE_BYTES_MAX)?;
+    check_count("bytes of added instructions", text.len(), NOTE_BYTES_MAX)?;
     check_count(
-        "additions to one turn",
+        "instructions added to one turn",
         state.steered_by.len() + 1,
         STEERINGS_PER_TURN_MAX,
     )?;
@@ -234,7 +234,10 @@ fn request_approval(
         }]),
         Some(open) if open.terms.from == terms.from => Ok(Vec::new()),
         Some(open) => Err(Rejection::conflict(
-            format!("the approvers are already fixed: {}", open.terms.reason),
+            format!(
+                "the approvers of this tool call are already set and cannot be changed: {}",
+                open.terms.reason
+            ),
             "let more people approve with: aiex share session --with USER --role approve",
         )),
     }

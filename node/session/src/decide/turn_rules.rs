@@ -127,7 +127,7 @@ fn intend_tool_calls(
         return Err(Rejection::new(
             ErrorCode::LimitReached,
             format!(
-                "{} tool calls at once, not 1 to {TOOL_CALLS_PER_REPLY_MAX}",
+                "the model's reply has {} tool calls; expected 1 to {TOOL_CALLS_PER_REPLY_MAX}",
                 calls.len()
             ),
             "ask for fewer calls in one reply",
@@ -135,7 +135,7 @@ fn intend_tool_calls(
     }
     if turn.open_model_call.is_some() {
         return Err(Rejection::conflict(
-            "the model has not answered yet",
+            "cannot record tool calls: the model has not answered yet",
             "record the reply before its tool calls",
         ));
     }
@@ -187,9 +187,9 @@ fn check_tool_uses(state: &State, turn: &Turn, calls: &[ToolCallIntent]) -> Resu
         if results_begun && !asked.contains(id) {
             return Err(Rejection::conflict(
                 format!(
-                    "the model did not request tool call {id}, and the calls it did request are not finished"
+                    "cannot start the extra tool call {id} while tool calls from the model's last reply are pending"
                 ),
-                "finish the pending tool calls first",
+                "send the results of the pending tool calls, then retry this call",
             ));
         }
     }
@@ -289,8 +289,8 @@ fn no_open_calls(turn: &Turn, before: &str) -> Result<(), Rejection> {
         (None, None) => return Ok(()),
     };
     Err(Rejection::conflict(
-        format!("call {id} has no outcome yet"),
-        format!("record its outcome before {before}"),
+        format!("the model or tool call {id} has no result yet"),
+        format!("record its result before {before}"),
     ))
 }
 
@@ -311,7 +311,7 @@ fn need_open_model_call(turn: &Turn, call_id: &str) -> Result<(), Rejection> {
 fn unknown_call(call_id: &str) -> Rejection {
     Rejection::new(
         ErrorCode::NotFound,
-        format!("tool call {call_id} is unknown or not open"),
-        "record the call's intent before its outcome",
+        format!("tool call {call_id} is unknown or has already finished"),
+        "check the call id; only a pending tool call can be answered",
     )
 }

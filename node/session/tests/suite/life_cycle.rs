@@ -141,7 +141,7 @@ fn one_model_call_is_open_at_a_time() {
     let given = given.and(&node, intend_model("m1"));
     given
         .when(&node, intend_model("m2"))
-        .refused(ErrorCode::Conflict, "call m1 has no outcome");
+        .refused(ErrorCode::Conflict, "call m1 has no result");
     given
         .when(&node, reply("m2", vec![]))
         .refused(ErrorCode::Conflict, "the running model call is m1");
@@ -150,7 +150,7 @@ fn one_model_call_is_open_at_a_time() {
         .refused(ErrorCode::Conflict, "not answered yet");
     given
         .when(&node, end(TurnEnd::Completed))
-        .refused(ErrorCode::Conflict, "call m1 has no outcome");
+        .refused(ErrorCode::Conflict, "call m1 has no result");
     let failure = Command::RecordModelFailure {
         call_id: text("m1"),
         code: ErrorCode::Unavailable,

@@ -207,7 +207,7 @@ fn one_open_call_answers_one_tool_use() {
         .and(&node, finish("x", "done"));
     given
         .when(&node, calls(&[("z", "own")]))
-        .refused(ErrorCode::Conflict, "did not request tool call own");
+        .refused(ErrorCode::Conflict, "the extra tool call own");
     let given = given.and(&node, finish("y", "done"));
     assert!(given.when(&node, calls(&[("z", "own")])).result.is_ok());
 }
@@ -228,7 +228,7 @@ fn an_outcome_after_the_end_of_its_turn_still_counts() {
     let given = asked().and(&node, intend_tools(&["a", "b"]));
     given
         .when(&node, end(TurnEnd::Completed))
-        .refused(ErrorCode::Conflict, "call a has no outcome");
+        .refused(ErrorCode::Conflict, "call a has no result");
     let given = given.and(&ana(), end(cancelled()));
     let stand_in = given.state.messages.last().unwrap();
     assert_eq!(results(stand_in).len(), 2);

@@ -148,7 +148,7 @@ async fn a_laggard_catches_up_and_starts_again(disks: Vec<Disk>) {
     node.state.remove(A, 1).unwrap();
     let refused = node.start(A, None).await.map(|_| ());
     assert!(
-        matches!(&refused, Err(Error::Storage(aiex_storage::Error::Quarantined { reason })) if reason.contains("has applied nothing")),
+        matches!(&refused, Err(Error::Storage(aiex_storage::Error::Quarantined { reason })) if reason.contains("it applied nothing")),
         "{refused:?}"
     );
     node.kill().await;

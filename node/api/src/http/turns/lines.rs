@@ -51,7 +51,7 @@ impl AnswerLines {
             }
             Some(Frame::Delta(delta)) => told(&delta),
             Some(Frame::AnswerRestarted(_)) => {
-                event_line(&json!({"type": "progress", "text": "the answer starts again"}))
+                event_line(&json!({"type": "progress", "text": "restarting the model's answer"}))
             }
             Some(Frame::ToolCall(call)) => {
                 let outcome =
