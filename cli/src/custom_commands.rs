@@ -17,7 +17,8 @@ const TEXT_BYTES_MAX: usize = 64 << 10;
 const INIT: &str = "---
 description: writes a first AGENTS.md for this project
 ---
-Write AGENTS.md for this project, or improve the rules that it has. Read mix.exs, the README, the CI's configuration and a \
+Write AGENTS.md for this project, or improve it. If there is only a CLAUDE.md, improve that instead: a new AGENTS.md \
+would be loaded in its place. Read mix.exs, the README, the CI's configuration and a \
 few modules and tests first. In at most 60 lines say how to set up, run and test it, how the code is arranged, and which \
 conventions a newcomer would break. Say only what you saw.";
 

@@ -105,3 +105,12 @@ fn a_review_of_binary_files_says_that_no_tests_ran() -> Result<()> {
     let ran = world.run(&["review", "changes", "--no-model"])?;
     check_has(&ran.stdout, &["logo.png", "no tests were run"])
 }
+
+#[test]
+fn a_syntax_error_fails_a_review_without_tests() -> Result<()> {
+    let world = tested_shop(Script::of_steps([]))?;
+    world.write("lib/broken.ex", "defmodule Broken do def (\n")?;
+    let ran = world.run(&["review", "changes", "--no-tests", "--no-model"])?;
+    ran.expect(6)?;
+    check_has(&ran.stdout, &["lib/broken.ex does not parse"])
+}

@@ -125,7 +125,7 @@ fn a_task_goes_through_two_terminals_two_people_and_the_death_of_its_node() -> R
         "{screen}"
     );
     ensure!(!project.join("test/shop_test.exs").exists());
-    second.enter("/list rules", "revoked  mix test").map(drop)
+    second.enter("/list rules", "never    mix test").map(drop)
 }
 
 fn steer_at_a_question(terminal: &Terminal) -> Result<()> {

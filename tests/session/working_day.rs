@@ -140,3 +140,19 @@ fn mentioned_files_that_the_prompt_lacks_are_named() -> Result<()> {
     ran.expect(0)?;
     check_has(&ran.stderr, &["left out: lib/m11.ex, lib/m12.ex\n"])
 }
+
+#[test]
+fn a_mentioned_file_is_attached_or_named() -> Result<()> {
+    let world = World::scripted_shop(Script::of_steps([Step::text("Seen.")]))?;
+    world.write("docs/a b.md", "Zebras pay nothing.\n")?;
+    world.write("assets/app.js", "let a = 1\n")?;
+    let ran = world.run(&[
+        "ask",
+        "--model",
+        "scripted",
+        "See @docs/a\\ b.md and @assets/app.js.",
+    ])?;
+    ran.expect(0)?;
+    check_has(&ran.stderr, &["only the path of assets/app.js,"])?;
+    check_has(&world.requests()[0].to_string(), &["Zebras pay nothing."])
+}

@@ -26,7 +26,7 @@ const COMMANDS: &[CommandHelp] = &[
     named("diff", "[turn|session|BRANCH]: what changed, with callers"),
     named(
         "review",
-        "[turn|session|BRANCH]: the same, with tests and a model",
+        "[turn|session|BRANCH]: /diff, with tests and a model",
     ),
     named("mode", "ask|edits|plan: sets the mode, like Shift-Tab"),
     named("model", "NAME: switches to another model"),
@@ -137,14 +137,7 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
             ));
         }
         ["cost" | "context"] => return verb(&["show", texts[0]]),
-        ["remember", ..] => {
-            return verb(&[
-                "create",
-                "memory",
-                "--",
-                line.trim_start().trim_start_matches("remember"),
-            ]);
-        }
+        ["remember", ..] => return remember(line),
         ["diff", ..] => return review(&texts[1..], &["--no-tests", "--no-model"]),
         ["review"] => return review(&[], &[]),
         ["review", scope] if !["changes", "tests"].contains(&scope) && !scope.starts_with('-') => {
@@ -153,6 +146,19 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
         _ => {}
     }
     verb(&texts)
+}
+
+/// The fact keeps its quotes and dashes; `--personal` may stand before or after it.
+fn remember(line: &str) -> Result<SlashCommand, Error> {
+    const PERSONAL: &str = "--personal";
+    let fact = line.trim().trim_start_matches("remember").trim_start();
+    match fact
+        .strip_prefix(PERSONAL)
+        .or_else(|| fact.strip_suffix(PERSONAL))
+    {
+        Some(fact) => verb(&["create", "memory", PERSONAL, "--", fact.trim()]),
+        None => verb(&["create", "memory", "--", fact]),
+    }
 }
 
 fn mode(name: &str) -> Result<SlashCommand, Error> {
@@ -285,6 +291,24 @@ pub(crate) fn words(line: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_personal_fact_stays_out_of_the_project() {
+        for (line, personal) in [
+            ("remember --personal tea", true),
+            ("remember tea --personal", true),
+            ("remember --trace helps", false),
+        ] {
+            let Ok(SlashCommand::Verb(cli)) = read(line) else {
+                panic!("{line}");
+            };
+            assert_eq!(
+                format!("{cli:?}").contains("personal: true"),
+                personal,
+                "{line}"
+            );
+        }
+    }
 
     #[test]
     fn every_verb_is_a_command_and_what_cannot_be_says_why() {

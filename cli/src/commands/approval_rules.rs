@@ -38,7 +38,7 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
         .either(&json!({"rules": rules}), |theme| {
             let until = |rule: &AllowRule| {
                 rule.expires_unix_ms
-                    .map_or("revoked".to_owned(), |end| time(end, &time_zone()))
+                    .map_or("never".to_owned(), |end| time(end, &time_zone()))
             };
             let rows: Vec<_> = rules
                 .iter()

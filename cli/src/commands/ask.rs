@@ -5,9 +5,12 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::images;
 use crate::invocation::Invocation;
+use crate::output::printable;
 use crate::standard_input;
 use crate::turn::{self, Order, Where};
-use aiex_contract::{AskOptions, Task};
+use aiex_contract::{AskOptions, Task, mentioned};
+use aiex_executor::source_hashes::is_source;
+use std::path::PathBuf;
 
 pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
     let text = standard_input::text(invocation, &args.text)?;
@@ -17,6 +20,7 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
             "aiex ask \"why does Shop.Cart block?\"",
         ));
     }
+    tell_of_mentions(invocation, &text, &args.image);
     let goes_on = args.r#continue || invocation.global.session.is_some();
     let place = if goes_on {
         Where::Session(invocation.session_id(None)?)
@@ -57,5 +61,25 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
             "--pool, --approve-each, --branch and --pull-request apply only to background tasks",
             "add --background",
         )),
+    }
+}
+
+/// Names the mentioned files that the prompt cannot contain, because the node does not have them.
+fn tell_of_mentions(invocation: &Invocation, text: &str, images: &[PathBuf]) {
+    let mut names = mentioned(text);
+    names.retain(|name| !images.iter().any(|image| image.ends_with(name)));
+    if names.is_empty() {
+        return;
+    }
+    // the turn reports a project that cannot be opened
+    let Ok(workplace) = invocation.workplace() else {
+        return;
+    };
+    names.retain(|name| !is_source(name) && workplace.project.root.join(name).is_file());
+    if !names.is_empty() {
+        invocation.output.note(&printable(&format!(
+            "the model gets only the path of {}, and needs read_file for the content",
+            names.join(", ")
+        )));
     }
 }

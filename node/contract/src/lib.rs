@@ -13,6 +13,7 @@ mod event;
 mod event_size;
 mod event_type_versions;
 mod ids;
+mod mentions;
 mod message;
 mod refactoring;
 mod restrictions;
@@ -40,6 +41,7 @@ pub use event::{
 };
 pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
 pub use ids::{Seq, SessionId, TurnNumber};
+pub use mentions::mentioned;
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
 pub use restrictions::{

@@ -221,7 +221,7 @@ fn hash_of(
 }
 
 /// Elixir sources and templates anywhere, rules for agents, and the documents a person would read first.
-pub(crate) fn is_source(path: &str) -> bool {
+pub fn is_source(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
     let document = extension == "md" || name.starts_with("README");

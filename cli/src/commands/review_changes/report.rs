@@ -22,6 +22,9 @@ pub(super) struct ChangesReport {
     pub(super) remarks: Option<String>,
     /// What was not looked at, and why.
     pub(super) not_done: Vec<String>,
+    /// A changed file does not parse.
+    #[serde(skip)]
+    has_syntax_error: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -82,6 +85,7 @@ impl ChangesReport {
             not_text: reviewed.not_text.clone(),
             verdict: None,
             remarks: None,
+            has_syntax_error: broken.clone().next().is_some(),
             not_done: broken
                 .map(|it| {
                     format!(
@@ -96,7 +100,8 @@ impl ChangesReport {
     pub(super) fn exit(&self) -> Exit {
         let mut found = self.files.iter().flat_map(|file| &file.new_findings);
         let verdict = self.verdict.as_ref();
-        if found.any(|it| it.severity == Severity::Error) || verdict.is_some_and(|it| !it.passed())
+        if found.any(|it| it.severity == Severity::Error)
+            || verdict.map_or(self.has_syntax_error, |it| !it.passed())
         {
             Exit::VerificationFailed
         } else if verdict.is_some_and(|it| it.obstacle().is_some()) {

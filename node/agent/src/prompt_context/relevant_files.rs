@@ -84,6 +84,11 @@ pub(super) fn paths(index: &ProjectIndex, question: &str, hits: &[Hit]) -> Vec<(
             paths.push((path.to_owned(), reason));
         }
     };
+    for path in aiex_contract::mentioned(question) {
+        if index.version(&path).is_some() {
+            push(&path, NAMED.to_owned());
+        }
+    }
     for word in question.split_whitespace() {
         let plain = word.trim_matches(|letter: char| !letter.is_alphanumeric());
         let path = plain.split(':').next().unwrap_or_default();
