@@ -183,7 +183,7 @@ impl From<aiex_audit::Error> for Error {
         Self::refused(
             ErrorCode::VerificationFailed,
             error.to_string(),
-            "the audit data does not match its signatures; keep it unchanged, and compare it with a new export",
+            "the audit data could not be verified; keep it unchanged, and compare it with a new export",
         )
     }
 }

@@ -240,8 +240,9 @@ fn elsewhere(command: &Command) -> Option<&'static str> {
         Command::Export(ExportWhat::Session(args)) if args.output.is_none() => {
             Some("without --output this command writes to the terminal")
         }
-        Command::Serve(_) | Command::Complete(_) | Command::Man(_) => {
-            Some("this command runs a server")
+        Command::Serve(_) => Some("this command runs a server"),
+        Command::Complete(_) | Command::Man(_) => {
+            Some("this command writes output for another program")
         }
         Command::Create(CreateWhat::Key(_)) => {
             Some("this command reads a secret from standard input")

@@ -102,9 +102,11 @@ pub(super) fn set_hold(invocation: &Invocation, name: &str, lift: bool) -> Resul
     invocation
         .output
         .either(&json!({"name": name, "held": !lift}), |_| match lift {
-            true => format!("the hold {name} is lifted"),
+            true => format!("the hold {name:?} is lifted"),
             false => {
-                format!("the hold {name} is active: {kept} be erased, and no audit record expires")
+                format!(
+                    "the hold {name:?} is active: {kept} be erased, and no audit record expires"
+                )
             }
         })?;
     Ok(Exit::Done)

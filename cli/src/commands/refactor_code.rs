@@ -139,7 +139,7 @@ fn check_function_name(name: &str) -> Result<(), Error> {
     };
     Err(Error::usage(
         format!("'{name}' is not a valid function name: {reason}"),
-        "a name begins with a lower-case letter or _ and contains letters, digits and _; it may end in ? or !",
+        "choose a name such as total_price, valid? or fetch!",
     ))
 }
 

@@ -261,17 +261,29 @@ fn as_edit(path: &str, content: Option<&Content>) -> Value {
     json!({"path": path, "content": content.map(Content::shown), "delete": content.is_none()})
 }
 
+const MAYBE_NEWER_HINT: &str =
+    "if a newer version wrote the file, upgrade aiex; otherwise export the session again";
+
 fn read(file: &Path) -> Result<Vec<Event>, Error> {
     let unread = |error| Error::file("read", file, &error);
-    let wrong = |why: &str| {
+    let refused = |why: &str, hint: &str| {
         Error::refused(
             ErrorCode::InvalidArgument,
             format!("{} cannot be replayed: {why}", file.display()),
+            hint,
+        )
+    };
+    let wrong = |why: &str| {
+        refused(
+            why,
             "create a session export with: aiex export session -o FILE",
         )
     };
     if fs::metadata(file).map_err(unread)?.len() > FILE_BYTES_MAX {
-        return Err(wrong(&format!("it has more than {FILE_BYTES_MAX} bytes")));
+        return Err(refused(
+            &format!("it has more than {FILE_BYTES_MAX} bytes"),
+            "fork the session at an earlier event and export the fork",
+        ));
     }
     let text =
         String::from_utf8(fs::read(file).map_err(unread)?).map_err(|_| wrong("it is not UTF-8"))?;
@@ -291,11 +303,19 @@ fn read(file: &Path) -> Result<Vec<Event>, Error> {
             events
                 .iter()
                 .map(|line| {
-                    Event::received(line)
-                        .ok_or_else(|| wrong(&format!("event {} cannot be parsed", line["seq"])))
+                    Event::received(line).ok_or_else(|| {
+                        refused(
+                            &format!("event {} cannot be parsed", line["seq"]),
+                            MAYBE_NEWER_HINT,
+                        )
+                    })
                 })
                 .collect()
         }
+        Some((head, _)) if head["format"] == "aiex-session" => Err(refused(
+            "it is not a version 1 session export",
+            MAYBE_NEWER_HINT,
+        )),
         _ => Err(wrong("it is not a version 1 session export")),
     }
 }

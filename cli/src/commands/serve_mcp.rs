@@ -43,7 +43,7 @@ pub(super) fn run(invocation: &Invocation, read_only: bool) -> Result<Exit, Erro
         .await;
         served.map_err(|error| {
             Error::usage(
-                format!("the client does not speak MCP: {error}"),
+                format!("the MCP connection to the client failed: {error}"),
                 "see docs/editors.md",
             )
         })

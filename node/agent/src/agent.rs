@@ -312,6 +312,7 @@ impl Agent {
         if at_work.len() >= SESSIONS_AT_WORK_MAX {
             return Err(Error::LimitReached {
                 what: "the number of active sessions",
+                hint: "try again when fewer sessions are active",
                 actual: at_work.len(),
                 limit: SESSIONS_AT_WORK_MAX,
             });

@@ -24,6 +24,7 @@ pub enum Error {
     #[error("{what} is {actual}, over the limit of {limit}")]
     LimitReached {
         what: &'static str,
+        hint: &'static str,
         actual: usize,
         limit: usize,
     },
@@ -37,19 +38,22 @@ impl From<StoreError> for Error {
             StoreError::Damaged(detail) => Self::Damaged(detail),
             StoreError::Elsewhere { owner } => Self::Elsewhere { owner },
             StoreError::TooLarge { actual, limit, .. } => Self::LimitReached {
-                what: "the append",
+                what: "the size of the session write",
+                hint: "ask for less at once",
                 actual,
                 limit,
             },
-            StoreError::SeqConflict { .. } | StoreError::IdempotencyConflict { .. } => {
-                Self::Rejected {
-                    code: ErrorCode::Conflict,
-                    message: error.to_string(),
-                    hint:
-                        "this request id was already used for a different request; choose a new one"
-                            .to_owned(),
-                }
-            }
+            StoreError::SeqConflict { .. } => Self::Rejected {
+                code: ErrorCode::Conflict,
+                message: error.to_string(),
+                hint: "reload the session, then try again".to_owned(),
+            },
+            StoreError::IdempotencyConflict { .. } => Self::Rejected {
+                code: ErrorCode::Conflict,
+                message: error.to_string(),
+                hint: "this request id was already used for a different request; choose a new one"
+                    .to_owned(),
+            },
             StoreError::Invalid(_) => Self::Rejected {
                 code: ErrorCode::Internal,
                 message: error.to_string(),

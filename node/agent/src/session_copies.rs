@@ -144,7 +144,7 @@ fn brought_in(document: &[u8], user: &str, recorder: &Recorder) -> Result<Vec<Re
     let document: SessionDocument =
         aiex_session::import(document).map_err(|error| Error::Rejected {
             code: ErrorCode::InvalidArgument,
-            message: format!("the file is not a session: {error}"),
+            message: format!("the file cannot be imported: {error}"),
             hint: error.hint,
         })?;
     let origin = document.session;

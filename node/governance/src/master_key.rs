@@ -59,7 +59,7 @@ pub async fn replace(services: &NodeParts, key: Arc<MasterKey>) -> Result<Arc<Ke
         return Err(Refusal::new(
             ErrorCode::Conflict,
             message,
-            "every node must be up; see: aiex list nodes",
+            "every node must be up and accept the key; see that node's log and: aiex list nodes",
         ));
     }
     Ok(keys

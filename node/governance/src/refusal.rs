@@ -4,6 +4,8 @@ use aiex_proto::code::{CODE_HEADER, ErrorCode, HINT_HEADER};
 use tonic::metadata::{Ascii, Binary, MetadataValue};
 use tonic::{Code, Status};
 
+const NEW_ID_HINT: &str = "send the request with a new request id";
+
 /// What a client is told. The chain behind it is logged where it is made.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refusal {
@@ -102,9 +104,7 @@ impl From<aiex_agent::Error> for Refusal {
                 tracing::error!(%message, "stored data is damaged");
                 Self::new(ErrorCode::Internal, message, "see the node's log")
             }
-            E::LimitReached { .. } => {
-                Self::new(ErrorCode::LimitReached, message, "ask for less at once")
-            }
+            E::LimitReached { hint, .. } => Self::new(ErrorCode::LimitReached, message, hint),
         }
     }
 }
@@ -125,7 +125,8 @@ impl From<aiex_session::StoreError> for Refusal {
                 message,
                 "list the sessions with: aiex list sessions",
             ),
-            E::SeqConflict { .. } | E::IdempotencyConflict { .. } => Self::new(
+            E::IdempotencyConflict { .. } => Self::new(ErrorCode::Conflict, message, NEW_ID_HINT),
+            E::SeqConflict { .. } => Self::new(
                 ErrorCode::Conflict,
                 message,
                 "reload the session, then try again",
@@ -135,7 +136,7 @@ impl From<aiex_session::StoreError> for Refusal {
                 message,
                 "split the request into smaller ones",
             ),
-            E::Invalid(_) => Self::invalid(message, "the client may be newer than the node"),
+            E::Invalid(_) => Self::invalid(message, "this is a bug; report it with the node's log"),
             E::Unavailable(_) | E::Elsewhere { .. } => {
                 Self::new(ErrorCode::Unavailable, message, "try again")
             }
@@ -155,19 +156,26 @@ impl From<aiex_coordinator::Error> for Refusal {
             E::NotLeader { .. } | E::Unavailable { .. } | E::OutcomeUnknown => {
                 Self::new(ErrorCode::Unavailable, message, "try again")
             }
-            E::Overloaded { .. } | E::TooLarge { .. } | E::RegistryFull { .. } => Self::new(
+            E::RegistryFull { .. } => Self::new(
+                ErrorCode::LimitReached,
+                message,
+                "remove entries of this kind that are no longer needed",
+            ),
+            E::Overloaded { .. } | E::TooLarge { .. } => Self::new(
                 ErrorCode::LimitReached,
                 message,
                 "try again with fewer or smaller requests",
             ),
-            E::VersionMismatch { .. } | E::IdempotencyConflict { .. } => Self::new(
+            E::IdempotencyConflict { .. } => Self::new(ErrorCode::Conflict, message, NEW_ID_HINT),
+            E::VersionMismatch { .. } => Self::new(
                 ErrorCode::Conflict,
                 message,
                 "another request conflicts with this one; check the current state, then try again",
             ),
             E::Placement(_) => Self::new(ErrorCode::Conflict, message, "see: aiex list nodes"),
-            E::LimitReached { .. } => {
-                Self::new(ErrorCode::BudgetReached, message, "try again later")
+            E::LimitReached { retry_after, .. } => {
+                let hint = retry_after.map_or("ask for less at once", |_| "try again later");
+                Self::new(ErrorCode::BudgetReached, message, hint)
             }
             E::Quota(_) => Self::invalid(message, "see the node's log"),
             // the node gives up, and others have what it had
@@ -243,7 +251,12 @@ impl From<aiex_audit_trail::Error> for Refusal {
                 error.to_string(),
                 aiex_llm::OPEN_FILES_HINT,
             ),
-            error => Self::new(
+            aiex_audit_trail::Error::Sink(_) => Self::new(
+                ErrorCode::Unavailable,
+                error.to_string(),
+                "check the audit sink and its settings",
+            ),
+            aiex_audit_trail::Error::Spool(_) => Self::new(
                 ErrorCode::Unavailable,
                 error.to_string(),
                 "use another node, and check this node's disk and log",
@@ -294,7 +307,7 @@ impl From<aiex_identity::Error> for Refusal {
             ),
             E::Protocol(_) => (
                 ErrorCode::Internal,
-                "compare the nodes' [sign_on] settings with the client registered at the identity provider",
+                "check that the identity provider works, and that the nodes' [sign_on] settings match it",
             ),
             E::Refused(_) => (
                 ErrorCode::Unauthenticated,

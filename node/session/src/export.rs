@@ -6,9 +6,7 @@ use crate::codec::decode_value;
 use crate::error::Error;
 use crate::fork::Recorder;
 use crate::state::State;
-use aiex_contract::{
-    EVENT_TYPES, Event, ForkPoint, Recorded, Seq, SessionId, TurnEnd, known_schema_version,
-};
+use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionId, TurnEnd, known_schema_version};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -88,7 +86,7 @@ impl SessionDocument {
     }
 }
 
-/// Why a file is not a session's export.
+/// Why a file cannot be imported.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct ImportError {
@@ -215,10 +213,11 @@ fn read_header(bytes: &[u8]) -> Result<Header, ImportError> {
         Some(version) if version == u64::from(EXPORT_VERSION) => {}
         version => {
             let found = version.map_or_else(|| "missing".to_owned(), |v| v.to_string());
-            return Err(ImportError {
-                line: 1,
-                message: format!("format version {found}, this program reads {EXPORT_VERSION}"),
-                hint: "use the version of aiex that wrote the file".to_owned(),
+            let message = format!("format version {found}, this program reads {EXPORT_VERSION}");
+            return Err(if version > Some(u64::from(EXPORT_VERSION)) {
+                newer(1, message)
+            } else {
+                damaged(1, message)
             });
         }
     }
@@ -241,14 +240,8 @@ fn read_event(bytes: &[u8], line: usize, expected: Seq) -> Result<Recorded, Impo
         return Err(damaged(line, message));
     }
     let kind = &place.event_type;
-    let known = known_schema_version(kind).ok_or_else(|| ImportError {
-        line,
-        message: format!("unknown event type {kind:?}"),
-        hint: format!(
-            "use a newer aiex; this one knows {} event types",
-            EVENT_TYPES.len()
-        ),
-    })?;
+    let known = known_schema_version(kind)
+        .ok_or_else(|| newer(line, format!("unknown event type {kind:?}")))?;
     let event = decode_value(
         kind,
         place.schema_version,
@@ -256,7 +249,10 @@ fn read_event(bytes: &[u8], line: usize, expected: Seq) -> Result<Recorded, Impo
         value,
         crate::codec::UPCASTERS,
     )
-    .map_err(|error| damaged(line, error.to_string()))?;
+    .map_err(|error| match error {
+        Error::NewerSchema { .. } => newer(line, error.to_string()),
+        _ => damaged(line, error.to_string()),
+    })?;
     let opens = matches!(event, Event::SessionCreated { .. });
     if opens != (expected == 1) {
         let message = "a session export must begin with session_created and have it only once";
@@ -284,6 +280,14 @@ fn verify_check(bytes: &[u8], line: usize) -> Result<(), ImportError> {
         line,
         "the line does not match its checksum".to_owned(),
     ))
+}
+
+fn newer(line: usize, message: String) -> ImportError {
+    ImportError {
+        line,
+        message,
+        hint: "a newer version of aiex wrote the file; upgrade aiex and its nodes".to_owned(),
+    }
 }
 
 fn damaged(line: usize, message: String) -> ImportError {

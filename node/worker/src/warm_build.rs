@@ -120,22 +120,23 @@ impl WorkerRun {
             .restrictions;
         rules.hosts.clear();
         let began = Instant::now();
-        let unfit = |cause: &str| {
+        let unfit = |cause: &str, next: &str| {
             Error::refused(
                 ErrorCode::Conflict,
                 format!("the worker cannot compile the project: {cause}"),
-                "take the session back with aiex take session, and send it to a pool that has the project's Elixir",
+                &format!("take the session back with aiex take session, and {next}"),
             )
         };
         let (is_built, said) = executor
             .compile_ahead(&rules)
-            .map_err(|it| unfit(&it.to_string()))?;
+            .map_err(|it| unfit(&it.to_string(), "ask an operator to check the pool"))?;
         let said = self.without_variables(&said);
         if let Some(line) = said
             .lines()
             .find(|it| !is_built && it.contains("it supports only Elixir"))
         {
-            return Err(unfit(line.trim_start_matches("** (Mix) ")));
+            let next = "send it to a pool that has the project's Elixir";
+            return Err(unfit(line.trim_start_matches("** (Mix) "), next));
         }
         self.tell_compiled(is_built, &said, began).await?;
         // Mix cannot see a poisoned build, so none is saved once the model has changed a file here
@@ -205,7 +206,7 @@ impl WorkerRun {
             return Err(Error::refused(
                 ErrorCode::Conflict,
                 cause,
-                "send the session from a checkout that has its dependencies, or allow the hosts that mix deps.get needs in the policy",
+                "send the session from a checkout that has its dependencies; if a host was blocked, allow it in the policy",
             ));
         }
         let top = &self.launch.directory;

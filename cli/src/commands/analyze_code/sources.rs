@@ -52,15 +52,21 @@ impl Sources {
         let text = text_of(place).map_err(|reason| {
             let too_large =
                 fs::metadata(place).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX);
-            let code = if too_large {
-                ErrorCode::LimitReached
+            let (code, hint) = if too_large {
+                (
+                    ErrorCode::LimitReached,
+                    "split the file, or name a smaller one",
+                )
             } else {
-                ErrorCode::InvalidArgument
+                (
+                    ErrorCode::InvalidArgument,
+                    "name an Elixir source file in UTF-8, or a directory",
+                )
             };
             Error::refused(
                 code,
                 format!("{} cannot be analysed: {reason}", path.display()),
-                "name an Elixir source file or a directory",
+                hint,
             )
         })?;
         let files = BTreeMap::from([(shown(path), text)]);

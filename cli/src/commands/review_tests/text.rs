@@ -103,12 +103,12 @@ fn failure(report: &ReviewReport, test: &TestLine, theme: Theme) -> Option<Strin
         TestRating::Flaky => {
             let seeds: Vec<String> = test.failed_seeds.iter().map(u32::to_string).collect();
             format!(
-                "fails with --seed {}: it depends on randomness or on another test",
+                "fails with --seed {}, but not with the other seeds: it depends on randomness or on another test",
                 seeds.join(" and ")
             )
         }
         _ => return None,
     };
     let at = theme.strong(&printable(&format!("{}:{}", report.path, test.line)));
-    Some(format!("  {at}: {} {how}", printable(&test.name)))
+    Some(format!("  {at}: \"{}\" {how}", printable(&test.name)))
 }

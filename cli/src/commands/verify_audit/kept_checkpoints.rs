@@ -36,7 +36,7 @@ pub(super) fn kept_checkpoints(place: &Path, keys: &TrustedKeys) -> Result<Vec<S
         Error::refused(
             ErrorCode::VerificationFailed,
             format!("an audit checkpoint in {}: {error}", place.display()),
-            "the audit checkpoint may be from another cluster; if the keys were rotated since, pass the current ones with --later-keys",
+            "the audit checkpoint may be damaged or from another cluster; if the keys were rotated since, pass the current ones with --later-keys",
         )
     };
     notes

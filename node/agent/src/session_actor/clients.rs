@@ -46,6 +46,7 @@ impl SessionActor {
         if self.clients.len() >= ATTACHMENTS_PER_SESSION_MAX {
             let _ = reply.send(Err(Error::LimitReached {
                 what: "the number of clients attached to the session",
+                hint: "close another client of this session, then try again",
                 actual: self.clients.len() + 1,
                 limit: ATTACHMENTS_PER_SESSION_MAX,
             }));

@@ -105,11 +105,8 @@ pub(crate) async fn check_request(
     }
     if !request.webhook.is_empty() {
         let checked = webhook(services, user, project, &request.webhook).await;
-        checked.map_err(|cause| {
-            Refusal::invalid(
-                format!("the webhook cannot be used: {cause}"),
-                "it needs workers.webhook_secret, and a policy that lets fetch_page reach its host",
-            )
+        checked.map_err(|(cause, hint)| {
+            Refusal::invalid(format!("the webhook cannot be used: {cause}"), hint)
         })?;
     }
     Ok(())
@@ -144,12 +141,32 @@ pub(crate) fn project_of(
 }
 
 /// With the key that signs for it.
+/// The error is a cause and its hint.
 pub(super) async fn webhook(
     services: &Services,
     user: &str,
     project: &str,
     url: &str,
-) -> Result<(Webhook, Vec<u8>), String> {
+) -> Result<(Webhook, Vec<u8>), (String, &'static str)> {
+    let key = signing_key(services).map_err(|cause| {
+        let hint = "omit the webhook, or ask an operator to set a valid workers.webhook_secret";
+        (cause, hint)
+    })?;
+    let ruling = services.security.policy.decide(
+        user,
+        project,
+        Deed::of_call("fetch_page", &serde_json::json!({"url": url}).to_string()),
+    );
+    if !matches!(ruling.decision, PolicyDecision::Allow) {
+        let hint = "give an http or https URL that fetch_page may reach; see: aiex show policy";
+        return Err((ruling.explanation().to_owned(), hint));
+    }
+    let hint = "give an http or https URL whose host the policy lists and the nodes can reach";
+    let receiver = Webhook::resolve(url, ruling.restrictions.hosts).await;
+    Ok((receiver.map_err(|cause| (cause, hint))?, key))
+}
+
+fn signing_key(services: &Services) -> Result<Vec<u8>, String> {
     let secret = (services.workers.secret)(
         services
             .workers
@@ -158,16 +175,7 @@ pub(super) async fn webhook(
             .as_ref()
             .ok_or("workers.webhook_secret is not set, so the webhook cannot be signed")?,
     )?;
-    let key = aiex_launcher::webhook_key(secrecy::ExposeSecret::expose_secret(&secret))?;
-    let ruling = services.security.policy.decide(
-        user,
-        project,
-        Deed::of_call("fetch_page", &serde_json::json!({"url": url}).to_string()),
-    );
-    if !matches!(ruling.decision, PolicyDecision::Allow) {
-        return Err(ruling.explanation().to_owned());
-    }
-    Ok((Webhook::resolve(url, ruling.restrictions.hosts).await?, key))
+    aiex_launcher::webhook_key(secrecy::ExposeSecret::expose_secret(&secret))
 }
 
 pub(super) fn check_enabled(services: &Services) -> Result<(), Refusal> {

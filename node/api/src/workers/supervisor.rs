@@ -387,7 +387,7 @@ impl<'s> Supervised<'s> {
                     .send(&key, &id, now_unix_ms() / 1_000, body.to_string())
                     .await
             }
-            Err(cause) => Err(cause),
+            Err((cause, _hint)) => Err(cause),
         };
         match sent {
             Err(_) if row.webhook_failures + 1 < WEBHOOK_TRIES_MAX => {

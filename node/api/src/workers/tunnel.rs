@@ -39,7 +39,7 @@ pub(crate) async fn dial(destination: String, hosts: Vec<String>) -> Result<TcpS
         Refusal::new(
             ErrorCode::Unavailable,
             format!("the node cannot connect to the host that the worker requested: {error}"),
-            "check the nodes' network policy",
+            "check that the host is up, and that the nodes' network policy allows it",
         )
     })
 }

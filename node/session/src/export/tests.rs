@@ -125,6 +125,30 @@ fn missing_doubled_and_swapped_lines_are_found() {
 }
 
 #[test]
+fn only_an_export_of_a_newer_version_asks_for_an_upgrade() {
+    let text = String::from_utf8(export(session(), &events()).unwrap()).unwrap();
+    let header = text.lines().next().unwrap();
+    let with_event = |version: u32, kind: &str| {
+        let place = r#""seq":1,"at_unix_ms":0,"actor":"node""#;
+        let payload = format!(r#"{{"schema_version":{version},{place},"type":"{kind}""#);
+        format!("{header}\n{}", checked(&payload))
+    };
+    for (document, advice) in [
+        (with_event(99, "session_created"), "upgrade"),
+        (with_event(1, "session_painted"), "upgrade"),
+        (
+            text.replacen("\"version\":1", "\"version\":2", 1),
+            "upgrade",
+        ),
+        (text.replacen("\"version\":1,", "", 1), "changed"),
+        (text.replacen("shop", "shoq", 1), "changed"),
+    ] {
+        let error = import(document.as_bytes()).unwrap_err();
+        assert!(error.hint.contains(advice), "{error:?}");
+    }
+}
+
+#[test]
 fn events_of_the_future_are_named_by_type_or_version() {
     let with_second = |payload: &str| {
         let payload = checked(payload);

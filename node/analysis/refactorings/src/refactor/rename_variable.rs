@@ -142,6 +142,6 @@ pub(super) fn check_name(place: Selection, name: &str) -> Result<(), Rejection> 
             Some(reason) => format!("{name:?} is not a valid variable name: {reason}"),
             None => format!("{name:?} is not a valid variable name"),
         },
-        "a name must start with a lower-case letter or _ and contain only letters, digits and _",
+        "choose a name such as total_price that Elixir does not reserve",
     ))
 }
