@@ -5,6 +5,7 @@ use std::sync::Arc;
 use aiex_consensus::StateMachine;
 use aiex_membership::Service;
 use aiex_storage::DataDir;
+use futures_util::future::BoxFuture;
 use futures_util::future::join_all;
 
 use crate::{
@@ -34,50 +35,52 @@ impl Coordinator {
     /// [`Error::DataDirectory`] names what is wrong with the
     /// directory, [`Error::Port`] what is wrong with an address; [`Error::NotAdmitted`], [`Error::Storage`] and
     /// [`Error::Unavailable`] what failed on the way.
-    pub async fn start(
+    pub fn start(
         config: Config,
         machine: Arc<dyn StateMachine>,
-    ) -> Result<(Handle, Self), Error> {
-        let peer_port = match config.peers.clone() {
-            Some(settings) => Some(PeerPort::open(settings).await?),
-            None => None,
-        };
-        let opening = Startup::begin(&config, peer_port).await?;
-        let first_marker = opening.first_marker();
-        let (path, limits, simulated) = (
-            config.data_dir.clone(),
-            config.limits,
-            config.simulated.clone(),
-        );
-        let opened = move || match simulated {
-            None => DataDir::open(&path, || first_marker, limits),
-            Some(it) => DataDir::open_with_stores(&path, || first_marker, (it.log, it.state)),
-        };
-        let data = blocking(opened).await??;
-        let (local, gossip) = opening.finish(&data, machine).await?;
-        let local = Arc::new(local);
-        if let (Some(peers), Some(settings)) = (&local.peers, &config.peers) {
-            let requests = PeerRequests {
-                local: Arc::downgrade(&local),
-                keys: Arc::clone(&settings.keys),
+    ) -> BoxFuture<'static, Result<(Handle, Self), Error>> {
+        Box::pin(async move {
+            let peer_port = match config.peers.clone() {
+                Some(settings) => Some(PeerPort::open(settings).await?),
+                None => None,
             };
-            peers.link.set_request_handler(Arc::new(requests));
-        }
-        // Known before the first request comes.
-        quota::refresh_limits(&local).await?;
-        let background_tasks = spawn_background_tasks(&local, &config);
-        let shards = local.table().shard_count();
-        tracing::info!(node = %local.node, cluster = %local.cluster, shards, "started this node's Raft groups");
-        let handle = Handle::new(local);
-        Ok((
-            handle.clone(),
-            Self {
-                handle,
-                data,
-                background_tasks,
-                gossip,
-            },
-        ))
+            let opening = Startup::begin(&config, peer_port).await?;
+            let first_marker = opening.first_marker();
+            let (path, limits, simulated) = (
+                config.data_dir.clone(),
+                config.limits,
+                config.simulated.clone(),
+            );
+            let opened = move || match simulated {
+                None => DataDir::open(&path, || first_marker, limits),
+                Some(it) => DataDir::open_with_stores(&path, || first_marker, (it.log, it.state)),
+            };
+            let data = blocking(opened).await??;
+            let (local, gossip) = opening.finish(&data, machine).await?;
+            let local = Arc::new(local);
+            if let (Some(peers), Some(settings)) = (&local.peers, &config.peers) {
+                let requests = PeerRequests {
+                    local: Arc::downgrade(&local),
+                    keys: Arc::clone(&settings.keys),
+                };
+                peers.link.set_request_handler(Arc::new(requests));
+            }
+            // Known before the first request comes.
+            quota::refresh_limits(&local).await?;
+            let background_tasks = spawn_background_tasks(&local, &config);
+            let shards = local.table().shard_count();
+            tracing::info!(node = %local.node, cluster = %local.cluster, shards, "started this node's Raft groups");
+            let handle = Handle::new(local);
+            Ok((
+                handle.clone(),
+                Self {
+                    handle,
+                    data,
+                    background_tasks,
+                    gossip,
+                },
+            ))
+        })
     }
 
     /// Stops accepting, finishes what was accepted, flushes every state, syncs the log and gives up the directory.
@@ -86,33 +89,35 @@ impl Coordinator {
     ///
     /// # Errors
     /// The first failure; everything acknowledged is in the log in any case.
-    pub async fn shutdown(self) -> Result<(), Error> {
-        let Self {
-            handle,
-            data,
-            background_tasks,
-            gossip,
-        } = self;
-        let Some(local) = handle.close() else {
-            return Ok(());
-        };
-        leadership_transfer::transfer_all(&local).await;
-        drop(background_tasks);
-        let groups = local.shards().into_iter().map(|(_, group)| group);
-        let groups: Vec<_> = groups.chain([Arc::clone(&local.metadata)]).collect();
-        let stopped = join_all(groups.iter().map(|group| group.shutdown())).await;
-        if let Some(peers) = &local.peers {
-            // A peer that does not hear the good-bye finds out by itself.
-            let _ = peers.gossip.leave().await;
-            peers.link.shutdown().await;
-        }
-        if let Some(gossip) = gossip {
-            gossip.stop().await;
-        }
-        drop((handle, local, groups));
-        let closed = blocking(move || data.close()).await?;
-        stopped.into_iter().collect::<Result<(), _>>()?;
-        Ok(closed?)
+    pub fn shutdown(self) -> BoxFuture<'static, Result<(), Error>> {
+        Box::pin(async move {
+            let Self {
+                handle,
+                data,
+                background_tasks,
+                gossip,
+            } = self;
+            let Some(local) = handle.close() else {
+                return Ok(());
+            };
+            leadership_transfer::transfer_all(&local).await;
+            drop(background_tasks);
+            let groups = local.shards().into_iter().map(|(_, group)| group);
+            let groups: Vec<_> = groups.chain([Arc::clone(&local.metadata)]).collect();
+            let stopped = join_all(groups.iter().map(|group| group.shutdown())).await;
+            if let Some(peers) = &local.peers {
+                // A peer that does not hear the good-bye finds out by itself.
+                let _ = peers.gossip.leave().await;
+                peers.link.shutdown().await;
+            }
+            if let Some(gossip) = gossip {
+                gossip.stop().await;
+            }
+            drop((handle, local, groups));
+            let closed = blocking(move || data.close()).await?;
+            stopped.into_iter().collect::<Result<(), _>>()?;
+            Ok(closed?)
+        })
     }
 }
 

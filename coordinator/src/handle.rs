@@ -9,6 +9,7 @@ use aiex_consensus::{ClientChannel, ClientRoutes, Group, StateReader};
 use aiex_placement::{Liveness, NodeId, PlacementTable, ShardId};
 use aiex_storage::{BlobStore, DiskSpace};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 use uuid::Uuid;
 
@@ -111,13 +112,15 @@ impl Handle {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when that takes longer than `limit`: the node may serve all the same.
-    pub async fn ready(&self, limit: Duration) -> Result<(), Error> {
-        let local = self.local()?;
-        let caught_up = local.shards().into_iter().map(|(_, group)| group);
-        let groups = caught_up.chain([Arc::clone(&local.metadata)]);
-        let each = groups.map(|group| async move { group.ready(limit).await });
-        futures_util::future::try_join_all(each).await?;
-        Ok(())
+    pub fn ready(&self, limit: Duration) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            let local = self.local()?;
+            let caught_up = local.shards().into_iter().map(|(_, group)| group);
+            let groups = caught_up.chain([Arc::clone(&local.metadata)]);
+            let each = groups.map(|group| async move { group.ready(limit).await });
+            futures_util::future::try_join_all(each).await?;
+            Ok(())
+        })
     }
 
     /// Returns who does the work of `shard`. A hint for routing; [`Handle::claim`] is the proof.
@@ -137,10 +140,12 @@ impl Handle {
     ///
     /// # Errors
     /// [`Error::NotLeader`] with who owns it, or [`Error::Unavailable`].
-    pub async fn claim(&self, shard: ShardId) -> Result<u64, Error> {
-        let term = self.group(shard)?.claim().await?;
-        let level = self.table().feature_level;
-        Ok(owner_epoch(term, self.node_id(), level))
+    pub fn claim(&self, shard: ShardId) -> BoxFuture<'_, Result<u64, Error>> {
+        Box::pin(async move {
+            let term = self.group(shard)?.claim().await?;
+            let level = self.table().feature_level;
+            Ok(owner_epoch(term, self.node_id(), level))
+        })
     }
 
     /// Resolves when this node no longer owns `shard` in the epoch that it claimed.
@@ -223,12 +228,14 @@ impl Handle {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when the node is stopping.
-    pub async fn cluster_status(&self) -> Result<ClusterStatus, Error> {
-        let local = self.local()?;
-        Ok(ClusterStatus {
-            reports: local.reports().await,
-            liveness: local.liveness().into_iter().collect(),
-            table: local.table(),
+    pub fn cluster_status(&self) -> BoxFuture<'_, Result<ClusterStatus, Error>> {
+        Box::pin(async move {
+            let local = self.local()?;
+            Ok(ClusterStatus {
+                reports: local.reports().await,
+                liveness: local.liveness().into_iter().collect(),
+                table: local.table(),
+            })
         })
     }
 
@@ -237,8 +244,8 @@ impl Handle {
     ///
     /// # Errors
     /// [`Error::Placement`] names a node that is too old, [`Error::Unavailable`] without a quorum.
-    pub async fn reach_level(&self, level: u32) -> Result<(), Error> {
-        self.local()?.reach_level(level).await
+    pub fn reach_level(&self, level: u32) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.local()?.reach_level(level).await })
     }
 
     /// Lets `node` lead nothing from now on, or again (`on` false). Returns when that is committed; the others take over
@@ -286,10 +293,12 @@ impl Handle {
     }
 
     /// Hands over everything that this node leads, for a planned stop. Changes no membership.
-    pub async fn hand_over(&self) {
-        if let Ok(local) = self.local() {
-            leadership_transfer::transfer_all(&local).await;
-        }
+    pub fn hand_over(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Ok(local) = self.local() {
+                leadership_transfer::transfer_all(&local).await;
+            }
+        })
     }
 
     /// Lets this node lead again after [`Self::hand_over`].
@@ -327,9 +336,15 @@ impl Handle {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when a shard cannot be read or `out` is closed, [`Error::Storage`].
-    pub async fn back_up(&self, key: String, out: mpsc::Sender<Bytes>) -> Result<(), Error> {
-        backup::write(&self.local()?, key, None, out).await?;
-        Ok(())
+    pub fn back_up(
+        &self,
+        key: String,
+        out: mpsc::Sender<Bytes>,
+    ) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            backup::write(&self.local()?, key, None, out).await?;
+            Ok(())
+        })
     }
 
     /// As [`Handle::back_up`], for a chain: writes only what has changed since the backup that returned `cursor`, through
@@ -337,13 +352,13 @@ impl Handle {
     ///
     /// # Errors
     /// As [`Handle::back_up`].
-    pub async fn back_up_after(
-        &self,
+    pub fn back_up_after<'a>(
+        &'a self,
         key: String,
-        cursor: &[u8],
+        cursor: &'a [u8],
         out: mpsc::Sender<Bytes>,
-    ) -> Result<BackupLink, Error> {
-        backup::write(&self.local()?, key, Some(cursor), out).await
+    ) -> BoxFuture<'a, Result<BackupLink, Error>> {
+        Box::pin(async move { backup::write(&self.local()?, key, Some(cursor), out).await })
     }
 
     /// Resolves when this node's disk has failed: it can take part in nothing any more, and only a new start heals it.

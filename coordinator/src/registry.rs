@@ -2,6 +2,7 @@
 
 use aiex_consensus::StateReader;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 
 use crate::{
     Error, Handle,
@@ -19,38 +20,47 @@ impl Handle {
     ///
     /// # Errors
     /// As [`Handle::read`].
-    pub async fn registry_get(
-        &self,
-        namespace: &str,
-        key: &[u8],
-    ) -> Result<Option<RegistryEntry>, Error> {
-        let (namespace, key) = (namespace.to_owned(), key.to_vec());
-        let read = move |state: &dyn StateReader| read_entry(state, &namespace, &key);
-        self.local()?.read(METADATA, read).await
+    pub fn registry_get<'a>(
+        &'a self,
+        namespace: &'a str,
+        key: &'a [u8],
+    ) -> BoxFuture<'a, Result<Option<RegistryEntry>, Error>> {
+        Box::pin(async move {
+            let (namespace, key) = (namespace.to_owned(), key.to_vec());
+            let read = move |state: &dyn StateReader| read_entry(state, &namespace, &key);
+            self.local()?.read(METADATA, read).await
+        })
     }
 
     /// Returns the entry as this node has it: without asking anybody, and perhaps a moment old.
     ///
     /// # Errors
     /// [`Error::Unavailable`] when the node is stopping, [`Error::Storage`] when its disk failed.
-    pub async fn registry_get_local(
-        &self,
-        namespace: &str,
-        key: &[u8],
-    ) -> Result<Option<RegistryEntry>, Error> {
-        let (namespace, key) = (namespace.to_owned(), key.to_vec());
-        let read = move |state: &dyn StateReader| read_entry(state, &namespace, &key);
-        Ok(self.local()?.metadata.read_local(read).await?)
+    pub fn registry_get_local<'a>(
+        &'a self,
+        namespace: &'a str,
+        key: &'a [u8],
+    ) -> BoxFuture<'a, Result<Option<RegistryEntry>, Error>> {
+        Box::pin(async move {
+            let (namespace, key) = (namespace.to_owned(), key.to_vec());
+            let read = move |state: &dyn StateReader| read_entry(state, &namespace, &key);
+            Ok(self.local()?.metadata.read_local(read).await?)
+        })
     }
 
     /// Returns all entries of `namespace` as this node has them; otherwise as [`Handle::registry_get_local`].
     ///
     /// # Errors
     /// As [`Handle::registry_get_local`].
-    pub async fn registry_list_local(&self, namespace: &str) -> Result<Vec<RegistryEntry>, Error> {
-        let namespace = namespace.to_owned();
-        let read = move |state: &dyn StateReader| read_namespace(state, &namespace);
-        Ok(self.local()?.metadata.read_local(read).await?)
+    pub fn registry_list_local<'a>(
+        &'a self,
+        namespace: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<RegistryEntry>, Error>> {
+        Box::pin(async move {
+            let namespace = namespace.to_owned();
+            let read = move |state: &dyn StateReader| read_namespace(state, &namespace);
+            Ok(self.local()?.metadata.read_local(read).await?)
+        })
     }
 
     /// Waits until this node has heard of a change of the registry after `seen`, and returns the number of the newest one;
@@ -93,10 +103,15 @@ impl Handle {
     ///
     /// # Errors
     /// As [`Handle::read`].
-    pub async fn registry_list(&self, namespace: &str) -> Result<Vec<RegistryEntry>, Error> {
-        let namespace = namespace.to_owned();
-        let read = move |state: &dyn StateReader| read_namespace(state, &namespace);
-        self.local()?.read(METADATA, read).await
+    pub fn registry_list<'a>(
+        &'a self,
+        namespace: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<RegistryEntry>, Error>> {
+        Box::pin(async move {
+            let namespace = namespace.to_owned();
+            let read = move |state: &dyn StateReader| read_namespace(state, &namespace);
+            self.local()?.read(METADATA, read).await
+        })
     }
 
     /// Sets an entry and returns its new version. `expected_version`: `None` takes any, `Some(0)` wants it absent.
@@ -133,55 +148,57 @@ impl Handle {
             .await
     }
 
-    async fn register(
-        &self,
-        namespace: &str,
-        key: &[u8],
+    fn register<'a>(
+        &'a self,
+        namespace: &'a str,
+        key: &'a [u8],
         expected: Option<u64>,
-        value: Option<&[u8]>,
-        request_id: &str,
-    ) -> Result<u64, Error> {
-        within("a registry namespace", namespace.len(), MAX_NAMESPACE_BYTES)?;
-        within("a registry key", key.len(), MAX_REGISTRY_KEY_BYTES)?;
-        within(
-            "a registry value",
-            value.map_or(0, <[u8]>::len),
-            MAX_REGISTRY_VALUE_BYTES,
-        )?;
-        within("a request id", request_id.len(), MAX_REQUEST_ID_BYTES)?;
-        let command = MetadataCommand::Register(Registration {
-            namespace: namespace.to_owned(),
-            key: key.to_vec(),
-            expected,
-            value: value.map(<[u8]>::to_vec),
-            request_id: request_id.to_owned(),
-        });
-        let bytes = postcard::to_stdvec(&command).map_err(|e| Error::Storage {
-            reason: e.to_string(),
-        })?;
-        let answer = self
-            .local()?
-            .propose_once(METADATA, with_record(Bytes::from(bytes)))
-            .await
-            .and_then(unless_record_refused)?;
-        match postcard::from_bytes(&answer) {
-            Ok(MetadataReply::Version(version)) => Ok(version),
-            Ok(MetadataReply::Mismatch(current)) => Err(Error::VersionMismatch { current }),
-            Ok(MetadataReply::Conflict) => Err(Error::IdempotencyConflict {
+        value: Option<&'a [u8]>,
+        request_id: &'a str,
+    ) -> BoxFuture<'a, Result<u64, Error>> {
+        Box::pin(async move {
+            within("a registry namespace", namespace.len(), MAX_NAMESPACE_BYTES)?;
+            within("a registry key", key.len(), MAX_REGISTRY_KEY_BYTES)?;
+            within(
+                "a registry value",
+                value.map_or(0, <[u8]>::len),
+                MAX_REGISTRY_VALUE_BYTES,
+            )?;
+            within("a request id", request_id.len(), MAX_REQUEST_ID_BYTES)?;
+            let command = MetadataCommand::Register(Registration {
+                namespace: namespace.to_owned(),
+                key: key.to_vec(),
+                expected,
+                value: value.map(<[u8]>::to_vec),
                 request_id: request_id.to_owned(),
-            }),
-            Ok(MetadataReply::Full) => {
-                let limit = REGISTRY_ENTRIES_PER_NAMESPACE;
-                Err(Error::RegistryFull {
-                    namespace: namespace.to_owned(),
-                    limit,
-                })
+            });
+            let bytes = postcard::to_stdvec(&command).map_err(|e| Error::Storage {
+                reason: e.to_string(),
+            })?;
+            let answer = self
+                .local()?
+                .propose_once(METADATA, with_record(Bytes::from(bytes)))
+                .await
+                .and_then(unless_record_refused)?;
+            match postcard::from_bytes(&answer) {
+                Ok(MetadataReply::Version(version)) => Ok(version),
+                Ok(MetadataReply::Mismatch(current)) => Err(Error::VersionMismatch { current }),
+                Ok(MetadataReply::Conflict) => Err(Error::IdempotencyConflict {
+                    request_id: request_id.to_owned(),
+                }),
+                Ok(MetadataReply::Full) => {
+                    let limit = REGISTRY_ENTRIES_PER_NAMESPACE;
+                    Err(Error::RegistryFull {
+                        namespace: namespace.to_owned(),
+                        limit,
+                    })
+                }
+                Ok(MetadataReply::Unknown) | Err(_) => Err(Error::Unavailable {
+                    reason: "the Raft group for cluster metadata does not support this command"
+                        .to_owned(),
+                }),
             }
-            Ok(MetadataReply::Unknown) | Err(_) => Err(Error::Unavailable {
-                reason: "the Raft group for cluster metadata does not support this command"
-                    .to_owned(),
-            }),
-        }
+        })
     }
 }
 

@@ -1,4 +1,6 @@
 //! Routes proposals and reads from any node to the leader of their group, and retries during an election.
+//!
+//! The futures are boxed, or each crate that awaits one would check and compile all of Raft's client side again.
 
 use std::time::Duration;
 
@@ -6,6 +8,7 @@ use aiex_consensus::{Group, StateReader};
 use aiex_placement::{NodeId, ShardId};
 use aiex_storage::GroupId;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -125,57 +128,65 @@ impl LocalNode {
     }
 
     /// Sends a request to `node` and decodes the response.
-    pub(crate) async fn ask(
-        &self,
+    pub(crate) fn ask<'a>(
+        &'a self,
         node: NodeId,
-        request: &PeerRequest,
-        value: &[u8],
+        request: &'a PeerRequest,
+        value: &'a [u8],
         limit: Duration,
-    ) -> Result<(PeerResponse, Bytes), Error> {
-        let peers = self.peers.as_ref().ok_or_else(|| Error::Unavailable {
-            reason: "this node has no peers".to_owned(),
-        })?;
-        let message = encode(request, value);
-        let answer = peers.link.ask(node, message, limit).await?;
-        match decode(&answer) {
-            Some((PeerResponse::Refused(refusal), _)) => Err(refusal.into()),
-            Some(answer) => Ok(answer),
-            None => Err(unexpected_response(node)),
-        }
+    ) -> BoxFuture<'a, Result<(PeerResponse, Bytes), Error>> {
+        Box::pin(async move {
+            let peers = self.peers.as_ref().ok_or_else(|| Error::Unavailable {
+                reason: "this node has no peers".to_owned(),
+            })?;
+            let message = encode(request, value);
+            let answer = peers.link.ask(node, message, limit).await?;
+            match decode(&answer) {
+                Some((PeerResponse::Refused(refusal), _)) => Err(refusal.into()),
+                Some(answer) => Ok(answer),
+                None => Err(unexpected_response(node)),
+            }
+        })
     }
 
     /// Replicates `entry` on `group`, whoever leads it, and returns what its machine answered.
-    pub(crate) async fn propose(&self, group: GroupId, entry: Bytes) -> Result<Bytes, Error> {
-        let mut retries = RetrySchedule::begin();
-        let mut hint = None;
-        for attempt in 0.. {
-            let leader = match hint.take() {
-                Some(node) if node != self.node => Leader::There(node),
-                _ => self.leader(group, attempt),
-            };
-            let proposed = match leader {
-                Leader::Here(here) => here.propose(entry.clone()).await.map_err(Error::from),
-                Leader::There(node) => {
-                    let request = PeerRequest::Propose { group: group.0 };
-                    self.ask(node, &request, &entry, PROPOSE_LIMIT)
-                        .await
-                        .map(|(_, value)| value)
-                }
-                Leader::Unknown => Err(no_leader()),
-            };
-            match proposed {
-                Err(Error::NotLeader { hint: Some(node) }) if retries.follow() => {
-                    hint = Some(node);
-                }
-                Err(error) if is_transient(&error) && self.peers.is_some() => {
-                    if !retries.again().await {
-                        return Err(error);
+    pub(crate) fn propose(
+        &self,
+        group: GroupId,
+        entry: Bytes,
+    ) -> BoxFuture<'_, Result<Bytes, Error>> {
+        Box::pin(async move {
+            let mut retries = RetrySchedule::begin();
+            let mut hint = None;
+            for attempt in 0.. {
+                let leader = match hint.take() {
+                    Some(node) if node != self.node => Leader::There(node),
+                    _ => self.leader(group, attempt),
+                };
+                let proposed = match leader {
+                    Leader::Here(here) => here.propose(entry.clone()).await.map_err(Error::from),
+                    Leader::There(node) => {
+                        let request = PeerRequest::Propose { group: group.0 };
+                        self.ask(node, &request, &entry, PROPOSE_LIMIT)
+                            .await
+                            .map(|(_, value)| value)
                     }
+                    Leader::Unknown => Err(no_leader()),
+                };
+                match proposed {
+                    Err(Error::NotLeader { hint: Some(node) }) if retries.follow() => {
+                        hint = Some(node);
+                    }
+                    Err(error) if is_transient(&error) && self.peers.is_some() => {
+                        if !retries.again().await {
+                            return Err(error);
+                        }
+                    }
+                    done => return done,
                 }
-                done => return done,
             }
-        }
-        Err(no_leader())
+            Err(no_leader())
+        })
     }
 
     /// As [`LocalNode::propose`], for an entry that takes effect once however often it is proposed: an answer that was lost is
@@ -197,27 +208,39 @@ impl LocalNode {
         F: FnOnce(&dyn StateReader) -> R + Send + 'static,
         R: Send + 'static,
     {
-        let mut retries = RetrySchedule::begin();
-        let mut hint = None;
-        for attempt in 0.. {
-            let leader = match hint.take() {
-                Some(node) if node != self.node => Leader::There(node),
-                _ => self.leader(group, attempt),
-            };
-            match self.read_source(group, leader).await {
-                Ok(ReadSource::Here(replica)) => return Ok(replica.read_local(read).await?),
-                Ok(ReadSource::There(state)) => return state.read(read).await,
-                Err(Error::NotLeader { hint: Some(node) }) if retries.follow() => {
-                    hint = Some(node);
-                }
-                Err(error) => {
-                    if self.peers.is_none() || !retries.again().await {
-                        return Err(error);
+        match self.find_read_source(group).await? {
+            ReadSource::Here(replica) => Ok(replica.read_local(read).await?),
+            ReadSource::There(state) => state.read(read).await,
+        }
+    }
+
+    /// Repeats [`Self::read_source`] during an election.
+    fn find_read_source(
+        self: &Arc<Self>,
+        group: GroupId,
+    ) -> BoxFuture<'_, Result<ReadSource, Error>> {
+        Box::pin(async move {
+            let mut retries = RetrySchedule::begin();
+            let mut hint = None;
+            for attempt in 0.. {
+                let leader = match hint.take() {
+                    Some(node) if node != self.node => Leader::There(node),
+                    _ => self.leader(group, attempt),
+                };
+                match self.read_source(group, leader).await {
+                    Ok(source) => return Ok(source),
+                    Err(Error::NotLeader { hint: Some(node) }) if retries.follow() => {
+                        hint = Some(node);
+                    }
+                    Err(error) => {
+                        if self.peers.is_none() || !retries.again().await {
+                            return Err(error);
+                        }
                     }
                 }
             }
-        }
-        Err(no_leader())
+            Err(no_leader())
+        })
     }
 
     /// Finds a state that shows every write acknowledged by now.

@@ -17,6 +17,7 @@ use std::{
 use aiex_placement::NodeId;
 use aiex_storage::{GroupId, LogStore, StateStore};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use openraft::{
     BasicNode, Raft, RaftNetworkFactory,
     async_runtime::watch::WatchReceiver as _,
@@ -122,11 +123,13 @@ impl Group {
     /// # Errors
     /// [`aiex_storage::Error::Quarantined`] when state or log have lost what was acknowledged, [`Error::Unavailable`]
     /// when no leader is found in time.
-    pub async fn start(parts: GroupParts) -> Result<Self, Error> {
-        let (node, limit) = (parts.node, Duration::from_millis(parts.settings.start_ms));
-        let group = Self::open(parts, NoPeers, None).await?;
-        lead(&group.raft, node, limit).await?;
-        Ok(group)
+    pub fn start(parts: GroupParts) -> BoxFuture<'static, Result<Self, Error>> {
+        Box::pin(async move {
+            let (node, limit) = (parts.node, Duration::from_millis(parts.settings.start_ms));
+            let group = Self::open(parts, NoPeers, None).await?;
+            lead(&group.raft, node, limit).await?;
+            Ok(group)
+        })
     }
 
     /// Opens a group that has or will have replicas on other nodes, and lets them reach it. Does not wait for a leader,
@@ -135,51 +138,53 @@ impl Group {
     /// # Errors
     /// [`aiex_storage::Error::Quarantined`] when state or log have lost what was acknowledged, [`Error::Unavailable`]
     /// when the bootstrap does not name this node.
-    pub async fn start_replicated(
+    pub fn start_replicated(
         parts: GroupParts,
         replication: Replication,
-    ) -> Result<Self, Error> {
-        let Replication { link, bootstrap } = replication;
-        let node = parts.node;
-        let lease = Duration::from_millis(parts.settings.election_max_ms);
-        let network = GroupNetwork {
-            link: link.clone(),
-            group: parts.group,
-        };
-        let group = Self::open(parts, network, Some(link.clone())).await?;
-        // From here on a vote can come in, so everything it needs is open.
-        let local = LocalGroup {
-            raft: group.raft.clone(),
-            receiver: Arc::clone(&group.receiver),
-            lease,
-        };
-        link.add_group(group.id, local);
-        let initialized = group.raft.is_initialized().await;
-        let alone = match (initialized.map_err(|e| fatal_error(&e))?, bootstrap) {
-            (true, _) => alone(&group.raft, node),
-            (false, None) => false,
-            (false, Some(voters)) => {
-                let voters = voters
-                    .into_iter()
-                    .map(|(id, addr)| (id.0, BasicNode { addr }))
-                    .collect::<BTreeMap<_, _>>();
-                let refused = |e: &dyn std::fmt::Display| Error::Unavailable {
-                    reason: format!("could not initialize the Raft group: {e}"),
-                };
-                // A leader that was faster makes this one needless.
-                match group.raft.initialize(voters).await {
-                    Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
-                    Err(error) => return Err(refused(&error)),
+    ) -> BoxFuture<'static, Result<Self, Error>> {
+        Box::pin(async move {
+            let Replication { link, bootstrap } = replication;
+            let node = parts.node;
+            let lease = Duration::from_millis(parts.settings.election_max_ms);
+            let network = GroupNetwork {
+                link: link.clone(),
+                group: parts.group,
+            };
+            let group = Self::open(parts, network, Some(link.clone())).await?;
+            // From here on a vote can come in, so everything it needs is open.
+            let local = LocalGroup {
+                raft: group.raft.clone(),
+                receiver: Arc::clone(&group.receiver),
+                lease,
+            };
+            link.add_group(group.id, local);
+            let initialized = group.raft.is_initialized().await;
+            let alone = match (initialized.map_err(|e| fatal_error(&e))?, bootstrap) {
+                (true, _) => alone(&group.raft, node),
+                (false, None) => false,
+                (false, Some(voters)) => {
+                    let voters = voters
+                        .into_iter()
+                        .map(|(id, addr)| (id.0, BasicNode { addr }))
+                        .collect::<BTreeMap<_, _>>();
+                    let refused = |e: &dyn std::fmt::Display| Error::Unavailable {
+                        reason: format!("could not initialize the Raft group: {e}"),
+                    };
+                    // A leader that was faster makes this one needless.
+                    match group.raft.initialize(voters).await {
+                        Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
+                        Err(error) => return Err(refused(&error)),
+                    }
+                    false
                 }
-                false
+            };
+            if alone {
+                // Nobody else can lead: waiting for the election timeout would only delay the start.
+                let elected = group.raft.trigger().elect(false).await;
+                elected.map_err(|e| fatal_error(&e))?;
             }
-        };
-        if alone {
-            // Nobody else can lead: waiting for the election timeout would only delay the start.
-            let elected = group.raft.trigger().elect(false).await;
-            elected.map_err(|e| fatal_error(&e))?;
-        }
-        Ok(group)
+            Ok(group)
+        })
     }
 
     /// Waits until the group has a leader and the state here shows all that was acknowledged before the call.
