@@ -51,7 +51,7 @@ pub(crate) async fn confirmed(
 /// What a person is asked, without the question mark.
 pub(crate) fn wording(tool: &str) -> String {
     match tool {
-        Commit::NAME => "Do this in Git".to_owned(),
+        Commit::NAME => "Run this Git operation".to_owned(),
         FetchPage::NAME => "Fetch this page".to_owned(),
         _ if effect_of(tool) == Some(Effect::Execute) => "Run this command".to_owned(),
         _ if effect_of(tool) == Some(Effect::Write) => "Make this change".to_owned(),

@@ -84,7 +84,7 @@ const AFTER_LONG_HELP: &str = "\
 Examples:
   aiex explain code lib/shop/cart.ex      what a file is for and what looks risky
   aiex ask \"why does this GenServer block?\"
-  aiex create tests Shop.Cart             tests that were run before you see them
+  aiex create tests Shop.Cart             write tests and keep those that pass
   aiex refactor code rename-function Shop.Cart.sum/1 total --dry-run
   aiex undo                               revert the last change
 

@@ -86,7 +86,7 @@ fn beside(invocation: &Invocation, input: Input) -> String {
             "no more data on standard input for {silence} s: using what was read so far (add - as the last argument to wait for all of it)"
         )),
         End::Shared => output.note(
-            "standard input is a file that another program reads, so it is not used (add - as the last argument to read it)",
+            "standard input is a file that another program is also reading, so it is not used (add - as the last argument to read it)",
         ),
         End::Reached | End::TooLong => {}
     }

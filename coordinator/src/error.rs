@@ -42,7 +42,7 @@ pub enum Error {
         limit: usize,
     },
     /// A registry namespace is full; nothing was written.
-    #[error("the cluster metadata registry namespace {namespace} is full ({limit} entries)")]
+    #[error("the cluster metadata namespace {namespace} is full ({limit} entries)")]
     RegistryFull {
         /// The namespace.
         namespace: String,

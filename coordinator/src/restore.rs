@@ -266,7 +266,9 @@ impl Restore {
             let summary = summarize(file).map_err(|error| chain::broken(error, sound))?;
             if summary.previous != last.map(|last| last.hash) {
                 let reason = match sound {
-                    Some(_) => "it does not continue the file before it; copy both again",
+                    Some(_) => {
+                        "this incremental backup does not follow the previous backup file; copy both again"
+                    }
                     None => {
                         "it is an incremental backup; restore its original file name and put it beside the earlier files of its chain"
                     }

@@ -307,7 +307,7 @@ async fn start_coordinator(
     if ShardSplit::new(shards, planned).shards() > shards {
         tracing::warn!(
             shards,
-            "node.planned_nodes = {planned} is ignored: the number of shards was fixed when the cluster was created; restoring a backup with this setting splits them"
+            "node.planned_nodes = {planned} is ignored: the number of shards was fixed when the cluster was created; to get more shards, restore a backup with this setting"
         );
     }
     Ok((handle, coordinator))

@@ -174,7 +174,7 @@ impl Config {
         if !(1..=50).contains(&self.node.planned_nodes) {
             return Err(ConfigError {
                 message: format!(
-                    "node.planned_nodes = {} is not 1 to 50",
+                    "node.planned_nodes = {} is not between 1 and 50",
                     self.node.planned_nodes
                 ),
                 hint: "node.planned_nodes is the planned cluster size, fixed when the cluster is created"
@@ -218,7 +218,7 @@ impl Config {
             ),
             (
                 !(0.0..=36_600.0).contains(&self.audit.retain_days),
-                "audit.retain_days is not 0 to 36600",
+                "audit.retain_days is not between 0 and 36600",
             ),
             (
                 ![
@@ -227,7 +227,7 @@ impl Config {
                 ]
                 .iter()
                 .all(|days| (0.0..=36_600.0).contains(days)),
-                "agent.archive_after_days or agent.erase_archived_after_days is not 0 to 36600",
+                "agent.archive_after_days or agent.erase_archived_after_days is not between 0 and 36600",
             ),
             (
                 self.audit.checkpoint_ms < 100,

@@ -204,7 +204,7 @@ pub(crate) enum ReleaseWhat {
     /// Release the budget shares reserved by a dead node
     ///
     /// This happens automatically after ten minutes. Use it earlier only if you are sure that the node's process has exited:
-    /// what it may have spent is shown as possible overshoot. Needs the role operator.
+    /// its unreported spending is shown as possible overshoot. Needs the role operator.
     Budgets {
         /// Id of the node, as shown by 'aiex list nodes'
         #[arg(value_name = "ID")]

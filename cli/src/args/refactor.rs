@@ -135,7 +135,7 @@ pub(crate) struct FunctionAndName {
     /// The new name, without module or arity
     #[arg(value_name = "NEW")]
     pub(crate) new_name: String,
-    /// Change the prose of Markdown files, too
+    /// Also update mentions in the prose of Markdown files
     #[arg(long)]
     pub(crate) mentions: bool,
     #[command(flatten)]
@@ -152,7 +152,7 @@ pub(crate) struct ModuleAndName {
     /// The new full name
     #[arg(value_name = "NEW")]
     pub(crate) new_name: String,
-    /// Change comments, documentation and other texts, too
+    /// Also update mentions in comments, documentation and other text
     #[arg(long)]
     pub(crate) mentions: bool,
     #[command(flatten)]

@@ -21,7 +21,7 @@ pub(crate) struct ListAudit {
     /// Only this action, or those that begin with this word
     #[arg(long, value_name = "NAME")]
     pub(crate) action: Option<String>,
-    /// Only what was denied or failed
+    /// Only denied or failed actions
     #[arg(long)]
     pub(crate) failed: bool,
     /// How far back, such as 12h or 7d
@@ -115,7 +115,7 @@ pub(crate) struct SetPolicy {
     /// File to read
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, required_unless_present = "back_to")]
     pub(crate) file: Option<PathBuf>,
-    /// Roll back to an earlier version; 0 has no rules
+    /// Roll back to an earlier version; version 0 is the empty policy
     #[arg(long, value_name = "VERSION", conflicts_with = "file")]
     pub(crate) back_to: Option<u32>,
     /// Show which recorded decisions would change, and change nothing

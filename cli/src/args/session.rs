@@ -127,7 +127,7 @@ pub(crate) enum CompactWhat {
 pub(crate) struct CompactSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// What later prompts keep
+    /// What later prompts keep of the conversation
     #[arg(long, value_enum, default_value_t)]
     pub(crate) strategy: CompactStrategy,
 }
@@ -158,7 +158,7 @@ pub(crate) struct ListSessions {
     /// The most expensive first
     #[arg(long)]
     pub(crate) by_cost: bool,
-    /// The most expensive of one UTC day first, as 2026-12-17
+    /// Sort by cost on this UTC day, highest first; for example 2026-12-17
     #[arg(long, value_name = "DATE")]
     pub(crate) day: Option<String>,
     /// Maximum number of sessions

@@ -89,7 +89,7 @@ pub(crate) enum DecideWhat {
     Call {
         /// Its id or an id prefix, as shown by 'aiex list approvals'
         id: String,
-        /// The plan you reviewed, as shown by 'aiex list approvals'; the approval is refused if the plan has changed
+        /// Digest of the plan you reviewed, as shown by 'aiex list approvals'; the approval is refused if the plan has changed
         #[arg(long, value_name = "DIGEST")]
         plan: Option<String>,
         /// The reason; recorded with your name

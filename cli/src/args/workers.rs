@@ -9,7 +9,7 @@ pub(crate) struct InBackground {
     /// Run on a worker and return at once; get the changes with 'aiex take session'
     #[arg(long, short, conflicts_with_all = ["dry_run", "accept_edits", "allow_unchecked"])]
     pub(crate) background: bool,
-    /// Make this many attempts; 'aiex take session' takes the one that passes the most tests
+    /// Run the task this many times; 'aiex take session' takes the one that passes the most tests
     #[arg(long, value_name = "N", requires = "background", conflicts_with_all = ["branch", "pull_request"], value_parser = clap::value_parser!(u8).range(2..=8))]
     pub(crate) best_of: Option<u8>,
     #[command(flatten)]
@@ -18,7 +18,7 @@ pub(crate) struct InBackground {
 
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct WorkerOptions {
-    /// Worker pool; defaults to the first one with the project's Elixir
+    /// Worker pool; defaults to the first one with the project's Elixir version
     #[arg(long, value_name = "NAME")]
     pub(crate) pool: Option<String>,
     /// Wait for an approval of every edit and command
@@ -35,9 +35,9 @@ pub(crate) struct WorkerOptions {
 /// Move a session and its files to a worker
 #[derive(Debug, Subcommand)]
 pub(crate) enum SendWhat {
-    /// Move a session to a worker, also in the middle of a turn
+    /// Move a session to a worker, even in the middle of a turn
     ///
-    /// The files travel as they are, uncommitted ones included. Edits, and commands without network access, are approved in
+    /// The files are uploaded as they are, uncommitted ones included. Edits, and commands without network access, are approved in
     /// advance.
     Session(SendSession),
 }
@@ -56,7 +56,7 @@ pub(crate) struct SendSession {
 /// Merge a worker's changes into this project
 #[derive(Debug, Subcommand)]
 pub(crate) enum TakeWhat {
-    /// Merge a worker's changes into this project, verify them, and go on here
+    /// Merge a worker's changes into this project, verify them, and continue the session here
     Session(TakeSession),
 }
 
@@ -73,7 +73,7 @@ pub(crate) struct TakeSession {
     /// Write conflict markers instead of asking
     #[arg(long)]
     pub(crate) markers: bool,
-    /// Resolve every conflict for one side
+    /// Resolve every conflict in favour of this side
     #[arg(long, value_name = "SIDE", conflicts_with = "markers")]
     pub(crate) prefer: Option<PreferredSide>,
     /// Merge this --best-of attempt instead of the best one

@@ -18,10 +18,10 @@ use std::time::{Duration, Instant};
 const SCROLL_LINES: usize = 3;
 /// What a rewind can take back: the letter that chooses it, its name, its options.
 const SCOPES: [(char, &str, &str); 4] = [
-    ('b', "both", ""),
-    ('f', "files", " --only code"),
-    ('c', "conversation", " --only conversation"),
-    ('w', "whole tree", " --whole-tree"),
+    ('b', "both files and conversation", ""),
+    ('f', "files only", " --only code"),
+    ('c', "conversation only", " --only conversation"),
+    ('w', "whole project (your own edits too)", " --whole-tree"),
 ];
 
 /// What a dialog makes of a key.
@@ -299,7 +299,7 @@ impl RewindDialog {
             format!("{mark}[{letter}]{}", &name[1..])
         });
         let question = format!(
-            "Back before this turn? {}, then Enter  Esc: stay",
+            "Rewind to before this turn? {}, then Enter  Esc: stay",
             scopes.join(" ")
         );
         let question = styled::wrapped(&Line::styled(question, strong()), width, 0);

@@ -16,7 +16,7 @@ const PAGE_LINES: usize = 10;
 const SIDE_BY_SIDE_COLUMNS_MIN: u16 = 70;
 const LIST_COLUMNS: u16 = 38;
 const PREVIEW_LINES_MAX: usize = 5_000;
-const KEYS: &str = "type to search · ←→ fold · Enter mentions · PgUp PgDn scroll · Esc closes";
+const KEYS: &str = "type to search · ←→ fold · Enter adds @path · PgUp PgDn scroll · Esc closes";
 
 #[derive(Debug, Default)]
 pub(super) struct FileBrowser {

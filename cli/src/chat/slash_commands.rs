@@ -41,7 +41,7 @@ const COMMANDS: &[CommandHelp] = &[
     ),
     named(
         "create tests",
-        "MODULE: tests that were run before you see them",
+        "MODULE: writes tests and keeps those that pass",
     ),
     named("refactor code", "HOW TARGET …: renames, extracts, moves"),
     named("context", "the context sent with the next question"),

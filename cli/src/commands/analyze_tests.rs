@@ -29,7 +29,7 @@ pub(super) fn run(invocation: &Invocation, args: &AnalyzeTests) -> Result<Exit, 
     if runs.is_empty() {
         return Err(Error::refused(
             ErrorCode::NotFound,
-            "the target has no function to run",
+            "the target has no functions to test",
             "name a module with functions, its file, or a directory such as lib",
         ));
     }

@@ -28,7 +28,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateTeam) -> Result<Exit, Er
         let (was, mut is) = (teams_of(&before, user), teams_of(&after, user));
         for left in was.iter().filter(|team| !is.contains(team)) {
             invocation.output.warn(&format!(
-                "{user} left {left}: its budgets and rules no longer apply"
+                "{user} left the team {left}: its budgets and rules no longer apply"
             ));
         }
         let verb = if was.contains(&args.name) {

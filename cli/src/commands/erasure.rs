@@ -42,7 +42,7 @@ pub(super) fn erase(
     };
     if forks.as_ref().is_some_and(|forks| !forks.is_empty()) {
         invocation.output.note(
-            "forks of this session first get their own copy of the shared history; if that is interrupted, run this command again",
+            "copying the shared history into this session's forks first; if this is interrupted, run the command again",
         );
     }
     invocation.call(async |client| Ok(client.erase_session(request).await?))?;

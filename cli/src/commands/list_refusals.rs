@@ -35,7 +35,7 @@ pub(super) fn run(invocation: &Invocation, args: &ListRefusals) -> Result<Exit, 
             table(
                 ["DAY", "USER", "MODEL", "BY BUDGET", "BY POLICY"],
                 &Vec::from_iter(rows),
-                "no refusals were counted",
+                "no refused model calls were recorded",
                 theme,
             )
         })?;

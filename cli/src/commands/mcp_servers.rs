@@ -51,7 +51,7 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
             )
         });
         format!(
-            "{}pinned these tool definitions; if you do not trust them: aiex remove server {}",
+            "{}pinned these tool definitions (later changes need your review); if you do not trust them: aiex remove server {}",
             tools.collect::<String>(),
             server.name
         )

@@ -91,7 +91,7 @@ pub(super) fn show(invocation: &Invocation, version: Option<u32>) -> Result<Exit
         0 if !policy.node_rules.is_empty() => {
             "no policy is set, and commands have no network".to_owned()
         }
-        0 => "no rules: the roles alone decide, and commands have no network".to_owned(),
+        0 => "no rules: only roles control access, and commands have no network".to_owned(),
         version => format!(
             "version {version}, set by {} at {}",
             policy.set_by,

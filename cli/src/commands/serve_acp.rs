@@ -269,7 +269,7 @@ fn write_with(writer: UpdateWriter) -> WriteLine {
     let writer = std::sync::Mutex::new(writer);
     Arc::new(move |line| {
         let mut writer = writer.lock().map_err(|_| {
-            Error::internal("could not send an update to the editor: an earlier update panicked")
+            Error::internal("internal error: could not send an update to the editor: an earlier update panicked")
         })?;
         let messages = writer.messages(&serde_json::from_str(line).unwrap_or_default());
         // an editor that is gone has closed our input, too, and that detaches

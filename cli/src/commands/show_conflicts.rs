@@ -81,7 +81,7 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
         });
     }
     if project.name.contains('@') {
-        invocation.output.warn("this repository has no network remote, so its clones count as other projects; add one with: git remote add origin URL");
+        invocation.output.warn("this repository has no network remote, so its other clones are not checked for conflicts; add one with: git remote add origin URL");
     }
     let mut session_id = String::new();
     if let Some(last) = workplace.state.last_session()

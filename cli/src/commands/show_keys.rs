@@ -33,7 +33,10 @@ fn shown(counted: &ClusterKeyReply, theme: Theme) -> String {
     };
     let mut rows = vec![("data key", aged(data)), ("audit key", aged(audit))];
     if counted.versions.len() > 1 {
-        rows.push(("audit records left", counted.records_left.to_string()));
+        rows.push((
+            "audit records to re-encrypt",
+            counted.records_left.to_string(),
+        ));
     }
     [
         versions(counted, theme),

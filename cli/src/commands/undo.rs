@@ -197,7 +197,7 @@ impl Undoing<'_> {
         if !conflicts.is_empty() {
             return self.failed(
                 &format!("the files were not restored: {} changed since turn {turn}, and the changes cannot be merged", conflicts.join(", ")),
-                &format!("to keep the conflicting files but revert everything else from this turn on: aiex rewind session --turn {turn} --only code"),
+                &format!("to revert this and all later turns, except in the conflicting files: aiex rewind session --turn {turn} --only code"),
             );
         }
         for remark in view.remarks(Theme::default()).lines() {

@@ -33,9 +33,9 @@ pub(super) fn share(invocation: &Invocation, args: ShareSession) -> Result<Exit,
         &told,
     )?;
     if role.is_some() {
-        invocation
-            .output
-            .note(&format!("they join with: aiex attach session {session_id}"));
+        invocation.output.note(&format!(
+            "they can join with: aiex attach session {session_id}"
+        ));
     }
     Ok(Exit::Done)
 }

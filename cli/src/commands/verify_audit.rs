@@ -206,7 +206,7 @@ fn trusted(file: &Path) -> Result<TrustedKeys, Error> {
     TrustedKeys::parse(&saved_file::text(file, KEYS_BYTES_MAX)?).map_err(|error| {
         Error::usage(
             format!("{}: {error}", file.display()),
-            "create the file with: aiex show audit --keys",
+            "create the public keys file with: aiex show audit --keys",
         )
     })
 }

@@ -134,9 +134,9 @@ pub(crate) fn grants_preview(grants: &[Grant]) -> String {
         .iter()
         .map(|it| format!("\n    - {}", printable(&it.consequence())));
     let why = if grants.iter().all(|it| matches!(it, Grant::Check(_))) {
-        "The project's .aiex.toml proposes checks of its own"
+        "The project's .aiex.toml asks to run its own check commands"
     } else {
-        "The project cannot be checked in the sandbox as it is"
+        "The project needs more access to be compiled and tested in the sandbox"
     };
     format!(
         "  {why}. Its code would be allowed to:{}\n  The answer is saved for this project; see: aiex list grants",

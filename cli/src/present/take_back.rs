@@ -183,6 +183,6 @@ const fn why(reason: Reason) -> &'static str {
         Reason::AuthorUnknown => "it changed during a tool call, and the edit may be yours",
         Reason::SavedMeanwhile => "someone else saved it while a command ran",
         Reason::MayBeRenamed => "it may be the new name of a file that cannot be restored",
-        Reason::NotKept => "it is or contains something that checkpoints exclude",
+        Reason::NotKept => "checkpoints do not store this path, or a file inside it",
     }
 }

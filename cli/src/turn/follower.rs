@@ -91,7 +91,7 @@ fn tell_question(invocation: &Invocation, request: &ApprovalRequest) -> Result<(
         }));
     }
     let command = crate::present::plan::approve_command(&call.call_id, &request.plan_digest);
-    output.result(&format!("{preview}\nthis waits for: {command}"))
+    output.result(&format!("{preview}\nwaiting for approval: {command}"))
 }
 
 fn presence_line(presence: &Presence) -> Value {

@@ -390,7 +390,7 @@ impl Group {
         let unavailable = |reason: String| Error::Unavailable { reason };
         if self.sender().is_some() {
             return Err(unavailable(
-                "cannot erase a Raft group that is still running".to_owned(),
+                "internal error: cannot erase a Raft group that is still running".to_owned(),
             ));
         }
         let stores = self.stores.clone();

@@ -42,7 +42,7 @@ pub(crate) struct SnapshotViewTask {
 }
 
 fn closed() -> Error {
-    Error::Io("cannot read the Raft snapshot: it is already closed".to_owned())
+    Error::Io("internal error: cannot read the Raft snapshot: it is already closed".to_owned())
 }
 
 impl SnapshotView {

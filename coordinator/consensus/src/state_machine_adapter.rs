@@ -296,7 +296,7 @@ impl RaftStateMachine<TypeConfig> for GroupStateMachine {
             SnapshotContent::View(view) => copy(&self.receiver, &applied_state, &view).await?,
             SnapshotContent::Flushed => {
                 return Err(io::Error::other(
-                    "cannot install a Raft snapshot that has no data",
+                    "internal error: cannot install a Raft snapshot that has no data",
                 ));
             }
         };

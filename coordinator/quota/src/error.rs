@@ -39,7 +39,7 @@ pub enum Error {
     },
     /// The refund is older than anything the ledger remembers.
     #[error(
-        "a refund of unused budget arrived too late to rule out a duplicate; it is not counted"
+        "a refund of unused budget was ignored: it arrived too late to check whether it was already counted"
     )]
     Late,
     /// The bytes are of a newer release, or damaged.

@@ -178,7 +178,7 @@ async fn a_link_that_is_missing_damaged_or_foreign_is_named() {
         (&sound[..50], "the file is truncated; copy it again"),
         (
             &foreign[..],
-            "it does not continue the file before it; copy both again",
+            "this incremental backup does not follow the previous backup file; copy both again",
         ),
     ] {
         fs::write(&files[2], bytes).unwrap();

@@ -39,7 +39,7 @@ impl From<StoreError> for Error {
             StoreError::Elsewhere { owner } => Self::Elsewhere { owner },
             StoreError::TooLarge { actual, limit, .. } => Self::LimitReached {
                 what: "the size of the session write",
-                hint: "ask for less at once",
+                hint: "send a smaller request",
                 actual,
                 limit,
             },

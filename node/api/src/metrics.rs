@@ -22,7 +22,7 @@ pub fn describe_metrics() {
     describe_histogram!(
         RPC_SECONDS,
         Unit::Seconds,
-        "Calls by method and code; an attachment counts when it ends"
+        "Calls by method and code; a session stream is counted when it ends"
     );
     describe_histogram!(
         GATEWAY_SECONDS,

@@ -69,7 +69,7 @@ pub(crate) fn closed_files(
 ) -> Result<Vec<PathRule>, String> {
     if !is_supported(services) {
         return Err(format!(
-            "the conflict radar needs feature level {RADAR_LEVEL}, which an operator enables after upgrading all nodes"
+            "conflict detection needs feature level {RADAR_LEVEL}, which an operator enables after upgrading all nodes"
         ));
     }
     let ruling = services.security.policy.decide(

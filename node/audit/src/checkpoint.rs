@@ -61,7 +61,7 @@ impl SignedHead {
         let found = cosigned_unix_s.len();
         if found < cosigners {
             return Err(Error(format!(
-                "{found} of the known nodes cosigned it, not {cosigners}"
+                "it is cosigned by {found} of the known nodes; required: {cosigners}"
             )));
         }
         Ok(Self {

@@ -133,7 +133,7 @@ impl TrustedKeys {
     pub(crate) fn check(&self, text: &str, lines: &str) -> Result<Vec<u64>, Error> {
         require(
             lines.ends_with('\n') && lines.lines().count() <= SIGNATURES_MAX,
-            "its signatures are cut off, or too many",
+            "its signature list is truncated or too long",
         )?;
         let (mut is_signed, mut is_outdated, mut cosigned) = (false, false, BTreeMap::new());
         for line in lines.split_terminator('\n') {

@@ -105,7 +105,7 @@ impl Verifier<'_> {
             let mut bodies: Vec<_> = bodies.split(|byte| *byte == b'\n').collect();
             if bodies.pop() != Some(b"") || [leaves.len(), bodies.len()] != [width as usize; 2] {
                 return Err(Error(format!(
-                    "audit log {log}: tile {name} does not contain {width} leaves and records"
+                    "audit log {log}: the export file {name} is damaged: it should contain {width} records"
                 )));
             }
             for (leaf, body) in leaves.into_iter().zip(bodies) {

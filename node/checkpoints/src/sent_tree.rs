@@ -136,7 +136,7 @@ impl Checkpoints<'_> {
                 ),
                 (
                     *entry != plain(entry.clone()),
-                    "has a set-id bit, or cannot be read by its owner",
+                    "has the setuid or setgid bit, or cannot be read by its owner",
                 ),
                 (path.iter().count() > DEPTH_MAX, "is nested too deeply"),
             ];

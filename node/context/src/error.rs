@@ -26,7 +26,7 @@ pub enum Error {
         needed_tokens: u32,
         budget_tokens: u32,
     },
-    #[error("cannot build the prompt: the conversation has no message {index}")]
+    #[error("internal error: cannot build the prompt: the conversation has no message {index}")]
     NoPrompt { index: usize },
     #[error("the tokenizer is not available")]
     Tokenizer,
@@ -56,7 +56,7 @@ impl Error {
             Self::BudgetTooSmall { .. } => {
                 "shorten the request, or choose a model with a larger context window"
             }
-            Self::NoPrompt { .. } => "start the turn with a user message",
+            Self::NoPrompt { .. } => "this is a bug; please report it",
             Self::Tokenizer => "this is a bug; please report it (the tokenizer is built in)",
             Self::File { .. } => "check the data directory, its permissions and its free space",
             Self::Indexing { .. } => "try again; report it if it persists",

@@ -304,7 +304,7 @@ impl<F: Frontend> Driver<F> {
     fn leave_to_worker(&mut self) -> Result<(), F::Error> {
         if self.progress.has_begun() && self.progress.end().is_none() {
             (self.is_leaving, self.progress.is_sent) = (true, true);
-            self.frontend.show(Notice::Remark("the turn goes on in the background; get its changes with: aiex take session --wait"))?;
+            self.frontend.show(Notice::Remark("the turn continues in the background; get its changes with: aiex take session --wait"))?;
         }
         Ok(())
     }

@@ -189,7 +189,7 @@ pub fn or_unsupported(
             if error.code == ErrorCode::NotFound && error.message.contains("aiex.v1.Conflicts") =>
         {
             Ok(ConflictReport {
-                not_checked: "the conflict radar needs nodes of version 0.3.0".to_owned(),
+                not_checked: "conflict detection needs nodes of version 0.3.0 or later".to_owned(),
                 ..Default::default()
             })
         }

@@ -220,7 +220,7 @@ impl ServerLink {
             .zip(process.0.stdout.take())
             .zip(process.0.stderr.take());
         let ((stdin, stdout), mut stderr) =
-            pipes.ok_or("the server's stdin and stdout are not connected")?;
+            pipes.ok_or("internal error: the MCP server's stdin and stdout are not connected")?;
         // read to its end, or a server that logs would stall
         let (tell, complaint) = tokio::sync::oneshot::channel();
         std::thread::spawn(move || {

@@ -79,7 +79,7 @@ impl<'a> ForgeApi<'a> {
 
     pub(crate) fn unexpected(&self, problem: &str) -> Error {
         Error::refused(format!("the response from {} {problem}", self.url))
-            .with_remedy("check the forge's kind and API URL")
+            .with_remedy("check the Git host's kind and API URL in [[workers.forge]]")
     }
 
     async fn send(&self, request: RequestBuilder) -> Result<Value, Error> {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 const PATHS_SHOWN_MAX: usize = 20;
 pub(crate) const CHECK_TOKEN: &str =
-    "check the repository's URL and the permissions of the forge's token";
+    "check the repository's URL and the permissions of the Git host's token";
 
 /// A failed step. It never contains the token.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -38,7 +38,7 @@ impl Error {
         Self {
             kind: ForgeFailure::Unreachable,
             message,
-            hint: retry_after("check that the forge is up and reachable"),
+            hint: retry_after("check that the Git host is up and reachable"),
         }
     }
 

@@ -28,10 +28,12 @@ impl fmt::Display for NodeProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::DiskFull => f.write_str("its disk is full"),
-            Self::AuditSpoolFull => {
-                f.write_str("its audit spool is full, so reads and model calls fail")
+            Self::AuditSpoolFull => f.write_str(
+                "its disk buffer for audit records is full, so reads and model calls fail",
+            ),
+            Self::KeyService => {
+                f.write_str("its key management service (KMS) is failing, so a restart would fail")
             }
-            Self::KeyService => f.write_str("its key service fails, so it could not restart"),
             Self::AuditSink(number) => {
                 write!(f, "it cannot send to audit.sink[{number}]; see its log")
             }

@@ -174,7 +174,7 @@ impl From<aiex_coordinator::Error> for Refusal {
             ),
             E::Placement(_) => Self::new(ErrorCode::Conflict, message, "see: aiex list nodes"),
             E::LimitReached { retry_after, .. } => {
-                let hint = retry_after.map_or("ask for less at once", |_| "try again later");
+                let hint = retry_after.map_or("send a smaller request", |_| "try again later");
                 Self::new(ErrorCode::BudgetReached, message, hint)
             }
             E::Quota(_) => Self::invalid(message, "see the node's log"),

@@ -176,7 +176,7 @@ fn watch(
             "it was released".to_owned()
         }
         _ if has_reported && session.silent_ms > config.silence_ms => {
-            format!("it was silent for {} s", config.silence_ms / 1_000)
+            format!("it did not respond for {} s", config.silence_ms / 1_000)
         }
         _ if has_reported => return SupervisorStep::Nothing,
         LaunchState::Pending(reason) if age_ms > config.start_ms_max => {

@@ -159,7 +159,7 @@ pub fn check_approver(subject: &str) -> Result<(), String> {
     match subject.split_once(':') {
         Some(("role", role)) if APPROVING_ROLES.contains(&role) => Ok(()),
         Some(("role", _)) => Err(format!(
-            "{subject:?} cannot work in sessions; role:developer and role:lead can"
+            "{subject:?} cannot approve tool calls; role:developer and role:lead can"
         )),
         Some(("user", name)) if !name.is_empty() => Ok(()),
         _ => Err(format!("{subject:?} is neither user:NAME nor role:NAME")),

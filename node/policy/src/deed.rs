@@ -116,7 +116,7 @@ impl Risk {
         match self {
             Self::Migration => "migrations",
             Self::Deletion => "deletions",
-            Self::Network => "tools with a network",
+            Self::Network => "tools with network access",
             Self::Command => "commands",
             Self::Edit => "edits",
         }

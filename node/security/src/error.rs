@@ -35,7 +35,7 @@ pub enum Error {
     DataKeyUnknown { version: u32 },
     #[error("cannot rotate yet: {versions} versions of the cluster's key are in use already")]
     RotationUnderWay { versions: usize },
-    #[error("this encryption key belongs to another session")]
+    #[error("internal error: this encryption key belongs to another session")]
     OtherSession,
     #[error("the plaintext of {size_bytes} bytes is above the limit of {limit_bytes}")]
     RecordTooLarge {
@@ -106,7 +106,7 @@ impl Error {
             Self::RotationUnderWay { .. } => {
                 "wait until data under the old keys is re-encrypted; see: aiex show keys".into()
             }
-            Self::OtherSession => "use that session's own encryption key".into(),
+            Self::OtherSession => "this is a bug; please report it".into(),
             Self::RecordTooLarge { .. } => "store large contents as blobs".into(),
             Self::FileModeTooWide { path, .. } => format!("run `chmod 600 {}`", path.display()),
             Self::FileOwner { .. } => "run as the file's owner, or change its owner".into(),

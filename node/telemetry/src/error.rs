@@ -14,9 +14,9 @@ pub enum Error {
     Ratio { ratio: f64 },
     #[error("could not set up metrics: {reason}")]
     Metrics { reason: String },
-    #[error("telemetry is already initialized")]
+    #[error("internal error: telemetry is already initialized")]
     Installed,
-    #[error("telemetry needs a running tokio runtime")]
+    #[error("internal error: telemetry needs a running tokio runtime")]
     NoRuntime,
 }
 
@@ -29,8 +29,8 @@ impl Error {
                 "use a collector near the node, such as `http://127.0.0.1:4317`, or leave it out"
             }
             Self::Ratio { .. } => "write 1.0 for all traces, 0.0 for none",
-            Self::Metrics { .. } | Self::Installed => "install telemetry once per process",
-            Self::NoRuntime => "install telemetry from within the runtime",
+            Self::Metrics { .. } | Self::Installed => "this is a bug; please report it",
+            Self::NoRuntime => "this is a bug; please report it",
         }
     }
 }

@@ -30,7 +30,7 @@ pub enum Error {
     #[error("the policy cannot be enforced for commands here: {reason}")]
     Unenforceable { reason: String },
     /// A second name of the same file exists somewhere, perhaps outside.
-    #[error("file `{path}` has {links} hard links and is not written")]
+    #[error("file `{path}` has {links} hard links and cannot be edited safely")]
     HardLinked { path: String, links: u64 },
     #[error("`{path}` does not exist")]
     Missing { path: String },

@@ -151,7 +151,7 @@ fn nothing_else_is_reached() {
         ("", other, "list of hosts"),
         ("--proxytunnel", other, "list of hosts"),
         ("--proxytunnel", port, "TLS ClientHello"),
-        ("-X PUT", port, "only fetch"),
+        ("-X PUT", port, "limited to GET, HEAD and git fetch"),
     ] {
         let outcome = project.shell(
             &rules,

@@ -27,7 +27,7 @@ impl WorkerRun {
             self.work.request.project_file = text.ok_or_else(|| {
                 Error::settings(
                     format!("{PROJECT_FILE} is not a small UTF-8 file"),
-                    "correct it, and ask again",
+                    "fix the file, then run the task again",
                 )
             })?;
         }

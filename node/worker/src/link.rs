@@ -124,7 +124,7 @@ fn tree_id(text: &str) -> Result<ObjectId, Error> {
     text.to_owned().try_into().map_err(|_| {
         Error::refused(
             aiex_contract::ErrorCode::Conflict,
-            "the session has no files yet",
+            "the background worker has not fetched this session's repository yet",
             "see why with: aiex show worker",
         )
     })

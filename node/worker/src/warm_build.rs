@@ -129,13 +129,13 @@ impl WorkerRun {
         };
         let (is_built, said) = executor
             .compile_ahead(&rules)
-            .map_err(|it| unfit(&it.to_string(), "ask an operator to check the pool"))?;
+            .map_err(|it| unfit(&it.to_string(), "ask an operator to check the worker pool"))?;
         let said = self.without_variables(&said);
         if let Some(line) = said
             .lines()
             .find(|it| !is_built && it.contains("it supports only Elixir"))
         {
-            let next = "send it to a pool that has the project's Elixir";
+            let next = "send it to a pool that has the project's Elixir version";
             return Err(unfit(line.trim_start_matches("** (Mix) "), next));
         }
         self.tell_compiled(is_built, &said, began).await?;

@@ -164,7 +164,7 @@ impl WorkerRun {
         read.map_err(|error| {
             Error::settings(
                 format!(".aiex.toml cannot be read: {}", error.message()),
-                "correct it, and ask again",
+                "fix the file, then run the task again",
             )
         })
     }

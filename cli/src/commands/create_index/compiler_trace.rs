@@ -34,7 +34,7 @@ pub(super) fn keep(
         return Err(Error::refused(
             ErrorCode::LimitReached,
             format!(
-                "the list of function calls that the compiler recorded has {} bytes; the limit is {FILE_BYTES_MAX}",
+                "the compiler's call trace has {} bytes; the limit is {FILE_BYTES_MAX}",
                 json.len()
             ),
             "index without the compiler's call trace: omit --calls (mix ai.index: --trace)",

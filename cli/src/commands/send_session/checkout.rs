@@ -168,14 +168,14 @@ fn check_path_dependencies(workplace: &Workplace) -> Result<(), Error> {
                 .is_ok_and(|it| !it.starts_with(root))
             {
                 let message = format!(
-                    "{file}:{} uses {} from {}, which is outside of the project, so a worker would not have it",
+                    "{file}:{} uses {} from {}, which is outside of the project, so it would not be uploaded to the worker",
                     used.line, used.name, used.path
                 );
                 return Err(Error::refused(
                     ErrorCode::Conflict,
                     message,
                     format!(
-                        "make both one project with an empty {PROJECT_FILE} in the directory above them, or use a Git or Hex dependency"
+                        "to upload both, create an empty {PROJECT_FILE} in their common parent directory, or use a Git or Hex dependency"
                     ),
                 ));
             }

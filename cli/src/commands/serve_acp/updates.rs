@@ -211,7 +211,7 @@ impl UpdateWriter {
         let option =
             |id: &str, name: &str, kind: &str| json!({"optionId": id, "name": name, "kind": kind});
         let lasting = match text("rule") {
-            "" => option("all", "Allow all of this turn", "allow_always"),
+            "" => option("all", "Allow all for this turn", "allow_always"),
             rule => option("rule", &format!("Always allow {rule}"), "allow_always"),
         };
         let options = [

@@ -86,7 +86,9 @@ impl Group {
     ) -> Result<(), Error> {
         if self.link.is_none() {
             return Err(Error::Unavailable {
-                reason: "the Raft group was started without connections to other nodes".to_owned(),
+                reason:
+                    "internal error: the Raft group was started without connections to other nodes"
+                        .to_owned(),
             });
         }
         let learner = [(node.0, BasicNode { addr: address })].into();

@@ -61,7 +61,7 @@ impl std::fmt::Display for Retry {
         match self {
             Self::Ask => f.write_str("more quota is being requested"),
             Self::After(us) => write!(f, "try again in {} ms", us.div_ceil(1_000)),
-            Self::Never => f.write_str("ask for less at once"),
+            Self::Never => f.write_str("send a smaller request"),
         }
     }
 }

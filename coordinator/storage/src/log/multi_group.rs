@@ -206,7 +206,7 @@ impl<M: LogBackend> MultiGroupLog<M> {
                 drop(state);
                 drop(queue);
                 return done(Err(Error::Io(format!(
-                    "an append to the log of Raft group {group} would leave a gap"
+                    "internal error: an append to the log of Raft group {group} would leave a gap"
                 ))));
             }
             remember(log, seq, &operation);

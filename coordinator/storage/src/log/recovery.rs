@@ -103,9 +103,7 @@ fn recover_group(backend: &dyn LogBackend, group: GroupId) -> Result<GroupLog, E
             }
             if last.is_some_and(|id| (id.term, id.leader) > (entry.id.term, entry.id.leader)) {
                 return Err(Error::Quarantined {
-                    reason: format!(
-                        "the Raft terms of group {group} run backwards at entry {expected}"
-                    ),
+                    reason: format!("the Raft terms of group {group} decrease at entry {expected}"),
                 });
             }
             last = Some(entry.id);

@@ -137,8 +137,8 @@ fn report(module: &str, compared: &[Comparison], all: bool, dry_run: bool) -> St
     }
     if of(Today::Disturbed).next().is_some() {
         let heading = match all {
-            true => format!("{updated}, though no change of their functions is known:"),
-            false => "Not updated: no change of these functions is known, so something they call may return a different result. Is that intended?".to_owned(),
+            true => format!("{updated}, though no change to the tested functions was detected:"),
+            false => "Not updated: these functions return new values, but no change to them was detected; something they call may have changed. Is that intended?".to_owned(),
         };
         let _ = writeln!(text, "\n{heading}");
         list(&mut text, of(Today::Disturbed));
@@ -147,7 +147,10 @@ fn report(module: &str, compared: &[Comparison], all: bool, dry_run: bool) -> St
         }
     }
     if of(Today::Lost).next().is_some() {
-        let _ = writeln!(text, "\nWithout a value that could be recorded:");
+        let _ = writeln!(
+            text,
+            "\nNot updated, because the new result cannot be recorded:"
+        );
         list(&mut text, of(Today::Lost));
     }
     text

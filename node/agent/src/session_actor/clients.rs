@@ -213,7 +213,7 @@ impl SessionActor {
             Err(error @ Error::LimitReached { .. }) => (
                 ErrorCode::LimitReached,
                 error.to_string(),
-                "ask for less at once".to_owned(),
+                "send a smaller request".to_owned(),
             ),
             other => return other,
         };

@@ -74,7 +74,7 @@ pub(super) fn model_call(
         let work = AssertUnwindSafe(work).catch_unwind();
         let outcome = tokio::select! {
             () = task.cancel.cancelled() => return,
-            outcome = work => outcome.unwrap_or_else(|_| Err(defect("the code that calls the model provider panicked"))),
+            outcome = work => outcome.unwrap_or_else(|_| Err(defect("internal error: the code that calls the model provider panicked"))),
         };
         if let Err(failure) = outcome {
             let call_id = task.call_id;
@@ -218,7 +218,7 @@ async fn read_through(
     let (workspaces, as_it_came) = (Arc::clone(&dependencies.workspaces), reply.clone());
     let work = tokio::task::spawn_blocking(move || reading.read(&workspaces, reply));
     work.await.unwrap_or_else(|error| {
-        tracing::warn!(%error, "checking the model's answer panicked; it is used unchecked");
+        tracing::warn!(%error, "internal error: the check of the model's answer panicked; the answer is used unchecked");
         (as_it_came, Doubts::default())
     })
 }

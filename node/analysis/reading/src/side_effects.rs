@@ -50,7 +50,7 @@ const CATALOGUE: &[EffectRule] = &[
     (&["System", ":os", ":erlang"], &["monotonic_time", "os_time", "system_time", "unique_integer", "timestamp"], Effect::Reads("reads the clock")),
     (&["System"], &["cmd", "shell", "halt", "stop", "put_env", "delete_env", "at_exit"], Effect::Writes("acts on the system")),
     (&["System"], &["get_env", "fetch_env", "fetch_env!", "argv", "user_home"], Effect::Reads("reads the environment")),
-    (&[":code"], &["is_loaded", "ensure_loaded", "which", "get_object_code", "priv_dir", "lib_dir"], Effect::Reads("looks at loaded code")),
+    (&[":code"], &["is_loaded", "ensure_loaded", "which", "get_object_code", "priv_dir", "lib_dir"], Effect::Reads("inspects loaded code")),
     (&[":os"], &["cmd"], Effect::Writes("acts on the system")),
     (&[":init", ":code", "Port"], &[], Effect::Writes("acts on the system")),
     (&["Application"], &["put_env", "delete_env", "stop", "start", "ensure_all_started", "put_all_env"], Effect::Writes("changes applications")),
@@ -58,7 +58,7 @@ const CATALOGUE: &[EffectRule] = &[
     (&["Process"], &["sleep"], Effect::Depends("waits")),
     (&[":timer"], &[], Effect::Depends("waits")),
     (&["Process"], &["get", "get_keys", "put", "delete"], Effect::Keeps("uses the process dictionary")),
-    (&["Process"], &["whereis", "alive?", "info", "list", "registered"], Effect::Reads("looks at processes")),
+    (&["Process"], &["whereis", "alive?", "info", "list", "registered"], Effect::Reads("inspects processes")),
     (&["Process"], &[], Effect::Writes("acts on processes")),
     (&["Node", ":net_kernel", ":rpc", ":global"], &[], Effect::Writes("acts on the cluster")),
     (&["GenServer"], &["call", "cast", "multi_call", "abcast", "reply"], Effect::Depends("talks to a process")),
@@ -106,7 +106,7 @@ pub fn of_remote(module: &str, function: &str) -> Option<Effect> {
     }
     if module.starts_with(':') {
         let changes = CHANGES.contains(&function) && !PLAIN_DATA.contains(&module);
-        return changes.then_some(Effect::Writes("changes something outside"));
+        return changes.then_some(Effect::Writes("changes external state"));
     }
     match module.rsplit('.').next().unwrap_or(module) {
         "Repo" => Some(Effect::Writes("uses a database")),

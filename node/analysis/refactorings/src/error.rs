@@ -75,7 +75,7 @@ impl Error {
             Self::UnknownModule { .. } => "use the full name: Shop.Cart",
             Self::BadFunctionName { .. } | Self::NameTaken { .. } => "choose another name",
             Self::RenameRefused { .. } => {
-                "nothing was changed; choose another name if the new one is the problem, otherwise rename by hand"
+                "nothing was changed; rename it by hand or, if the new name conflicts, choose another name"
             }
             Self::Refused { hint, .. } => hint,
             Self::BadPlace { .. } => {

@@ -68,7 +68,11 @@ pub(crate) fn router(services: Arc<Services>, contract: Router, bodies: Arc<Sema
 }
 
 pub(super) fn routes() -> Vec<HttpRoute<Arc<TurnEndpoint>>> {
-    let route = HttpRoute::post("/aiex/v1/turns", "Ask about code; no tool runs", turn);
+    let route = HttpRoute::post(
+        "/aiex/v1/turns",
+        "Ask about code, without running tools",
+        turn,
+    );
     vec![
         route
             .taking(schema_for!(TurnRequest).to_value())

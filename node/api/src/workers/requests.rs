@@ -93,7 +93,9 @@ pub(crate) async fn check_request(
         // the policy's rules about files go by the project
         if request.tree.is_empty() && at_forge != project {
             return Err(Refusal::invalid(
-                format!("the session's project is not {at_forge}, the repository in the request"),
+                format!(
+                    "the session belongs to a different project than the requested repository, {at_forge}"
+                ),
                 "create the session for that project",
             ));
         }

@@ -33,7 +33,7 @@ const EVICT_EVERY: Duration = Duration::from_secs(3_600);
 const LATE_MS: u64 = 1_500;
 /// The last comes about six hours after the first.
 const WEBHOOK_TRIES_MAX: u32 = 9;
-const NOTHING_LOST: &str = "the files are kept: once this is fixed, go on with aiex ask --background --continue TEXT, or get them with aiex take session";
+const NOTHING_LOST: &str = "the files are kept: once this is fixed, continue with aiex ask --background --continue TEXT, or get them with aiex take session";
 
 /// Never ends by itself. Without rows it only waits for the registry to change.
 pub(crate) async fn supervise(services: Arc<Services>) {

@@ -43,7 +43,7 @@ pub(super) async fn projects(viewer: &Viewer) -> Fetched<ConsolePage> {
     let body = html! {
         (heading("Code", ""))
         (card("Projects of recent sessions", table(
-            "Projects", ["Project", "As of session", ">Changed"], rows, "No recent session has code. Ask aiex something in a project.",
+            "Projects", ["Project", "Latest session", ">Changed"], rows, "No recent session has code. Ask aiex something in a project.",
         )))
     };
     Ok(ConsolePage::new("Code", body))

@@ -45,7 +45,7 @@ pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
         (heading("Overview", html! { small { (today().strftime("%A %-d %B, UTC")) } }))
         @if let Some(Ok(status)) = &status { (cluster::health(status)) }
         dl.card.figures {
-            (figure_of("Waits for you", &inbox, waiting))
+            (figure_of("Waiting for you", &inbox, waiting))
             (figure_of("Active sessions", &active, |it| (
                 html! { a href="/console/sessions?state=active" { (it.sessions.len()) @if !it.next_cursor.is_empty() { "+" } } },
                 counted(BTreeSet::from_iter(it.sessions.iter().map(|it| &it.project)).len(), "project"),
@@ -61,7 +61,7 @@ pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
             (card_of("Write latency", &metrics, cluster::latency))
             (card_of("Spend by day", &usage, |it| spend::by_day_plot(&it.rows)))
             (card_of("Most expensive yesterday", &expensive, |it| html! {
-                small.legend { a href="/console/sessions?order=cost" { "All by cost" } }
+                small.legend { a href="/console/sessions?order=cost" { "All sessions by cost" } }
                 (table(
                     "Most expensive yesterday",
                     ["Session", "Owner", ">Cost"],

@@ -61,7 +61,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
             (field(url, "Project", "project", "text"))
             (select(url, "State", "state", &STATES))
             (select(url, "Order", "order", &[("", "Last changed"), ("cost", "Cost")]))
-            (field(url, "Most expensive on", "day", "date"))
+            (field(url, "Sort by cost on day", "day", "date"))
             button type="submit" { "Search" }
         }
         div.card { (table("Sessions", columns, rows, "No session was found. To start one, run aiex in a project.")) }
@@ -91,7 +91,7 @@ pub(super) fn name(viewer: &Viewer, session: &v1::SessionSummary) -> Markup {
 }
 
 pub(super) fn state_pill(session: &v1::SessionSummary) -> Markup {
-    html! { @if session.awaited_calls.is_empty() { span.pill { (session.state) } } @else { span.pill.warn { "waits for you" } } }
+    html! { @if session.awaited_calls.is_empty() { span.pill { (session.state) } } @else { span.pill.warn { "waiting for you" } } }
 }
 
 /// Of one day, or of all for none. Unknown is not zero.

@@ -96,7 +96,7 @@ fn figures(period: &v1::ShowUsageReply, daily: &DailySpend) -> Markup {
     let (forecast, method) = match daily.forecast(today()).pop() {
         Some((_, more)) => (
             format!("≈ {}", dollars(daily.month_until(today()) + more)),
-            "By weekday, from up to four weeks",
+            "Based on the same weekdays in up to four past weeks",
         ),
         None => ("–".to_owned(), "A forecast needs a full day of usage"),
     };

@@ -134,7 +134,9 @@ impl<F: Frontend> Driver<F> {
         let (Some(tree), Ok(Tool::RunSubtask(RunSubtask { prompt: text }))) =
             (&self.config.tree, Tool::of(call))
         else {
-            return Err(Error::internal("the tool call is not a run_subtask call"));
+            return Err(Error::internal(
+                "internal error: the tool call is not a run_subtask call",
+            ));
         };
         let host = ToolHost::start(self.host.location.clone())?;
         let (model, options) = self.progress.asked.clone();

@@ -110,7 +110,7 @@ pub(crate) fn state_without_pod(job: &Value, warning: Option<&str>) -> LaunchSta
     LaunchState::Pending(match warning {
         Some(warning) => format!("the pod cannot be created: {warning}"),
         None if job["spec"]["suspend"] == true => {
-            "the Job waits for its queue in Kubernetes".to_owned()
+            "the Kubernetes Job is waiting in its queue".to_owned()
         }
         None => "the pod is starting".to_owned(),
     })

@@ -112,8 +112,8 @@ pub(super) fn decide_for_node(
         }
         Command::IntendToolCalls { calls } => intend_tool_calls(state, turn, calls),
         _ => Err(Rejection::invalid(
-            "this command cannot be recorded as part of a turn",
-            "this is a bug in the caller",
+            "internal error: this command cannot be recorded as part of a turn",
+            "this is a bug; report it with the node's log",
         )),
     }
 }
@@ -135,8 +135,8 @@ fn intend_tool_calls(
     }
     if turn.open_model_call.is_some() {
         return Err(Rejection::conflict(
-            "cannot record tool calls: the model has not answered yet",
-            "record the reply before its tool calls",
+            "internal error: cannot record tool calls: the model has not answered yet",
+            "this is a bug; report it with the node's log",
         ));
     }
     let mut ids = BTreeSet::new();
@@ -180,8 +180,10 @@ fn check_tool_uses(state: &State, turn: &Turn, calls: &[ToolCallIntent]) -> Resu
         let id = call.tool_use_id.as_ref().unwrap_or(&call.call_id).as_str();
         if !taken.insert(id) {
             return Err(Rejection::conflict(
-                format!("another pending tool call already handles the model's tool request {id}"),
-                "record only one tool call for each tool request of the model",
+                format!(
+                    "internal error: another pending tool call already handles the model's tool request {id}"
+                ),
+                "this is a bug; report it with the node's log",
             ));
         }
         if results_begun && !asked.contains(id) {
@@ -298,12 +300,15 @@ fn need_open_model_call(turn: &Turn, call_id: &str) -> Result<(), Rejection> {
     match &turn.open_model_call {
         Some(open) if open.call_id == call_id => Ok(()),
         Some(open) => Err(Rejection::conflict(
-            format!("the running model call is {}, not {call_id}", open.call_id),
-            "record the outcome of the latest model call",
+            format!(
+                "internal error: the running model call is {}, not {call_id}",
+                open.call_id
+            ),
+            "this is a bug; report it with the node's log",
         )),
         None => Err(Rejection::conflict(
-            format!("model call {call_id} is not running"),
-            "record the start of the model call first",
+            format!("internal error: model call {call_id} is not running"),
+            "this is a bug; report it with the node's log",
         )),
     }
 }

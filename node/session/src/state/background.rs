@@ -90,7 +90,7 @@ impl State {
     }
 
     fn phase(&self, work: &SentWork, is_attached: bool) -> (Phase, String, String) {
-        const GO_ON: &str = "go on with: aiex ask --background --continue TEXT; or get the files with: aiex take session";
+        const GO_ON: &str = "continue with: aiex ask --background --continue TEXT; or get the files with: aiex take session";
         let told = |phase, reason: &str, hint: &str| (phase, reason.to_owned(), hint.to_owned());
         if let Some(failure) = &work.failure {
             return told(Phase::Failed, &failure.cause, &failure.remedy);

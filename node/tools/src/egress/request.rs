@@ -64,7 +64,7 @@ impl ProxyRequest {
             "CONNECT" => return Ok(ProxyUse::Tunnel),
             "GET" | "HEAD" => {}
             "POST" if path.ends_with("/git-upload-pack") && !path.contains(['?', '#', ';']) => {}
-            _ => return Err("plain HTTP may only fetch".into()),
+            _ => return Err("plain HTTP is limited to GET, HEAD and git fetch".into()),
         }
         let host = match destination.port {
             PLAIN_PORT => destination.host.to_string(),

@@ -204,7 +204,7 @@ fn summarise(file: &PlannedFile) -> String {
 
 pub(super) fn no_write() -> Error {
     Error::io(
-        "a file write is recorded as a command",
-        std::io::Error::other("the log of executed tool calls is inconsistent"),
+        "internal error: cannot finish the file write",
+        std::io::Error::other("its entry in aiex's local log of tool calls is invalid"),
     )
 }

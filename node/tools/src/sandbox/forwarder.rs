@@ -137,7 +137,9 @@ pub(super) fn become_command(mut words: impl Iterator<Item = OsString>) -> io::R
 /// The broker's half. The socket stays in the sandbox's network, whoever holds it.
 pub(crate) fn receive_listener(socket: &UnixStream) -> io::Result<TcpListener> {
     let received = receive_socket(socket)?.map(|(_, listener)| listener.into());
-    received.ok_or_else(|| io::Error::other("the sandbox's port forwarder sent no socket"))
+    received.ok_or_else(|| {
+        io::Error::other("internal error: the sandbox's port forwarder sent no socket")
+    })
 }
 
 /// Allocates nothing, so it can be called between fork and exec.

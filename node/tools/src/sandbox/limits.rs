@@ -57,7 +57,7 @@ impl CommandLimits {
         if has_scratch && says(&["no space left", ":enospc"]) {
             let most = size(self.scratch_bytes);
             finished.remark(&format!(
-                "the scratch limit is {most}, for /tmp and for /dev/shm"
+                "the sandbox limits /tmp and /dev/shm to {most} each"
             ));
         }
     }

@@ -178,7 +178,8 @@ impl Masks {
             }
         }
         if self.places.len() > MASKS_MAX {
-            let reason = format!("the file rules need more than {MASKS_MAX} mounts");
+            let reason =
+                format!("the policy's file rules need more than {MASKS_MAX} mounts in the sandbox");
             return Err(io::Error::other(reason));
         }
         Ok(())

@@ -114,9 +114,9 @@ fn probe_ports(sandbox: &Sandbox, mut job: Job) -> Result<(), String> {
     match finished.stdout.as_str() {
         "granted\nend\n" => Ok(()),
         said if said.contains("other") => {
-            Err("the sandbox's self-test reached a port that is not granted".into())
+            Err("the sandbox's self-test connected to a port that should be blocked".into())
         }
-        _ => Err("the sandbox's self-test did not reach a granted port".into()),
+        _ => Err("the sandbox's self-test could not connect to an allowed localhost port".into()),
     }
 }
 
@@ -231,7 +231,7 @@ mod tests {
             time_limit: PROBE_LIMIT,
             ..Job::default()
         };
-        assert!(probe_ports(&open, job).unwrap_err().contains("not granted"));
+        assert!(probe_ports(&open, job).unwrap_err().contains("be blocked"));
     }
 
     #[test]

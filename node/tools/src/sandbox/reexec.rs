@@ -23,7 +23,7 @@ pub fn reexec_main_if_child() {
         Some(landlock::CHILD_ARGUMENT) => {
             match arguments.next().and_then(|text| text.into_string().ok()) {
                 Some(text) => landlock::become_command(&text),
-                None => "the sandbox launcher received no command".to_owned(),
+                None => "internal error: the sandbox launcher received no command".to_owned(),
             }
         }
         Some(forwarder::ARGUMENT) => {

@@ -20,7 +20,7 @@ pub fn remedy(note: &str) -> &'static str {
         "start the container; the prefix must run a program in the project's directory there, with standard input \
          and no terminal, as `docker compose exec -T web` does"
     } else if note.starts_with("seatbelt:") {
-        "the macOS sandbox failed its probes, as it does inside another sandbox; run Elixir in a container \
+        "the macOS sandbox failed its self-test, which happens when aiex itself runs in a sandbox; run Elixir in a container \
          (aiex create grant --help), or set allow_unsandboxed = true in config.toml"
     } else if NO_NAMESPACES.iter().any(|said| note.contains(said)) {
         ALLOW_NAMESPACES

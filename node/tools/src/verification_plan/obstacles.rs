@@ -209,7 +209,8 @@ fn variable(name: &str, output: &str, machine: &dyn HostMachine) -> Option<Block
         return None;
     }
     let is_wanted = is_named || standing == GrantStanding::Open;
-    let cause = format!("the project reads the variable {name}, which the sandbox does not get");
+    let cause =
+        format!("the project reads the variable {name}, which is not passed into the sandbox");
     is_wanted.then(|| Blocked {
         is_certain: is_named,
         ..Blocked::needing(cause, grant, standing)

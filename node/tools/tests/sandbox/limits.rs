@@ -77,7 +77,7 @@ fn the_disk_is_limited_in_three_ways() {
         fails(
             "scratch_bytes",
             &format!("{fill} {place}"),
-            "scratch limit is 1 MiB",
+            "/dev/shm to 1 MiB",
         );
     }
     for deed in [

@@ -12,7 +12,7 @@ const DROPPED_SHOWN_MAX: usize = 12;
 pub(super) fn summary(proposal: &TestProposal, worth: &Worth) -> String {
     let filtered = &worth.filtered;
     let adds = if worth.score.is_ok() {
-        " and adds something"
+        " and adds to what the other tests check"
     } else {
         ""
     };
@@ -29,7 +29,10 @@ pub(super) fn summary(proposal: &TestProposal, worth: &Worth) -> String {
     );
     for (origin, words) in [
         (Origin::Doctest, "from doctests"),
-        (Origin::Relation, "from relations between functions"),
+        (
+            Origin::Relation,
+            "from round-trip and idempotence properties",
+        ),
         (Origin::Spec, "from typespecs"),
         (Origin::Literal, "from calls with literal arguments"),
         (
@@ -52,7 +55,10 @@ pub(super) fn summary(proposal: &TestProposal, worth: &Worth) -> String {
             let _ = writeln!(text, "\nScore {score}.");
         }
         Err(reason) => {
-            let _ = writeln!(text, "\nWhat they prove was not measured: {reason}");
+            let _ = writeln!(
+                text,
+                "\nTheir coverage and mutation score were not measured: {reason}"
+            );
         }
     }
     push_dropped(&mut text, proposal, filtered);

@@ -236,7 +236,7 @@ fn own_callers(reader: &Reader<'_>, chunk: &Chunk) -> Vec<Fact> {
     let facts = local.filter_map(|edge| {
         let (from, _) = reader.graph.chunk(&edge.call.from_chunk)?;
         if edge.call.form == CallForm::Named {
-            let text = format!("`{}` (by its name)", from.name);
+            let text = format!("`{}` (referenced by name)", from.name);
             return Some(fact(text, edge.path, edge.call.line));
         }
         let how = match edge.call.form {

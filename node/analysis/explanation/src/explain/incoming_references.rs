@@ -22,12 +22,12 @@ pub(super) fn application(reader: &Reader<'_>, file: &FileAnalysis) -> Option<Fa
 /// Requests that routers lead to a module.
 pub(super) fn requests(reader: &Reader<'_>, module: &str) -> Vec<Fact> {
     let to_fact = |router: &str, path: &str, route: &Route, request: &RoutedRequest| {
-        let place = request
-            .action
-            .as_ref()
-            .map_or_else(|| "leads here".to_owned(), |it| format!("leads to `:{it}`"));
+        let place = request.action.as_ref().map_or_else(
+            || "is routed here".to_owned(),
+            |it| format!("is routed to `:{it}`"),
+        );
         fact(
-            format!("{} {place}, by `{router}`", asked(route, request)),
+            format!("{} {place} by `{router}`", asked(route, request)),
             path,
             route.line,
         )
@@ -47,7 +47,7 @@ pub(super) fn requests_of(reader: &Reader<'_>, chunk: &Chunk, arity: u8) -> Vec<
     }
     let to_fact = |router: &str, path: &str, route: &Route, request: &RoutedRequest| {
         let is_own = request.action.as_ref() == Some(&chunk.name);
-        let text = format!("{} leads here, by `{router}`", asked(route, request));
+        let text = format!("{} is routed here by `{router}`", asked(route, request));
         is_own.then(|| fact(text, path, route.line))
     };
     let facts = routed(reader, &chunk.module, &to_fact);

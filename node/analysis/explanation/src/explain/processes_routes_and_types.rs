@@ -9,7 +9,7 @@ pub(super) fn process(facts: &ModuleFacts, path: &str) -> Vec<Fact> {
     let mut out = Vec::new();
     if let Some((state, line)) = &facts.initial_state {
         out.push(fact(
-            format!("It begins with the state `{state}`."),
+            format!("Its initial state is `{state}`."),
             path,
             *line,
         ));

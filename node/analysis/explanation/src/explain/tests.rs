@@ -318,19 +318,19 @@ fn routers_and_supervisors_elsewhere_are_named() {
     for (target, expected) in [
         (
             "W.PageController.index/2",
-            "- `GET /a` leads here, by `W.Router` (w/lib/web.ex:5)\n- `GET /a` on the host `\"old.\"` leads here, by `W.Router` (w/lib/web.ex:11)",
+            "- `GET /a` is routed here by `W.Router` (w/lib/web.ex:5)\n- `GET /a` on the host `\"old.\"` is routed here by `W.Router` (w/lib/web.ex:11)",
         ),
         (
             "W.PageController",
-            "- `GET /a` leads to `:index`, by `W.Router` (w/lib/web.ex:5)",
+            "- `GET /a` is routed to `:index` by `W.Router` (w/lib/web.ex:5)",
         ),
         (
             "W.PageLive",
-            "`GET /b` leads here, by `W.Router` (w/lib/web.ex:6)",
+            "`GET /b` is routed here by `W.Router` (w/lib/web.ex:6)",
         ),
         (
             "W.UserController",
-            "`GET /users/:id` leads to `:show`, by `W.Router` (w/lib/web.ex:7)",
+            "`GET /users/:id` is routed to `:show` by `W.Router` (w/lib/web.ex:7)",
         ),
         (
             "W.Worker",

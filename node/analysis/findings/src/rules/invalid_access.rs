@@ -10,7 +10,7 @@ pub(super) const LIST: Rule = Rule {
     severity: Severity::Error,
     summary: "a list is indexed with brackets",
     reason: "brackets look up keys: on a list a number raises an ArgumentError",
-    fix: "match the element in a pattern, or use Enum.at/2; for many look-ups by position take a tuple or a map",
+    fix: "match the element in a pattern, or use Enum.at/2; for many look-ups by position use a tuple or a map",
     words: &["["],
     check: |subject, hits| {
         // Lists stand everywhere, and `x[0]` hardly ever.

@@ -12,7 +12,7 @@ use tree_sitter::Node;
 pub(super) const RULE: Rule = Rule {
     name: "start_link_in_test",
     severity: Severity::Warning,
-    summary: "several tests start a process of the same name with start_link",
+    summary: "several tests start a process under the same name with start_link",
     reason: "nothing waits for it to exit: the next test may find the name still taken and fail at random",
     fix: "start it with start_supervised!/1, which stops it before the next test begins",
     words: &["start_link"],

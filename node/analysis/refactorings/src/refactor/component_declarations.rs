@@ -9,7 +9,7 @@ pub(super) const DECLARATIONS: [&str; 2] = ["attr", "slot"];
 
 /// Why a function stays, to follow its name.
 pub(super) const IS_COMPONENT: &str =
-    "is a component, and its `attr` and `slot` would go to the next function";
+    "is a component, and its `attr` and `slot` would then apply to the next function";
 pub(super) const HINT: &str =
     "change it by hand, together with these declarations and the tags that call it";
 

@@ -68,7 +68,7 @@ fn caller(
                 path: file.path.clone(),
                 line: node.map_or(1, line),
                 message: format!(
-                    "code that receives {} here may call {}",
+                    "{} is passed as a value here, and the code that receives it may call {}",
                     chunk.module,
                     FunctionGroup::of(chunk).reference()
                 ),

@@ -76,8 +76,8 @@ fn movable<'t>(file: &ParsedFile<'_>, expression: Node<'t>) -> Result<Node<'t>, 
     {
         return Err(Rejection::new(
             start,
-            "its value is never used",
-            "choose an expression inside it, or write `name =` in front",
+            "the expression's value is never used",
+            "select a subexpression, or add `name =` before the expression by hand",
         ));
     }
     runs_earlier(file, expression, &way)?;

@@ -36,7 +36,7 @@ pub(super) fn reason(
     if let Ok(Some(found)) = brought(graph, sources, info, name, |it| it == arity) {
         return Some(Error::Refused {
             what,
-            reason: format!("`use {}` writes {name}/{arity} into {module}", found.by),
+            reason: format!("`use {}` injects {name}/{arity} into {module}", found.by),
             place: found.place,
             hint: "change the function in the macro by hand; every module that uses the macro calls it by this name",
         });
@@ -56,9 +56,9 @@ pub(super) fn reason(
     });
     found.map(|line| Error::Refused {
         what,
-        reason: format!("{module} generates functions whose names are computed at compile time"),
+        reason: format!("the function you named has no `def` of its own; {module} may generate it with `def unquote(name)`"),
         place: format!("{}:{line}", file.path),
-        hint: "change the code that generates the function by hand, and its callers",
+        hint: "generated functions cannot be refactored automatically; edit that line and the callers by hand",
     })
 }
 

@@ -74,7 +74,7 @@ pub(super) fn case_to_if<'a>(
         ["false", "true" | "_"] if boolean => true,
         [FALSY, "_"] => true,
         ["true" | "false", _] => {
-            let hint = "an if also accepts values other than true and false; compare it first: value == true";
+            let hint = "an if treats any value as truthy or falsy, but this case accepts only booleans; rewrite the condition first: value == true";
             return Err(Rejection::new(
                 condition.start_byte(),
                 "the condition may be something other than true or false",
@@ -143,7 +143,7 @@ fn missing(place: Selection, word: &str) -> Rejection {
     Rejection::new(
         place.start,
         format!("there is no `{word}` here"),
-        "name the line it begins on: path:LINE",
+        "give the line where the expression begins: path:LINE",
     )
 }
 

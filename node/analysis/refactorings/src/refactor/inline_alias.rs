@@ -16,7 +16,7 @@ pub(super) fn inline_alias<'a>(
         let hint = "keep the alias; modules that use the macro may need it";
         return Err(Rejection::new(
             place.start,
-            "it is quoted code, which runs where the macro is expanded",
+            "the alias is in quoted code, which runs where the macro is expanded",
             hint,
         ));
     }

@@ -209,11 +209,12 @@ fn template<'t>(file: &ParsedFile<'_>, definition: Node<'t>) -> Result<InlinedBo
     let first = argument_nodes(definition)
         .into_iter()
         .next()
-        .ok_or_else(|| refuse(definition, "it has no head"))?;
+        .ok_or_else(|| refuse(definition, "its definition has no function head"))?;
     if aiex_syntax::operator(first, file.text) == "when" {
         return Err(refuse(first, "it has a guard"));
     }
-    let head = parse_head(first, file.text).ok_or_else(|| refuse(first, "its name is computed"))?;
+    let head = parse_head(first, file.text)
+        .ok_or_else(|| refuse(first, "its name is computed at compile time"))?;
     let mut before = do_block(definition).map(named_children).unwrap_or_default();
     if before.iter().any(|part| part.kind().ends_with("_block")) {
         return Err(refuse(definition, "it has a rescue or after of its own"));

@@ -113,7 +113,7 @@ fn check_statement(
     }
     if file.slice(statement).contains('#') && file.slice(statement).lines().count() > 1 {
         return refuse(
-            "a comment in its value would be copied",
+            "a comment inside its value would be duplicated",
             "move the comment above the statement first",
         );
     }

@@ -90,7 +90,7 @@ pub(super) fn atoms_left_behind(
                 path: file.path.clone(),
                 line: line(call),
                 message: format!(
-                    "the name is known only at run time; it may be that of {}",
+                    "a function name here is known only at run time, and may refer to {}",
                     subject.reference()
                 ),
             });

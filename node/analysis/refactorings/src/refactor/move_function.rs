@@ -76,7 +76,7 @@ pub(super) fn move_function(
         .ok_or_else(|| moved.refuse("its source is not available", 0))?;
     if let Some(above) = companion(&file, span.start_byte as usize) {
         let reason = format!(
-            "the preceding `{}` may belong to the function",
+            "the preceding `{}` may annotate the function, and would be left behind",
             file.slice(above)
         );
         return Err(moved.refuse(&reason, line(above)));
@@ -172,7 +172,7 @@ impl Move<'_> {
             return Err(self.refuse("it is already in the target module", 0));
         }
         if self.to.1.path.ends_with(".exs") && self.to.1.path != self.from.1.path {
-            return Err(self.refuse("other files cannot call what a script or a test defines", 0));
+            return Err(self.refuse("the destination is in a script or test file, so other files could not call the function", 0));
         }
         if self.chunk.kind
             != (ChunkKind::Function {
@@ -194,7 +194,7 @@ impl Move<'_> {
             return Err(self.refuse("it is a callback of a behaviour", 0));
         }
         if matches!(self.chunk.name.as_str(), "start_link" | "child_spec") {
-            return Err(self.refuse("a supervisor may call it, as part of its module", 0));
+            return Err(self.refuse("a supervisor may call it by this module's name", 0));
         }
         for arity in self.chunk.arity.0..=self.chunk.arity.1 {
             if let Some(other) = self

@@ -262,7 +262,7 @@ impl<'a> ParsedFile<'a> {
         }
         Err(Rejection::new(
             node.start_byte(),
-            "it is directly in a module body, where macros read code as it is written",
+            "it is directly in a module body, where macros may depend on its exact syntax",
             "choose code inside a function",
         ))
     }
@@ -289,7 +289,7 @@ impl<'a> ParsedFile<'a> {
             None => Ok(()),
             Some(quote) => Err(Rejection::new(
                 quote.start_byte(),
-                "it is quoted code, which runs where the macro is expanded",
+                "the alias is in quoted code, which runs where the macro is expanded",
                 "change quoted code by hand, or work on a function that the macro calls",
             )),
         }

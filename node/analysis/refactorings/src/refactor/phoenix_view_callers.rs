@@ -42,7 +42,7 @@ pub(super) fn rendering(
             path: file.path.clone(),
             line: call.line,
             message: format!(
-                "this may render {}, as {put} makes its module the view",
+                "this call may render {}, because {put} sets that module as the view",
                 subject.reference()
             ),
         }));

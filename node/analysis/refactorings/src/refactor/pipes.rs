@@ -66,7 +66,7 @@ pub(super) fn to_pipe<'a>(
         return Err(Rejection::new(
             call.start_byte(),
             "it is a macro that reads its first argument as code, so the argument cannot be piped",
-            "choose a call around it; the macro can be the beginning of a pipe",
+            "select an enclosing call; the macro call can then start the pipe",
         ));
     }
     if steps.is_empty() {
@@ -179,7 +179,13 @@ fn nested(file: &ParsedFile<'_>, node: Node<'_>) -> Result<Vec<Piece>, Rejection
     let (Some(first), Some(step)) = (left(node), right(node)) else {
         return Ok(vec![Piece::Copy(node.start_byte(), node.end_byte())]);
     };
-    let refuse = |reason: &str| Rejection::new(step.start_byte(), reason, "change that step first");
+    let refuse = |reason: &str| {
+        Rejection::new(
+            step.start_byte(),
+            reason,
+            "rewrite that step of the pipe by hand first",
+        )
+    };
     if file.text[first.end_byte()..step.start_byte()].contains('#') {
         return Err(refuse("a comment between the steps would be lost"));
     }

@@ -374,7 +374,7 @@ impl Rename<'_> {
             });
         }
         let mut message = format!(
-            "the module or map that .{} is called on is not known here",
+            ".{} is called here on a module or map that is known only at run time",
             subject.name
         );
         if self.choice == Choice::Renamed && !declares {

@@ -233,7 +233,7 @@ impl<'a> Split<'a> {
                 .first()
                 .map_or(0, |span| span.start_byte as usize);
             if let Some(above) = companion(file, start) {
-                let reason = format!("`{}` may belong to {}", file.slice(above), chunk.name);
+                let reason = format!("`{}` may annotate {}", file.slice(above), chunk.name);
                 return Err(self.refuse(&reason, line(above)));
             }
             for span in &chunk.spans {

@@ -286,7 +286,7 @@ fn narrowed(
             test.body = text;
             Ok(test)
         }
-        None => Err(refuse("too wide to be readable")),
+        None => Err(refuse("its lines would be too long to read")),
     }
 }
 

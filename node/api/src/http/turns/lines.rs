@@ -136,7 +136,7 @@ impl AnswerLines {
             TurnEnd::LimitReached { limit } => Refusal::new(
                 ErrorCode::LimitReached,
                 format!("the turn reached its limit of {limit}"),
-                "ask for less at once",
+                "send a smaller request",
             ),
         };
         let mut last = error(&refusal);

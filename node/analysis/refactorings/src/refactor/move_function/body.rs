@@ -94,8 +94,12 @@ pub(super) fn end_of_module(moved: &Move<'_>, text: &str) -> Result<usize, Error
         module.is_none()
     });
     let block = module.and_then(do_block);
-    let block = block
-        .ok_or_else(|| moved.refuse_at("the new module has no do … end", format!("{path}:1")))?;
+    let block = block.ok_or_else(|| {
+        moved.refuse_at(
+            "the target module has no do … end block",
+            format!("{path}:1"),
+        )
+    })?;
     let file =
         ParsedFile::new(path, text).ok_or_else(|| Error::BrokenFile { path: path.clone() })?;
     let last = named_children(block).into_iter().next_back();

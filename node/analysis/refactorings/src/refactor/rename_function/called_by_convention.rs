@@ -52,12 +52,12 @@ pub(super) fn refuse_asked(
         let call = edge.call;
         let reason = match call.form {
             CallForm::Named if !is_implied(&edge) => match another(graph, &edge) {
-                Some(other) => format!("this also refers to {other}"),
+                Some(other) => format!("the name here also refers to {other}"),
                 None => continue,
             },
             _ if !is_implied(&edge) => continue,
             CallForm::Route => "`resources` routes requests to it by this name".to_owned(),
-            CallForm::Child => "a supervisor starts its module by this name".to_owned(),
+            CallForm::Child => "a supervisor calls it by this name to start its module".to_owned(),
             CallForm::Named => {
                 let text = text_of(sources, edge.path)?;
                 let declaration = text.lines().nth(call.line as usize - 1).unwrap_or_default();

@@ -86,7 +86,7 @@ pub(super) fn move_templates(
             let moved_to = Some(moved.ok_or_else(|| Error::RenameRefused {
                 reference: subject.reference(),
                 reason: format!(
-                    "its body is this template, and under another file name it would not define {new_name}/1"
+                    "it is defined by this template file, and renaming the file would not define {new_name}/1"
                 ),
                 place: path.to_owned(),
             })?);

@@ -18,7 +18,7 @@ pub(super) fn check(graph: &CodeGraph, old: &str, new: &str) -> Result<(), Error
             what: WHAT,
             reason: "`mix` finds its tasks by this name".to_owned(),
             place: format!("{}:1", file.path),
-            hint: "choose a name below Mix.Tasks; the command changes with it",
+            hint: "choose a name that starts with Mix.Tasks; the mix command is renamed with it",
         });
     }
     Ok(())

@@ -57,7 +57,7 @@ impl<'a> Rewrite<'a> {
         }
         if let Some(name) = names.found.iter().find(|name| self.leaves_its_scope(name)) {
             let reason = format!(
-                "the scope of this route puts {} before the name",
+                "this route's `scope` prefixes the module name with {}, and the new name is outside that namespace",
                 name.scope
             );
             return Err(self.refuse(name.start, reason));
@@ -75,7 +75,8 @@ impl<'a> Rewrite<'a> {
             .find(|name| self.renames.contains_key(&name.full));
         Err(self.refuse(
             first.map_or(0, |name| name.start),
-            "another module of this file has the new short name".to_owned(),
+            "the last part of the new name already refers to another module in this file"
+                .to_owned(),
         ))
     }
 
@@ -160,7 +161,7 @@ impl<'a> Rewrite<'a> {
             self.refuse(
                 name.start,
                 format!(
-                    "it is written inside {}, so its new name must begin with {outer}",
+                    "it is nested inside {}, so its new name must begin with {outer}",
                     name.inside
                 ),
             )

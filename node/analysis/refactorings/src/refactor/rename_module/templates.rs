@@ -50,7 +50,7 @@ pub(super) fn rewrite(
         let way = way.ok_or_else(|| {
             let place = format!("{}:{}", file.path, position(&text, range.start));
             refuse(
-                "another module has the new short name in this template",
+                "the last part of the new name already refers to another module in this template",
                 place,
             )
         })?;
@@ -150,7 +150,7 @@ pub(super) fn new_path(
     };
     if moved != path && graph.file(&moved).is_some() {
         let reason =
-            format!("this template is found by the name of its module, and {moved} exists");
+            format!("this template must be renamed with its module, but {moved} already exists");
         return Err(refuse(&reason, path.to_owned()));
     }
     Ok((moved != path).then_some(moved))

@@ -111,7 +111,7 @@ fn attributes(split: &Split<'_>, file: &ParsedFile<'_>, needs: &mut Needs) -> Re
         };
         if !statements.contains(only) || attribute(file, *only) != Some((name, true)) {
             return Err(split.refuse(
-                &format!("it needs @{name}, which is set inside other code"),
+                &format!("it needs @{name}, which is set inside a nested block or expression"),
                 line(only.start_byte()),
             ));
         }
@@ -225,7 +225,10 @@ fn imports(split: &Split<'_>, file: &ParsedFile<'_>, needs: &mut Needs) -> Resul
         });
         let Some(statement) = statement else {
             return Err(split.refuse(
-                &format!("the import of {} is inside other code", import.module),
+                &format!(
+                    "the import of {} is not at the top level of the module",
+                    import.module
+                ),
                 import.line,
             ));
         };

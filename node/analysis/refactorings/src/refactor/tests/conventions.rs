@@ -116,7 +116,7 @@ fn functions_of_a_module_that_a_declaration_names_stay() {
         (
             "defmodule P do\n  use Application\n  def start(_, _), do: Supervisor.start_link([W.C], strategy: :one_for_one)\nend\n".to_owned(),
             "child_spec/1",
-            "a supervisor starts its module by this name (lib/r.ex:3)",
+            "a supervisor calls it by this name to start its module (lib/r.ex:3)",
         ),
     ] {
         check_refused(&[("lib/c.ex", module), ("lib/r.ex", &text)], &format!("W.C.{function}"), "other", reason);
@@ -173,8 +173,7 @@ fn a_sigil_follows_its_function() {
 #[test]
 fn functions_made_by_code_are_told_as_such() {
     let money = "defmodule Money do\n  for {name, rate} <- [eur: 1] do\n    def unquote(:\"from_#{name}\")(x), do: x * unquote(rate)\n  end\n  def pay, do: from_eur(3)\nend\n";
-    let made =
-        "Money generates functions whose names are computed at compile time (lib/money.ex:3)";
+    let made = "the function you named has no `def` of its own; Money may generate it with `def unquote(name)` (lib/money.ex:3)";
     let base = "defmodule Base do\n  defmacro __using__(_) do\n    quote do\n      def label(x), do: x\n    end\n  end\nend\n";
     let item = "defmodule Item do\n  use Base\nend\n";
     let files = sources(&[
@@ -187,7 +186,7 @@ fn functions_made_by_code_are_told_as_such() {
         ("Money.from_eur/2", "there is no function Money.from_eur/2"),
         (
             "Item.label/1",
-            "`use Base` writes label/1 into Item (lib/base.ex:4)",
+            "`use Base` injects label/1 into Item (lib/base.ex:4)",
         ),
     ] {
         let request = Request {
@@ -249,7 +248,7 @@ fn views_are_found_by_the_names_of_templates() {
         (
             "render(conn, :show)",
             "W.PageJSON.show/1",
-            "this also refers to W.PageHTML.show/1 (lib/c.ex:3)",
+            "the name here also refers to W.PageHTML.show/1 (lib/c.ex:3)",
         ),
     ] {
         let controller = controller(body);
@@ -296,7 +295,7 @@ fn a_view_is_the_one_that_was_put() {
         ],
         "W.Oops.old/1",
         "new",
-        "this also refers to W.PageHTML.old/1 (lib/c.ex:3)",
+        "the name here also refers to W.PageHTML.old/1 (lib/c.ex:3)",
     );
 }
 
@@ -325,7 +324,9 @@ fn a_view_that_is_put_elsewhere_is_told() {
             .collect();
         assert_eq!(
             told,
-            ["lib/c.ex:2: this may render W.Oops.old/1, as lib/r.ex:4 makes its module the view"],
+            [
+                "lib/c.ex:2: this call may render W.Oops.old/1, because lib/r.ex:4 sets that module as the view"
+            ],
             "{body}"
         );
     }
@@ -359,7 +360,7 @@ fn whoever_gets_a_module_may_call_its_functions() {
         "def f(s), do: run(s, {W.Hook, 1})",
     ] {
         let text = format!("defmodule W do\n  {body}\nend\n");
-        let reason = "2: code that receives W.Hook here may call W.Hook.on_mount/4";
+        let reason = "2: W.Hook is passed as a value here, and the code that receives it may call W.Hook.on_mount/4";
         assert_eq!(told(&text, "W.Hook.on_mount/4"), [reason], "{body}");
         assert_eq!(told(&text, "W.Hook.own/1"), Vec::<String>::new(), "{body}");
     }
@@ -421,6 +422,6 @@ fn a_behaviour_calls_only_those_who_implement_it() {
     let told: Vec<&str> = plan.warnings.iter().map(|it| it.message.as_str()).collect();
     assert_eq!(
         told,
-        ["the module or map that .area is called on is not known here"]
+        [".area is called here on a module or map that is known only at run time"]
     );
 }

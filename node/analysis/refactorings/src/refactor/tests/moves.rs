@@ -142,7 +142,7 @@ fn a_function_that_needs_its_module_stays() {
         ("use B\n  def f, do: super()", "super would have a"),
         (
             "doc_since(1)\n  def f, do: 1",
-            "the preceding `doc_since(1)` may belong to the function",
+            "the preceding `doc_since(1)` may annotate the function, and would be left behind",
         ),
         (
             "defp f, do: 1\n  def g, do: f()",
@@ -181,7 +181,7 @@ fn a_function_does_not_move_into_a_script() {
     ];
     let refused = moved(&files, "A.f/0", "ATest").err();
     let refused = refused.map(|error| error.to_string()).unwrap_or_default();
-    assert!(refused.contains("other files cannot call"), "{refused}");
+    assert!(refused.contains("other files could not call"), "{refused}");
 }
 
 #[test]

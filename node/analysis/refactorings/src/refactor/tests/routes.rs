@@ -119,7 +119,9 @@ fn routes_follow_a_renamed_controller() {
         .map(|_| ())
         .expect_err("another scope");
     assert!(
-        error.to_string().contains("puts W before the name"),
+        error
+            .to_string()
+            .contains("prefixes the module name with W,"),
         "{error}"
     );
 }

@@ -94,7 +94,7 @@ impl Executor {
                     }
                     let finished = counted(tally.passed(), "test");
                     remarks.push(format!(
-                        "{place}of {ran} more only {finished} ran: {}",
+                        "{place}only {finished} ran from another {ran}: {}",
                         late.obstacle.cause
                     ));
                     continue;

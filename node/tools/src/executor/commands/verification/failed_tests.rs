@@ -121,7 +121,7 @@ impl Executor {
         if is_in_source && !round.is_own_work() {
             let told = telling_line(output).unwrap_or_default();
             return Ok(RoundEnd::Holds(Some(format!(
-                "they do not count: they fail without the change too ({told})"
+                "these tests are ignored: they fail without the change too ({told})"
             ))));
         }
         Err(Blocked::unexplained(

@@ -9,7 +9,7 @@ pub(super) fn warning(renamed: Renamed<'_>) -> Option<Warning> {
     let renders_itself = || graph.function(old, "render", 2).is_some() || graph.renders_files(old);
     let message = if renamed.uses("Oban.Worker") || renamed.uses("Oban.Pro.Worker") {
         format!(
-            "jobs in the database name their worker {old}; those still queued need the new name"
+            "jobs in the database store the worker name {old}; update those still queued to the new name"
         )
     } else if renamed.uses("Phoenix.View") && !renders_itself() {
         format!("Phoenix.View finds .eex templates in a folder named like {old}; rename that, too")
