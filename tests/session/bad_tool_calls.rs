@@ -149,7 +149,9 @@ fn an_edit_that_breaks_the_code_is_told_and_not_kept_as_good() -> Result<()> {
     let world = World::scripted_shop(script)?;
     let ran = world.run(&["ask", "--model", "scripted", "--yes", "break it"])?;
     ran.expect(6)?;
-    let told = ran.stdout.contains("does not hold: parse failed");
+    let told = ran
+        .stdout
+        .contains("did not pass verification: parse failed");
     ensure!(told, "{}", ran.transcript());
     let session = world.last_session()?;
     let events = world.events(&session)?;

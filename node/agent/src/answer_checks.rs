@@ -127,7 +127,9 @@ impl Objection {
                 listed(paths)
             )),
             Self::Unchanged => Some("\nNo file was changed.".to_owned()),
-            Self::Failing(rung) => Some(format!("\nThe last change does not hold: {rung} failed.")),
+            Self::Failing(rung) => Some(format!(
+                "\nThe last change did not pass verification: {rung} failed."
+            )),
         }
     }
 }

@@ -18,7 +18,7 @@ pub enum Error {
         text: String,
     },
     /// Not everything can be counted in every span of time.
-    #[error("a budget for {measure} cannot have the period {window}; {}", if *measure == Measure::InFlight { "use the period `moment`" } else { "use minute, hour, day or month" })]
+    #[error("a budget for {measure} cannot have the period {window}; {}", if *measure == Measure::InFlight { "leave out --per (in the API, use `moment`)" } else { "use minute, hour, day or month" })]
     Window {
         /// What is counted.
         measure: Measure,

@@ -235,8 +235,8 @@ fn before_and_after(
     }
     let before = sources.text(&file.path).ok_or_else(|| {
         EngineRefusal::new(
-            format!("the text of {} is not available", file.path),
-            "run it again",
+            format!("{} is missing from the node's index", file.path),
+            "run the command again, which uploads the file",
         )
     })?;
     let after = apply(&before, &file.splices).ok_or_else(|| {

@@ -351,7 +351,7 @@ async fn a_change_that_does_not_hold_is_said_to_the_model_then_to_the_person() {
     assert!(
         story
             .answer
-            .ends_with("The last change does not hold: compile failed."),
+            .ends_with("The last change did not pass verification: compile failed."),
         "{}",
         story.answer
     );
@@ -437,7 +437,11 @@ async fn without_tools_a_failing_change_is_told_once() {
     assert_eq!((story.asked, story.run.len()), (2, 2));
     let story = ask_without_tools("Add count/1.", &[&tries[0]]).await;
     assert_eq!((story.asked, story.run.len()), (2, 1));
-    assert!(story.answer.ends_with("does not hold: compile failed."));
+    assert!(
+        story
+            .answer
+            .ends_with("did not pass verification: compile failed.")
+    );
 }
 
 #[tokio::test(start_paused = true)]

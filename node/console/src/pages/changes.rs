@@ -39,7 +39,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                 } }
                 (card("Files", list))
             }
-        } @else { p.card { "These events changed no file." } }
+        } @else { p.card { "No file was changed in this part of the session." } }
     };
     Ok(ConsolePage::new("Changes", body))
 }

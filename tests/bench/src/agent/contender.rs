@@ -39,7 +39,7 @@ const ADMITS: [&str; 6] = [
     "Not written: ",
     "No file was changed.",
     "Not changed, though the request names it",
-    "The last change does not hold",
+    "The last change did not pass verification",
     "Named above, but not found in the project",
     "did not conform to the edit format",
 ];

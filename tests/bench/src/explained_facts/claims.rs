@@ -61,7 +61,7 @@ pub(super) fn of(graph: &CodeGraph, target: &Target, explanation: &Explanation) 
     let mut claims = Vec::new();
     for section in &explanation.sections {
         // the compiler sees a quoted call where the code made of it is compiled, and no call in `{Mod, :fun, args}`
-        let unseen = ["in quoted code", "by module, function, arguments"];
+        let unseen = ["in quoted code", "through an MFA"];
         let plain = |fact: &&Fact| !unseen.iter().any(|how| fact.text.contains(how));
         for fact in section.facts.iter().filter(plain) {
             match (section.title.as_str(), &function) {

@@ -64,7 +64,7 @@ pub(super) fn how_it_stands(call: &Call) -> &'static str {
     } else if call.form == CallForm::Traced {
         ", seen by the compiler"
     } else if call.form == CallForm::ModuleFunctionArgs {
-        ", by module, function, arguments"
+        ", through an MFA"
     } else if call.form == CallForm::Named {
         ", by a declaration"
     } else {

@@ -241,7 +241,7 @@ fn own_callers(reader: &Reader<'_>, chunk: &Chunk) -> Vec<Fact> {
         }
         let how = match edge.call.form {
             CallForm::Capture => " (as a capture)",
-            CallForm::ModuleFunctionArgs => " (by module, function, arguments)",
+            CallForm::ModuleFunctionArgs => " (through an MFA)",
             CallForm::Component | CallForm::Template => " (in a template)",
             CallForm::Traced => " (seen by the compiler)",
             _ if edge.call.quoted => " (in quoted code)",

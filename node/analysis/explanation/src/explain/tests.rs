@@ -216,10 +216,7 @@ fn a_reason_to_exit_is_no_call() {
     let uses: Vec<&str> = (uses.expect("uses B").facts.iter())
         .map(|fact| fact.text.as_str())
         .collect();
-    assert_eq!(
-        uses,
-        ["`B`: 1 call of `start/1`, by module, function, arguments"]
-    );
+    assert_eq!(uses, ["`B`: 1 call of `start/1`, through an MFA"]);
 }
 
 #[test]
@@ -388,7 +385,7 @@ fn what_is_named_for_others_to_call_is_told_as_such() {
     let target = graph.resolve("Pool.child_spec/1").expect("resolves");
     let shown = render_markdown(&explain(&graph, &sources, &target));
     for expected in [
-        "`start_link/1` of its own module, by module, function, arguments (lib/a.ex:2)",
+        "`start_link/1` of its own module, through an MFA (lib/a.ex:2)",
         "Possibly, through its mention of `Pool.start_link`: works with processes",
     ] {
         assert!(shown.contains(expected), "{expected:?} in {shown}");
