@@ -48,6 +48,8 @@ install: build ## the programs, man pages and completions into PREFIX, by defaul
 shipped: ## the programs as they are released and measured: smaller, faster, slow to build
 	@tests/setup shipped
 	cargo build --profile shipped --locked -p aiex -p aiex-node
+	@# profiles need only the names of functions
+	strip --wildcard -N 'GCC_except_table*' -N 'anon.*' -N '.L*' $(SHIPPED)/aiex-node
 	@ls -l $(SHIPPED)/aiex $(SHIPPED)/aiex-node
 
 check-platforms: ## type-check both programs for macOS and for Linux on arm64
