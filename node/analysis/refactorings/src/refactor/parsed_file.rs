@@ -289,7 +289,7 @@ impl<'a> ParsedFile<'a> {
             None => Ok(()),
             Some(quote) => Err(Rejection::new(
                 quote.start_byte(),
-                "the alias is in quoted code, which runs where the macro is expanded",
+                "it is quoted code, which runs where the macro is expanded",
                 "change quoted code by hand, or work on a function that the macro calls",
             )),
         }
