@@ -24,6 +24,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::future::Future;
 use std::path::Path;
+use std::pin::Pin;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
@@ -281,7 +282,7 @@ impl Invocation {
     ) -> Result<T, Error> {
         let route = self.route(&self.settings(None)?)?;
         self.block_on(async {
-            let client = route.connect().await?;
+            let client = Box::pin(route.connect()).await?;
             run(client).await
         })
     }
@@ -315,7 +316,14 @@ impl Invocation {
         &self,
         future: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
-        to_end(self.interrupt.or(future))
+        let mut value = None;
+        // Through `dyn`, the runtime's code is compiled once instead of once for each command.
+        let work: Pin<Box<dyn Future<Output = Result<(), Error>>>> = Box::pin(async {
+            value = Some(future.await?);
+            Ok(())
+        });
+        to_end(self.interrupt.or(work))?;
+        value.ok_or(Error::Interrupted)
     }
 }
 

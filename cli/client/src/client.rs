@@ -229,11 +229,29 @@ macro_rules! unary {
             /// # Errors
             /// What the node refused, or `Unavailable` after the last retry.
             pub async fn $call(&self, message: $message) -> Result<$reply, Error> {
-                self.$mode(message, async |channel: Channel, request| {
-                    service!($client, channel).$call(request).await
-                })
-                .await
+                use $crate::encoded_call::{CallMode, undecodable};
+                let (client, method) = (stringify!($client), stringify!($call));
+                let encoded = prost::Message::encode_to_vec(&message).into();
+                let reply = self.call_encoded(CallMode::$mode, client, method, encoded).await?;
+                prost::Message::decode(reply).map_err(|error| undecodable(&error))
             })*
+        }
+
+        // Never called: checks the names and types against the generated clients.
+        $(const _: () = {
+            let _typed = async |mut client: $client<Channel>, message: $message| {
+                let _reply: Result<tonic::Response<$reply>, _> = client.$call(message).await;
+            };
+        };)*
+
+        #[cfg(test)]
+        #[tokio::test]
+        async fn paths_are_those_of_the_generated_clients() {
+            $(
+                let refusal = $client::new($crate::tests::path_echo::PathEcho).$call($message::default()).await;
+                let path = $crate::encoded_call::method_path(stringify!($client), stringify!($call));
+                assert_eq!(refusal.err().as_ref().map(tonic::Status::message), Some(&*path));
+            )*
         }
     };
 }
@@ -243,89 +261,89 @@ use unary;
 // `request_id` makes the writing calls repeatable; `revoke_token` is repeatable by nature.
 unary! {
     /// Creates a session.
-    idempotent SessionsClient.create(CreateSessionRequest) -> SessionSummary;
+    Idempotent SessionsClient.create(CreateSessionRequest) -> SessionSummary;
     /// Lists sessions, the last changed first.
-    idempotent SessionsClient.list(ListSessionsRequest) -> ListSessionsReply;
+    Idempotent SessionsClient.list(ListSessionsRequest) -> ListSessionsReply;
     /// Reads one session, now or as it was.
-    idempotent SessionsClient.get(GetSessionRequest) -> SessionDetail;
+    Idempotent SessionsClient.get(GetSessionRequest) -> SessionDetail;
     /// Gives one page of the sessions that match. Nodes before 0.3.0 refuse it.
-    idempotent HistoryClient.find_sessions(FindSessionsRequest) -> FindSessionsReply;
+    Idempotent HistoryClient.find_sessions(FindSessionsRequest) -> FindSessionsReply;
     /// Gives a session's summary and the first events of a range. Nodes before 0.3.0 refuse it.
-    idempotent HistoryClient.read_events(ReadEventsRequest) -> ReadEventsReply;
+    Idempotent HistoryClient.read_events(ReadEventsRequest) -> ReadEventsReply;
     /// Makes a new session from the events of another.
-    copying SessionsClient.fork(ForkSessionRequest) -> SessionSummary;
+    Copying SessionsClient.fork(ForkSessionRequest) -> SessionSummary;
     /// Puts a session away; it can still be read.
-    idempotent SessionsClient.archive(ArchiveSessionRequest) -> SessionSummary;
+    Idempotent SessionsClient.archive(ArchiveSessionRequest) -> SessionSummary;
     /// Renames, shares or steers a session, or answers an approval.
-    idempotent SessionsClient.update(UpdateSessionRequest) -> UpdateSessionReply;
+    Idempotent SessionsClient.update(UpdateSessionRequest) -> UpdateSessionReply;
     /// Itemises what the next model call would contain.
-    idempotent SessionsClient.show_context(ShowContextRequest) -> ShowContextReply;
+    Idempotent SessionsClient.show_context(ShowContextRequest) -> ShowContextReply;
     /// Declares the files of a working tree.
-    idempotent WorkspacesClient.sync(SyncRequest) -> SyncReply;
+    Idempotent WorkspacesClient.sync(SyncRequest) -> SyncReply;
     /// Declares them as a difference from an earlier workspace. A reply without an id asks for [`Client::sync`].
-    idempotent WorkspacesClient.sync_changes(SyncChangesRequest) -> SyncReply;
+    Idempotent WorkspacesClient.sync_changes(SyncChangesRequest) -> SyncReply;
     /// Makes the index of a working tree.
-    idempotent WorkspacesClient.index(IndexRequest) -> IndexReply;
+    Idempotent WorkspacesClient.index(IndexRequest) -> IndexReply;
     /// Ranks code for a question.
-    idempotent WorkspacesClient.search(SearchRequest) -> SearchReply;
+    Idempotent WorkspacesClient.search(SearchRequest) -> SearchReply;
     /// Describes the node that answers.
-    idempotent ClusterClient.show_node(ShowNodeRequest) -> NodeStatus;
+    Idempotent ClusterClient.show_node(ShowNodeRequest) -> NodeStatus;
     /// Looks inside a node. Tried once: a profile takes its time.
-    once ClusterClient.inspect_node(InspectNodeRequest) -> InspectNodeReply;
+    Once ClusterClient.inspect_node(InspectNodeRequest) -> InspectNodeReply;
     /// Lists the nodes of the cluster.
-    idempotent ClusterClient.list_nodes(ListNodesRequest) -> ListNodesReply;
+    Idempotent ClusterClient.list_nodes(ListNodesRequest) -> ListNodesReply;
     /// Lists the shards and who leads them.
-    idempotent ClusterClient.list_shards(ListShardsRequest) -> ListShardsReply;
+    Idempotent ClusterClient.list_shards(ListShardsRequest) -> ListShardsReply;
     /// Describes the whole cluster, as the node that answers sees it.
-    idempotent ClusterClient.show_cluster(ShowClusterRequest) -> ClusterStatus;
+    Idempotent ClusterClient.show_cluster(ShowClusterRequest) -> ClusterStatus;
     /// Makes a node lead nothing, or lets it lead again.
-    idempotent ClusterClient.drain_node(DrainNodeRequest) -> DrainNodeReply;
+    Idempotent ClusterClient.drain_node(DrainNodeRequest) -> DrainNodeReply;
     /// Begins to move everything off a node, which then leaves for good.
-    idempotent ClusterClient.decommission_node(DecommissionNodeRequest) -> DecommissionNodeReply;
+    Idempotent ClusterClient.decommission_node(DecommissionNodeRequest) -> DecommissionNodeReply;
     /// Changes what holds for all nodes.
-    idempotent ClusterClient.set_cluster(SetClusterRequest) -> SetClusterReply;
+    Idempotent ClusterClient.set_cluster(SetClusterRequest) -> SetClusterReply;
     /// Lists the models that can be asked for.
-    idempotent ClusterClient.list_models(ListModelsRequest) -> ListModelsReply;
+    Idempotent ClusterClient.list_models(ListModelsRequest) -> ListModelsReply;
     /// Makes a token. A retry carries the same `request_id`.
-    idempotent AdminClient.create_token(CreateTokenRequest) -> CreateTokenReply;
+    Idempotent AdminClient.create_token(CreateTokenRequest) -> CreateTokenReply;
     /// Lists tokens, without their secrets.
-    idempotent AdminClient.list_tokens(ListTokensRequest) -> ListTokensReply;
+    Idempotent AdminClient.list_tokens(ListTokensRequest) -> ListTokensReply;
     /// Says who the token belongs to.
-    idempotent AdminClient.who_am_i(WhoAmIRequest) -> WhoAmIReply;
+    Idempotent AdminClient.who_am_i(WhoAmIRequest) -> WhoAmIReply;
     /// Sets a budget, or changes its amount.
-    idempotent BudgetsClient.set_budget(SetBudgetRequest) -> SetBudgetReply;
+    Idempotent BudgetsClient.set_budget(SetBudgetRequest) -> SetBudgetReply;
     /// Says how the budgets stand.
-    idempotent BudgetsClient.list_budgets(ListBudgetsRequest) -> ListBudgetsReply;
+    Idempotent BudgetsClient.list_budgets(ListBudgetsRequest) -> ListBudgetsReply;
     /// Removes a budget.
-    idempotent BudgetsClient.remove_budget(RemoveBudgetRequest) -> RemoveBudgetReply;
+    Idempotent BudgetsClient.remove_budget(RemoveBudgetRequest) -> RemoveBudgetReply;
     /// Sets what a model costs.
-    idempotent BudgetsClient.set_price(SetPriceRequest) -> SetPriceReply;
+    Idempotent BudgetsClient.set_price(SetPriceRequest) -> SetPriceReply;
     /// Lists what models cost.
-    idempotent BudgetsClient.list_prices(ListPricesRequest) -> ListPricesReply;
+    Idempotent BudgetsClient.list_prices(ListPricesRequest) -> ListPricesReply;
     /// Puts a user into a team.
-    idempotent BudgetsClient.set_team(SetTeamRequest) -> SetTeamReply;
+    Idempotent BudgetsClient.set_team(SetTeamRequest) -> SetTeamReply;
     /// Lists the teams.
-    idempotent BudgetsClient.list_teams(ListTeamsRequest) -> ListTeamsReply;
+    Idempotent BudgetsClient.list_teams(ListTeamsRequest) -> ListTeamsReply;
     /// Says what was used.
-    idempotent BudgetsClient.show_usage(ShowUsageRequest) -> ShowUsageReply;
+    Idempotent BudgetsClient.show_usage(ShowUsageRequest) -> ShowUsageReply;
     /// Frees the money that a dead node held.
-    idempotent BudgetsClient.release_budgets(ReleaseBudgetsRequest) -> ReleaseBudgetsReply;
+    Idempotent BudgetsClient.release_budgets(ReleaseBudgetsRequest) -> ReleaseBudgetsReply;
     /// Gives the cluster a provider's key.
-    idempotent KeysClient.set_key(SetKeyRequest) -> KeyInfo;
+    Idempotent KeysClient.set_key(SetKeyRequest) -> KeyInfo;
     /// Lists the providers' keys, without their values.
-    idempotent KeysClient.list_keys(ListKeysRequest) -> ListKeysReply;
+    Idempotent KeysClient.list_keys(ListKeysRequest) -> ListKeysReply;
     /// Removes a provider's key. Tried once: a repeat would not find it.
-    once KeysClient.remove_key(RemoveKeyRequest) -> RemoveKeyReply;
+    Once KeysClient.remove_key(RemoveKeyRequest) -> RemoveKeyReply;
     /// Begins a new version of the cluster's key. Tried once: a repeat would begin another.
-    once KeysClient.rotate_cluster_key(RotateClusterKeyRequest) -> RotateClusterKeyReply;
+    Once KeysClient.rotate_cluster_key(RotateClusterKeyRequest) -> RotateClusterKeyReply;
     /// Counts what is sealed under each version of the cluster's key.
-    idempotent KeysClient.show_cluster_key(ShowClusterKeyRequest) -> ClusterKeyReply;
+    Idempotent KeysClient.show_cluster_key(ShowClusterKeyRequest) -> ClusterKeyReply;
     /// Puts a template in force. Tried once: a repeat would make another version.
-    once TemplatesClient.set_template(SetTemplateRequest) -> TemplateInfo;
+    Once TemplatesClient.set_template(SetTemplateRequest) -> TemplateInfo;
     /// Lists the templates, without their sources.
-    idempotent TemplatesClient.list_templates(ListTemplatesRequest) -> ListTemplatesReply;
+    Idempotent TemplatesClient.list_templates(ListTemplatesRequest) -> ListTemplatesReply;
     /// Reads one template.
-    idempotent TemplatesClient.get_template(GetTemplateRequest) -> TemplateInfo;
+    Idempotent TemplatesClient.get_template(GetTemplateRequest) -> TemplateInfo;
 }
 
 impl Client {

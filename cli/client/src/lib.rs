@@ -7,6 +7,7 @@ mod call;
 mod client;
 mod credentials;
 mod dial;
+mod encoded_call;
 mod endpoints;
 mod error;
 mod note_stream;

@@ -8,7 +8,7 @@ use tonic::transport::Channel;
 
 unary! {
     /// Replaces a working tree's footprint, and compares it with the others of the team.
-    idempotent ConflictsClient.report_footprint(ReportFootprintRequest) -> ConflictReport;
+    Idempotent ConflictsClient.report_footprint(ReportFootprintRequest) -> ConflictReport;
     /// Compares the footprint that was last reported for a session.
-    idempotent ConflictsClient.show_conflicts(ShowConflictsRequest) -> ConflictReport;
+    Idempotent ConflictsClient.show_conflicts(ShowConflictsRequest) -> ConflictReport;
 }

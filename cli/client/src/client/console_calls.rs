@@ -13,11 +13,11 @@ use tonic::transport::Channel;
 
 unary! {
     /// Makes the secret of a sign-in link. A retry may leave an unused one, which expires.
-    idempotent AdminClient.create_ticket(TicketRequest) -> TicketReply;
+    Idempotent AdminClient.create_ticket(TicketRequest) -> TicketReply;
     /// Adds up the nodes' recent metrics.
-    idempotent ClusterClient.show_metrics(ShowMetricsRequest) -> ShowMetricsReply;
+    Idempotent ClusterClient.show_metrics(ShowMetricsRequest) -> ShowMetricsReply;
     /// Maps or searches the code of a session's last turn.
-    idempotent HistoryClient.show_code(ShowCodeRequest) -> ShowCodeReply;
+    Idempotent HistoryClient.show_code(ShowCodeRequest) -> ShowCodeReply;
 }
 
 /// The updates of a watched session.

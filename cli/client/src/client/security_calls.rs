@@ -11,41 +11,41 @@ use tonic::transport::Channel;
 
 unary! {
     /// Searches the audit log.
-    idempotent AuditClient.list_audit(ListAuditRequest) -> ListAuditReply;
+    Idempotent AuditClient.list_audit(ListAuditRequest) -> ListAuditReply;
     /// Has checkpoints of all audit logs signed.
-    idempotent AuditClient.show_audit(ShowAuditRequest) -> ShowAuditReply;
+    Idempotent AuditClient.show_audit(ShowAuditRequest) -> ShowAuditReply;
     /// Reads records of one log.
-    idempotent AuditClient.read_audit(ReadAuditRequest) -> ReadAuditReply;
+    Idempotent AuditClient.read_audit(ReadAuditRequest) -> ReadAuditReply;
     /// Places or lifts a legal hold.
-    once AuditClient.set_hold(SetHoldRequest) -> SetHoldReply;
+    Once AuditClient.set_hold(SetHoldRequest) -> SetHoldReply;
     /// Destroys a session's key.
-    copying AuditClient.erase_session(EraseSessionRequest) -> EraseSessionReply;
+    Copying AuditClient.erase_session(EraseSessionRequest) -> EraseSessionReply;
     /// Lists the ids of a person's sessions, to erase them.
-    idempotent AuditClient.list_owned_sessions(ListOwnedSessionsRequest) -> ListOwnedSessionsReply;
+    Idempotent AuditClient.list_owned_sessions(ListOwnedSessionsRequest) -> ListOwnedSessionsReply;
     /// Says which names match nothing that the cluster knows.
-    idempotent PoliciesClient.check_names(CheckNamesRequest) -> CheckNamesReply;
+    Idempotent PoliciesClient.check_names(CheckNamesRequest) -> CheckNamesReply;
     /// Reads a version of the policy.
-    idempotent PoliciesClient.get_policy(GetPolicyRequest) -> PolicyInfo;
+    Idempotent PoliciesClient.get_policy(GetPolicyRequest) -> PolicyInfo;
     /// Adds one.
-    once PoliciesClient.set_policy(SetPolicyRequest) -> PolicyInfo;
+    Once PoliciesClient.set_policy(SetPolicyRequest) -> PolicyInfo;
     /// Says which recorded decisions a policy would change.
-    idempotent PoliciesClient.try_policy(TryPolicyRequest) -> TryPolicyReply;
+    Idempotent PoliciesClient.try_policy(TryPolicyRequest) -> TryPolicyReply;
     /// Has the policy decide a tool call outside of a session.
-    idempotent PoliciesClient.decide_call(DecideCallRequest) -> DecideCallReply;
+    Idempotent PoliciesClient.decide_call(DecideCallRequest) -> DecideCallReply;
     /// Has its outcome recorded.
-    idempotent PoliciesClient.report_call(ReportCallRequest) -> ReportCallReply;
+    Idempotent PoliciesClient.report_call(ReportCallRequest) -> ReportCallReply;
     /// Begins a sign-on.
-    idempotent SignOnClient.begin_sign_on(BeginSignOnRequest) -> BeginSignOnReply;
+    Idempotent SignOnClient.begin_sign_on(BeginSignOnRequest) -> BeginSignOnReply;
     /// Ends it, or finds that the person has not.
-    once SignOnClient.finish_sign_on(FinishSignOnRequest) -> FinishSignOnReply;
+    Once SignOnClient.finish_sign_on(FinishSignOnRequest) -> FinishSignOnReply;
     /// Gets the next token of a login.
-    once SignOnClient.renew_sign_on(RenewSignOnRequest) -> Login;
+    Once SignOnClient.renew_sign_on(RenewSignOnRequest) -> Login;
     /// Revokes a login's refresh token at the identity provider.
-    once SignOnClient.revoke_renewal(RevokeRenewalRequest) -> RevokeRenewalReply;
+    Once SignOnClient.revoke_renewal(RevokeRenewalRequest) -> RevokeRenewalReply;
     /// Exchanges a CI job's ID token. A retry may leave an unused token, which expires.
-    idempotent SignOnClient.exchange_id_token(ExchangeIdTokenRequest) -> Login;
+    Idempotent SignOnClient.exchange_id_token(ExchangeIdTokenRequest) -> Login;
     /// Replaces the keys that sign audit checkpoints.
-    once KeysClient.replace_audit_keys(ReplaceAuditKeysRequest) -> RotateClusterKeyReply;
+    Once KeysClient.replace_audit_keys(ReplaceAuditKeysRequest) -> RotateClusterKeyReply;
     /// Replaces the master key on every node.
-    idempotent KeysClient.replace_master_key(ReplaceMasterKeyRequest) -> RotateClusterKeyReply;
+    Idempotent KeysClient.replace_master_key(ReplaceMasterKeyRequest) -> RotateClusterKeyReply;
 }

@@ -17,15 +17,15 @@ const TUNNEL_CHUNK_BYTES: usize = 32 << 10;
 
 unary! {
     /// Says where a session's worker stands.
-    idempotent WorkersClient.show_worker(ShowWorkerRequest) -> WorkerStatus;
+    Idempotent WorkersClient.show_worker(ShowWorkerRequest) -> WorkerStatus;
     /// Sends a session, takes it back, or brings the news of its worker.
-    idempotent WorkersClient.update_worker(UpdateWorkerRequest) -> WorkerStatus;
+    Idempotent WorkersClient.update_worker(UpdateWorkerRequest) -> WorkerStatus;
     /// Reads a part of a session's trees.
-    idempotent WorkersClient.get_pack(GetPackRequest) -> TreePack;
+    Idempotent WorkersClient.get_pack(GetPackRequest) -> TreePack;
     /// Writes an entry of the seed cache.
-    idempotent WorkersClient.put_seed(PutSeedRequest) -> SeedPart;
+    Idempotent WorkersClient.put_seed(PutSeedRequest) -> SeedPart;
     /// Reads an entry of the seed cache.
-    idempotent WorkersClient.get_seed(GetSeedRequest) -> SeedPart;
+    Idempotent WorkersClient.get_seed(GetSeedRequest) -> SeedPart;
 }
 
 impl Client {
