@@ -1,6 +1,6 @@
 //! The calls of the conflict radar.
 
-use super::{Client, service, unary};
+use super::{Client, unary};
 use crate::Error;
 use aiex_proto::v1::conflicts_client::ConflictsClient;
 use aiex_proto::v1::{ConflictReport, ReportFootprintRequest, ShowConflictsRequest};

@@ -1,6 +1,6 @@
 //! The calls about audit, policy, sign-on and the master key.
 
-use super::{Client, service, unary};
+use super::{Client, unary};
 use crate::Error;
 use aiex_proto::v1::audit_client::AuditClient;
 use aiex_proto::v1::keys_client::KeysClient;
