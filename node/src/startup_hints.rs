@@ -67,7 +67,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         .find_map(|cause| cause.downcast_ref::<std::io::Error>());
     match io.map(std::io::Error::kind) {
         Some(std::io::ErrorKind::AddrInUse) => {
-            "another process listens there; choose another address, or port 0 for any free port"
+            "another process listens there; choose another address with --client-address or --operations-address (port 0 picks a free port)"
         }
         Some(std::io::ErrorKind::PermissionDenied) => {
             "check the owner and the mode of the data directory, and ports below 1024"

@@ -286,7 +286,7 @@ impl fmt::Display for Score {
         let [kills, coverage, assertions, readability] = POINTS;
         write!(
             f,
-            "{} of 100: kills {}/{kills} ({} mutants), coverage {}/{coverage} ({} lines), assertions {}/{assertions}, readability {}/{readability}",
+            "{} of 100: kills {}/{kills} ({} mutants that no test caught before), coverage {}/{coverage} ({} lines that no test ran before), assertions {}/{assertions}, readability {}/{readability}",
             self.total,
             self.kills,
             self.mutants,

@@ -189,7 +189,7 @@ fn dependencies(facts: &[Vec<&str>]) -> Tried {
         ));
     }
     Ok(match (of("built").count(), of("unbuilt").count()) {
-        (0, 0) => "the project has no dependencies".to_owned(),
+        (0, 0) => "the tests need no dependencies".to_owned(),
         (built, 0) => format!("all {built} match mix.lock"),
         (built, unbuilt) => format!(
             "all {} match mix.lock; the first check compiles {unbuilt} of them, unless you run `mix test` first",
