@@ -54,7 +54,8 @@ pub(crate) use update::{ReviewTests, ReviewWhat, UpdateTests, UpdateWhat};
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = help::as_option(arguments.into_iter().collect());
-    help::of_program(&arguments).map_or_else(|| Cli::try_parse_from(arguments), Err)
+    Cli::try_parse_from(&arguments)
+        .map_err(|error| help::of_program(&arguments, error.kind()).unwrap_or(error))
 }
 
 /// Ask, explain, change and test Elixir code, together with your team's cluster
@@ -126,111 +127,90 @@ pub(crate) enum Command {
     /// Ask a question or give an instruction
     Ask(Ask),
     /// Explain code
-    #[command(subcommand)]
     Explain(ExplainWhat),
     /// Analyze code on this machine
-    #[command(subcommand)]
     Analyze(AnalyzeWhat),
     /// Refactor code without changing its behaviour
     Refactor(Refactor),
     /// Create a project, module, tests, index, checkpoint, token, budget, backup and more
-    #[command(subcommand)]
     Create(CreateWhat),
     /// Update recorded test values after a code change
-    #[command(subcommand)]
     Update(UpdateWhat),
     /// Review changes, or the tests of a file
-    #[command(subcommand)]
     Review(ReviewWhat),
-    #[command(subcommand)]
+    /// Run a program in the sandbox
     Run(RunWhat),
-    #[command(subcommand)]
+    /// Move a session and its files to a worker
     Send(workers::SendWhat),
-    #[command(subcommand)]
+    /// Merge a worker's changes into this project
     Take(workers::TakeWhat),
-    #[command(subcommand)]
+    /// Push a worker's changes as a branch or pull request
     Publish(workers::PublishWhat),
     /// Revert the last change to the files
     Undo(Undo),
-    #[command(subcommand)]
+    /// Rewind a session to an earlier turn
     Rewind(RewindWhat),
-    #[command(subcommand)]
+    /// Restore the project's files from a checkpoint
     Restore(RestoreWhat),
-    #[command(subcommand)]
+    /// Compare two checkpoints or two sessions
     Compare(CompareWhat),
-    #[command(subcommand)]
+    /// Tag a checkpoint
     Tag(TagWhat),
     /// List sessions, models, nodes, tokens, budgets and more
-    #[command(subcommand)]
     List(ListWhat),
     /// Show details of a session, a node, a budget, the cluster and more
-    #[command(subcommand)]
     Show(ShowWhat),
-    #[command(subcommand)]
+    /// Open the web console
     Open(crate::commands::open_console::OpenWhat),
-    #[command(subcommand)]
+    /// Follow a session read-only
     Watch(crate::commands::watch_session::WatchWhat),
-    #[command(subcommand)]
+    /// Join a session, from any machine
     Attach(AttachWhat),
-    #[command(subcommand)]
+    /// Share a session with other users
     Share(ShareWhat),
-    #[command(subcommand)]
+    /// Add instructions to the running turn
     Steer(SteerWhat),
-    #[command(subcommand)]
+    /// Cancel the running turn
     Cancel(CancelWhat),
     /// Approve a pending tool call
-    #[command(subcommand)]
     Approve(DecideWhat),
     /// Deny a pending tool call, which ends its turn
-    #[command(subcommand)]
     Deny(DecideWhat),
-    #[command(subcommand)]
+    /// Request approval from another user
     Request(RequestWhat),
     /// Resume a session, from any machine
-    #[command(subcommand)]
     Resume(ResumeWhat),
-    #[command(subcommand)]
+    /// Rename a session
     Rename(RenameWhat),
-    #[command(subcommand)]
+    /// Replay a recorded session as a test
     Replay(ReplayWhat),
     /// Fork a session at a given event
-    #[command(subcommand)]
     Fork(ForkWhat),
     /// Export a session, a checkpoint or the audit log
-    #[command(subcommand)]
     Export(ExportWhat),
     /// Import a session or prices from a file
-    #[command(subcommand)]
     Import(ImportWhat),
     /// Archive a session
-    #[command(subcommand)]
     Archive(ArchiveWhat),
-    #[command(subcommand)]
+    /// Reopen an archived session
     Unarchive(UnarchiveWhat),
-    #[command(subcommand)]
+    /// Compact a conversation to use less of the model's context
     Compact(CompactWhat),
-    #[command(subcommand)]
+    /// Erase a session permanently
     Erase(EraseWhat),
     /// Remove a budget, a legal hold, a team member, a tag or an MCP server
-    #[command(subcommand)]
     Remove(RemoveWhat),
     /// Revoke a token, a provider key, an approval rule or a sandbox grant
-    #[command(subcommand)]
     Revoke(RevokeWhat),
     /// Rotate the cluster's encryption key
-    #[command(subcommand)]
     Rotate(RotateWhat),
     /// Move work off a node before it is stopped or upgraded
-    #[command(subcommand)]
     Drain(DrainWhat),
     /// Remove a node from the cluster permanently
-    #[command(subcommand)]
     Decommission(DecommissionWhat),
     /// Change cluster settings, a prompt template or the policy
-    #[command(subcommand)]
     Set(SetWhat),
     /// Release the budget reserved by a dead node
-    #[command(subcommand)]
     Release(ReleaseWhat),
     /// Log in to the cluster with your company account (SSO)
     ///
@@ -245,15 +225,13 @@ pub(crate) enum Command {
     },
     /// Log out on this machine
     Logout,
-    #[command(subcommand)]
+    /// Verify an audit log
     Verify(VerifyWhat),
-    #[command(subcommand)]
+    /// Prove that a record is in the audit log
     Prove(ProveWhat),
     /// Write a diagnostics or compliance report
-    #[command(subcommand)]
     Report(ReportWhat),
     /// Run an ACP, MCP or stdio server, or a worker
-    #[command(subcommand)]
     Serve(ServeWhat),
     /// Start the private node, Aiex's server on this machine
     Start(Local),
@@ -273,6 +251,31 @@ pub(crate) enum Command {
     },
     #[command(hide = true)]
     Man(Man),
+}
+
+/// Makes a verb's nouns its arguments: `defer` has no effect on a variant with `#[command(subcommand)]`.
+macro_rules! nouns_as_args {
+    ($($nouns:ty),*) => {$(
+        impl Args for $nouns {
+            fn augment_args(verb: clap::Command) -> clap::Command {
+                Self::augment_subcommands(verb.subcommand_required(true).arg_required_else_help(true))
+            }
+
+            fn augment_args_for_update(verb: clap::Command) -> clap::Command {
+                Self::augment_subcommands_for_update(verb)
+            }
+        }
+    )*};
+}
+
+nouns_as_args! {
+    ExplainWhat, AnalyzeWhat, CreateWhat, UpdateWhat, ReviewWhat, RunWhat, workers::SendWhat,
+    workers::TakeWhat, workers::PublishWhat, RewindWhat, RestoreWhat, CompareWhat, TagWhat,
+    ListWhat, ShowWhat, crate::commands::open_console::OpenWhat,
+    crate::commands::watch_session::WatchWhat, AttachWhat, ShareWhat, SteerWhat, CancelWhat,
+    DecideWhat, RequestWhat, ResumeWhat, RenameWhat, ReplayWhat, ForkWhat, ExportWhat, ImportWhat,
+    ArchiveWhat, UnarchiveWhat, CompactWhat, EraseWhat, RemoveWhat, RevokeWhat, RotateWhat,
+    DrainWhat, DecommissionWhat, SetWhat, ReleaseWhat, VerifyWhat, ProveWhat, ReportWhat, ServeWhat
 }
 
 /// Ask a question or give an instruction

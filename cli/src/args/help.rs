@@ -1,8 +1,8 @@
 //! `aiex help VERB`, and the program's own help with its verbs under headings.
 
 use super::Cli;
+use clap::CommandFactory as _;
 use clap::error::ErrorKind;
-use clap::{CommandFactory as _, Parser as _};
 use std::ffi::OsString;
 
 const HEADINGS: [(&str, &str); 8] = [
@@ -38,10 +38,9 @@ pub(super) fn as_option(mut arguments: Vec<OsString>) -> Vec<OsString> {
 }
 
 /// The help of the whole program, when the arguments ask for that.
-pub(super) fn of_program(arguments: &[OsString]) -> Option<clap::Error> {
+pub(super) fn of_program(arguments: &[OsString], kind: ErrorKind) -> Option<clap::Error> {
     let is_option = |it: &OsString| it.as_encoded_bytes().starts_with(b"-");
     arguments.iter().skip(1).all(is_option).then_some(())?;
-    let kind = Cli::try_parse_from(arguments).err()?.kind();
     let is_help = matches!(
         kind,
         ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
@@ -51,13 +50,12 @@ pub(super) fn of_program(arguments: &[OsString]) -> Option<clap::Error> {
 
 /// The command line whose own help has the headings.
 pub(super) fn with_headings() -> clap::Command {
-    let mut built = Cli::command();
-    built.build();
+    let command = Cli::command();
     let mut verbs = String::new();
     for (heading, names) in HEADINGS {
         verbs += &format!("{heading}:\n");
         for name in names.split(' ') {
-            let about = built
+            let about = command
                 .find_subcommand(name)
                 .and_then(clap::Command::get_about);
             verbs += &format!("  {name:13} {}\n", about.cloned().unwrap_or_default());
@@ -67,7 +65,7 @@ pub(super) fn with_headings() -> clap::Command {
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{verbs}Options:\n{{options}}{{after-help}}"
     );
-    Cli::command().help_template(template)
+    command.help_template(template)
 }
 
 #[cfg(test)]
@@ -84,6 +82,14 @@ mod tests {
         listed.sort_unstable();
         verbs.sort_unstable();
         assert_eq!(listed, verbs);
+    }
+
+    #[test]
+    fn a_verb_has_only_its_summary_until_it_is_typed() {
+        for verb in Cli::command().get_subcommands() {
+            assert!(verb.get_about().is_some() || verb.is_hide_set(), "{verb}");
+            assert!(!verb.has_subcommands(), "{verb}");
+        }
     }
 
     #[test]

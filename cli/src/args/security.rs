@@ -32,7 +32,6 @@ pub(crate) struct ListAudit {
     pub(crate) limit: u32,
 }
 
-/// Verify an audit log
 #[derive(Debug, Subcommand)]
 pub(crate) enum VerifyWhat {
     Audit(VerifyAudit),
@@ -68,7 +67,6 @@ pub(crate) struct VerifyAudit {
     pub(crate) later_keys: Option<PathBuf>,
 }
 
-/// Prove that a record is in the audit log
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProveWhat {
     /// Print an inclusion proof for one record of an export, without revealing other records
@@ -82,7 +80,6 @@ pub(crate) enum ProveWhat {
     },
 }
 
-/// Erase a session permanently
 #[derive(Debug, Subcommand)]
 pub(crate) enum EraseWhat {
     /// Erase a session by destroying its key; needs the role admin

@@ -106,14 +106,12 @@ pub(crate) enum ArchiveWhat {
     Session(SessionId),
 }
 
-/// Reopen an archived session
 #[derive(Debug, Subcommand)]
 pub(crate) enum UnarchiveWhat {
     /// Reopen an archived session, so that it accepts questions
     Session(SessionId),
 }
 
-/// Compact a conversation to use less of the model's context
 #[derive(Debug, Subcommand)]
 pub(crate) enum CompactWhat {
     /// Replace the conversation so far with a summary in later prompts

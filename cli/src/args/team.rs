@@ -4,7 +4,6 @@ use super::SessionId;
 use super::create::lifetime_ms;
 use clap::{Args, Subcommand, ValueEnum};
 
-/// Join a session, from any machine
 #[derive(Debug, Subcommand)]
 pub(crate) enum AttachWhat {
     /// Watch a session live and take part in it
@@ -22,7 +21,6 @@ pub(crate) struct AttachSession {
     pub(crate) tail: Option<u64>,
 }
 
-/// Share a session with other users
 #[derive(Debug, Subcommand)]
 pub(crate) enum ShareWhat {
     /// Give a user a role in your session, or hand the session over
@@ -54,7 +52,6 @@ pub(crate) enum SharedRole {
     None,
 }
 
-/// Rename a session
 #[derive(Debug, Subcommand)]
 pub(crate) enum RenameWhat {
     /// Rename the last session of this project, or --session
@@ -65,7 +62,6 @@ pub(crate) enum RenameWhat {
     },
 }
 
-/// Add instructions to the running turn
 #[derive(Debug, Subcommand)]
 pub(crate) enum SteerWhat {
     /// Add instructions to the running turn; the model reads them at its next step
@@ -76,7 +72,6 @@ pub(crate) enum SteerWhat {
     },
 }
 
-/// Cancel the running turn
 #[derive(Debug, Subcommand)]
 pub(crate) enum CancelWhat {
     /// Cancel the running turn of this project's last session, or of --session
@@ -98,7 +93,6 @@ pub(crate) enum DecideWhat {
     },
 }
 
-/// Request approval from another user
 #[derive(Debug, Subcommand)]
 pub(crate) enum RequestWhat {
     /// Send your session's pending tool calls to a user or a role for approval

@@ -18,7 +18,6 @@ pub(crate) struct CreateCheckpoint {
     pub(crate) tag: Option<String>,
 }
 
-/// Tag a checkpoint
 #[derive(Debug, Subcommand)]
 pub(crate) enum TagWhat {
     /// Tag a checkpoint, which also keeps it from being removed
@@ -30,7 +29,6 @@ pub(crate) enum TagWhat {
     },
 }
 
-/// Compare two checkpoints or two sessions
 #[derive(Debug, Subcommand)]
 pub(crate) enum CompareWhat {
     /// Print the diff between two checkpoints, or between one and the current files
@@ -51,7 +49,6 @@ pub(crate) enum CompareWhat {
     },
 }
 
-/// Restore the project's files from a checkpoint
 #[derive(Debug, Subcommand)]
 pub(crate) enum RestoreWhat {
     /// Restore the project's files from a checkpoint
@@ -69,7 +66,6 @@ pub(crate) enum RestoreWhat {
     },
 }
 
-/// Rewind a session to an earlier turn
 #[derive(Debug, Subcommand)]
 pub(crate) enum RewindWhat {
     /// Rewind the files and the conversation to before a turn
@@ -108,7 +104,6 @@ pub(crate) enum Rewound {
     Conversation,
 }
 
-/// Replay a recorded session as a test
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReplayWhat {
     /// Run the edits and commands of an exported session in a copy of this project

@@ -3,7 +3,6 @@
 use super::create::lifetime_ms;
 use clap::{Args, Subcommand};
 
-/// Run a program in the sandbox
 #[derive(Debug, Subcommand)]
 pub(crate) enum RunWhat {
     /// Run a program in the project, in the sandbox, and keep a checkpoint of what it changes

@@ -32,7 +32,6 @@ pub(crate) struct WorkerOptions {
     pub(crate) pull_request: bool,
 }
 
-/// Move a session and its files to a worker
 #[derive(Debug, Subcommand)]
 pub(crate) enum SendWhat {
     /// Move a session to a worker, even in the middle of a turn
@@ -53,7 +52,6 @@ pub(crate) struct SendSession {
     pub(crate) yes: bool,
 }
 
-/// Merge a worker's changes into this project
 #[derive(Debug, Subcommand)]
 pub(crate) enum TakeWhat {
     /// Merge a worker's changes into this project, verify them, and continue the session here
@@ -89,7 +87,6 @@ pub(crate) enum PreferredSide {
     Worker,
 }
 
-/// Push a worker's changes as a branch or pull request
 #[derive(Debug, Subcommand)]
 pub(crate) enum PublishWhat {
     /// Push a worker's changes to the branch aiex/SESSION

@@ -9,7 +9,6 @@ use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{TicketRequest, WhoAmIRequest};
 use serde_json::json;
 
-/// Open the web console
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum OpenWhat {
     /// Open the web console in your browser, signed in as you

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 
-/// Follow a session read-only
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum WatchWhat {
     /// Print a session's events as they happen, until interrupted
