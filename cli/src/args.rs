@@ -54,8 +54,7 @@ pub(crate) use update::{ReviewTests, ReviewWhat, UpdateTests, UpdateWhat};
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = help::as_option(arguments.into_iter().collect());
-    Cli::try_parse_from(&arguments)
-        .map_err(|error| help::of_program(&arguments, error.kind()).unwrap_or(error))
+    help::of_program(&arguments).map_or_else(|| Cli::try_parse_from(arguments), Err)
 }
 
 /// Ask, explain, change and test Elixir code, together with your team's cluster

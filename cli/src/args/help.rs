@@ -2,7 +2,6 @@
 
 use super::Cli;
 use clap::CommandFactory as _;
-use clap::error::ErrorKind;
 use std::ffi::OsString;
 
 const HEADINGS: [(&str, &str); 8] = [
@@ -37,15 +36,16 @@ pub(super) fn as_option(mut arguments: Vec<OsString>) -> Vec<OsString> {
     arguments
 }
 
-/// The help of the whole program, when the arguments ask for that.
-pub(super) fn of_program(arguments: &[OsString], kind: ErrorKind) -> Option<clap::Error> {
-    let is_option = |it: &OsString| it.as_encoded_bytes().starts_with(b"-");
-    arguments.iter().skip(1).all(is_option).then_some(())?;
-    let is_help = matches!(
-        kind,
-        ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
-    );
-    is_help.then(|| with_headings().try_get_matches_from(arguments).err())?
+/// The help of the whole program, or a usage error, when the arguments have no verb and do not ask for the version.
+pub(super) fn of_program(arguments: &[OsString]) -> Option<clap::Error> {
+    let is_other_option =
+        |it: &OsString| it.as_encoded_bytes().starts_with(b"-") && it != "--version";
+    arguments
+        .iter()
+        .skip(1)
+        .all(is_other_option)
+        .then_some(())?;
+    with_headings().try_get_matches_from(arguments).err()
 }
 
 /// The command line whose own help has the headings.
@@ -72,6 +72,7 @@ pub(super) fn with_headings() -> clap::Command {
 mod tests {
     use super::*;
     use crate::args::parse;
+    use clap::error::ErrorKind;
 
     #[test]
     fn every_verb_stands_under_one_heading() {
