@@ -20,16 +20,21 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             std::fs::write(library, [])?; // nothing can be preloaded there in this way
             continue;
         }
-        let mut build = cc::Build::new();
-        let mut compiler = build.opt_level(2).debug(false).get_compiler().to_command();
-        let status = compiler
-            .args(["-shared", "-fPIC", "-nostdlib", "-fno-builtin", "-s"])
+        let compiler = cc::Build::new().opt_level(2).debug(false).get_compiler();
+        let object = library.with_extension("o");
+        // Two steps, because Zig's compiler finds no C headers with -nostdlib.
+        let (mut compile, mut link) = (compiler.to_command(), compiler.to_command());
+        compile
+            .args(["-c", source, "-fPIC", "-fno-builtin"])
             .args(["-fno-stack-protector", "-U_FORTIFY_SOURCE", "-o"])
-            .arg(&library)
-            .arg(source)
-            .status()?;
-        if !status.success() {
-            return Err(format!("the C compiler refused {source}: {status}").into());
+            .arg(&object);
+        link.args(["-shared", "-nostdlib", "-s", "-o"])
+            .args([library, object]);
+        for mut step in [compile, link] {
+            let status = step.status()?;
+            if !status.success() {
+                return Err(format!("the C compiler refused {source}: {status}").into());
+            }
         }
     }
     Ok(())
