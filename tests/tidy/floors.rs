@@ -102,7 +102,10 @@ const PEOPLE_MAY_SEE: &[&str] = &[
 
 /// Outside package and the only crates that may name it.
 const DOORS: &[(&str, &[&str])] = &[
-    ("prost", &["aiex-proto", "aiex-consensus", "aiex-bench"]),
+    (
+        "prost",
+        &["aiex-proto", "aiex-client", "aiex-consensus", "aiex-bench"],
+    ),
     (
         "tree-sitter",
         &[

@@ -67,7 +67,7 @@ impl Stores {
         if applied < bounds.purged {
             let (had, purged) = (at(applied), at(bounds.purged));
             return quarantined(format!(
-                "Raft group {group} is missing log entries: it applied entries up to {had}, but its log is purged up to {purged}"
+                "Raft group {group} is missing log entries: it applied {had}, but its log is purged up to {purged}"
             ));
         }
         // With other voters the log may trail: they may have committed what was not yet on this disk.

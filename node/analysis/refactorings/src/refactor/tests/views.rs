@@ -152,7 +152,12 @@ fn a_live_view_keeps_its_template_beside_embedded_ones() {
     let names = ("W.CartLive", "W.BasketLive");
     check(RENAME, names, &files);
     files.push(("lib/w/basket_live.html.heex", "c"));
-    check_refused(RENAME, names, &files, "lib/w/basket_live.html.heex exists");
+    check_refused(
+        RENAME,
+        names,
+        &files,
+        "lib/w/basket_live.html.heex already exists",
+    );
 }
 
 fn router(options: &str, routes: &str) -> String {
