@@ -226,13 +226,17 @@ impl HashFolder {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(failed("read", &path)(error)),
         };
-        let limit = usize::try_from(limit).unwrap_or(usize::MAX);
         let packed = self
             .sealer
             .get()
             .and_then(|sealer| sealer.open(name, packed.strip_prefix(&SEALED_MAGIC)?))
             .unwrap_or(packed);
-        match zstd::bulk::decompress(&packed, limit) {
+        // zstd allocates all the capacity that it is given
+        let size = zstd::zstd_safe::get_frame_content_size(&packed)
+            .ok()
+            .flatten();
+        let capacity = usize::try_from(size.unwrap_or(limit).min(limit)).unwrap_or(usize::MAX);
+        match zstd::bulk::decompress(&packed, capacity) {
             Ok(bytes) => Ok(Some(bytes)),
             // the key may not be known yet
             Err(_) if self.sealer.get().is_none() && packed.starts_with(&SEALED_MAGIC) => Ok(None),
@@ -427,6 +431,16 @@ mod tests {
             matches!(refused, Error::ContentTooLarge { .. }),
             "{refused}"
         );
+    }
+
+    #[test]
+    fn a_read_allocates_the_size_of_the_file_and_not_the_limit() {
+        let folder = tempfile::tempdir().unwrap();
+        let contents = Contents::open(folder.path().into()).unwrap();
+        let hash = content_hash(b"small");
+        contents.put(&hash, b"small").unwrap();
+        let read = contents.folder().get(&hash, 64 << 20).unwrap().unwrap();
+        assert_eq!(read.capacity(), 5);
     }
 
     #[test]
