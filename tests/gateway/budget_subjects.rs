@@ -56,5 +56,8 @@ fn a_person_is_bound_by_all_that_names_them() -> Result<()> {
     gets("over-openai", 403)?;
     world.aiex_says("remove member ida@shop.example --team data", "is in web")?;
     gets("over-openai", 200)?;
-    world.aiex_says("create team data --member joe --move", "joe left web")
+    world.aiex_says(
+        "create team data --member joe --move",
+        "joe left the team web",
+    )
 }
