@@ -126,3 +126,17 @@ fn a_secret_is_known_again_without_what_gave_it_away() {
     assert_eq!(next("go on").restore(&hidden).unwrap(), "hunter2hunter2");
     assert!(next("go on").counts().is_empty());
 }
+
+#[test]
+fn a_password_with_an_at_sign_and_a_slash_is_hidden_whole() {
+    for password in ["h7@qz91/kw-3x", "h7@qz/9_1@k/w3x", "h7/qz@91.Kw/3x"] {
+        let text = format!("see ecto://app:{password}@db.internal/shop");
+        let hidden = scan(&text).expect(&text).hide(&text).unwrap();
+        assert!(
+            !hidden.contains("h7")
+                && !hidden.contains("3x")
+                && hidden.ends_with("@db.internal/shop"),
+            "{hidden}"
+        );
+    }
+}

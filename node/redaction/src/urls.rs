@@ -34,13 +34,11 @@ fn split(url: &str) -> Option<(&str, &str, &str)> {
             .map_or(url.len(), |it| from + it)
     };
     let mut at = url[..host_end(url.find('@')?)].rfind('@')?;
-    // in `user:p@Zk39/xQ@db`, what looks like a host with capitals is more of the password
-    if let Some((next, _)) = url[at + 1..].split_once('@')
+    // in `user:p@zk39/xQ@db`, what is no domain name and has no port is more of the password
+    while let Some((next, _)) = url[at + 1..].split_once('@')
         && url[..at].contains(':')
-        && url[at..host_end(at)].contains(char::is_uppercase)
-        && next
-            .bytes()
-            .all(|it| it.is_ascii_alphanumeric() || b"+/".contains(&it))
+        && !is_host(&url[at + 1..host_end(at)])
+        && !next.contains(['\'', ',', '?'])
     {
         at += next.len() + 1;
     }
@@ -50,6 +48,16 @@ fn split(url: &str) -> Option<(&str, &str, &str)> {
         .split_once(['/', '?', '\'', ','])
         .is_some_and(|(port, _)| port.len() > 1 && port.parse::<u16>().is_ok());
     (!is_port && !user.contains(['/', '?', '['])).then_some((user, password, location))
+}
+
+fn is_host(text: &str) -> bool {
+    let is_plain = text
+        .bytes()
+        .all(|it| it.is_ascii_alphanumeric() || b".:-".contains(&it));
+    let has_ending = text
+        .rsplit_once(['.', ':'])
+        .is_some_and(|it| !it.1.contains(char::is_uppercase));
+    text == "localhost" || is_plain && has_ending
 }
 
 /// Here even a word is a password, unless it is a stock word or also names the user or the database.
