@@ -89,7 +89,9 @@ impl Budgets {
         let price = book.price(&intent.target);
         let teams = || book.teams.teams_of(&intent.payer.user);
         let team = teams().next();
-        let names = binding(&intent, teams(), quota.limited());
+        let names = binding(&intent, teams(), quota.limited(), |user| {
+            quota.spellings(user)
+        });
         if price.is_none() && unpriced::may_cost(&intent.target) {
             let refuses = |(_, name): &&(_, Name)| {
                 name.measure() == Measure::Money && book.is_priced_only(&name.to_string())
@@ -277,6 +279,7 @@ fn binding<'a>(
     intent: &Intent,
     teams: impl IntoIterator<Item = &'a str>,
     is_limited: impl Fn(&[u8]) -> bool,
+    spellings: impl Fn(&str) -> Vec<String>,
 ) -> Vec<(Vec<u8>, Name)> {
     let models = [&intent.model, &intent.target];
     let user = folded_user(&intent.payer.user);
@@ -286,6 +289,9 @@ fn binding<'a>(
         // earlier releases stored an address as it was typed
         Subject::User(intent.payer.user.clone()),
     ];
+    if user.contains('@') {
+        subjects.extend(spellings(&user).into_iter().map(Subject::User));
+    }
     subjects.extend(models.map(|model| Subject::Model(model.clone())));
     subjects.extend(models.map(|model| Subject::UserOnModel {
         user: user.to_string(),

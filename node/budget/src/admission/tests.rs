@@ -24,10 +24,15 @@ fn intent() -> Intent {
 
 #[test]
 fn an_attempt_is_bound_by_everything_that_names_it() {
-    let names = binding(&intent(), Some("core"), |_| true);
+    let names = binding(&intent(), Some("core"), |_| true, |_| Vec::new());
     for (key, name) in &names {
         assert_eq!(
-            binding(&intent(), Some("core"), |asked| asked == key),
+            binding(
+                &intent(),
+                Some("core"),
+                |asked| asked == key,
+                |_| Vec::new()
+            ),
             [(key.clone(), name.clone())]
         );
     }
@@ -158,4 +163,15 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     assert!(budgets.remove(&tokens).await.unwrap());
     assert!(!budgets.remove(&tokens).await.unwrap());
     coordinator.shutdown().await.unwrap();
+}
+
+#[test]
+fn a_budget_that_was_stored_with_capitals_binds_every_spelling() {
+    let mut intent = intent();
+    intent.payer.user = "ana@example.com".into();
+    let stored = |key: &[u8]| key == b"money/month/user:Ana@Example.com";
+    assert_eq!(
+        binding(&intent, None, stored, |_| vec!["Ana@Example.com".into()]).len(),
+        1
+    );
 }
