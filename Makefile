@@ -6,9 +6,11 @@ SHELL := bash
 # Everything built or downloaded lives here, outside the checkout, so that a second run is quick.
 export AIEX_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/aiex
 export CARGO_TARGET_DIR ?= $(AIEX_CACHE)/target
-# One RocksDB serves every profile (see tests/rocksdb).
+# One RocksDB serves every profile (see tests/installers/rocksdb). On other systems its crate compiles it.
+ifeq ($(shell uname),Linux)
 export ROCKSDB_LIB_DIR ?= $(AIEX_CACHE)/rocksdb
 export ROCKSDB_STATIC := 1
+endif
 # Elixir's own source: the real input of the suites.
 export AIEX_CORPUS ?= $(AIEX_CACHE)/corpus/elixir
 # Helm, Kubernetes and the Python of their tests; a prefix for commands.
@@ -21,19 +23,21 @@ SHIPPED := $(CARGO_TARGET_DIR)/shipped
 # Where `make install` puts what `make build` makes. PROGRAMS=aiex leaves out the node, and with it RocksDB.
 PREFIX ?= $(HOME)/.local
 PROGRAMS ?= aiex aiex-node
-# The commit of 0.1.0.
-FIRST_RELEASE := 52246a3
+# The commits of 0.1.0, 0.2.0 and 0.3.0.
+RELEASES := 52246a3 8232030 c38e1943
+# Runs chosen tests without a time limit.
+SOAK := AIEX_SEED=$(or $(SEED),1) tests/suite only --profile soak
 # How many random ones `make bench-elixir` applies.
 REFACTORINGS ?= 100
 
-.PHONY: help setup build check fix test demo bench bench-elixir chaos chaos-long real-model upgrade docs
+.PHONY: help setup build check fix test test-slow demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-workers test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
 .PHONY: install shipped check-platforms console-pictures console-assets test-keycloak coverage
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
 
-setup: ## install what the machine lacks (system packages, RocksDB, the corpus, the judges)
+setup: ## install what check, test and test-slow need and the machine lacks
 	@tests/setup
 
 build: ## optimised programs for daily use: aiex and aiex-node
@@ -43,6 +47,7 @@ build: ## optimised programs for daily use: aiex and aiex-node
 
 install: build ## the programs, man pages and completions into PREFIX, by default ~/.local
 	packaging/install "$(PREFIX)" $(addprefix $(CARGO_TARGET_DIR)/release/,$(sort $(PROGRAMS)))
+	@tests/installed_programs record "$(PREFIX)/bin" $(sort $(PROGRAMS))
 	@[[ :$$PATH: == *":$(PREFIX)/bin:"* ]] || echo 'installed; now run: export PATH="$(PREFIX)/bin:$$PATH"'
 
 shipped: ## the programs as they are released and measured: smaller, faster, slow to build
@@ -53,26 +58,17 @@ shipped: ## the programs as they are released and measured: smaller, faster, slo
 	@ls -l $(SHIPPED)/aiex $(SHIPPED)/aiex-node
 
 check-platforms: ## type-check both programs for macOS and for Linux on arm64
-	@tests/setup test
+	@tests/setup slow
 	tests/platforms $(AIEX_CACHE)/zig
 
-check: ## formatting and lints; writes nothing
-	cargo fmt --all --check
-	cargo clippy --workspace --all-targets --locked -- -D warnings
-
-fix: ## apply formatting and the lints' own fixes; render k8s/
-	@tests/setup chart
-	$(KUBE) packaging/manifests > k8s/aiex.yaml
-	cargo fmt --all
-	cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
-
-test: ## everything CI runs
-	@tests/setup test
+check: ## all formatters, linters and type checkers; changes no file
+	@tests/installers/tools git python3
 	@tests/source_times before $(CARGO_TARGET_DIR)
-	@$(MAKE) --no-print-directory check
-	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/kubernetes/* tests/coverage/* tests/supply_chain/*) tests/{setup,suite,elixirs,pinned,peers,go_programs} \
-		tests/{rocksdb,prebuilt_rocksdb,actionlint,gitea,platforms} node/tools/src/executor/commands/*.sh \
-		tests/console/with_clock tests/keycloak/setup node/console/assets/renew
+	cargo fmt --all --check
+	tests/setup check cargo clippy --workspace --all-targets --locked -- -D warnings
+	@tests/source_times after $(CARGO_TARGET_DIR)
+	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,platforms,installed_programs} \
+		cli/tools/src/executor/commands/*.sh tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
@@ -81,14 +77,23 @@ test: ## everything CI runs
 		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
-	mix format --check-formatted packaging/*.exs node/agent/src/boundary_check/*.exs tests/bench/src/radar/*.exs node/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
-		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/mix/stored/*.ex
-	cargo build --workspace --all-targets --locked
-	@tests/source_times after $(CARGO_TARGET_DIR)
-	@tests/suite
+	mix format --check-formatted packaging/*.exs tests/bench/src/radar/*.exs cli/tools/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
+		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/suite/mix/stored/*.ex
+
+fix: ## apply formatting and the lints' own fixes; render k8s/
+	@tests/setup chart
+	$(KUBE) packaging/manifests > k8s/aiex.yaml
+	cargo fmt --all
+	cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
+
+test: ## unit, crate and whole-system tests; ONLY=WORD picks by name, also slow ones
+	@tests/suite $(if $(ONLY),only $(ONLY),quick)
+
+test-slow: ## all other tests: long ones, pods, the browser, Gitea, SDKs, other assistants, older Elixirs
+	@tests/suite slow
 
 coverage: ## which lines of the Rust and Elixir code the tests run; fails below a floor
-	@tests/setup test
+	@tests/setup slow
 	@tests/coverage/run
 
 advisories: ## known flaws of the crates in use; needs GitHub, or DATABASE=DIR, a clone of RustSec's
@@ -96,10 +101,15 @@ advisories: ## known flaws of the crates in use; needs GitHub, or DATABASE=DIR, 
 	@$(DENY) tests/supply_chain/advisories $(if $(DATABASE),--database "$(DATABASE)")
 
 demo: ## the main job on a real Elixir project, start to finish
-	@tests/setup demo
-	@# with --workspace and an example, packages get the features of `make test`, so none is compiled twice
-	cargo build --locked --workspace --bin aiex --bin aiex-node --bin aiex-scripted-provider --example translate
-	@tests/demo
+	@# Packages get the features of `make install`, or by --workspace and an example those of `make test`: none is compiled twice.
+	@if installed=$$(tests/installed_programs find); then \
+		echo "demo: using the programs in $$installed, which are of this commit"; \
+		tests/setup demo cargo build --release --locked -p aiex -p aiex-node -p aiex-scripted-provider --bin aiex-scripted-provider; \
+		AIEX_DEMO_PROGRAMS=$$installed tests/demo release; \
+	else \
+		tests/setup demo cargo build --locked --workspace --bin aiex --bin aiex-node --bin aiex-scripted-provider --example translate; \
+		tests/demo; \
+	fi
 
 bench: shipped ## measure and print
 	@tests/setup bench
@@ -128,7 +138,7 @@ kubernetes: ## a Kubernetes on this machine, three pods and the main job
 
 test-kubernetes: ## workers and every alert and runbook, on real pods; ONLY=WORD picks some
 	@tests/setup drills
-	@REVISION=$(FIRST_RELEASE) tests/last_release
+	@REVISION=$(firstword $(RELEASES)) tests/last_release
 	cargo build --locked --workspace --bins --examples
 	@$(KUBE) AIEX_EARLIER=$(AIEX_CACHE)/earlier/debug WORKER_ELIXIR=$(AIEX_CACHE)/elixirs/1.19 \
 		tests/kubernetes/run $(CARGO_TARGET_DIR)/debug \
@@ -142,35 +152,32 @@ release: image ## image, archive, Debian and hex packages, chart, SBOM and check
 	@$(KUBE) packaging/release $(SHIPPED) $(DIST)
 
 chaos: ## real nodes under kills, pauses, partitions, bad clocks and disks
-	@tests/setup test
+	@tests/setup slow
 	cargo build --release --locked -p aiex -p aiex-node -p aiex-chaos
 	$(CARGO_TARGET_DIR)/release/aiex-chaos --out $(AIEX_CACHE)/chaos
 
 chaos-long: ## the same, five times as long, with five times the faults
-	@tests/setup test
+	@tests/setup slow
 	cargo build --release --locked -p aiex -p aiex-node -p aiex-chaos
 	$(CARGO_TARGET_DIR)/release/aiex-chaos --out $(AIEX_CACHE)/chaos --factor 5
 
 real-model: ## small tasks done by a language model on this machine, by Aiex and by aider; TASKS="WORDS" picks some, RESUME=1 goes on
-	@tests/setup test
-	@tests/real_model/setup $(AIEX_CACHE)/real-model
+	@tests/setup slow
+	@tests/installers/real_model $(AIEX_CACHE)/real-model
 	cargo build --locked --workspace --bins --examples
 	@tests/real_model/run $(AIEX_CACHE)/real-model $(if $(TASKS),--task "$(TASKS)") $(if $(RESUME),--resume)
 
 test-verdicts: ## 500 random edits: the VM that stays and a fresh mix test agree; SEED=N draws others
-	@tests/setup test
-	PATH="$(AIEX_CACHE)/elixirs/1.19/bin:$$PATH" AIEX_EDITS=500 AIEX_SEED=$(or $(SEED),1) \
-		cargo test --workspace --locked --test random_edits -- --nocapture
+	AIEX_ROUNDS=500 $(SOAK) random_edits::
 
-test-approvals: ## 10,000 random histories of calls, saves, crashes, undo and rewind; SEED=N draws others
-	@tests/setup test
-	AIEX_HISTORIES=10000 AIEX_SEED=$(or $(SEED),1) cargo test --workspace --locked --lib calls::tests::histories -- --nocapture
+test-approvals: ## 10,000 random histories of edits, commands, saves, branches, crashes, undo and rewind; SEED=N draws others
+	AIEX_ROUNDS=10000 $(SOAK) calls::tests::histories
 
-test-workers: ## a worker killed at each of 20 steps, 200 edits on seeds, 10,000 merges
-	@tests/setup test
-	cargo build --locked --workspace --bins --examples
-	PATH="$(AIEX_CACHE)/elixirs/1.19/bin:$$PATH" AIEX_EDITS=200 cargo test --workspace --locked --test security workers:: -- --include-ignored
-	PROPTEST_CASES=10000 cargo test --workspace --locked --lib tests::merges
+test-workers: ## a worker killed at each of 20 steps, 200 edits on seeds, 10,000 merges, 2,000 random checkouts
+	@tests/setup slow
+	AIEX_ROUNDS=200 $(SOAK) --run-ignored all security::workers::
+	AIEX_ROUNDS=10000 $(SOAK) tests::merges
+	AIEX_ROUNDS=2000 $(SOAK) random_checkouts
 
 test-keycloak: ## sign-on against a real Keycloak, which needs Java 17 or newer; ONLY=WORD picks some
 	@tests/setup keycloak
@@ -180,27 +187,26 @@ test-keycloak: ## sign-on against a real Keycloak, which needs Java 17 or newer;
 
 upgrade: ## a cluster goes from each earlier release to this one, node by node, under use
 	@tests/setup test
-	@tests/upgrade $(FIRST_RELEASE)
-	@tests/upgrade
+	@for release in $(RELEASES); do tests/upgrade $$release; done
 
 docs: ## the API reference, as HTML
-	@tests/setup test
+	@tests/setup slow
 	cargo doc --workspace --no-deps --locked
 	cargo build --locked --workspace --bins --examples
 	$(CARGO_TARGET_DIR)/debug/aiex-node --print-openapi > $(CARGO_TARGET_DIR)/doc/openapi.json
 	cd $(CARGO_TARGET_DIR)/doc && REDOCLY_TELEMETRY=off npx --yes @redocly/cli@1.34.5 build-docs openapi.json --output http.html
 
 screens: ## draw docs/screens anew, from a real chat in tmux
-	@tests/setup test
+	@tests/setup slow
 	cargo build --workspace --bins --examples --locked
 	export AIEX_SCREENS=$$(mktemp -d); trap 'rm -r "$$AIEX_SCREENS"' EXIT; \
-		cargo test --workspace --locked --test session -- ten_steps working_day; tests/screens "$$AIEX_SCREENS" docs/screens
+		cargo test --workspace --locked --test system -- ten_steps working_day; tests/screens "$$AIEX_SCREENS" docs/screens
 
 console-pictures: ## take the pictures of the console anew, in Chromium
-	@tests/setup test
+	@tests/setup slow
 	cargo build --workspace --bins --examples --locked
 	export AIEX_PICTURES=$$(mktemp -d); trap 'rm -r "$$AIEX_PICTURES"' EXIT; \
-		cargo test --workspace --locked --test security -- in_chromium; \
+		cargo test --workspace --locked --test system -- in_chromium; \
 		for name in overview session approval-phone; do cp "$$AIEX_PICTURES/$$name.png" docs/screens/console-$$name.png; done
 
 console-assets: ## fetch htmx and uPlot anew, in the versions that node/console/assets/renew names

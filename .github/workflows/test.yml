@@ -1,4 +1,4 @@
-# Runs `make test`. The runner's user is not root, so the tests on real Kubernetes pods are skipped.
+# Runs `.ci/run`. The runner's user is not root, so the tests on real Kubernetes pods are skipped.
 name: Test
 
 on:
@@ -61,8 +61,8 @@ jobs:
             ~/.cache/aiex/*
             !~/.cache/aiex/target
           key: >-
-            aiex-ubuntu-24.04-${{ runner.arch }}-${{ hashFiles('Cargo.lock', 'tests/**/setup', 'tests/*rocksdb*',
-            'tests/corpus', 'tests/elixirs', 'tests/**/package.json', 'tests/**/requirements.txt', 'tests/security/judges/**') }}
+            aiex-ubuntu-24.04-${{ runner.arch }}-${{ hashFiles('Cargo.lock', 'tests/setup', 'tests/installers/*',
+            'tests/**/package.json', 'tests/**/requirements.txt', 'tests/security/judges/**') }}
           restore-keys: aiex-ubuntu-24.04-${{ runner.arch }}-
 
       # A step of its own, so that the cache is saved even if a test fails.

@@ -1,22 +1,23 @@
 //! Puts questions to the person, at the terminal or through a served client, and reads what they say.
 
-use crate::environment::Environment;
 use crate::error::Error;
 use crate::invocation::Invocation;
 use crate::output::Output;
 use crate::output::printable;
+use crate::person::{ApprovalChoice, Person};
 use crate::present::plan::{grants_preview, one_line, plan_or_preview};
 use aiex_executor::{Asking, CallQuestion, PersonChoice};
 use aiex_tool_calls::{Commit, Effect, FetchPage, effect_of};
 use rustix::termios::{QueueSelector, tcflush};
 use serde_json::{Value, json};
-use std::sync::mpsc::Receiver;
-use std::sync::{Arc, Mutex};
 use tokio::task::JoinHandle;
 
 /// Names of questions that are about no tool, where that of a tool would stand.
 pub(crate) const GRANT_QUESTION: &str = "grant";
 pub(crate) const LIMIT_QUESTION: &str = "go_on";
+pub(crate) const CONFIG_QUESTION: &str = "config";
+/// The same for raising the feature level of the private node.
+pub(crate) const LEVEL_QUESTION: &str = "feature_level";
 /// Whole files that a question carries.
 const CHANGES_BYTES_MAX: usize = 1 << 20;
 const REPEATED: &str =
@@ -57,63 +58,13 @@ pub(crate) fn wording(tool: &str) -> String {
         _ if effect_of(tool) == Some(Effect::Write) => "Make this change".to_owned(),
         GRANT_QUESTION => "Allow this".to_owned(),
         LIMIT_QUESTION => "Continue".to_owned(),
-        crate::commands::create_config::QUESTION => "Use this".to_owned(),
+        CONFIG_QUESTION => "Use this".to_owned(),
+        LEVEL_QUESTION => "Raise the level".to_owned(),
         "take" => "Merge these changes".to_owned(),
         "conflict" => "Take the worker's version".to_owned(),
         "erase" => "Erase it".to_owned(),
         "restore" => "Restore these files".to_owned(),
         tool => format!("Allow {}", printable(tool)),
-    }
-}
-
-/// Who answers what neither `--yes` nor an earlier run has answered.
-#[derive(Debug, Clone)]
-pub(crate) enum Person {
-    Nobody,
-    Terminal,
-    /// The client of a served request; it names the call it answers.
-    Client(Arc<Mutex<Receiver<ApprovalChoice>>>),
-}
-
-/// What a client says to a question, in the words of the terminal: `yes`, `all`, `rule`, `hunks 1 3`; anything else is no.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct ApprovalChoice {
-    pub(crate) call_id: String,
-    pub(crate) words: String,
-    /// The digest of the plan that was shown; an answer to another one is dropped.
-    pub(crate) plan: Option<String>,
-}
-
-impl Person {
-    /// The person at the terminal, if one sits there and reads text.
-    pub(crate) fn at_terminal(environment: &Environment, output: &Output) -> Self {
-        if environment.stdin_is_terminal && environment.stderr_is_terminal && !output.json {
-            Self::Terminal
-        } else {
-            Self::Nobody
-        }
-    }
-
-    /// The next answer, in lower case.
-    pub(crate) async fn words(self) -> Option<String> {
-        let answer = tokio::task::spawn_blocking(move || self.answer()).await;
-        Some(answer.ok()??.words.trim().to_lowercase())
-    }
-
-    /// Waits for the next answer; `None` when none will come. One from the terminal names no call. Blocks.
-    fn answer(&self) -> Option<ApprovalChoice> {
-        match self {
-            Self::Nobody => None,
-            Self::Terminal => {
-                let mut words = String::new();
-                std::io::stdin().read_line(&mut words).ok()?;
-                Some(ApprovalChoice {
-                    words,
-                    ..Default::default()
-                })
-            }
-            Self::Client(answers) => answers.lock().ok()?.recv().ok(),
-        }
     }
 }
 

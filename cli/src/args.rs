@@ -17,8 +17,8 @@ mod update;
 pub(crate) mod workers;
 
 pub(crate) use budget::{
-    BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ImportPrices, ReleaseWhat, RemoveWhat,
-    ShowUsage, UsageBy, micro_dollars,
+    BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ImportPrices, ListRefusals, ReleaseWhat,
+    RemoveWhat, ShowUsage, UsageBy, micro_dollars,
 };
 use clap::{Args, Parser, Subcommand, ValueHint};
 pub(crate) use code_and_cluster::{
@@ -27,13 +27,15 @@ pub(crate) use code_and_cluster::{
     SetCluster, SetWhat, ShowContext, ShowWhat, Switch,
 };
 pub(crate) use create::{
-    CreateBackup, CreateIndex, CreateModule, CreateNote, CreateProject, CreateTests, CreateToken,
-    CreateWhat, ModuleKind,
+    CreateBackup, CreateConfig, CreateIndex, CreateMemory, CreateModule, CreateNote, CreateProject,
+    CreateTests, CreateToken, CreateWhat, ModuleKind,
 };
-pub(crate) use inspection::{ReportWhat, ShowNode};
+pub(crate) use inspection::{OpenWhat, ReportWhat, ShowMetrics, ShowNode};
 pub(crate) use keys_and_templates::{CreateKey, RotateKeys, RotateWhat, SetTemplate, ShowTemplate};
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
-pub(crate) use security::{EraseWhat, ListAudit, ProveWhat, SetPolicy, VerifyAudit, VerifyWhat};
+pub(crate) use security::{
+    EraseSessions, EraseWhat, ListAudit, ProveWhat, SetPolicy, VerifyAudit, VerifyWhat,
+};
 pub(crate) use session::{
     ArchiveWhat, CompactSession, CompactStrategy, CompactWhat, ExportSession, ExportWhat,
     ForkSession, ForkWhat, ImportSession, ImportWhat, ListSessions, ResumeSession, ResumeWhat,
@@ -42,14 +44,14 @@ pub(crate) use session::{
 use std::ffi::OsString;
 pub(crate) use team::{
     AttachSession, AttachWhat, CancelWhat, DecideWhat, RenameWhat, RequestWhat, ShareSession,
-    ShareWhat, SharedRole, SteerWhat,
+    ShareWhat, SharedRole, ShowConflicts, SteerWhat, WatchWhat,
 };
 pub(crate) use time_travel::{
     CompareWhat, CreateCheckpoint, ReplayWhat, RestoreWhat, RewindSession, RewindWhat, Rewound,
     TagWhat,
 };
-pub(crate) use tools::{CreateRule, CreateServer, RunWhat};
-pub(crate) use update::{ReviewTests, ReviewWhat, UpdateTests, UpdateWhat};
+pub(crate) use tools::{CreateGrant, CreateRule, CreateServer, GrantKind, GrantWords, RunWhat};
+pub(crate) use update::{ReviewChanges, ReviewTests, ReviewWhat, UpdateTests, UpdateWhat};
 
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
@@ -160,9 +162,9 @@ pub(crate) enum Command {
     /// Show details of a session, a node, a budget, the cluster and more
     Show(ShowWhat),
     /// Open the web console
-    Open(crate::commands::open_console::OpenWhat),
+    Open(OpenWhat),
     /// Follow a session read-only
-    Watch(crate::commands::watch_session::WatchWhat),
+    Watch(WatchWhat),
     /// Join a session, from any machine
     Attach(AttachWhat),
     /// Share a session with other users
@@ -270,8 +272,8 @@ macro_rules! nouns_as_args {
 nouns_as_args! {
     ExplainWhat, AnalyzeWhat, CreateWhat, UpdateWhat, ReviewWhat, RunWhat, workers::SendWhat,
     workers::TakeWhat, workers::PublishWhat, RewindWhat, RestoreWhat, CompareWhat, TagWhat,
-    ListWhat, ShowWhat, crate::commands::open_console::OpenWhat,
-    crate::commands::watch_session::WatchWhat, AttachWhat, ShareWhat, SteerWhat, CancelWhat,
+    ListWhat, ShowWhat, OpenWhat,
+    WatchWhat, AttachWhat, ShareWhat, SteerWhat, CancelWhat,
     DecideWhat, RequestWhat, ResumeWhat, RenameWhat, ReplayWhat, ForkWhat, ExportWhat, ImportWhat,
     ArchiveWhat, UnarchiveWhat, CompactWhat, EraseWhat, RemoveWhat, RevokeWhat, RotateWhat,
     DrainWhat, DecommissionWhat, SetWhat, ReleaseWhat, VerifyWhat, ProveWhat, ReportWhat, ServeWhat

@@ -22,7 +22,6 @@ mod raw_terminal;
 mod replies;
 mod runner;
 mod session_picker;
-pub(crate) mod settings;
 pub(crate) mod slash_commands;
 mod status_line;
 mod styled;
@@ -30,16 +29,16 @@ mod submit;
 #[cfg(test)]
 mod tests;
 
-use crate::approval::ApprovalChoice;
 use crate::args::{self, Cli};
+use crate::chat_settings::{ChatSettings, ColorTheme};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
+use crate::person::ApprovalChoice;
 use conversation::Conversation;
 use dialogs::{ApprovalDialog, RewindDialog};
 use input_box::Prompt;
 use runner::Runner;
-use settings::ChatSettings;
 use status_line::StatusFacts;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -94,7 +93,7 @@ fn open_with(
 ) -> Result<Exit, Error> {
     let mut settings = invocation.settings(args.turn.model.as_deref())?;
     if invocation.environment.no_color || invocation.global.no_color {
-        settings.chat.theme = settings::ColorTheme::Mono;
+        settings.chat.theme = ColorTheme::Mono;
     }
     settings.chat.plain |= args.plain || invocation.environment.is_dumb_terminal;
     let mut chat = Chat::new(settings.chat, settings.model);

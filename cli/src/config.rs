@@ -3,7 +3,7 @@
 //! The user file says where the cluster is. The project file travels with a repository that a stranger may have
 //! written, so it can only take away: it never names an endpoint, a token or a directory outside the project.
 
-use crate::chat::settings::ChatSettings;
+use crate::chat_settings::ChatSettings;
 use crate::environment::{self, Environment};
 use crate::error::Error;
 use aiex_checkpoints::Retention;

@@ -70,7 +70,7 @@ impl CustomCommands {
     pub(crate) fn expand(&self, line: &str) -> Option<String> {
         let (name, given) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let (prompt, given) = (&self.0.get(name)?.prompt, given.trim());
-        let words = crate::chat::slash_commands::words(given);
+        let words = words(given);
         let mut parts = prompt.split('$');
         let (mut text, mut is_used) = (parts.next()?.to_owned(), given.is_empty());
         for part in parts {
@@ -164,6 +164,26 @@ impl CustomCommand {
             prompt: prompt.trim().to_owned(),
         }
     }
+}
+
+/// Words between blanks; quotes hold blanks together.
+pub(crate) fn words(line: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote = None;
+    for letter in line.chars() {
+        match (letter, quote) {
+            (letter, Some(open)) if letter == open => quote = None,
+            ('"' | '\'', None) => {
+                quote = Some(letter);
+                word.get_or_insert_default();
+            }
+            (letter, None) if letter.is_whitespace() => words.extend(word.take()),
+            (letter, _) => word.get_or_insert_default().push(letter),
+        }
+    }
+    words.extend(word);
+    words
 }
 
 #[cfg(test)]

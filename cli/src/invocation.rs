@@ -1,18 +1,21 @@
 //! One run of the program: what it was given, and the ways to the project and to the cluster.
 
-use crate::approval::Person;
-use crate::args::Global;
+pub(crate) mod default_session;
+
+use crate::args::{Command, Global};
 use crate::config::{Flags, PROJECT_FILE, ProjectSettings, Settings};
-use crate::default_session;
 use crate::environment::{Environment, now_unix_ms};
 use crate::error::Error;
+use crate::exit_code::Exit;
 use crate::interrupt::Interrupt;
 use crate::local_node::{LocalNode, Renewal};
 use crate::output::{Output, printable};
+use crate::person::Person;
 use crate::project::Project;
+use crate::route::Route;
+use crate::runtime::to_end;
 use crate::stored_login::LoginFile;
-use crate::turn::Where;
-use aiex_client::{Backoff, Client, Config, Endpoints, Token};
+use aiex_client::{Client, Config};
 use aiex_executor::PersonalPlaces;
 use aiex_executor::grants::ProjectGrants;
 use aiex_executor::mcp_servers;
@@ -26,13 +29,9 @@ use std::future::Future;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
 
-/// How long nodes that refuse a connection are tried again: a start takes less.
-const CONNECT_PATIENCE: Duration = Duration::from_millis(1_500);
-/// The first wait between two tries, and the longest.
-const CONNECT_BASE_MS: u64 = 50;
-const CONNECT_DELAY_MS_MAX: u64 = 400;
+/// Runs any verb.
+pub(crate) type Dispatch = fn(&Invocation, Command) -> Result<Exit, Error>;
 
 /// What every command is handed.
 #[derive(Debug)]
@@ -48,6 +47,15 @@ pub(crate) struct Invocation {
     pub(crate) named: OnceLock<String>,
     /// What its turns leave running.
     pub(crate) background: aiex_tools::BackgroundCommands,
+    /// For the chat and the servers, which are verbs that run other verbs.
+    pub(crate) dispatch: Dispatch,
+}
+
+/// Which session a turn runs in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Where {
+    New,
+    Session(String),
 }
 
 /// A project with its settings and its memory.
@@ -57,16 +65,6 @@ pub(crate) struct Workplace {
     pub(crate) settings: ProjectSettings,
     pub(crate) state: ProjectState,
     pub(crate) person: PersonalPlaces,
-}
-
-/// How to reach the cluster; decided before any connection is made.
-#[derive(Debug)]
-pub(crate) struct Route {
-    pub(crate) endpoints: Endpoints,
-    pub(crate) token: Token,
-    pub(crate) config: Config,
-    /// Set when the cluster is the private node, which may be started again when it dies.
-    pub(crate) local: Option<LocalNode>,
 }
 
 impl Invocation {
@@ -363,34 +361,6 @@ impl Workplace {
             .filter_map(|path| text(&path).map(|text| (path, text)))
             .collect())
     }
-}
-
-impl Route {
-    /// Connects to the first node that answers. One that starts again is away for a moment, so all are tried a few times.
-    pub(crate) async fn connect(&self) -> Result<Client, Error> {
-        let started = Instant::now();
-        let mut backoff = Backoff::new(CONNECT_BASE_MS, CONNECT_DELAY_MS_MAX);
-        loop {
-            let (endpoints, token) = (self.endpoints.clone(), self.token.clone());
-            match Client::connect_with(endpoints, token, self.config.clone()).await {
-                Err(error) if error.retryable && started.elapsed() < CONNECT_PATIENCE => {
-                    tokio::time::sleep(backoff.draw()).await;
-                }
-                connected => return Ok(connected?),
-            }
-        }
-    }
-}
-
-/// Runs a future that handles interruptions itself. Threads that still run a tool do not hold the program back.
-pub(crate) fn to_end<T>(future: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| Error::internal(format!("cannot start the async runtime: {error}")))?;
-    let result = runtime.block_on(future);
-    runtime.shutdown_background();
-    result
 }
 
 /// For an argument that may be a text or an id.

@@ -6,12 +6,13 @@ mod approval;
 mod args;
 mod browser;
 mod chat;
+mod chat_settings;
+mod code_graph;
 mod code_target;
 mod commands;
 mod config;
 mod cost;
 mod custom_commands;
-mod default_session;
 mod environment;
 mod error;
 mod exit_code;
@@ -20,9 +21,12 @@ mod interrupt;
 mod invocation;
 mod local_node;
 mod output;
+mod person;
 mod present;
 mod project;
+mod route;
 mod rulings;
+mod runtime;
 mod served_commands;
 mod session_calls;
 mod session_hints;
@@ -33,12 +37,12 @@ mod stored_login;
 mod theme;
 mod turn;
 
-use approval::Person;
 use environment::Environment;
 use exit_code::Exit;
 use interrupt::Interrupt;
 use invocation::Invocation;
 use output::{Output, printable};
+use person::Person;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
@@ -84,6 +88,7 @@ fn run() -> Exit {
     }
     let invocation = Invocation {
         named: std::sync::OnceLock::new(),
+        dispatch: commands::run,
         background: aiex_tools::BackgroundCommands::default(),
         person: Person::at_terminal(&environment, &output),
         environment,

@@ -2,7 +2,7 @@
 
 use crate::environment::now_unix_ms;
 use crate::error::Error;
-use crate::invocation::{Invocation, Workplace, to_end};
+use crate::invocation::{Invocation, Workplace};
 use aiex_client::Client;
 use aiex_contract::{FileChange, Restrictions, ToolOutcome};
 use aiex_executor::request_id;
@@ -89,7 +89,7 @@ impl Permission {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub(crate) fn report(
+    pub(crate) async fn report(
         &self,
         invocation: &Invocation,
         outcome: &ToolOutcome,
@@ -117,14 +117,12 @@ impl Permission {
             outcome_json: json!(told).to_string(),
         };
         let route = invocation.route(&invocation.settings(None)?)?;
-        to_end(async {
-            Ok(route
-                .connect()
-                .await?
-                .report_call(request)
-                .await
-                .map(drop)?)
-        })
+        Ok(route
+            .connect()
+            .await?
+            .report_call(request)
+            .await
+            .map(drop)?)
     }
 
     fn unrecorded(restrictions: Restrictions) -> Self {

@@ -6,11 +6,10 @@ mod in_flight;
 mod tests;
 
 use crate::args::{Cli, Global};
-use crate::commands;
 use crate::environment::Environment;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::invocation::{Dispatch, Invocation};
 use crate::output::Output;
 use crate::output::served_reply::{Responder, WriteLine};
 use aiex_tools::BackgroundCommands;
@@ -35,14 +34,16 @@ pub(crate) struct Manner {
 pub(crate) struct Requests {
     environment: Environment,
     global: Global,
+    dispatch: Dispatch,
     pub(crate) in_flight: InFlight,
     pub(crate) background: BackgroundCommands,
 }
 
 impl Requests {
-    pub(crate) fn new(environment: Environment, global: Global) -> Self {
+    pub(crate) fn new(invocation: &Invocation, global: Global) -> Self {
         Self {
-            environment,
+            environment: invocation.environment.clone(),
+            dispatch: invocation.dispatch,
             global,
             in_flight: InFlight::default(),
             background: BackgroundCommands::default(),
@@ -62,7 +63,7 @@ impl Requests {
     ) -> Result<(), Error> {
         let Cli { global, command } = cli;
         self.start_with(id, global, manner, write, |invocation| {
-            commands::run(invocation, command)
+            (invocation.dispatch)(invocation, command)
         })
     }
 
@@ -89,10 +90,12 @@ impl Requests {
             ..global
         };
         let (environment, background) = (self.environment.clone(), self.background.clone());
+        let dispatch = self.dispatch;
         let work = move || {
             let reply = Responder::new(id, write);
             let invocation = Invocation {
                 named: std::sync::OnceLock::new(),
+                dispatch,
                 background,
                 environment,
                 global,

@@ -2,8 +2,9 @@
 
 use crate::approval::{GRANT_QUESTION, confirmed};
 use crate::error::Error;
-use crate::invocation::{Invocation, to_end};
+use crate::invocation::Invocation;
 use crate::present::plan::grants_preview;
+use crate::runtime::to_end;
 use aiex_executor::mcp_servers::{self, McpTransport, PinnedServer};
 use aiex_executor::request_id;
 use aiex_executor::tool_host::{GrantOffer, HostEvent, ToolHost, denied, thread_ended};
@@ -31,6 +32,27 @@ pub(crate) async fn call_under(
     call: ToolCall,
     restrictions: Restrictions,
 ) -> Result<ToolOutcome, Error> {
+    unless_interrupted(call_to_its_end(host, invocation, call, restrictions).await?)
+}
+
+/// An outcome, and whether the person interrupted the call.
+pub(crate) type EndedCall = (ToolOutcome, bool);
+
+pub(crate) fn unless_interrupted(
+    (outcome, was_interrupted): EndedCall,
+) -> Result<ToolOutcome, Error> {
+    (!was_interrupted)
+        .then_some(outcome)
+        .ok_or(Error::Interrupted)
+}
+
+/// The same for a caller that has to report also what a cancelled call did.
+pub(crate) async fn call_to_its_end(
+    host: &mut ToolHost,
+    invocation: &Invocation,
+    call: ToolCall,
+    restrictions: Restrictions,
+) -> Result<EndedCall, Error> {
     host.run_under(call, restrictions, None)?;
     let (mut progress, mut interrupt) = (host.progress.clone(), invocation.interrupt.clone());
     let finished = loop {
@@ -46,8 +68,7 @@ pub(crate) async fn call_under(
             }
             () = interrupt.wanted() => if !interrupt.detaches() {
                 host.cancel();
-                host.idle().await;
-                return Err(Error::Interrupted);
+                return Ok((host.finished().await.ok_or(Error::Interrupted)?.outcome, true));
             }
         }
     };
@@ -55,7 +76,7 @@ pub(crate) async fn call_under(
     if let Some(warning) = &finished.warning {
         invocation.output.warn(warning);
     }
-    Ok(finished.outcome)
+    Ok((finished.outcome, false))
 }
 
 /// Runs one call in the project, as far as its `.aiex.toml` allows.
@@ -63,14 +84,16 @@ pub(crate) fn run_once(
     invocation: &Invocation,
     call: ToolCall,
     restrictions: Restrictions,
-) -> Result<ToolOutcome, Error> {
+) -> Result<EndedCall, Error> {
     let workplace = invocation.workplace()?;
     if let Some(reason) = workplace.limits().refusal(&call.name) {
-        return Ok(denied(&reason));
+        return Ok((denied(&reason), false));
     }
     let place = invocation.working_tree(&workplace, &invocation.settings(None)?);
     let starting = ToolHost::start(place)?;
-    to_end(async { call_under(&mut starting.ready().await?, invocation, call, restrictions).await })
+    to_end(async {
+        call_to_its_end(&mut starting.ready().await?, invocation, call, restrictions).await
+    })
 }
 
 /// Tries what a verdict needs; may ask the person for grants.

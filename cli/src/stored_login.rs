@@ -5,7 +5,8 @@
 
 use crate::environment::{Environment, now_unix_ms};
 use crate::error::Error;
-use crate::invocation::{Route, to_end};
+use crate::route::Route;
+use crate::runtime::to_end;
 use aiex_client::{Config, Endpoints, Token};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{Login, RenewSignOnRequest};

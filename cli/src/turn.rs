@@ -11,12 +11,15 @@ mod terminal;
 mod tests;
 mod view;
 
-use crate::approval::{LIMIT_QUESTION, Person, confirm};
+use crate::approval::{LIMIT_QUESTION, confirm};
 use crate::args::ChangeOptions;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::{Invocation, Route, Workplace, to_end};
+use crate::invocation::{Invocation, Where, Workplace};
 use crate::output::{Output, printable};
+use crate::person::Person;
+use crate::route::Route;
+use crate::runtime::to_end;
 use crate::session_calls;
 use crate::session_history;
 use aiex_client::Client;
@@ -35,15 +38,11 @@ pub(crate) use step_lines::{activity, step};
 use terminal::TerminalFrontend;
 use uuid::Uuid;
 
+/// How long the calls before a turn wait for a node that went away.
+const RESTART_PATIENCE: std::time::Duration = std::time::Duration::from_secs(15);
+
 /// What a turn is asked that goes on where a limit ended the one before.
 pub(crate) const GO_ON: &str = "Go on where you stopped.";
-
-/// Which session a turn runs in.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Where {
-    New,
-    Session(String),
-}
 
 /// What is to be done.
 #[derive(Debug)]
@@ -159,18 +158,18 @@ fn run_one(
     )?;
     to_end(async move {
         let client = invocation.interrupt.or(prepared.route.connect()).await?;
+        let patient = client.retrying_for(RESTART_PATIENCE);
         let workspace_id = invocation
             .interrupt
-            .or(prepared.send_sources_for(&client, &order.task))
+            .or(prepared.send_sources_for(&patient, &order.task))
             .await?;
         let state = prepared.workplace.state.clone();
         let before = state.last_session();
         let (summary, earlier) = invocation
             .interrupt
-            .or(prepared.choose_session(&client, order))
+            .or(prepared.choose_session(&patient, order))
             .await?;
         let session_id = summary.session_id.clone();
-        // After the session: its stream waits for a node that is away meanwhile, single calls do not.
         let prepared = match invocation.interrupt.or(prepared.with_tools()).await {
             Ok(prepared) => prepared,
             Err(error) => {
@@ -444,6 +443,12 @@ impl<'a> PreparedTurn<'a, ToolHost> {
         let (state, person) = (self.workplace.state, &self.invocation.person);
         let config = aiex_executor::Config {
             session_id: summary.session_id.clone(),
+            // a fork knows files from any time before it
+            began_unix_ms: Some(if summary.parent_session_id.is_empty() {
+                summary.created_unix_ms
+            } else {
+                0
+            }),
             executor_id: self.workplace.project.executor_id,
             reconnect_deadline_ms: self.reconnect_deadline_ms,
             approver: Approver::new(state.clone(), self.yes, !matches!(person, Person::Nobody))

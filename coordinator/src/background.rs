@@ -28,6 +28,8 @@ pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>, config: &Config) ->
         tasks.spawn(ReplicaReconciler::new(Arc::clone(local)).run());
         tasks.spawn(MembershipReconciler::new(Arc::clone(local)).run());
         tasks.spawn(blob_repair::repair_blobs(Arc::clone(local)));
+    } else {
+        tasks.spawn(placement_loop::announce_once(Arc::clone(local)));
     }
     if config
         .peers

@@ -273,8 +273,9 @@ impl Handle {
     /// Lets the cluster use what every node must understand from then on; nodes of older releases no longer join.
     ///
     /// # Errors
-    /// [`Error::Placement`] for any but the next level, and names a node that does not know it.
+    /// [`Error::Placement`] for a lower level, and names a node that does not know it.
     pub async fn set_feature_level(&self, level: u32) -> Result<(), Error> {
+        crate::placement_loop::announce(&self.local()?).await?;
         let change = |table: &PlacementTable| table.at_level(level);
         self.local()?.change_table(change).await.map(drop)
     }

@@ -67,8 +67,16 @@ pub(crate) async fn run_placement_loop(local: Arc<LocalNode>) {
     }
 }
 
+/// For a node without peers, which has no placement loop. Ends when its entry is up to date.
+pub(crate) async fn announce_once(local: Arc<LocalNode>) {
+    while let Err(error) = announce(&local).await {
+        tracing::debug!(%error, "could not publish this node's version");
+        tokio::time::sleep(DECIDE_EVERY).await;
+    }
+}
+
 /// Updates this node's entry in the table, after a start with other settings.
-async fn announce(local: &Arc<LocalNode>) -> Result<(), Error> {
+pub(crate) async fn announce(local: &Arc<LocalNode>) -> Result<(), Error> {
     let table = local.table();
     match table.node(local.node) {
         Some(entry) if entry.state != NodeState::Tombstoned && entry.facts != local.facts => {

@@ -143,6 +143,18 @@ impl Quota {
         Ok(read.await?.pop().map(|(_, usage)| usage))
     }
 
+    /// The ends of the limited keys that differ from `end` only by the case of ASCII letters.
+    pub fn spellings(&self, end: &str) -> Vec<String> {
+        let limits = self.handle.local().ok().and_then(|it| it.quota.known());
+        let ends = limits
+            .iter()
+            .flat_map(|it| it.keys.iter())
+            .filter_map(|key| key.get(key.len().checked_sub(end.len())?..));
+        ends.filter(|it| it.eq_ignore_ascii_case(end.as_bytes()))
+            .map(|it| String::from_utf8_lossy(it).into_owned())
+            .collect()
+    }
+
     /// Tells which keys have a limit, as far as this node knows; all of them while it knows nothing.
     pub fn limited(&self) -> impl Fn(&[u8]) -> bool + use<> {
         let limits = self.handle.local().ok().and_then(|it| it.quota.known());

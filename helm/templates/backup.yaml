@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- define "aiex.backupPod" -}}
 {{- $backup := .Values.backup -}}
 metadata:

@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if and (include "aiex.enabled" .) .Values.tls.issuer.name }}
 {{- $name := include "aiex.name" . }}
 apiVersion: cert-manager.io/v1

@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{/* Values that do not go together, in words; the schema checks each one alone. */}}
 
 {{/* Takes the values with extra volumes, their prefix, and the names and paths of the chart's own volumes. */}}

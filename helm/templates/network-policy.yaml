@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if and (include "aiex.enabled" .) .Values.networkPolicy.enabled }}
 {{- $name := include "aiex.name" . }}
 {{- $nodes := include "aiex.selector" (list . "node") }}

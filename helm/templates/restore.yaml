@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if include "aiex.enabled" . }}
 {{- $name := include "aiex.name" . }}
 {{- with .Values.restore }}

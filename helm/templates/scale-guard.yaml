@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if and (include "aiex.enabled" .) .Values.scaleGuard.enabled }}
 {{- $name := include "aiex.name" . }}
 {{- $policy := printf "scale-guard.%s.%s" $name .Release.Namespace }}

@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if and (include "aiex.enabled" .) .Values.secrets.create }}
 {{- $secret := include "aiex.secret" . }}
 apiVersion: v1

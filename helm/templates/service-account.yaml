@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if and (include "aiex.enabled" .) (include "aiex.createsServiceAccount" .) }}
 apiVersion: v1
 kind: ServiceAccount

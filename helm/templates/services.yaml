@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if include "aiex.enabled" . }}
 apiVersion: v1
 kind: Service

@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if and (include "aiex.enabled" .) (not .Values.restore) }}
 {{- $name := include "aiex.name" . }}
 {{- $selector := include "aiex.selector" (list . "node") }}

@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if include "aiex.enabled" . }}
 # `helm test`: a project of one file is sent through the service and explained, which writes a session.
 apiVersion: v1

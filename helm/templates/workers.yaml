@@ -1,3 +1,4 @@
+{{- include "aiex.restoreEmptyKeys" . -}}
 {{- if and (include "aiex.enabled" .) (include "aiex.hasWorkers" .) }}
 {{- $workers := .Values.workers }}
 {{- range $namespace := include "aiex.workerNamespaces" . | fromJsonArray }}

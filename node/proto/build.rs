@@ -64,5 +64,18 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     }
     builder.compile_fds(everything)?;
+    for package in ["aiex.v1.rs", "aiex.peer.v1.rs"] {
+        use_native_async_traits(&out.join(package))?;
+    }
     Ok(())
+}
+
+/// `async_trait` adds lifetime bounds to each method, and under those the compiler proves anew for each handler that all of
+/// the node's state is `Send` and `Sync`. For a plain `async fn` it reuses the proof. tonic has no option for this.
+fn use_native_async_traits(file: &std::path::Path) -> std::io::Result<()> {
+    let code = std::fs::read_to_string(file)?;
+    std::fs::write(
+        file,
+        code.replace("#[async_trait]", "#[trait_variant::make(Send)]"),
+    )
 }

@@ -86,6 +86,13 @@ pub(crate) async fn open(
         )?);
         let own_keys = OwnKeys::open(node, layout.cosigner_key, shared)
             .context("could not load the node's key for audit checkpoints")?;
+        let sign_on = relying_party(&config)?;
+        tokens.set_workload_rules(
+            sign_on
+                .iter()
+                .flat_map(RelyingParty::workload_rules)
+                .collect(),
+        );
         let security = Security {
             own_keys,
             policy: Arc::new(PolicyInForce::new(
@@ -98,7 +105,7 @@ pub(crate) async fn open(
             )),
             trail,
             sinks: sinks(&config)?,
-            sign_on: relying_party(&config)?,
+            sign_on,
             master_keys,
             freshness: TokenFreshness::new(Duration::from_millis(config.cluster.isolation_ms_max)),
             audit: config.audit,

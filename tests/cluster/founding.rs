@@ -1,6 +1,5 @@
 //! Nodes with the same settings, as pods have them: one cluster comes of them, whichever disk is lost.
 
-use crate::harness::take_turn;
 use aiex_tests::{CommandLine, http_get, node_command, wait_until};
 use anyhow::{Result, ensure};
 use serde_json::Value;
@@ -78,7 +77,7 @@ fn cluster_when_ready(home: &Path) -> Result<Value> {
 
 #[test]
 fn a_founder_with_a_lost_disk_joins_and_replaces_itself() -> Result<()> {
-    let (_turn, home) = (take_turn(), tempfile::tempdir()?);
+    let home = tempfile::tempdir()?;
     let home = home.path();
     let two = [start(home, 0, "a")?, start(home, 1, "b")?];
     founder_waits(home, "a", "it has no cluster yet")?;

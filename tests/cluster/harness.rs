@@ -4,27 +4,16 @@ use aiex_tests::{Cluster, CommandLine, Ran, binary, wait_until};
 use anyhow::{Context, Result};
 use serde_json::Value;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tempfile::TempDir;
 
 /// Longest that three nodes may take to share all shards, on a machine with other work.
 const SETTLED_WITHIN: Duration = Duration::from_secs(600);
 
-/// One cluster settles in seconds, four that share two processors in minutes.
-static ONE_CLUSTER: Mutex<()> = Mutex::new(());
-
-/// Waits until no other test runs a cluster.
-pub(crate) fn take_turn() -> MutexGuard<'static, ()> {
-    // a failed test leaves nothing behind that the next one could meet
-    ONE_CLUSTER.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 pub(crate) struct World {
     // Dropped in this order: the nodes before the directories they write to.
     pub(crate) cluster: Cluster,
     home: TempDir,
-    _turn: MutexGuard<'static, ()>,
 }
 
 impl World {
@@ -35,7 +24,6 @@ impl World {
 
     /// The same, with `program` as every node.
     pub(crate) fn settled_as(program: &Path) -> Result<Self> {
-        let turn = take_turn();
         let home = tempfile::tempdir()?;
         let project = home.path().join("shop/lib");
         std::fs::create_dir_all(&project)?;
@@ -43,11 +31,7 @@ impl World {
         let source = "defmodule Shop.Price do\n  def net(gross), do: gross / 1.19\nend\n";
         std::fs::write(project.join("price.ex"), source)?;
         let cluster = Cluster::start_as(program, home.path(), 3, None)?;
-        let world = Self {
-            cluster,
-            home,
-            _turn: turn,
-        };
+        let world = Self { cluster, home };
         world.wait_until_shared()?;
         Ok(world)
     }

@@ -1,6 +1,6 @@
 //! An operator looks inside a node, by way of another one.
 
-use crate::harness::World;
+use crate::cluster::harness::World;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! Notes that one client leaves at the same time share a stream, and fare as they would alone.
 
-use crate::harness::World;
+use crate::cluster::harness::World;
 use aiex_client::{Client, Endpoints, Error, Token};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{AddNoteReply, AddNoteRequest, CreateSessionRequest};

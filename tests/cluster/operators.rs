@@ -1,6 +1,6 @@
 //! What an operator needs at night: the truth in one look, and verbs that can be trusted.
 
-use crate::harness::World;
+use crate::cluster::harness::World;
 use anyhow::{Result, ensure};
 
 #[test]

@@ -1,7 +1,6 @@
 //! Drills on nodes that are started as the README says: a lost disk, a clone, a full disk, a lost token.
 
-use crate::founding::{PATIENCE, Pod, address};
-use crate::harness::take_turn;
+use crate::cluster::founding::{PATIENCE, Pod, address};
 use aiex_tests::{
     CommandLine, Node, binary, copy_tree, http_get, run_to_end, terminate, wait_for_exit,
     wait_until,
@@ -79,7 +78,6 @@ impl Team {
 
 #[test]
 fn a_clone_ends_and_a_lost_disk_founds_no_second_cluster() -> Result<()> {
-    let _turn = take_turn();
     let team = Team(tempfile::tempdir()?);
     let home = team.0.path();
     let [first, _second, mut third] = [team.start(0)?, team.start(1)?, team.start(2)?];
@@ -103,7 +101,6 @@ fn a_clone_ends_and_a_lost_disk_founds_no_second_cluster() -> Result<()> {
 
 #[test]
 fn a_node_with_a_full_disk_is_not_ready_and_leads_nothing_until_it_has_room() -> Result<()> {
-    let _turn = take_turn();
     let team = Team(tempfile::tempdir()?);
     let _first = team.start(0)?;
     let _second = team.start(1)?;

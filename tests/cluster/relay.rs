@@ -1,6 +1,6 @@
 //! A session can be reached through every node, and its log lines are found by one id on all of them.
 
-use crate::harness::World;
+use crate::cluster::harness::World;
 use aiex_tests::wait_until;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;

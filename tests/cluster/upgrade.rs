@@ -4,7 +4,7 @@ mod files;
 mod programs;
 mod team_data;
 
-use crate::harness::World;
+use crate::cluster::harness::World;
 use aiex_tests::{binary, run_to_end, wait_until};
 use anyhow::{Context, Result, ensure};
 use std::path::PathBuf;
@@ -20,12 +20,11 @@ fn earlier(program: &str) -> Result<PathBuf> {
     Ok(folder.join(program))
 }
 
-/// 0.1.0 has no feature level 3, and `version --check` says that it is too far back.
-fn is_first_release() -> Result<bool> {
+/// The 2 of 0.2.0.
+fn earlier_minor() -> Result<u32> {
     let mut version = std::process::Command::new(earlier("aiex")?);
-    Ok(run_to_end(version.arg("--version"))?
-        .stdout
-        .contains(" 0.1."))
+    let said = run_to_end(version.arg("--version"))?.stdout;
+    Ok(said.split('.').nth(1).context("no version")?.parse()?)
 }
 
 #[test]
@@ -60,7 +59,8 @@ fn a_cluster_is_upgraded_and_rolled_back_node_by_node_while_it_is_used() -> Resu
         node.program.clone_from(program);
         node.restart()?;
         world.wait_until_shared()?;
-        if !is_first_release()? {
+        // it accepts only neighbouring releases
+        if earlier_minor()? + 1 == env!("CARGO_PKG_VERSION_MINOR").parse::<u32>()? {
             world.run(0, &["version", "--check"])?.expect(0)?;
         }
         for node in 0..3 {
@@ -94,11 +94,9 @@ fn finish_the_upgrade(world: &mut World, session: &str) -> Result<()> {
     let before = head(world)?;
     note(world, 0, "one")?;
     note(world, 1, "two")?;
-    for level in ["3", "4"] {
-        world
-            .run(0, &["set", "cluster", "--feature-level", level])?
-            .expect(0)?;
-    }
+    world
+        .run(0, &["set", "cluster", "--feature-level", "4"])?
+        .expect(0)?;
     for node in 0..3 {
         note(world, node, "more")?;
     }

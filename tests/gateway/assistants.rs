@@ -2,8 +2,8 @@
 //!
 //! Each has an empty home, and its way out of the machine ends here: a try to reach anything but the node fails the test.
 
-use crate::egress_guard::Outside;
-use crate::harness::{PROVIDER_KEY, World};
+use crate::gateway::egress_guard::Outside;
+use crate::gateway::harness::{PROVIDER_KEY, World};
 use aiex_scripted_provider::{Attempt, Outcome, Script, Step, When};
 use aiex_tests::{CommandLine, binary, copy_tree, installed, mix_project, run_to_end};
 use anyhow::{Context, Result, ensure};

@@ -1,7 +1,7 @@
 //! Whatever comes in, the answer is a refusal in the caller's dialect, and the node goes on.
 
-use crate::client::{Answer, Client};
-use crate::harness::{World, script};
+use crate::gateway::client::{Answer, Client};
+use crate::gateway::harness::{World, script};
 use aiex_tests::{CommandLine, wait_until};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;

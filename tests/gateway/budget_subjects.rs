@@ -1,6 +1,6 @@
 //! Whom budgets and rules bind: a person in several teams, on one model, in any spelling of their address.
 
-use crate::harness::{World, script};
+use crate::gateway::harness::{World, script};
 use aiex_tests::wait_until;
 use anyhow::{Context, Result};
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! Budgets over real nodes: what is reached through one is refused by all, and what the team is told it used is what the
 //! provider charges. The provider keeps its own bill.
 
-use crate::client::{Answer, Client};
+use crate::gateway::client::{Answer, Client};
 use aiex_scripted_provider::{Fault, Price, Script, Step};
 use aiex_tests::{Cluster, CommandLine, Ran, ScriptedModel, wait_until};
 use anyhow::{Context, Result, ensure};

@@ -1,7 +1,7 @@
 //! Vectors for the SDK of OpenAI, and the size of a request for that of Anthropic.
 
-use crate::client::Client;
-use crate::harness::{World, judge, script};
+use crate::gateway::client::Client;
+use crate::gateway::harness::{World, judge, script};
 use aiex_scripted_provider::tokens;
 use anyhow::{Result, ensure};
 

@@ -1,6 +1,6 @@
 //! A node over a scripted provider that is reached by every dialect, and what it is asked.
 
-use crate::client::{Answer, Client};
+use crate::gateway::client::{Answer, Client};
 use aiex_scripted_provider::{Fault, Part, Script, Step, When};
 use aiex_tests::{CommandLine, Node, Ran, ScriptedModel, installed, run_to_end};
 use anyhow::Result;

@@ -1,7 +1,7 @@
 //! A node raises its limit of open files, and names that limit when it reaches it.
 
-use crate::client::Client;
-use crate::harness::{World, script};
+use crate::gateway::client::Client;
+use crate::gateway::harness::{World, script};
 use aiex_tests::{Node, binary, run_to_end};
 use anyhow::{Context, Result, ensure};
 use std::os::unix::fs::PermissionsExt as _;

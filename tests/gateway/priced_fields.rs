@@ -1,7 +1,7 @@
 //! Fields that multiply a price, through a real node and its ledger.
 
-use crate::client::Client;
-use crate::harness::{World, script};
+use crate::gateway::client::Client;
+use crate::gateway::harness::{World, script};
 use aiex_scripted_provider::Script;
 use aiex_scripted_provider::priced::{self, Dialect, Dice};
 use aiex_tests::{installed, run_to_end, wait_until};
@@ -130,8 +130,7 @@ fn generated_requests_stay_within_a_money_budget_by_the_providers_bill() -> Resu
     for (dialect, _) in DIALECTS {
         world.aiex(&format!("create price {}/scripted {PRICE}", dialect.name()))?;
     }
-    let rounds = std::env::var_os("AIEX_ROUNDS").and_then(|it| it.to_str()?.parse().ok());
-    for round in 1..=rounds.unwrap_or(1) {
+    for round in 1..=aiex_soak::rounds(1) {
         let dollars = round * DOLLARS_A_ROUND;
         world.aiex(&format!("create budget money {dollars} --per month"))?;
         let refused: u64 = std::thread::scope(|scope| {

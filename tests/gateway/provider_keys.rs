@@ -1,6 +1,6 @@
 //! A key file that changes while the node runs, and what people see of a refused key.
 
-use crate::harness::{PROVIDER_KEY, World, script};
+use crate::gateway::harness::{PROVIDER_KEY, World, script};
 use aiex_tests::{metric_total, wait_until};
 use anyhow::{Result, ensure};
 use serde_json::json;

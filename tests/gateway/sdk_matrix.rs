@@ -1,6 +1,6 @@
 //! The unmodified SDKs of OpenAI, Anthropic and Google over providers of every dialect: right, or a refusal that names the field.
 
-use crate::harness::{World, judge, script};
+use crate::gateway::harness::{World, judge, script};
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::collections::BTreeMap;

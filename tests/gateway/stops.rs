@@ -1,7 +1,7 @@
 //! A node that stops in the middle of answers: the last word of each is an error in the client's own dialect.
 
-use crate::client::Client;
-use crate::harness::World;
+use crate::gateway::client::Client;
+use crate::gateway::harness::World;
 use aiex_scripted_provider::{Fault, Script, Step};
 use aiex_tests::wait_until;
 use anyhow::{Context, Result, ensure};

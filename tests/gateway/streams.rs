@@ -1,7 +1,7 @@
 //! Many answers at once, none of them short of a frame, and nothing of them kept.
 
-use crate::client::Client;
-use crate::harness::World;
+use crate::gateway::client::Client;
+use crate::gateway::harness::World;
 use aiex_scripted_provider::{Outcome, Script, Step};
 use aiex_tests::wait_until;
 use anyhow::{Context, Result, ensure};

@@ -1,6 +1,6 @@
 //! A cluster of three: what is set, replaced or ended on one node counts on all.
 
-use crate::client::Client;
+use crate::gateway::client::Client;
 use aiex_scripted_provider::{Script, Step, When};
 use aiex_tests::{
     Cluster, CommandLine, Ran, ScriptedModel, read_lines, run_to_end, wait_for_exit, wait_until,

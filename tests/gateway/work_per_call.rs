@@ -1,7 +1,7 @@
 //! What a call costs a node, as counts and at two sizes: a request's size adds next to nothing.
 
-use crate::client::Client;
-use crate::harness::World;
+use crate::gateway::client::Client;
+use crate::gateway::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{WorkCounts, metric_total, wait_until};
 use anyhow::{Result, ensure};

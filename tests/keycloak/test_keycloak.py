@@ -1,6 +1,6 @@
 """Sign-on of the real `aiex` and a real node at a real Keycloak. Run by `make test-keycloak`.
 
-AIEX_PROGRAMS is the folder of both programs, and AIEX_KEYCLOAK the one given to tests/keycloak/setup.
+AIEX_PROGRAMS is the folder of both programs, and AIEX_KEYCLOAK the one given to tests/installers/keycloak.
 """
 import atexit
 import json

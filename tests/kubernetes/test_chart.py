@@ -28,6 +28,16 @@ def wrong_values(values: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]
             yield key, {key: [{"misspelt": 1}]}
 
 
+def emptied(values: dict[str, Any], nothing: bool) -> dict[str, Any]:
+    """The keys whose default is empty: with that default, or with nothing below them."""
+    sections = {key: emptied(it, nothing) for key, it in values.items() if it and isinstance(it, dict)}
+    return sections | {key: None if nothing else it for key, it in values.items() if it in ("", [], {})}
+
+
+def merged(under: dict[str, Any], over: dict[str, Any]) -> dict[str, Any]:
+    return under | {key: merged(under[key], it) if isinstance(it, dict) else it for key, it in over.items()}
+
+
 def allow(port: int, *peers: object) -> object:
     return {"to": list(peers), "ports": [{"port": port}]}
 
@@ -58,6 +68,18 @@ class Chart(TestCase):
         for key, values in wrong_values(yaml.safe_load((ROOT / "helm/values.yaml").read_text())):
             with self.subTest(key):
                 refused(RENDER, "specifications of the schema", json.dumps(values))
+
+    def test_a_key_with_nothing_below_it_has_its_empty_default(self) -> None:
+        defaults = yaml.safe_load((ROOT / "helm/values.yaml").read_text())
+        features: list[dict[str, Any]] = [
+            {},
+            workers() | {"monitoring": {"enabled": True}, "backup": {"claim": "b", "tokenSecret": "t"}},
+            {"tls": {"issuer": {"name": "ca"}}, "expose": {"kind": "Ingress", "host": "a.example.com", "tlsSecret": "t"}}
+            | {"networkPolicy": {"enabled": False}},
+        ]
+        for chosen in features:
+            texts = [run(RENDER, json.dumps(merged(emptied(defaults, it), chosen))) for it in (False, True)]
+            self.assertEqual(*texts)
 
     def test_values_that_do_not_go_together_are_told(self) -> None:
         for values, words in [("backup.claim=a,backup.bucket.path=b", "not both"), ("restore=latest", "where the backup is"),
@@ -103,11 +125,12 @@ class Chart(TestCase):
     def test_the_defaults_of_an_installed_release_render_the_same(self) -> None:
         """`--reuse-values` puts them in the place of today's."""
         with copy_of_chart() as chart:
-            run(f"cp tests/kubernetes/values_0.2.0.yaml {chart}/values.yaml")
             values: dict[str, Any] = {"backup": {"bucket": BUCKET}, "monitoring": {"enabled": True}, "tls": {"issuer": {"name": "a"}},
                                       "serviceAccount": {"name": "a"}, "podSecurityContext": {"runAsUser": 7}}
-            for given in ({}, values, values | {"restore": "a.backup"}):
-                self.assertEqual(objects(given, chart), objects(given))
+            for release in ("0.2.0", "0.3.0"):
+                run(f"cp tests/kubernetes/values_{release}.yaml {chart}/values.yaml")
+                for given in ({}, values, values | {"restore": "a.backup"}):
+                    self.assertEqual(objects(given, chart), objects(given))
 
 
 class Pods(TestCase):

@@ -1,6 +1,6 @@
 //! An auditor's work: export, verify without the cluster, prove, report; and erasure, retention and sinks.
 
-use crate::harness::{Company, WITHIN, Words, assert_has, contents, items, text};
+use crate::security::harness::{Company, WITHIN, Words, assert_has, contents, items, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, ScriptedModel, http_get, installed, run_to_end, wait_until};
 use anyhow::{Context, Result};
@@ -158,6 +158,11 @@ fn erasure_takes_the_content_and_leaves_the_proof() -> Result<()> {
             .contains("merger")
     );
     assert_has(&company.read("after/erasures.csv")?, "request-7");
+    aiex_tests::wait_until(
+        "its beginning is recorded, too",
+        crate::security::harness::WITHIN,
+        || Ok(company.records("--action erasure.started")?.len() == 1),
+    )?;
     Ok(())
 }
 

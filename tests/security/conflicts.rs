@@ -1,7 +1,7 @@
 //! The conflict radar: who is told what, and for how long.
 
-use crate::console::{fetch, in_browser};
-use crate::harness::{Background, Company, WITHIN, Words, assert_has, items};
+use crate::security::console::{fetch, in_browser};
+use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, items};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, ScriptedModel, copy_tree, run_to_end, wait_until};
 use anyhow::Result;

@@ -1,6 +1,6 @@
 //! The console: who gets which page, what a link is good for, what looking costs, and a working day in Chromium.
 
-use crate::harness::{Background, Company, WITHIN, Words, assert_has, text};
+use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_security::AccessRole;
 use aiex_tests::{

@@ -1,6 +1,6 @@
 //! The policy holds outside of sessions, and files that it closes do not count as absent.
 
-use crate::harness::{Background, Company, Words, assert_has, text};
+use crate::security::harness::{Background, Company, Words, assert_has, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, ScriptedModel};
 use anyhow::{Context, Result};
@@ -102,15 +102,17 @@ fn another_agent_has_the_rules_and_records_of_a_session() -> Result<()> {
     agent.call("write_file", &writing("notes.txt"))?;
 
     let denied = company.records("--user ana --failed --action policy.decision")?;
-    assert_eq!(denied.len(), 4, "{denied:#?}");
+    assert_eq!(denied.len(), 5, "{denied:#?}");
     company.admin.ends(0, "report compliance ../reports")?;
     let files = company.read("../reports/files.csv")?;
-    for row in [
-        r#""ana",,"create","notes.txt","allowed""#,
-        r#""ana",,"write","lib/billing/bill.ex","denied""#,
-    ] {
-        assert_eq!(files.matches(row).count(), 1, "{files}");
-    }
+    let row = r#""ana",,"create","notes.txt","allowed""#;
+    assert_eq!(files.matches(row).count(), 1, "{files}");
+    // The edit through the link is recorded with the file that it would have changed.
+    let denials = company.read("../reports/denials.csv")?;
+    let edits = denials
+        .lines()
+        .filter(|it| it.contains("edit_file") && it.contains("lib/billing/bill.ex"));
+    assert_eq!(edits.count(), 2, "{denials}");
 
     let workspace = text(&ana.json("create index")?["workspace_id"])?;
     for (tool, rule) in [("list_findings", "no-lint"), ("find_references", "billing")] {
@@ -268,6 +270,16 @@ fn a_replayed_command_is_decided_anew() -> Result<()> {
         ana.run(["export", "session"])?.expect(0)?,
     )?;
     ana.ends(0, "replay session ../session.json")?;
+    aiex_tests::wait_until(
+        "its outcome is recorded",
+        crate::security::harness::WITHIN,
+        || {
+            Ok(company
+                .records("--action event.tool_call_finished")?
+                .iter()
+                .any(|it| it.to_string().contains("replay session")))
+        },
+    )?;
     let bo = company.person("bo", "developer")?;
     assert_has(&bo.ends(6, "replay session ../session.json")?, "not-bo");
     Ok(())

@@ -1,6 +1,6 @@
 //! Walks every RPC of the contract, every HTTP route and every tool: each keeps to the roles and leaves a record.
 
-use crate::harness::{Company, Words, items, text};
+use crate::security::harness::{Company, Words, items, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_security::{AccessRole, Action, Scope, reach_of};
 use aiex_tests::{ScriptedModel, node_command, run_to_end};
@@ -12,7 +12,7 @@ struct Rpc(String, String);
 
 fn contract() -> Result<Vec<Rpc>> {
     let protos = String::from_utf8(
-        crate::harness::contents("../node/proto/proto/aiex/v1".as_ref())?.concat(),
+        crate::security::harness::contents("../node/proto/proto/aiex/v1".as_ref())?.concat(),
     )?;
     let (mut service, mut calls) = ("", Vec::new());
     for line in protos.lines() {
@@ -282,7 +282,7 @@ fn no_browser_runs_frames_or_keeps_an_answer() -> Result<()> {
         "no-referrer",
         "nosniff",
     ] {
-        crate::harness::assert_has(&answer, header);
+        crate::security::harness::assert_has(&answer, header);
     }
     Ok(())
 }

@@ -6,14 +6,10 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::Receiver;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tempfile::TempDir;
 
 pub(crate) const WITHIN: Duration = Duration::from_secs(90);
-
-/// Several clusters of debug nodes at once settle slowly.
-static TURN: Mutex<()> = Mutex::new(());
 
 pub(crate) struct Company {
     pub(crate) cluster: Cluster,
@@ -21,7 +17,6 @@ pub(crate) struct Company {
     pub(crate) admin: CommandLine,
     pub(crate) project: PathBuf,
     pub(crate) home: TempDir,
-    _turn: Option<MutexGuard<'static, ()>>,
 }
 
 impl Company {
@@ -30,7 +25,6 @@ impl Company {
     }
 
     pub(crate) fn start_as(program: &Path, nodes: usize, config: &str) -> Result<Self> {
-        let _turn = (nodes > 1).then(|| TURN.lock().unwrap_or_else(PoisonError::into_inner));
         let home = tempfile::tempdir()?;
         let (project, cluster) = (
             mix_project(home.path(), "shop")?,
@@ -51,7 +45,6 @@ impl Company {
             admin: admin.with_token(Some(&token)),
             project,
             home,
-            _turn,
         })
     }
 

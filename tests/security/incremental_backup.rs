@@ -1,6 +1,6 @@
 //! A folder of incremental backups restores the last state: what was erased stays erased, under the newest master key.
 
-use crate::harness::{Background, Company, Words, assert_has, items, text};
+use crate::security::harness::{Background, Company, Words, assert_has, items, text};
 use aiex_tests::{CommandLine, Node, binary};
 use anyhow::{Context as _, Result};
 use std::ffi::OsStr;

@@ -1,6 +1,6 @@
 //! Every key of a cluster is replaced under load, the outermost in a real KMS v2 plugin.
 
-use crate::harness::{Background, Company, WITHIN, Words, assert_has, contents, items};
+use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, contents, items};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{
     CommandLine, Node, ScriptedModel, installed, node_command, run_to_end, wait_until,

@@ -1,6 +1,6 @@
 //! A policy is tried, set, kept to and rolled back.
 
-use crate::harness::{Background, Company, Words, assert_has, items, text};
+use crate::security::harness::{Background, Company, Words, assert_has, items, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::ScriptedModel;
 use anyhow::Result;

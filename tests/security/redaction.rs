@@ -1,6 +1,6 @@
 //! Planted secrets never reach a provider, and answers that name them work.
 
-use crate::harness::{Company, Words, assert_has};
+use crate::security::harness::{Company, Words, assert_has};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::ScriptedModel;
 use anyhow::{Context, Result};

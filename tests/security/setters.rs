@@ -1,6 +1,6 @@
 //! What a lead or an administrator sets either takes effect, or they are told.
 
-use crate::harness::{Company, Words, assert_has, items};
+use crate::security::harness::{Company, Words, assert_has, items};
 use anyhow::Result;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! A restore with a larger plan splits the shards. Sessions move, audit logs cannot, and both stay whole.
 
-use crate::harness::{Company, Words, assert_has, contents, items, text};
+use crate::security::harness::{Company, Words, assert_has, contents, items, text};
 use aiex_tests::{CommandLine, Node, binary};
 use anyhow::Result;
 use std::ffi::OsStr;

@@ -1,7 +1,7 @@
 //! Forks that read their parent's events stay whole when the leader dies in an erasure, in incremental backups, and
 //! in a split of the shards.
 
-use crate::harness::{Background, Company, WITHIN, Words, assert_has, items, text};
+use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, items, text};
 use aiex_client::{Client, Endpoints, Token};
 use aiex_proto::v1::AddNoteRequest;
 use aiex_tests::{CommandLine, Node, binary, metric_total, wait_until};

@@ -1,6 +1,6 @@
 //! Login, renewal, group changes, revocation and expiry against the certified OpenID provider `oidc-provider`.
 
-use crate::harness::{Background, Company, WITHIN, Words, assert_has, text};
+use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, text};
 use aiex_tests::{CommandLine, installed, run_to_end, wait_for_exit, wait_until};
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -250,7 +250,7 @@ fn a_ci_job_exchanges_its_id_token_for_a_short_one() -> Result<()> {
         rule("brief", "ci", 1_000),
         rule("twin", "ana@example.com", 1_000),
     ];
-    let (provider, company) = IdentityProvider::start(1, &rules.concat())?;
+    let (provider, mut company) = IdentityProvider::start(1, &rules.concat())?;
     let job = company.admin.clone().with_token(None);
     let exchange = |repository: &str| {
         let url = format!(
@@ -266,19 +266,30 @@ fn a_ci_job_exchanges_its_id_token_for_a_short_one() -> Result<()> {
     wait_until("the token expires", WITHIN, || {
         Ok(job.run(["list", "sessions"])?.code == Some(3))
     })?;
-    // More jobs than a person may have logins: only the expired token is removed.
+    // More jobs than a person may have logins: the expired one is remembered until its ID token has expired, too.
     for _ in 0..22 {
         let ran = exchange("shop")?;
         assert_has(ran.expect(0)?, "logged in as ci (developer)");
         assert_eq!(ran.stderr, "");
     }
-    assert_eq!(company.records("--action token.removed")?.len(), 1);
+    assert_eq!(company.records("--action token.removed")?.len(), 0);
     assert_eq!(
         company.records("--action token.issued")?[0]["details"]["workload"],
         "run-7"
     );
+    let same = "shop&jti=1&exp=4000000000";
+    exchange(same)?.expect(0)?;
+    assert_has(&exchange(same)?.stderr, "has been exchanged already");
     job.ends(0, "list sessions")?;
     assert_has(&job.run(["list", "tokens"])?.stderr, "for session only");
+    let node = &mut company.cluster.nodes[0];
+    let config = node.config.clone().unwrap();
+    let settings = std::fs::read_to_string(&config)?;
+    let removed = rules[0].replace("ISSUER", &provider.issuer);
+    assert_has(&settings, &removed);
+    std::fs::write(&config, settings.replace(&removed, ""))?;
+    node.restart()?;
+    assert_has(&job.ends(3, "list sessions")?, "was changed or removed");
 
     assert_has(&login(&job, "ana", "")?, "logged in");
     assert_has(&exchange("twin")?.stderr, "another account");
@@ -288,5 +299,5 @@ fn a_ci_job_exchanges_its_id_token_for_a_short_one() -> Result<()> {
 #[test]
 fn a_browser_signs_on_renews_and_signs_out() -> Result<()> {
     let (_provider, company) = IdentityProvider::start(1, "token_ms = 10000")?;
-    crate::console::in_browser(&company, "sign_on.mjs", &[])
+    crate::security::console::in_browser(&company, "sign_on.mjs", &[])
 }

@@ -1,10 +1,11 @@
 //! Sessions on workers, with real nodes and child processes. `tests/kubernetes/test_workers.py` has real pods.
 
+mod databases;
 mod deaths;
 mod forge;
 mod seeds;
 
-use crate::harness::{Company, WITHIN, Words, assert_has, items, text};
+use crate::security::harness::{Company, WITHIN, Words, assert_has, items, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, ScriptedModel, wait_until};
 use anyhow::Result;

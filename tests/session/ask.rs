@@ -1,6 +1,6 @@
 //! `aiex ask` with a model that follows a script: edits, commands, denials, and a provider with bad days.
 
-use crate::harness::{World, tool_results};
+use crate::session::harness::{World, tool_results};
 use aiex_scripted_provider::{Fault, Rule, Script, Step, When};
 use aiex_tests::{interrupt, wait_for_exit, wait_until};
 use anyhow::{Context, Result, ensure};

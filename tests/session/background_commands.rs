@@ -1,7 +1,7 @@
 //! A server that the model starts: the browser reaches it, its output is read, and it ends with the session.
 
-use crate::harness::{World, check_has};
-use crate::tmux::{Terminal, WITHIN};
+use crate::session::harness::{World, check_has};
+use crate::session::tmux::{Terminal, WITHIN};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::wait_until;
 use anyhow::{Result, ensure};

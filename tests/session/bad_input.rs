@@ -1,6 +1,6 @@
 //! Bad input at the command line: one clear message, a hint, the documented exit code, and the session stays whole.
 
-use crate::harness::{World, mistyped};
+use crate::session::harness::{World, mistyped};
 use aiex_tests::{CommandLine, Ran, run_to_end};
 use anyhow::{Context, Result, ensure};
 use std::fs::{File, Permissions};
@@ -468,7 +468,7 @@ fn a_home_that_cannot_be_written() -> Result<()> {
     let direct = world
         .cli()?
         .command(["ask", "--session", &session, "Shop"])?;
-    let mut command = crate::bad_node::on_read_only(&empty, direct);
+    let mut command = crate::session::bad_node::on_read_only(&empty, direct);
     let ran = run_to_end(command.env("HOME", &empty))?;
     check(
         "home",

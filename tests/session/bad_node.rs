@@ -1,7 +1,7 @@
 //! Bad input of a node's operator: one clear message, a hint, the documented exit code; a node that runs is not
 //! disturbed by one that cannot start.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_tests::{CommandLine, Node, Ran, binary, node_command, run_to_end, wait_until};
 use anyhow::{Context, Result, ensure};
 use std::fs::Permissions;

@@ -1,6 +1,6 @@
 //! Bad tool calls of a model: each is refused where the files are, told to the model, recorded, and changes nothing.
 
-use crate::harness::{World, tool_results};
+use crate::session::harness::{World, tool_results};
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! A session that goes on while its files change: by its own hand, and by somebody else's.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Rule, Script, Step, When};
 use anyhow::{Result, ensure};
 use serde_json::json;

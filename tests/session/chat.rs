@@ -1,7 +1,7 @@
 //! `aiex chat` as a person sees it, and as one misuses it: real keys and screens, by tmux.
 
-use crate::harness::World;
-use crate::tmux::{Terminal, WITHIN};
+use crate::session::harness::World;
+use crate::session::tmux::{Terminal, WITHIN};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{run_to_end, wait_until};
 use anyhow::{Result, ensure};

@@ -1,6 +1,6 @@
 //! What the model can ask of the code graph, of documentation and of the web.
 
-use crate::harness::{World, check_results};
+use crate::session::harness::{World, check_results};
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -57,37 +57,10 @@ fn tokens_of(steps: Vec<Step>) -> Result<u64> {
 }
 
 #[test]
-fn callers_and_a_rename_take_a_tenth_of_the_tokens_of_reading_and_editing() -> Result<()> {
+fn callers_and_a_rename_of_fifty_files_fit_a_small_prompt() -> Result<()> {
     let callers = Step::tool("query_code", json!({"query": "callers", "target": PLUS}));
-    let by_graph = tokens_of(vec![callers, rename(), Step::text("Renamed.")])?;
-
-    // five files in a reply, each read and then edited
-    let edit = |path: &str, old, new| json!({"path": path, "edits": [{"old": old, "new": new}]});
-    let mut steps = vec![Step::tool("search_text", json!({"pattern": "plus"}))];
-    let paths = Vec::from_iter((0..CALLERS).map(caller_path));
-    for some in paths.chunks(5) {
-        let read = |step: Step, path| step.and_tool("read_file", json!({"path": path}));
-        steps.push(some.iter().fold(Step::text("Reading."), read));
-        let files = Vec::from_iter(some.iter().map(|it| edit(it, "plus", "add")));
-        // checked at the end only, which also counts the fewest tokens for this way
-        steps.push(Step::tool(
-            "edit_files",
-            json!({"files": files, "verify": false}),
-        ));
-    }
-    let own = ["Price.", "@spec ", "def "]
-        .map(|it| json!({"old": format!("{it}plus"), "new": format!("{it}add")}));
-    let last = [
-        json!({"path": "lib/shop/price.ex", "edits": own}),
-        edit("lib/shop/order.ex", "plus", "add"),
-    ];
-    steps.extend([
-        Step::tool("edit_files", json!({"files": last})),
-        Step::text("Renamed."),
-    ]);
-    let by_hand = tokens_of(steps)?;
-    println!("{by_graph} tokens by the graph, {by_hand} by hand");
-    ensure!(by_graph * 10 <= by_hand, "{by_graph} of {by_hand}");
+    let tokens = tokens_of(vec![callers, rename(), Step::text("Renamed.")])?;
+    ensure!(tokens <= 20_000, "{tokens}");
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! The model reads Git freely, and commits exactly what the person has agreed to.
 
-use crate::harness::{World, check_has, check_results};
-use crate::serve_stdio::Served;
+use crate::session::harness::{World, check_has, check_results};
+use crate::session::serve_stdio::Served;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};

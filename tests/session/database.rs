@@ -1,7 +1,7 @@
 //! A project whose tests need PostgreSQL: what it is granted, which database it gets, and how a turn ends without.
 
-use crate::harness::World;
-use crate::serve_stdio::Served;
+use crate::session::harness::World;
+use crate::session::serve_stdio::Served;
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{Postgres, Ran, run_to_end};
 use anyhow::{Result, ensure};

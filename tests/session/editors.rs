@@ -1,6 +1,6 @@
 //! ACP and MCP, judged by their makers' SDKs and conformance suite; the scripts are in `editors/`.
 
-use crate::harness::{World, tool_results};
+use crate::session::harness::{World, tool_results};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{installed, run_to_end};
 use anyhow::{Context, Result, ensure};

@@ -1,6 +1,6 @@
 //! The hex package: its own suite, each Mix task and an IEx session in a project that depends on it by path.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{Ran, binary, copy_tree, run_to_end};
 use anyhow::{Context, Result, ensure};
@@ -54,7 +54,7 @@ fn the_package_passes_its_own_suite_on_every_elixir() -> Result<()> {
     for args in [
         &["format", "--check-formatted"][..],
         &["compile", "--warnings-as-errors"],
-        &["test"],
+        &["test", "--seed", "1"],
     ] {
         let mut command = std::process::Command::new("mix");
         command
@@ -65,7 +65,7 @@ fn the_package_passes_its_own_suite_on_every_elixir() -> Result<()> {
             .env("AIEX_NODE_BINARY", binary("aiex-node")?);
         let ran = run_to_end(&mut command)?;
         let said = ran.expect(0).with_context(|| args.join(" "))?;
-        if args == ["test"] {
+        if args[0] == "test" {
             ensure!(said.contains(" doctests"), "{said}");
             ensure!(!said.contains("excluded"), "{said}");
         }

@@ -1,7 +1,7 @@
 //! A turn through the executor's library, with a frontend that is no terminal; and what a killed program leaves.
 
-use crate::harness::World;
-use crate::tmux::Terminal;
+use crate::session::harness::World;
+use crate::session::tmux::Terminal;
 use aiex_client::{Client, Endpoints, Token};
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::{ExecutorLocation, Limits, ToolHost};
@@ -82,6 +82,7 @@ async fn turn(world: &World) -> Result<(String, Driver<Agreeing>)> {
         },
         executor_id: "worker".into(),
         workspace_id: workspace_id.clone(),
+        began_unix_ms: None,
         reconnect_deadline_ms: None,
         approver: Approver::new(state.clone(), false, true),
         limits: Limits::default(),
@@ -160,7 +161,7 @@ fn a_sentence_at_a_question_is_a_no_and_the_next_request() -> Result<()> {
     terminal.enter("aiex ask --model scripted notes", "+one")?;
     terminal.enter("all of that is wrong", "denied by the person: all of that")?;
     let session = world.last_session()?;
-    aiex_tests::wait_until("it is asked", crate::tmux::WITHIN, || {
+    aiex_tests::wait_until("it is asked", crate::session::tmux::WITHIN, || {
         Ok(world
             .events(&session)?
             .iter()

@@ -1,7 +1,7 @@
 //! An empty home and a key in the environment: `aiex`, one yes, an answer.
 
-use crate::harness::{check_has, shop};
-use crate::tmux::Terminal;
+use crate::session::harness::{check_has, shop};
+use crate::session::tmux::Terminal;
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, ScriptedModel, run_to_end};
 use anyhow::{Result, ensure};

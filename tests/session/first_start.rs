@@ -1,7 +1,7 @@
 //! Starts that fill a data directory: with a first token, or with a backup.
 
-use crate::bad_node::{check, node, on_read_only};
-use crate::harness::World;
+use crate::session::bad_node::{check, node, on_read_only};
+use crate::session::harness::World;
 use aiex_tests::{CommandLine, Node, read_lines, run_to_end, terminate, wait_for_exit};
 use anyhow::{Context, Result, ensure};
 use std::fs::{File, OpenOptions};

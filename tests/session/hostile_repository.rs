@@ -1,7 +1,7 @@
 //! A repository that brings rules, skills, commands, hooks, Git settings and links of its own gets nothing by them.
 
-use crate::harness::{World, check_has};
-use crate::tmux::Terminal;
+use crate::session::harness::{World, check_has};
+use crate::session::tmux::Terminal;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};
 use serde_json::json;

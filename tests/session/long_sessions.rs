@@ -1,7 +1,7 @@
 //! Long sessions and many of them through real programs: what a step and a list cost, as counts at two sizes, and
 //! that nothing is too large to be shown, found or undone.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Script, Step, When};
 use aiex_tests::{WorkCounts, metric_total, wait_until};
 use anyhow::{Context, Result, ensure};

@@ -1,6 +1,6 @@
 //! Explain, analyse, create, refactor and undo, on EEx and on a project of `mix new`; no model is configured.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use anyhow::{Context, Result, ensure};
 
 #[test]

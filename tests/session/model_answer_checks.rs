@@ -1,6 +1,6 @@
 //! What a model says and writes of a project is held against the project, like the offline engine's own work.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Rule, Script, Step, When};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

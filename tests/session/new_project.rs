@@ -1,6 +1,6 @@
 //! A project that does not exist yet: made here, and carried on with the verbs that need one.
 
-use crate::harness::check_has;
+use crate::session::harness::check_has;
 use aiex_tests::{CommandLine, Node, run_to_end};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;

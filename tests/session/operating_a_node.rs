@@ -1,6 +1,6 @@
 //! What an operator relies on: probes, metrics, an orderly stop, the configuration as it is in force, the log.
 
-use crate::harness::{World, mistyped};
+use crate::session::harness::{World, mistyped};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{http_get, node_command, run_to_end, wait_until};
 use anyhow::{Context, Result, ensure};

@@ -1,6 +1,6 @@
 //! Tests that record what code gives today hold on another machine, too.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_tests::{copy_tree, run_to_end};
 use anyhow::{Result, ensure};
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! `aiex review changes` on the working tree, a branch, a turn and a session.
 
-use crate::harness::{World, check_has};
+use crate::session::harness::{World, check_has};
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};
 use serde_json::json;

@@ -1,6 +1,6 @@
 //! `aiex serve stdio` as a client uses it: several requests at once, questions, a cancel, a client that dies.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{wait_for_exit, wait_until};
 use anyhow::{Context, Result, ensure};

@@ -1,6 +1,6 @@
 //! Sessions as documents: listed, shown as they were, forked, carried elsewhere, put away.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! Near copies of a function: in the findings, in an explanation and in a prompt.
 
-use crate::harness::{World, check_has};
+use crate::session::harness::{World, check_has};
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};
 

@@ -1,7 +1,7 @@
 //! A subtask has a context of its own, and everything else from its parent.
 
-use crate::harness::{World, check_has, check_results};
-use crate::serve_stdio::Served;
+use crate::session::harness::{World, check_has, check_results};
+use crate::session::serve_stdio::Served;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -113,23 +113,22 @@ fn it_goes_on_with_its_parent_after_the_death_of_the_program() -> Result<()> {
 }
 
 #[test]
-fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
-    let order = "<think>\nlib/shop/draft.ex\n```elixir\ndefmodule Draft do\nend\n```\n</think>\n\
+fn a_small_model_asks_for_renames_in_lines_of_its_answer() -> Result<()> {
+    let order = "<think>\nlib/shop/draft.ex\n```elixir\ndefmodule Draft do\nend\n```\nRENAME Shop.Order TO Draft\n</think>\n\
         ```elixir\ndefmodule Shop.Order do\n  def sum(lines), do: max(Enum.reduce(lines, 0, &Price.add/2), 0)\nend\n```\nUse it so:\n```elixir\nsum([])\n```";
+    let renames =
+        "RENAME Shop.Price.plus/2 TO add\n`RENAME Shop.Order.total/1 TO Shop.Order.sum/1`";
     let script = Script::default()
-        .with_conversation(
-            "Change Shop.Order.sum/1: let it return",
-            [Step::text(order)],
-        )
-        .with_conversation("", [Step::text("I cannot."), Step::text("No.")]);
+        .with_conversation("across the codebase", [Step::text(renames)])
+        .with_conversation("at least 0", [Step::text(order)])
+        .with_conversation("", [Step::text("Nobody.")]);
     let route = "[[llm.route]]\nmodel = \"small\"\ntargets = [\"scripted/demo-model\"]\n[[agent.route]]\nmodel = \"small\"\ntools = \"none\"\n";
     let world = World::scripted_shop_with(script, route)?;
     let ask = |text| world.run(&["ask", "--yes", "--model", "small", text]);
-    ask("Rename Shop.Price.plus/2 to add/2 everywhere.")?.expect(0)?;
-    ensure!(world.requests().is_empty());
-    ask("Rename Shop.Order.total/1 to sum, and let it return at least 0")?.expect(0)?;
+    ask("Rename plus to add and total to sum, across the codebase")?.expect(0)?;
+    ask("Make Shop.Order.sum/1 return at least 0")?.expect(0)?;
     check_has(
-        &world.requests()[0].to_string(),
+        &world.requests()[1].to_string(),
         &[
             "def sum(lines) do\\n  Enum.reduce(lines, 0, &Price.add/2)",
             "alias Shop.Price",
@@ -142,10 +141,7 @@ fn a_small_model_gets_only_what_is_left_after_a_rename() -> Result<()> {
     ensure!(world.read("lib/shop/draft.ex").is_err());
     ask("Who calls Shop.Price.add/2?")?.expect(0)?;
     check_has(
-        &world.requests()[1].to_string(),
+        &world.requests()[2].to_string(),
         &["# Shop.Price.add/2", "Shop.Order.sum/1"],
-    )?;
-    let half = ask("Rename Shop.Order.sum/1 to all, and make it faster")?;
-    half.expect(1)?;
-    check_has(&half.stderr, &["the rename is done, but not the rest"])
+    )
 }

@@ -1,6 +1,6 @@
 //! The team's rules reach the model from wherever other tools find them, and the person is told which did.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Context, Result, ensure};
 

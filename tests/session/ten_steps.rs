@@ -1,8 +1,8 @@
 //! A whole task in the chat on three nodes: ask, plan, edit two files, a failing test, repair, rewind, steer, approve,
 //! detach, attach from a second terminal, and `kill -9` of the leading node in between. `make screens` keeps its pictures.
 
-use crate::harness::{colleague, shop};
-use crate::tmux::{Terminal, WITHIN};
+use crate::session::harness::{colleague, shop};
+use crate::session::tmux::{Terminal, WITHIN};
 use aiex_scripted_provider::{Script, Step, When};
 use aiex_tests::{Cluster, CommandLine, ScriptedModel, wait_until};
 use anyhow::{Context, Result, ensure};
@@ -27,8 +27,8 @@ fn script() -> Script {
         "do: a + b\n\n  def discount(cents, percent), do: div(cents * percent, 100)\n",
     );
     let files = json!({"files": [discount, {"path": "test/shop/price_test.exs", "content": TEST}]});
-    let after_deletion = When {
-        last_tool_contains: Some("deleted test/shop_test.exs".into()),
+    let answered = |text: &str| When {
+        last_tool_contains: Some(text.into()),
         ..When::default()
     };
     Script::of_steps([
@@ -46,13 +46,17 @@ fn script() -> Script {
     )
     .with_rule(
         asked("drop the sample"),
+        Step::tool("read_file", json!({"path": "test/shop_test.exs"})),
+    )
+    .with_rule(
+        answered("defmodule ShopTest"),
         Step::tool(
             "edit_files",
             json!({"files": [{"path": "test/shop_test.exs", "delete": true}]}),
         ),
     )
     .with_rule(
-        after_deletion,
+        answered("deleted test/shop_test.exs"),
         Step::text("The suite is green, and the sample is gone."),
     )
 }

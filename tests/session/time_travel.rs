@@ -2,7 +2,7 @@
 
 mod whose_work;
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};
 use serde_json::json;

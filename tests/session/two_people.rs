@@ -1,7 +1,7 @@
 //! Two people in one session: what both see, and who may answer.
 
-use crate::harness::{World, colleague};
-use crate::tmux::{Terminal, WITHIN};
+use crate::session::harness::{World, colleague};
+use crate::session::tmux::{Terminal, WITHIN};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, edits, read_lines};
 use anyhow::{Context, Result, ensure};

@@ -1,6 +1,6 @@
 //! Modes, effort, images, cost, memory and the project's own checks, through `aiex ask`.
 
-use crate::harness::{World, check_has, check_results};
+use crate::session::harness::{World, check_has, check_results};
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Result, ensure};
 use serde_json::json;

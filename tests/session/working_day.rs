@@ -1,8 +1,8 @@
 //! A day in the chat: plan, steps, edits without questions, review, commit, and the screens between. `make screens` keeps
 //! its pictures.
 
-use crate::harness::{World, check_has};
-use crate::tmux::{Terminal, WITHIN};
+use crate::session::harness::{World, check_has};
+use crate::session::tmux::{Terminal, WITHIN};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::wait_until;
 use anyhow::{Result, ensure};
@@ -131,14 +131,23 @@ fn files_commands_and_sessions_are_picked_from_lists() -> Result<()> {
 #[test]
 fn mentioned_files_that_the_prompt_lacks_are_named() -> Result<()> {
     let world = World::scripted_shop(Script::of_steps([Step::text("They are empty.")]))?;
-    let mut request = "Compare".to_owned();
+    world.write("lib/.gitignore", "hidden.ex")?;
+    world.write("lib/hidden.ex", "")?;
+    let mut request = "Compare @lib/hidden.ex @lib/gone.ex".to_owned();
     for n in 1..=12 {
         world.write(&format!("lib/m{n}.ex"), format!("defmodule M{n} do\nend\n"))?;
         request += &format!(" @lib/m{n}.ex");
     }
     let ran = world.run(&["ask", "--model", "scripted", &request])?;
     ran.expect(0)?;
-    check_has(&ran.stderr, &["left out: lib/m11.ex, lib/m12.ex\n"])
+    check_has(
+        &ran.stderr,
+        &[
+            "left out: lib/m11.ex, lib/m12.ex\n",
+            "@lib/hidden.ex is not attached: it is ignored",
+            "@lib/gone.ex is not attached: there is no",
+        ],
+    )
 }
 
 #[test]

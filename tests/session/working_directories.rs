@@ -1,6 +1,6 @@
 //! Where people stand: moved and second working trees, the home directory, and text that is piped in.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_tests::{CommandLine, Ran, mix_project, run_to_end};
 use anyhow::{Context as _, Result, ensure};
 use std::fs::{self, File};

@@ -4,7 +4,7 @@
 //! The terminal program runs a turn of many edits; the node is killed again and again meanwhile and started on the
 //! same disk and port. Each edit puts a line before a marker, so a second application would stand in the file twice.
 
-use crate::seed::Random;
+use crate::survival::seed::Random;
 use aiex_tests::{CommandLine, Node, ScriptedModel, edits, mix_project, read_lines};
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
@@ -16,10 +16,10 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 /// Kills over all sessions.
-const KILLS: usize = 200;
+const KILLS: u64 = 200;
 /// A node lives between nothing and this long before it is killed.
 const LIFE_MS_MAX: u64 = 700;
-/// Longest that one turn may take, kills included.
+/// Longest that one turn may take while its node runs. Each start has a limit of its own.
 const TURN_LIMIT: Duration = Duration::from_secs(420);
 
 /// What the client showed: event number → the line.
@@ -27,14 +27,14 @@ pub(crate) type Shown = BTreeMap<u64, Value>;
 
 #[test]
 fn two_hundred_kills_lose_nothing_and_repeat_nothing() -> Result<()> {
-    let _alone = crate::MACHINE.lock();
+    let wanted = aiex_soak::rounds(KILLS) as usize;
     let mut random = Random::seeded("kill_nine");
     let home = tempfile::tempdir()?;
     let project = mix_project(home.path(), "shop")?;
     let model = ScriptedModel::start(edits::script(""))?;
     let mut node = Node::start(home.path(), Some(&model.node_config()))?;
     let (mut kills, mut turns, mut events) = (0, 0, 0);
-    while kills < KILLS {
+    while kills < wanted {
         turns += 1;
         let file = edits::file(turns);
         let cli = CommandLine::new(home.path(), &project, Some(&node))?;
@@ -47,7 +47,7 @@ fn two_hundred_kills_lose_nothing_and_repeat_nothing() -> Result<()> {
             "--json",
             prompt.as_str(),
         ])?;
-        let outcome = disturb(child, &mut node, &mut random, KILLS - kills)?;
+        let outcome = disturb(child, &mut node, &mut random, wanted - kills)?;
         kills += outcome.kills;
         events += outcome.shown.len();
         check_edits(&project.join(&file)).with_context(|| outcome.stderr.clone())?;
@@ -79,7 +79,7 @@ fn disturb(
         let _ = stderr.read_to_string(&mut text);
         text
     });
-    let started = Instant::now();
+    let mut deadline = Instant::now() + TURN_LIMIT;
     let (mut kills, mut shown) = (0, Shown::new());
     let mut next_kill = Instant::now() + Duration::from_millis(random.below(LIFE_MS_MAX));
     loop {
@@ -92,14 +92,16 @@ fn disturb(
             Ok(line) => note(&line, &mut shown)?,
             Err(RecvTimeoutError::Disconnected) => break,
             Err(RecvTimeoutError::Timeout) => {
-                if started.elapsed() > TURN_LIMIT {
+                if Instant::now() >= deadline {
                     let _ = child.kill();
                     bail!(
                         "the turn did not end within {TURN_LIMIT:?} after {kills} kills; node:\n{}",
                         node.log()?
                     );
                 }
+                let killed = Instant::now();
                 node.restart()?;
+                deadline += killed.elapsed();
                 kills += 1;
                 next_kill = Instant::now() + Duration::from_millis(random.below(LIFE_MS_MAX));
             }

@@ -1,10 +1,10 @@
 //! The owner of a session dies in mid-turn, again and again: another node goes on where it stood.
 //!
-//! Like [`crate::kill_nine`], on three nodes. The client says which node it is attached to; that one is killed, and
+//! Like [`crate::survival::kill_nine`], on three nodes. The client says which node it is attached to; that one is killed, and
 //! started again while the others carry on.
 
-use crate::kill_nine::{Shown, check_edits, check_log, note};
-use crate::seed::Random;
+use crate::survival::kill_nine::{Shown, check_edits, check_log, note};
+use crate::survival::seed::Random;
 use aiex_tests::{Cluster, CommandLine, ScriptedModel, edits, mix_project, read_lines, wait_until};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -13,7 +13,7 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 /// Owners killed over all turns.
-const KILLS: usize = 12;
+const KILLS: u64 = 12;
 /// An owner lives between nothing and this long after the client reached it.
 const LIFE_MS_MAX: u64 = 700;
 const NODES: usize = 3;
@@ -24,7 +24,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 #[test]
 fn a_turn_moves_from_node_to_node_and_repeats_nothing() -> Result<()> {
-    let _alone = crate::MACHINE.lock();
+    let wanted = aiex_soak::rounds(KILLS) as usize;
     let mut random = Random::seeded("owner_dies");
     let home = tempfile::tempdir()?;
     let project = mix_project(home.path(), "shop")?;
@@ -35,7 +35,7 @@ fn a_turn_moves_from_node_to_node_and_repeats_nothing() -> Result<()> {
         .with_token(Some(cluster.token()));
     let (mut kills, mut turns) = (0, 0);
     let mut longest = Duration::ZERO;
-    while kills < KILLS {
+    while kills < wanted {
         wait_until("every shard has three copies", SETTLED_WITHIN, || {
             is_healthy(&cli)
         })?;
@@ -45,7 +45,7 @@ fn a_turn_moves_from_node_to_node_and_repeats_nothing() -> Result<()> {
             &cli,
             &mut cluster,
             &mut random,
-            (Path::new(&file), KILLS - kills),
+            (Path::new(&file), wanted - kills),
         )?;
         check_edits(&project.join(&file))?;
         check_log(&cli, &killed.shown)?;

@@ -4,16 +4,9 @@
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// From `AIEX_SEED`, or fresh from the clock; prints which.
+    /// Prints the seed.
     pub(crate) fn seeded(test: &str) -> Self {
-        let given = std::env::var("AIEX_SEED")
-            .ok()
-            .and_then(|text| text.parse().ok());
-        let fresh = || {
-            let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-            now.map_or(1, |since| since.subsec_nanos().into())
-        };
-        let seed = given.unwrap_or_else(fresh);
+        let seed = aiex_soak::seed(1);
         println!("{test}: AIEX_SEED={seed}");
         Self(seed)
     }

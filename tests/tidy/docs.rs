@@ -1,6 +1,6 @@
 //! Documents: links lead somewhere, the index of decisions matches the folder.
 
-use crate::repository::{read, root, tracked_files};
+use crate::tidy::repository::{read, root, tracked_files};
 use anyhow::{Context, Result};
 use std::path::Path;
 

@@ -1,6 +1,6 @@
 //! Size, shape and names of source files.
 
-use crate::repository::{read, root, tracked_files};
+use crate::tidy::repository::{read, root, tracked_files};
 use anyhow::Result;
 use std::collections::BTreeMap;
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! A crate imports only from a strictly lower floor, and each outside package has one door.
 
-use crate::repository::packages;
+use crate::tidy::repository::packages;
 use anyhow::Result;
 
 /// Where a crate stands.
@@ -30,10 +30,11 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-analysis", Side::Node, 5, true),
     ("aiex-dialect", Side::Node, 0, true),
     ("aiex-tool-calls", Side::Node, 1, true),
-    ("aiex-tools", Side::Node, 3, false),
-    ("aiex-checkpoints", Side::Node, 1, false),
+    ("aiex-tools", Side::People, 3, false),
+    ("aiex-checkpoints", Side::People, 1, false),
     ("aiex-project-files", Side::Node, 0, false),
-    ("aiex-forge", Side::Node, 0, false),
+    ("aiex-destination", Side::Node, 0, false),
+    ("aiex-forge", Side::Node, 1, false),
     ("aiex-mcp", Side::Node, 6, false),
     ("aiex-audit", Side::Node, 0, true),
     ("aiex-redaction", Side::Node, 0, true),
@@ -71,6 +72,7 @@ const HOUSE: &[(&str, Side, u8, bool)] = &[
     ("aiex-tests", Side::Outside, 9, false),
     ("aiex-scripted-dialects", Side::Outside, 0, true),
     ("aiex-scripted-provider", Side::Outside, 0, false),
+    ("aiex-soak", Side::Outside, 0, false),
     ("aiex-retrieval", Side::Outside, 2, false),
     ("aiex-behaviour", Side::Outside, 1, false),
     ("aiex-bench", Side::Outside, 9, false),
@@ -94,6 +96,8 @@ const PEOPLE_MAY_SEE: &[&str] = &[
     "aiex-forge",
     "aiex-mcp",
     "aiex-analysis",
+    "aiex-graph",
+    "aiex-destination",
     "aiex-secret",
     "aiex-audit",
     "aiex-policy",
@@ -242,6 +246,28 @@ fn arrows_point_down() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn the_server_imports_nothing_from_cli() -> Result<()> {
+    let packages = packages()?;
+    let below = |top: &'static str| {
+        packages
+            .iter()
+            .filter(move |it| it.manifest.starts_with(top))
+    };
+    let of_cli: Vec<_> = below("cli").map(|it| it.name.as_str()).collect();
+    assert!(of_cli.contains(&"aiex-tools"), "{of_cli:?}");
+    for package in below("node").chain(below("coordinator")) {
+        for name in package.dependencies.iter().chain(&package.dev_dependencies) {
+            assert!(
+                !of_cli.contains(&name.as_str()),
+                "{} -> {name}",
+                package.name
+            );
+        }
+    }
+    Ok(())
+}
+
 fn forbidden(
     side: Side,
     floor: u8,
@@ -276,6 +302,22 @@ fn each_outside_package_has_one_door() -> Result<()> {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    Ok(())
+}
+
+#[test]
+fn a_crate_has_one_integration_executable() -> Result<()> {
+    // The first replaces the C library's clock; the second needs its own `main`.
+    const APART: [&str; 2] = ["simulation", "relaunched"];
+    for package in packages()? {
+        let mut tests = package.integration_tests;
+        tests.retain(|it| !APART.contains(&it.as_str()));
+        assert!(
+            tests.len() <= 1,
+            "{}: make these modules of one executable: {tests:?}",
+            package.name
+        );
+    }
     Ok(())
 }
 

@@ -90,11 +90,15 @@ impl Client {
         M: Clone,
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
-        let ids = self.call_ids();
+        let (ids, began) = (self.call_ids(), tokio::time::Instant::now());
         let mut backoff = Backoff::new(RETRY_BASE_MS, RETRY_DELAY_MS_MAX);
         loop {
             match self.attempt(&ids, timeout_ms, message.clone(), &call).await {
-                Err(error) if error.retryable && backoff.attempts() + 1 < ATTEMPTS_MAX => {
+                Err(error)
+                    if error.retryable
+                        && (backoff.attempts() + 1 < ATTEMPTS_MAX
+                            || began.elapsed() < self.patience) =>
+                {
                     tokio::time::sleep(backoff.draw()).await;
                 }
                 other => return other,

@@ -47,6 +47,7 @@ use aiex_proto::v1::{
 };
 use bytes::Bytes;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio_stream::StreamExt as _;
 use tonic::transport::Channel;
@@ -87,6 +88,8 @@ impl Default for Config {
 #[derive(Debug, Clone)]
 pub struct Client {
     inner: Arc<ClientState>,
+    /// See [`Client::retrying_for`].
+    pub(crate) patience: Duration,
 }
 
 #[derive(Debug)]
@@ -133,6 +136,7 @@ impl Client {
             generation: 0,
         });
         let client = Self {
+            patience: Duration::ZERO,
             inner: Arc::new(ClientState {
                 token,
                 config,
@@ -142,6 +146,15 @@ impl Client {
         };
         client.channel().await?;
         Ok(client)
+    }
+
+    /// The same connection, on which a repeatable call is tried for this long, so that it outlasts a node's restart.
+    #[must_use]
+    pub fn retrying_for(&self, patience: Duration) -> Self {
+        Self {
+            patience,
+            ..self.clone()
+        }
     }
 
     /// Replaces the addresses, for a cluster that moved; the present link is given up.

@@ -259,6 +259,14 @@ pub(crate) fn micro_dollars(text: &str) -> Result<u64, String> {
     micro.ok_or_else(wrong)
 }
 
+/// List model calls that a budget or the policy refused, by UTC day
+#[derive(Debug, Args)]
+pub(crate) struct ListRefusals {
+    /// Days to include, counting today
+    #[arg(long, value_name = "NUMBER", default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=400))]
+    pub(crate) days: u32,
+}
+
 #[cfg(test)]
 mod tests {
     use super::micro_dollars;

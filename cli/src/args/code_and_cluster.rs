@@ -118,7 +118,7 @@ pub(crate) enum ListWhat {
     Servers,
     /// List the available models
     Models,
-    Refusals(crate::commands::list_refusals::ListRefusals),
+    Refusals(super::ListRefusals),
     /// List the nodes of the cluster
     Nodes,
     /// List the shards and their leaders
@@ -153,8 +153,8 @@ pub(crate) enum ShowWhat {
         #[arg(long)]
         steps: bool,
     },
-    Conflicts(crate::commands::show_conflicts::ShowConflicts),
-    Metrics(crate::commands::show_metrics::ShowMetrics),
+    Conflicts(super::ShowConflicts),
+    Metrics(super::ShowMetrics),
     /// Show the changes recorded in a checkpoint
     Checkpoint {
         /// Number or tag
@@ -223,7 +223,7 @@ pub(crate) enum RevokeWhat {
         id: String,
     },
     /// Revoke this project's grant of a local port, an environment variable, a command prefix or a check command
-    Grant(crate::commands::grants::GrantWords),
+    Grant(super::GrantWords),
     /// Revoke a token immediately
     Token {
         /// Id of the token, as shown by 'aiex list tokens'

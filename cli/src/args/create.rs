@@ -16,11 +16,11 @@ pub(crate) enum CreateWhat {
     Tests(CreateTests),
     Index(CreateIndex),
     Note(CreateNote),
-    Config(crate::commands::create_config::CreateConfig),
-    Memory(crate::commands::create_memory::CreateMemory),
+    Config(CreateConfig),
+    Memory(CreateMemory),
     Checkpoint(CreateCheckpoint),
     Rule(CreateRule),
-    Grant(crate::commands::grants::CreateGrant),
+    Grant(super::CreateGrant),
     Server(CreateServer),
     Token(CreateToken),
     Budget(CreateBudget),
@@ -283,6 +283,34 @@ pub(super) fn lifetime_ms(text: &str) -> Result<u64, String> {
         .filter(|&number| number > 0)
         .and_then(|number| number.checked_mul(factor_ms))
         .ok_or_else(|| "write a number and a unit: 90m, 12h, 30d".to_owned())
+}
+
+/// Set up language models for the private node
+///
+/// Looks for ANTHROPIC_API_KEY, OPENAI_API_KEY, GEMINI_API_KEY, GOOGLE_API_KEY and a running Ollama, and adds what it finds
+/// to ~/.config/aiex/node.toml. The file names the variables; keys are not copied into it.
+#[derive(Debug, Args)]
+pub(crate) struct CreateConfig {
+    /// Write the file without asking
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+}
+
+/// Save a fact for all later sessions, in the project's AGENTS.md
+///
+/// It is added as a line under "Notes". If the project has only a CLAUDE.md, it goes there.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex create memory \"prices are integers, in cents\"
+  aiex create memory --personal \"answer in German\"")]
+pub(crate) struct CreateMemory {
+    /// The fact for the model to remember
+    #[arg(required = true, num_args = 1.., value_name = "TEXT")]
+    pub(crate) text: Vec<String>,
+    /// Save it for all your projects, in the AGENTS.md beside your config.toml
+    #[arg(long)]
+    pub(crate) personal: bool,
 }
 
 #[cfg(test)]

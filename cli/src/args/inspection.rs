@@ -46,3 +46,23 @@ pub(crate) enum ReportWhat {
         since: Option<u64>,
     },
 }
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum OpenWhat {
+    /// Open the web console in your browser, signed in as you
+    ///
+    /// The link works once, for 60 seconds. The browser stays signed in for 12 hours, or until your token is revoked.
+    Console {
+        /// Only print the link
+        #[arg(long)]
+        print: bool,
+    },
+}
+
+/// Show recent latency, load, provider health and cluster changes; needs no Prometheus
+#[derive(Debug, Args)]
+pub(crate) struct ShowMetrics {
+    /// How far to look back, at most 14 days
+    #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=336))]
+    pub(crate) hours: u32,
+}

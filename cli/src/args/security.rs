@@ -96,7 +96,7 @@ pub(crate) enum EraseWhat {
         #[arg(long, short)]
         yes: bool,
     },
-    Sessions(crate::commands::erase_sessions::EraseSessions),
+    Sessions(EraseSessions),
 }
 
 /// Set the policy that restricts roles by file, tool, command, model, host, project and time
@@ -121,4 +121,20 @@ pub(crate) struct SetPolicy {
     /// How far back the dry run looks
     #[arg(long, value_name = "TIME", default_value = "7d", value_parser = lifetime_ms, requires = "dry_run")]
     pub(crate) since: u64,
+}
+
+/// Erase all sessions that one person owns; needs the role admin
+///
+/// Their messages in other people's sessions and forks, exports and earlier backups are not erased.
+#[derive(Debug, Args)]
+pub(crate) struct EraseSessions {
+    /// The owner, as shown by 'aiex list tokens'
+    #[arg(long, value_name = "NAME")]
+    pub(crate) user: String,
+    /// The reason; recorded in the audit log
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) reason: String,
+    /// Erase without asking
+    #[arg(long, short)]
+    pub(crate) yes: bool,
 }

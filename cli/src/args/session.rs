@@ -39,7 +39,7 @@ pub(crate) enum ForkWhat {
 pub(crate) struct ForkSession {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// Last event to include; defaults to all
+    /// Last event to include; 0, the default, means all
     #[arg(
         long,
         value_name = "SEQ",

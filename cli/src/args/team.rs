@@ -115,3 +115,27 @@ fn subject(text: &str) -> Result<String, String> {
         _ => Ok(format!("user:{text}")),
     }
 }
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum WatchWhat {
+    /// Print a session's events as they happen, until interrupted
+    ///
+    /// Unlike 'aiex attach session', this never resumes a waiting turn, so it never calls a model.
+    Session {
+        #[command(flatten)]
+        session: SessionId,
+        /// Earlier events to print first
+        #[arg(long, value_name = "NUMBER", default_value_t = 20)]
+        tail: u64,
+    },
+}
+
+/// Show where your uncommitted changes conflict with those of your team's other sessions
+///
+/// Compares this working tree; with --session, the one that the session last worked in.
+#[derive(Debug, Args)]
+pub(crate) struct ShowConflicts {
+    /// Also list functions that one working tree changes and another calls
+    #[arg(long)]
+    pub(crate) callers: bool,
+}

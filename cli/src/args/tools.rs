@@ -1,7 +1,7 @@
 //! The verbs about what runs in this project: commands, rules that allow them, MCP servers.
 
 use super::create::lifetime_ms;
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RunWhat {
@@ -45,4 +45,39 @@ pub(crate) struct CreateServer {
     /// The command that starts a stdio server
     #[arg(last = true)]
     pub(crate) argv: Vec<String>,
+}
+
+/// Let this project's code reach a service or read a variable when it is checked
+///
+/// A grant applies to this checkout, for verification, tests and commands. The cluster's policy can forbid it.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex create grant service localhost:5432              PostgreSQL
+  aiex create grant variable DATABASE_URL
+  aiex create grant prefix docker compose exec -T web   Elixir lives in a container
+  aiex create grant check mix credo --strict            runs when a change is verified")]
+pub(crate) struct CreateGrant {
+    #[command(flatten)]
+    pub(crate) grant: GrantWords,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct GrantWords {
+    pub(crate) kind: GrantKind,
+    /// localhost:PORT, the variable's name, or the prefix or check command
+    #[arg(value_name = "WHAT", trailing_var_arg = true)]
+    pub(crate) words: Vec<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum GrantKind {
+    /// A TCP port on localhost
+    Service,
+    /// An environment variable of your shell
+    Variable,
+    /// A command prefix that runs programs where Elixir is installed; it replaces the sandbox
+    Prefix,
+    /// A command that must also pass when a change is verified
+    Check,
 }

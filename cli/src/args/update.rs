@@ -1,6 +1,6 @@
 //! `aiex update …` and `aiex review …`
 
-use super::ChangeOptions;
+use super::{ChangeOptions, TurnOptions};
 use clap::{Args, Subcommand, ValueHint};
 
 #[derive(Debug, Subcommand)]
@@ -31,7 +31,7 @@ pub(crate) struct UpdateTests {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReviewWhat {
-    Changes(crate::commands::review_changes::ReviewChanges),
+    Changes(ReviewChanges),
     Tests(ReviewTests),
 }
 
@@ -51,4 +51,42 @@ pub(crate) struct ReviewTests {
     /// Time limit for mutation testing
     #[arg(long, value_name = "NUMBER", default_value_t = 60, value_parser = clap::value_parser!(u16).range(1..=480))]
     pub(crate) seconds: u16,
+}
+
+/// Review the working tree, a branch, a turn or a session
+///
+/// Shows each file's diff, the callers of what changed, new findings, the verdict of the affected tests, and the changed
+/// lines that they do not run. Tests run in a copy of the project. A model adds remarks, if the cluster has one. Exit 6 when
+/// the verdict fails or a new finding is an error, 8 when the tests could not run.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex review changes                          uncommitted changes
+  aiex review changes --since main             this branch, with uncommitted changes
+  aiex review changes --turn                   the last turn that changed files
+  aiex review changes --since origin/main --no-model --json")]
+pub(crate) struct ReviewChanges {
+    /// All changes since HEAD diverged from this branch or commit
+    #[arg(long, value_name = "REVISION", group = "scope")]
+    pub(crate) since: Option<String>,
+    /// One turn of the session; without a number the last that changed files
+    #[arg(long = "turn", id = "turn_number", value_name = "NUMBER", num_args = 0..=1, default_missing_value = "0", group = "scope")]
+    pub(crate) turn: Option<u32>,
+    /// All turns of the session
+    #[arg(long, group = "scope")]
+    pub(crate) whole_session: bool,
+    /// Do not compile or run the project's code
+    #[arg(long)]
+    pub(crate) no_tests: bool,
+    /// Skip the review by a model
+    #[arg(long, conflicts_with = "model")]
+    pub(crate) no_model: bool,
+    #[command(flatten)]
+    pub(crate) asked: TurnOptions,
+}
+
+impl ReviewChanges {
+    pub(crate) const fn is_of_session(&self) -> bool {
+        self.whole_session || self.turn.is_some()
+    }
 }

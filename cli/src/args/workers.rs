@@ -30,6 +30,9 @@ pub(crate) struct WorkerOptions {
     /// Also open a pull request
     #[arg(long)]
     pub(crate) pull_request: bool,
+    /// Publish your untracked files, too; by default the worker gets them, but the branch does not
+    #[arg(long)]
+    pub(crate) include_untracked: bool,
 }
 
 #[derive(Debug, Subcommand)]

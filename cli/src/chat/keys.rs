@@ -3,7 +3,8 @@
 use super::dialogs::{DialogKey, RewindDialog};
 use super::modes::PLAN_QUESTION;
 use super::{Chat, ChatAction, Purpose};
-use crate::approval::{ApprovalChoice, LIMIT_QUESTION};
+use crate::approval::LIMIT_QUESTION;
+use crate::person::ApprovalChoice;
 use crate::turn::GO_ON;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 

@@ -1,6 +1,6 @@
 //! What `@` completes: the project's files, modules and functions, found from a few letters or from mistyped ones.
 
-use crate::commands::graph_of;
+use crate::code_graph::graph_of;
 use crate::error::Error;
 use crate::invocation::Workplace;
 use std::collections::BTreeMap;

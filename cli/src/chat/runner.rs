@@ -7,10 +7,11 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::images;
 use crate::interrupt::Interrupt;
-use crate::invocation::{Invocation, Workplace, to_end};
+use crate::invocation::{Invocation, Workplace};
 use crate::local_node::LocalNode;
 use crate::output::served_reply::{WriteLine, error_line};
 use crate::project::Project;
+use crate::runtime::to_end;
 use crate::served_commands::{Manner, Requests};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -57,7 +58,7 @@ impl<'a> Runner<'a> {
             ..invocation.global.clone()
         };
         let (says, hears) = sync_channel(LINES_WAITING_MAX);
-        let mut requests = Requests::new(invocation.environment.clone(), global);
+        let mut requests = Requests::new(invocation, global);
         requests.background = invocation.background.clone();
         Ok(Self {
             invocation,

@@ -2,7 +2,7 @@
 
 use super::modes::ChatMode;
 use crate::args::{self, Cli, Command, CreateWhat, ExportWhat, ImportWhat};
-use crate::custom_commands::CustomCommands;
+use crate::custom_commands::{CustomCommands, words};
 use crate::error::Error;
 use aiex_contract::EFFORTS;
 use clap::error::ErrorKind;
@@ -267,26 +267,6 @@ pub(crate) fn runs_a_turn(command: &Command) -> bool {
         Command::Create(what) => matches!(what, CreateWhat::Module(_) | CreateWhat::Tests(_)),
         _ => false,
     }
-}
-
-/// Words between blanks; quotes hold blanks together.
-pub(crate) fn words(line: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut quote = None;
-    for letter in line.chars() {
-        match (letter, quote) {
-            (letter, Some(open)) if letter == open => quote = None,
-            ('"' | '\'', None) => {
-                quote = Some(letter);
-                word.get_or_insert_default();
-            }
-            (letter, None) if letter.is_whitespace() => words.extend(word.take()),
-            (letter, _) => word.get_or_insert_default().push(letter),
-        }
-    }
-    words.extend(word);
-    words
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! The last line: what goes on at the left, and at the right the facts that the person chose.
 
-use super::settings::StatusItem;
 use super::styled::{cut, faint, plain};
 use super::{Chat, Purpose};
+use crate::chat_settings::StatusItem;
 use crate::present::amounts::short;
 use ratatui::text::Line;
 use serde::Deserialize;

@@ -7,6 +7,7 @@ mod sources;
 mod text;
 
 use crate::args::AnalyzeCode;
+use crate::code_graph::{in_parallel, processors};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -20,11 +21,8 @@ use aiex_analysis::{
 use page_file::PageFile;
 use serde::Serialize;
 pub(super) use sources::Sources;
-use std::collections::BTreeMap;
-use std::num::NonZero;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// Files that do not parse and are named; the rest is counted.
@@ -269,57 +267,10 @@ fn tell_broken(invocation: &Invocation, report: &CodeReport, sources: &Sources) 
     }
 }
 
-fn processors() -> usize {
-    std::thread::available_parallelism().map_or(1, NonZero::get)
-}
-
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     let started = Instant::now();
     let result = work();
     (result, started.elapsed())
-}
-
-/// Builds the graph of some files by path.
-pub(crate) fn graph_of(texts: &BTreeMap<String, String>) -> CodeGraph {
-    let texts: Vec<(&String, &String)> = texts.iter().collect();
-    let files = in_parallel(&texts, processors(), |(path, text)| {
-        Arc::new(analyze_file(path, text))
-    });
-    CodeGraph::build(&files)
-}
-
-/// Runs `work` over all items; the results keep the order of the items.
-fn in_parallel<I: Sync, O: Send>(
-    items: &[I],
-    threads: usize,
-    work: impl Fn(&I) -> O + Sync,
-) -> Vec<O> {
-    let next = AtomicUsize::new(0);
-    let share = || {
-        let mut done = Vec::new();
-        while let Some((place, item)) = {
-            let place = next.fetch_add(1, Ordering::Relaxed);
-            items.get(place).map(|item| (place, item))
-        } {
-            done.push((place, work(item)));
-        }
-        done
-    };
-    let mut all: Vec<(usize, O)> = std::thread::scope(|scope| {
-        let others: Vec<_> = (1..threads.clamp(1, items.len().max(1)))
-            .map(|_| scope.spawn(share))
-            .collect();
-        let mut all = share();
-        for other in others {
-            match other.join() {
-                Ok(done) => all.extend(done),
-                Err(panic) => std::panic::resume_unwind(panic),
-            }
-        }
-        all
-    });
-    all.sort_by_key(|(place, _)| *place);
-    all.into_iter().map(|(_, result)| result).collect()
 }
 
 #[cfg(test)]

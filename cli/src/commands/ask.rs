@@ -4,10 +4,10 @@ use crate::args::{Ask, ChangeOptions};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::images;
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Where};
 use crate::output::printable;
 use crate::standard_input;
-use crate::turn::{self, Order, Where};
+use crate::turn::{self, Order};
 use aiex_contract::{AskOptions, Task, mentioned};
 use aiex_executor::source_hashes::is_source;
 use std::path::PathBuf;
@@ -75,6 +75,25 @@ fn tell_of_mentions(invocation: &Invocation, text: &str, images: &[PathBuf]) {
     let Ok(workplace) = invocation.workplace() else {
         return;
     };
+    let (root, sources) = (
+        &workplace.project.root,
+        workplace.source_paths().unwrap_or_default(),
+    );
+    // `@moduledoc` and `@user.name` are code
+    for name in names.iter().filter(|it| is_source(it) || it.contains('/')) {
+        let is_sent = sources
+            .iter()
+            .any(|it| std::path::Path::new(it).ends_with(name));
+        let why = match root.join(name).exists() {
+            _ if is_sent => continue,
+            true if is_source(name) => "it is ignored, excluded or too large",
+            true => continue,
+            false => "there is no such file",
+        };
+        invocation
+            .output
+            .warn(&printable(&format!("@{name} is not attached: {why}")));
+    }
     names.retain(|name| !is_source(name) && workplace.project.root.join(name).is_file());
     if !names.is_empty() {
         invocation.output.note(&printable(&format!(

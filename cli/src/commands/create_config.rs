@@ -3,36 +3,23 @@
 
 mod found_models;
 
-use crate::approval::{Person, confirm};
-use crate::args::Command;
+use crate::approval::{CONFIG_QUESTION, confirm};
+use crate::args::{Command, CreateConfig};
 use crate::environment::node_variables;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::local_node::LocalNode;
 use crate::output::printable;
+use crate::person::Person;
 use aiex_executor::project_state::{create_private_dir, replace_file};
 use aiex_proto::code::ErrorCode;
-use clap::Args;
 use found_models::FoundModel;
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-/// The name of the question.
-pub(crate) const QUESTION: &str = "config";
 /// In the state directory, after a no.
 const DECLINED: &str = "models-declined";
-
-/// Set up language models for the private node
-///
-/// Looks for ANTHROPIC_API_KEY, OPENAI_API_KEY, GEMINI_API_KEY, GOOGLE_API_KEY and a running Ollama, and adds what it finds
-/// to ~/.config/aiex/node.toml. The file names the variables; keys are not copied into it.
-#[derive(Debug, Args)]
-pub(crate) struct CreateConfig {
-    /// Write the file without asking
-    #[arg(long, short)]
-    yes: bool,
-}
 
 pub(super) fn run(invocation: &Invocation, args: &CreateConfig) -> Result<Exit, Error> {
     let file = file(invocation);
@@ -52,7 +39,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateConfig) -> Result<Exit, 
             "set ANTHROPIC_API_KEY, OPENAI_API_KEY or GEMINI_API_KEY, or start Ollama, then run this again",
         ));
     }
-    if !args.yes && !confirm(invocation, QUESTION, &preview(&found, &file))? {
+    if !args.yes && !confirm(invocation, CONFIG_QUESTION, &preview(&found, &file))? {
         return Err(Error::refused(
             ErrorCode::ApprovalDenied,
             "nothing was written",
@@ -87,7 +74,7 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
     let Some(found) = found.filter(|it| !it.is_empty()) else {
         return Ok(());
     };
-    if confirm(invocation, QUESTION, &preview(&found, &file))? {
+    if confirm(invocation, CONFIG_QUESTION, &preview(&found, &file))? {
         invocation.output.note(&write(invocation, &found, &file)?);
     } else {
         create_private_dir(&environment.state_dir)?;

@@ -1,34 +1,17 @@
 //! `aiex create memory TEXT`
 
+use crate::args::CreateMemory;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::printable;
 use aiex_contract::RULE_FILE_NAMES;
 use aiex_executor::repository_top;
-use clap::Args;
 use serde_json::json;
 use std::fs;
 use std::path::PathBuf;
 
 const HEADING: &str = "## Notes";
-
-/// Save a fact for all later sessions, in the project's AGENTS.md
-///
-/// It is added as a line under "Notes". If the project has only a CLAUDE.md, it goes there.
-#[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex create memory \"prices are integers, in cents\"
-  aiex create memory --personal \"answer in German\"")]
-pub(crate) struct CreateMemory {
-    /// The fact for the model to remember
-    #[arg(required = true, num_args = 1.., value_name = "TEXT")]
-    text: Vec<String>,
-    /// Save it for all your projects, in the AGENTS.md beside your config.toml
-    #[arg(long)]
-    personal: bool,
-}
 
 pub(super) fn run(invocation: &Invocation, args: &CreateMemory) -> Result<Exit, Error> {
     let fact = Vec::from_iter(args.text.iter().flat_map(|it| it.split_whitespace())).join(" ");

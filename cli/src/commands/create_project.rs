@@ -6,12 +6,13 @@ mod phoenix;
 mod report;
 mod target_directory;
 
-use crate::approval::{Person, Questioner};
+use crate::approval::Questioner;
 use crate::args::CreateProject;
 use crate::config::ProjectSettings;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Workplace};
+use crate::person::Person;
 use aiex_analysis::project_gen::{self, GeneratedProject, ProjectRequest, ProjectShape};
 use aiex_contract::Obstacle;
 use aiex_executor::tool_host::Limits;

@@ -1,19 +1,21 @@
 //! `aiex doctor`: tries everything a turn needs and says what is wrong, without changing the project.
 
+use super::feature_level::NEWEST;
 use crate::config::Settings;
 use crate::environment::{self, Environment};
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::{Invocation, Route, Workplace};
+use crate::invocation::{Invocation, Workplace};
 use crate::local_node::{LocalNode, Record};
 use crate::output::printable;
+use crate::route::Route;
 use crate::theme::Theme;
 use aiex_executor::tool_host::{Capabilities, ToolHost};
 use aiex_proto::v1::{
     ClusterStatus, ListModelsReply, ListModelsRequest, ShowClusterRequest, WhoAmIRequest,
 };
 use aiex_tools::CheckupLine;
-use aiex_tools::sandbox::{Tier, remedy};
+use aiex_tools::sandbox::Tier;
 use serde::Serialize;
 use std::path::PathBuf;
 
@@ -230,8 +232,8 @@ fn sandbox_check(capabilities: &Capabilities) -> Check {
             "sandbox",
             "container: your command prefix replaces the sandbox",
         ),
-        "none" => check("sandbox", State::Fail, message, remedy(note)),
-        _ => check("sandbox", State::Warn, message, remedy(note)),
+        "none" => check("sandbox", State::Fail, message, capabilities.sandbox_remedy),
+        _ => check("sandbox", State::Warn, message, capabilities.sandbox_remedy),
     }
 }
 
@@ -379,6 +381,19 @@ fn cluster_check(endpoints: &str, cluster: &ClusterStatus) -> Check {
     } = cluster;
     let answer = format!("{endpoints} answers: node {answered_by}, cluster {health}");
     let state = match health.as_str() {
+        "healthy" if (1..NEWEST).contains(&cluster.feature_level) => {
+            let hint =
+                format!("once you will not roll back: aiex set cluster --feature-level {NEWEST}");
+            return check(
+                "endpoint",
+                State::Warn,
+                format!(
+                    "{answer}, but at feature level {}, so newer features are off",
+                    cluster.feature_level
+                ),
+                hint,
+            );
+        }
         "healthy" => return ok("endpoint", answer),
         "degraded" => State::Warn,
         _ => State::Fail,

@@ -2,6 +2,7 @@
 
 use super::unknown_names;
 use crate::approval::confirm;
+use crate::args::EraseSessions;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -9,22 +10,6 @@ use crate::output::printable;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{EraseSessionRequest, ListOwnedSessionsRequest};
 use serde_json::json;
-
-/// Erase all sessions that one person owns; needs the role admin
-///
-/// Their messages in other people's sessions and forks, exports and earlier backups are not erased.
-#[derive(Debug, clap::Args)]
-pub(crate) struct EraseSessions {
-    /// The owner, as shown by 'aiex list tokens'
-    #[arg(long, value_name = "NAME")]
-    user: String,
-    /// The reason; recorded in the audit log
-    #[arg(long, value_name = "TEXT")]
-    reason: String,
-    /// Erase without asking
-    #[arg(long, short)]
-    yes: bool,
-}
 
 pub(super) fn run(invocation: &Invocation, args: &EraseSessions) -> Result<Exit, Error> {
     let user = printable(&args.user);

@@ -1,7 +1,8 @@
 //! `aiex explain code TARGET`
 
-use super::analyze_code::{Sources, graph_of};
+use super::analyze_code::Sources;
 use crate::args::ExplainCode;
+use crate::code_graph::graph_of;
 use crate::code_target;
 use crate::error::Error;
 use crate::exit_code::Exit;

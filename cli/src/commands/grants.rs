@@ -1,5 +1,6 @@
 //! `aiex create grant`, `list grants` and `revoke grant`
 
+use crate::args::{CreateGrant, GrantKind, GrantWords};
 use crate::config::Settings;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -9,43 +10,7 @@ use crate::present::table::table;
 use aiex_executor::grants::ProjectGrants;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::Grant;
-use clap::{Args, ValueEnum};
 use serde_json::json;
-
-/// Let this project's code reach a service or read a variable when it is checked
-///
-/// A grant applies to this checkout, for verification, tests and commands. The cluster's policy can forbid it.
-#[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex create grant service localhost:5432              PostgreSQL
-  aiex create grant variable DATABASE_URL
-  aiex create grant prefix docker compose exec -T web   Elixir lives in a container
-  aiex create grant check mix credo --strict            runs when a change is verified")]
-pub(crate) struct CreateGrant {
-    #[command(flatten)]
-    grant: GrantWords,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct GrantWords {
-    kind: GrantKind,
-    /// localhost:PORT, the variable's name, or the prefix or check command
-    #[arg(value_name = "WHAT", trailing_var_arg = true)]
-    words: Vec<String>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum GrantKind {
-    /// A TCP port on localhost
-    Service,
-    /// An environment variable of your shell
-    Variable,
-    /// A command prefix that runs programs where Elixir is installed; it replaces the sandbox
-    Prefix,
-    /// A command that must also pass when a change is verified
-    Check,
-}
 
 impl GrantWords {
     fn grants(&self) -> Result<Vec<Grant>, Error> {

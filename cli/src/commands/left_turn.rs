@@ -1,11 +1,12 @@
 //! Before a command that works in the project: a turn whose program was killed is resumed, undone or ended.
 
 use super::{resume_session, undo};
-use crate::approval::{Person, drop_typed_text};
+use crate::approval::drop_typed_text;
 use crate::args::{ChangeOptions, Command, Undo};
 use crate::chat::slash_commands::runs_a_turn;
 use crate::error::Error;
 use crate::invocation::Invocation;
+use crate::person::Person;
 use crate::present::plan::one_line;
 use crate::session_calls::{self, is_running};
 use crate::session_history;

@@ -1,19 +1,12 @@
 //! `aiex list refusals`
 
+use crate::args::ListRefusals;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::table::table;
 use aiex_proto::v1::ShowUsageRequest;
 use serde_json::json;
-
-/// List model calls that a budget or the policy refused, by UTC day
-#[derive(Debug, clap::Args)]
-pub(crate) struct ListRefusals {
-    /// Days to include, counting today
-    #[arg(long, value_name = "NUMBER", default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=400))]
-    days: u32,
-}
 
 pub(super) fn run(invocation: &Invocation, args: &ListRefusals) -> Result<Exit, Error> {
     let wanted = ShowUsageRequest { days: args.days };

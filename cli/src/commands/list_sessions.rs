@@ -2,11 +2,11 @@
 
 use super::json_replies;
 use crate::args::ListSessions;
-use crate::default_session;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
+use crate::invocation::default_session;
 use crate::output::printable;
 use crate::present::table::{table, time};
 use crate::project::Project;

@@ -1,5 +1,6 @@
 //! `aiex open console`
 
+use crate::args::OpenWhat;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -8,18 +9,6 @@ use aiex_client::Client;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{TicketRequest, WhoAmIRequest};
 use serde_json::json;
-
-#[derive(Debug, clap::Subcommand)]
-pub(crate) enum OpenWhat {
-    /// Open the web console in your browser, signed in as you
-    ///
-    /// The link works once, for 60 seconds. The browser stays signed in for 12 hours, or until your token is revoked.
-    Console {
-        /// Only print the link
-        #[arg(long)]
-        print: bool,
-    },
-}
 
 pub(super) fn run(
     invocation: &Invocation,

@@ -2,11 +2,11 @@
 
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::to_end;
 use crate::invocation::{Invocation, Workplace};
 use crate::output::printable;
-use crate::rulings::{self, Door};
-use crate::single_calls::call_under;
+use crate::rulings::{self, Door, Permission};
+use crate::runtime::to_end;
+use crate::single_calls::{call_to_its_end, call_under, unless_interrupted};
 use aiex_contract::{Content, Event, FileChange, Restrictions, ToolCall, Verdict};
 use aiex_executor::hunks::DECLINED;
 use aiex_executor::request_id;
@@ -35,7 +35,7 @@ struct RecordedCall {
     changes: Vec<FileChange>,
     verdict: Option<Verdict>,
     /// What it runs under now, or why it does not run.
-    ruling: Result<Restrictions, String>,
+    ruling: Result<Option<Permission>, String>,
 }
 
 pub(super) fn run(invocation: &Invocation, file: &Path) -> Result<Exit, Error> {
@@ -109,16 +109,13 @@ fn ruling(
     invocation: &Invocation,
     workplace: &Workplace,
     call: &RecordedCall,
-) -> Result<Result<Restrictions, String>, Error> {
+) -> Result<Result<Option<Permission>, String>, Error> {
     if effect_of(&call.name) != Some(Effect::Execute) {
-        return Ok(Ok(Restrictions::default()));
+        return Ok(Ok(None));
     }
     let deed = Deed::of_call(&call.name, &call.arguments);
     match rulings::permission(invocation, workplace, Door::Replay, deed) {
-        Ok(permission) => Ok(Ok(Restrictions {
-            hosts: Vec::new(),
-            ..permission.restrictions
-        })),
+        Ok(permission) => Ok(Ok(Some(permission))),
         Err(Error::Refused {
             code: ErrorCode::PermissionDenied,
             message,
@@ -161,9 +158,18 @@ async fn replay(
             name: call.name.clone(),
             arguments: call.arguments.clone(),
         };
-        let outcome = match call.ruling.clone() {
-            Ok(restrictions) => call_under(&mut host, invocation, again, restrictions).await?,
-            Err(refusal) => denied(&refusal),
+        let outcome = match &call.ruling {
+            Ok(None) => call_under(&mut host, invocation, again, Restrictions::default()).await?,
+            Ok(Some(permission)) => {
+                let offline = Restrictions {
+                    hosts: Vec::new(),
+                    ..permission.restrictions.clone()
+                };
+                let ended = call_to_its_end(&mut host, invocation, again, offline).await?;
+                permission.report(invocation, &ended.0).await?;
+                unless_interrupted(ended)?
+            }
+            Err(refusal) => denied(refusal),
         };
         found.push(differences(call, &outcome));
     }
@@ -244,7 +250,7 @@ fn recorded_calls(events: Vec<Event>) -> Vec<RecordedCall> {
                 }
                 let is_outside = [Commit::NAME, FetchPage::NAME].contains(&&*name);
                 (effect_of(&name)? != Effect::Read && !is_outside).then_some(RecordedCall {
-                    ruling: Ok(Restrictions::default()),
+                    ruling: Ok(None),
                     name,
                     arguments,
                     status,

@@ -6,7 +6,7 @@ mod report;
 mod text;
 
 use super::analyze_code::Sources;
-use crate::args::TurnOptions;
+use crate::args::ReviewChanges;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Workplace};
@@ -16,48 +16,9 @@ use aiex_contract::Event;
 use aiex_executor::tool_host;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::FileChange;
-use clap::Args;
 use report::ChangesReport;
 use std::collections::BTreeMap;
 use std::path::Path;
-
-/// Review the working tree, a branch, a turn or a session
-///
-/// Shows each file's diff, the callers of what changed, new findings, the verdict of the affected tests, and the changed
-/// lines that they do not run. Tests run in a copy of the project. A model adds remarks, if the cluster has one. Exit 6 when
-/// the verdict fails or a new finding is an error, 8 when the tests could not run.
-#[derive(Debug, Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex review changes                          uncommitted changes
-  aiex review changes --since main             this branch, with uncommitted changes
-  aiex review changes --turn                   the last turn that changed files
-  aiex review changes --since origin/main --no-model --json")]
-pub(crate) struct ReviewChanges {
-    /// All changes since HEAD diverged from this branch or commit
-    #[arg(long, value_name = "REVISION", group = "scope")]
-    since: Option<String>,
-    /// One turn of the session; without a number the last that changed files
-    #[arg(long = "turn", id = "turn_number", value_name = "NUMBER", num_args = 0..=1, default_missing_value = "0", group = "scope")]
-    turn: Option<u32>,
-    /// All turns of the session
-    #[arg(long, group = "scope")]
-    whole_session: bool,
-    /// Do not compile or run the project's code
-    #[arg(long)]
-    no_tests: bool,
-    /// Skip the review by a model
-    #[arg(long, conflicts_with = "model")]
-    no_model: bool,
-    #[command(flatten)]
-    asked: TurnOptions,
-}
-
-impl ReviewChanges {
-    pub(crate) const fn is_of_session(&self) -> bool {
-        self.whole_session || self.turn.is_some()
-    }
-}
 
 /// What is reviewed.
 struct Reviewed {

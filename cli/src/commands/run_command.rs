@@ -29,7 +29,11 @@ pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Erro
         arguments: arguments.to_string(),
     };
     // the policy binds agents; this is the person's own command
-    let outcome = run_once(invocation, call, Restrictions::default())?;
+    let outcome = crate::single_calls::unless_interrupted(run_once(
+        invocation,
+        call,
+        Restrictions::default(),
+    )?)?;
     if outcome.status == ToolStatus::Denied {
         return Err(Error::refused(
             ErrorCode::PermissionDenied,

@@ -1,16 +1,17 @@
 //! `aiex send session [ID]` and `aiex ask --background TEXT`
 
 mod checkout;
+mod own_work;
 
 use crate::args::workers::{InBackground, SendSession, WorkerOptions};
 use crate::environment::now_unix_ms;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::{Invocation, Workplace};
+use crate::invocation::{Invocation, Where, Workplace};
 use crate::output::printable;
 use crate::session_calls::request_id;
 use crate::session_history::summary;
-use crate::turn::{Order, Where, check_project, send_sources};
+use crate::turn::{Order, check_project, send_sources};
 use aiex_checkpoints::Checkpoints;
 use aiex_client::Client;
 use aiex_contract::ErrorCode;
@@ -27,7 +28,11 @@ use std::time::Duration;
 const READINGS_MAX: usize = 5;
 const CALL_POLL: Duration = Duration::from_millis(200);
 
-type SentSession = (BackgroundStatus, Vec<LeftBehind>);
+type SentSession = (
+    BackgroundStatus,
+    Vec<LeftBehind>,
+    aiex_forge::UncommittedWork,
+);
 
 pub(super) fn run(invocation: &Invocation, args: &SendSession) -> Result<Exit, Error> {
     let (id, workplace) = (
@@ -42,6 +47,7 @@ pub(super) fn run(invocation: &Invocation, args: &SendSession) -> Result<Exit, E
             &workplace,
             &WorkerLink::new(client, id.clone()),
             request,
+            &args.terms,
         )
         .await
     })?;
@@ -72,7 +78,7 @@ pub(super) fn ask(
                     return Err(Error::usage("the session already runs on a background worker, so its options cannot be changed", "omit the worker options, or first run: aiex take session"));
                 }
                 invocation.output.note("the session continues with the worker's copy of the files; your newer local changes are not uploaded");
-                return Ok((id.clone(), (link.change(BackgroundChange::Ask { prompt }).await?, Vec::new())));
+                return Ok((id.clone(), (link.change(BackgroundChange::Ask { prompt }).await?, Vec::new(), Default::default())));
             }
         }
         let mut request = checkout::request(invocation, &workplace, &away.terms, order.change.yes)?;
@@ -80,7 +86,7 @@ pub(super) fn ask(
         (request.prompt, request.attempts) = (Some(prompt), away.best_of.map(|_| ids.clone()).unwrap_or_default());
         let mut last = Default::default();
         for (place, id) in ids.iter().enumerate() {
-            match send(invocation, &workplace, &WorkerLink::new(client.clone(), id.clone()), request.clone()).await {
+            match send(invocation, &workplace, &WorkerLink::new(client.clone(), id.clone()), request.clone(), &away.terms).await {
                 Ok(sent) => last = (id.clone(), sent),
                 Err(error) => {
                     for session_id in ids[place..].iter().filter(|it| order.place != Where::Session((*it).clone())).cloned() {
@@ -137,6 +143,7 @@ async fn send(
     workplace: &Workplace,
     link: &WorkerLink,
     mut request: WorkerRequest,
+    options: &WorkerOptions,
 ) -> Result<SentSession, Error> {
     let (output, root, config) = (
         &invocation.output,
@@ -155,8 +162,23 @@ async fn send(
             held = link.change(hold.clone()).await?;
         }
         output.progress("sending the files");
+        let created = own_work::created_by_session(link).await?;
         let mut store = Checkpoints::open(&config, now_unix_ms())?;
         let (tree, left) = checkout::read(&mut store, workplace, &held.restrictions)?;
+        let includes = |path: &std::path::Path| options.include_untracked || created.contains(path);
+        let own = own_work::read(root, &request, &store.files(tree)?, &includes)?;
+        if request.publish.is_some() {
+            if !held.follows_senders_git {
+                own_work::check_for_earlier_node(&own)?;
+            }
+            // Git must have read the same bytes
+            if !own.checkout.changes.is_empty()
+                && checkout::read(&mut store, workplace, &held.restrictions)?.0 != tree
+            {
+                continue;
+            }
+        }
+        request.checkout = Some(own.checkout.clone());
         request.dependencies = dependencies::send(link, root, &held.restrictions).await?;
         link.upload(&store, None, tree).await?;
         drop(store);
@@ -173,7 +195,7 @@ async fn send(
         {
             Err(aiex_executor::Error::Refused { hint, .. })
                 if hint == aiex_contract::background::SEND_AGAIN => {}
-            sent => return Ok((sent?, left)),
+            sent => return Ok((sent?, left, own)),
         }
     }
     Err(Error::refused(
@@ -187,7 +209,7 @@ fn report(
     invocation: &Invocation,
     workplace: &Workplace,
     id: &str,
-    (status, left): &SentSession,
+    (status, left, own): &SentSession,
 ) -> Result<Exit, Error> {
     let (output, mut document) = (&invocation.output, status.document(id));
     workplace.state.remember_session(id)?;
@@ -196,6 +218,15 @@ fn report(
     for line in checkout::lines(left) {
         output.note(&printable(&line));
     }
+    own_work::tell(
+        output,
+        own,
+        status.work().is_some_and(|it| it.request.publish.is_some()),
+    );
+    document["uncommitted"] = json!(Vec::from_iter(own.checkout.changes.keys()));
+    document["untracked"] = json!(Vec::from_iter(
+        own.untracked.iter().map(|it| it.to_string_lossy())
+    ));
     if invocation.settings(None)?.endpoint.is_none() {
         output.note("the worker runs on this machine, so it pauses while this machine sleeps");
     }

@@ -8,13 +8,13 @@ mod session_options;
 mod updates;
 
 use super::serve_stdio::{RawLine, next_line, too_long};
-use crate::approval::ApprovalChoice;
 use crate::args::Global;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::line_out;
 use crate::output::served_reply::{WriteLine, error_line};
+use crate::person::ApprovalChoice;
 use crate::served_commands::{Manner, Requests};
 use aiex_proto::code::ErrorCode;
 use json_rpc::{INVALID_REQUEST, METHOD_NOT_FOUND, PARSE_ERROR, failure, success, text};
@@ -38,7 +38,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         ..invocation.global.clone()
     };
     let mut agent = EditorAgent {
-        requests: Requests::new(invocation.environment.clone(), global),
+        requests: Requests::new(invocation, global),
         sessions: EditorSessions::default(),
         version: AcpVersion::V1,
     };

@@ -2,8 +2,9 @@
 //!
 //! Each call is decided by the cluster's policy and recorded, as one of a session is.
 
-use super::{graph_of, list_budgets};
+use super::list_budgets;
 use crate::args::{self, Global};
+use crate::code_graph::graph_of;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Workplace};
@@ -14,6 +15,7 @@ use crate::session_calls::request_id;
 use crate::single_calls::run_once;
 use crate::turn::send_sources;
 use aiex_contract::{ClosedFiles, Event, ToolCall};
+use aiex_executor::tool_host;
 use aiex_mcp::code_tools::{self, BUDGET, CREATE_TESTS, HITS_MAX, SEARCH, listed};
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
 use aiex_policy::{Deed, refusal_of_terms};
@@ -33,7 +35,7 @@ const LENT: [&str; 4] = [
 ];
 
 pub(super) fn run(invocation: &Invocation, read_only: bool) -> Result<Exit, Error> {
-    let requests = Requests::new(invocation.environment.clone(), invocation.global.clone());
+    let requests = Requests::new(invocation, invocation.global.clone());
     let in_flight = requests.in_flight.clone();
     let served = invocation.block_on(async {
         let served = aiex_mcp::serve_stdio(ProjectTools {
@@ -155,7 +157,7 @@ impl Drop for CancelOnDrop<'_> {
 fn answer(invocation: &Invocation, name: &str, arguments: &Value) -> Result<Exit, Error> {
     let wrong = |message: String| Error::usage(message, "");
     let (workplace, written) = (invocation.workplace()?, arguments.to_string());
-    let deed = Deed::of_call(name, &written);
+    let deed = deed_of(invocation, &workplace, name, &written)?;
     let permission = rulings::permission(invocation, &workplace, Door::Mcp, deed)?;
     let closed = || {
         let (paths, rules) = (
@@ -191,6 +193,29 @@ fn answer(invocation: &Invocation, name: &str, arguments: &Value) -> Result<Exit
     invocation.output.result(&text).map(|()| Exit::Done)
 }
 
+/// With the real paths of an edit, which may name a file by the end of its path.
+fn deed_of(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    name: &str,
+    arguments: &str,
+) -> Result<Deed, Error> {
+    let deed = Deed::of_call(name, arguments);
+    if !tool_host::changes_files(name) {
+        return Ok(deed);
+    }
+    let call = ToolCall {
+        call_id: String::new(),
+        name: name.to_owned(),
+        arguments: arguments.to_owned(),
+    };
+    let paths = tool_host::open(invocation.tools_place(workplace, &invocation.settings(None)?))?
+        .paths_to_write(&call);
+    Ok(deed.with_plan(&aiex_tools::planned_changes(
+        paths.iter().map(|it| (&**it, None, Some(""))),
+    )))
+}
+
 fn run_lent(
     invocation: &Invocation,
     name: &str,
@@ -202,8 +227,9 @@ fn run_lent(
         name: name.to_owned(),
         arguments,
     };
-    let outcome = run_once(invocation, call, permission.restrictions.clone())?;
-    let reported = permission.report(invocation, &outcome);
+    let ended = run_once(invocation, call, permission.restrictions.clone())?;
+    let reported = crate::runtime::to_end(permission.report(invocation, &ended.0));
+    let outcome = crate::single_calls::unless_interrupted(ended)?;
     invocation.output.result(&outcome.output)?;
     if let Err(error) = reported {
         let told = format!("this outcome is missing from the audit log: {error}");

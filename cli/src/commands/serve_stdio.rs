@@ -49,7 +49,7 @@ struct Server {
 impl Server {
     fn new(invocation: &Invocation, write: WriteLine) -> Self {
         Self {
-            requests: Requests::new(invocation.environment.clone(), invocation.global.clone()),
+            requests: Requests::new(invocation, invocation.global.clone()),
             hello: Hello::default(),
             write,
         }

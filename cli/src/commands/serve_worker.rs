@@ -14,13 +14,16 @@ pub(super) fn run(invocation: &Invocation, path: &Path) -> Result<Exit, Error> {
     } else {
         std::fs::read_to_string(path)
     };
-    let launch = serde_json::from_str(&text.map_err(|error| Error::file("read", path, &error))?)
-        .map_err(|_| {
-            Error::usage(
-                "the worker's launch file is invalid, or from another version of aiex",
-                "a node starts workers; ask for one with: aiex ask --background TEXT",
-            )
-        })?;
+    let launch: aiex_contract::background::WorkerLaunch = serde_json::from_str(
+        &text.map_err(|error| Error::file("read", path, &error))?,
+    )
+    .map_err(|_| {
+        Error::usage(
+            "the worker's launch file is invalid, or from another version of aiex",
+            "a node starts workers; ask for one with: aiex ask --background TEXT",
+        )
+    })?;
+    let (leftovers, directory) = (aiex_worker::Leftovers::default(), launch.directory.clone());
     // its reports go on while its job blocks
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
@@ -32,11 +35,14 @@ pub(super) fn run(invocation: &Invocation, path: &Path) -> Result<Exit, Error> {
         let mut terminated = signal(SignalKind::terminate()).map_err(|it| Error::internal(it.to_string()))?;
         let node_ended = async { tokio::io::copy(&mut tokio::io::stdin(), &mut tokio::io::sink()).await };
         tokio::select! {
-            ended = aiex_worker::serve(launch, invocation.environment.variables.clone()) => Ok(ended.map(|()| Exit::Done)?),
+            ended = aiex_worker::serve(launch, invocation.environment.variables.clone(), leftovers.clone()) => Ok(ended.map(|()| Exit::Done)?),
             _ = terminated.recv() => Ok(Exit::Done),
             _ = node_ended, if is_child => Ok(Exit::Done),
         }
     });
+    if is_child && let Err(error) = leftovers.remove(&directory) {
+        invocation.output.warn(&error.to_string());
+    }
     // the job's thread still uses it until the process ends
     std::mem::forget(runtime);
     ended

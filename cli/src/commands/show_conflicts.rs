@@ -1,6 +1,7 @@
 //! `aiex show conflicts`
 
 use super::json_replies;
+use crate::args::ShowConflicts;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -17,16 +18,6 @@ use aiex_proto::v1::{
     ConflictReport, ReportFootprintRequest, ShowConflictsRequest, TreeConflict, WhoAmIRequest,
 };
 use std::sync::Arc;
-
-/// Show where your uncommitted changes conflict with those of your team's other sessions
-///
-/// Compares this working tree; with --session, the one that the session last worked in.
-#[derive(Debug, clap::Args)]
-pub(crate) struct ShowConflicts {
-    /// Also list functions that one working tree changes and another calls
-    #[arg(long)]
-    callers: bool,
-}
 
 pub(super) fn run(invocation: &Invocation, args: &ShowConflicts) -> Result<Exit, Error> {
     let named = invocation.named_session()?;
@@ -109,7 +100,7 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
     .await?;
     for path in &changes.skipped {
         invocation.output.warn(&one_line(&format!(
-            "{path} was not compared: it is too large, is not UTF-8 text, or only its permissions changed"
+            "{path} was not compared: it is too large, is of another type, is not UTF-8 text, or only its permissions changed"
         )));
     }
     let request = ReportFootprintRequest {

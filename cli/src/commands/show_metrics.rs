@@ -1,6 +1,7 @@
 //! `aiex show metrics`
 
 use super::json_replies;
+use crate::args::ShowMetrics;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -8,14 +9,6 @@ use crate::invocation::Invocation;
 use crate::present::table::{bytes, duration, table, time};
 use crate::theme::Theme;
 use aiex_proto::v1::{ShowMetricsReply, ShowMetricsRequest};
-
-/// Show recent latency, load, provider health and cluster changes; needs no Prometheus
-#[derive(Debug, clap::Args)]
-pub(crate) struct ShowMetrics {
-    /// How far to look back, at most 14 days
-    #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=336))]
-    hours: u32,
-}
 
 pub(super) fn run(invocation: &Invocation, args: &ShowMetrics) -> Result<Exit, Error> {
     let wanted = ShowMetricsRequest {

@@ -177,7 +177,9 @@ fn not_kept(invocation: &Invocation, id: &str) -> Result<Vec<String>, Error> {
     let mut paths = Vec::new();
     for (_, event) in events.iter().rev().take_while(|it| !is_send(it)) {
         if let Event::Background(BackgroundEvent::Waiting { reason, .. }) = event
-            && let Some(path) = reason.strip_prefix(aiex_worker::NOT_KEPT)
+            && let Some(path) = reason
+                .strip_prefix(aiex_worker::NOT_KEPT)
+                .or_else(|| reason.strip_prefix(aiex_worker::IGNORED))
         {
             invocation.output.warn(&printable(reason));
             paths.push(path.to_owned());

@@ -1,8 +1,10 @@
 //! Finds out what tests prove: reads the project and runs measuring test files in the sandbox, on this machine alone.
 
-use super::analyze_code::{Sources, graph_of};
+use super::analyze_code::Sources;
+use crate::code_graph::graph_of;
 use crate::error::Error;
-use crate::invocation::{Invocation, Workplace, to_end};
+use crate::invocation::{Invocation, Workplace};
+use crate::runtime::to_end;
 use aiex_analysis::CodeGraph;
 use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_executor::tool_host::{Limits, ToolHost};

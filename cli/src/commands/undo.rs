@@ -9,12 +9,12 @@ use super::take_session::undo as of_take;
 use crate::args::Undo;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Where};
 use crate::present::take_back::{PlanView, Telling};
 use crate::session_calls::{is_running, leave_note};
 use crate::session_history::{RecentEvents, holds_turn, recent, since_turn};
 use crate::theme::Theme;
-use crate::turn::{self, Order, Where, check_project};
+use crate::turn::{self, Order, check_project};
 use aiex_checkpoints::{
     Checkpoints, PathChange, Planned, Reason, SessionWork, TakeBackScope, TreeEntry,
 };
@@ -77,6 +77,16 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
         && let Some(take) = of_take::last_take(invocation, &undoing.session_id, &events, turn)?
     {
         return of_take::run(invocation, &undoing.session_id, &take, args.change);
+    }
+    let lost = with_store(invocation, |store| {
+        Ok(store.lost_after(&work, turn.unwrap_or(0))?)
+    })?;
+    if args.turn == 0 && !lost.is_empty() {
+        let names = aiex_checkpoints::named(&lost);
+        invocation.output.warn(&format!("{names} cannot be restored: overwritten or deleted by a command, and over the limits for a copy"));
+        if let Some(turn) = turn {
+            invocation.output.warn(&format!("this undoes the earlier turn {turn}, the last one with changes that can be restored"));
+        }
     }
     undo_turn(&undoing, &work, turn, scope, is_running(&summary))
 }

@@ -1,7 +1,7 @@
 //! `aiex watch session [ID]`
 
 use super::json_replies;
-use crate::args::SessionId;
+use crate::args::WatchWhat;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -11,20 +11,6 @@ use aiex_proto::v1::WatchRequest;
 use std::time::Duration;
 
 const RECONNECT_AFTER: Duration = Duration::from_millis(500);
-
-#[derive(Debug, clap::Subcommand)]
-pub(crate) enum WatchWhat {
-    /// Print a session's events as they happen, until interrupted
-    ///
-    /// Unlike 'aiex attach session', this never resumes a waiting turn, so it never calls a model.
-    Session {
-        #[command(flatten)]
-        session: SessionId,
-        /// Earlier events to print first
-        #[arg(long, value_name = "NUMBER", default_value_t = 20)]
-        tail: u64,
-    },
-}
 
 pub(super) fn run(
     invocation: &Invocation,

@@ -1,4 +1,4 @@
-//! Starting a running node again when its settings were changed since.
+//! Starting a running node again when its settings or its program were changed since.
 
 use super::process::is_connected;
 use super::started_settings::Told;
@@ -6,6 +6,7 @@ use super::{LocalNode, Record, launch};
 use crate::environment;
 use crate::error::Error;
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
@@ -26,12 +27,25 @@ pub(crate) enum Renewal {
 impl LocalNode {
     /// What a node started now would be told.
     pub(super) fn told(&self) -> Told {
-        Told::read(
+        let mut told = Told::read(
             &self.node_config,
             &self.dir,
             environment::node_variables(),
             environment::named_variable,
-        )
+        );
+        // Reading the whole program would slow every command down.
+        if let Some(program) = self.find_binary().ok().and_then(|it| it.metadata().ok()) {
+            told.settings.insert(
+                "the program aiex-node".to_owned(),
+                format!(
+                    "{} {}.{}",
+                    program.len(),
+                    program.mtime(),
+                    program.mtime_nsec()
+                ),
+            );
+        }
+        told
     }
 
     /// The settings that were changed after the running node had read them.

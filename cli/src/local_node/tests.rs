@@ -175,3 +175,18 @@ fn connections_are_read_from_the_table_of_netstat() {
     let found = [7400, 400, 7401, 50000].map(|port| process::netstat_has(table, port));
     assert_eq!(found, [true, false, false, false]);
 }
+
+#[test]
+fn a_replaced_program_restarts_the_node() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().expect("a directory"));
+    let node = local(dir.path(), SERVES);
+    let record = node.start().expect("a start").record;
+    let before = node.changed_settings(&record);
+    node_script(dir.path(), &format!("{SERVES}# newer"));
+    let after = node.changed_settings(&record);
+    node.stop().expect("a stop");
+    assert_eq!(
+        [before.concat(), after.concat()],
+        ["", "the program aiex-node"]
+    );
+}

@@ -121,11 +121,16 @@ impl PlanView {
     pub(crate) fn remarks(&self, theme: Theme) -> String {
         let mut lines = Vec::new();
         for LeftPath { path, reason } in self.left.iter().take(LEFT_NAMED_MAX) {
-            lines.push(theme.warning(&format!("{} stays: {}", path.escape_debug(), why(*reason))));
+            let fate = if *reason == Reason::Lost {
+                "cannot be restored"
+            } else {
+                "stays"
+            };
+            lines.push(theme.warning(&format!("{} {fate}: {}", path.escape_debug(), why(*reason))));
         }
         if self.left.len() > LEFT_NAMED_MAX {
             lines.push(format!(
-                "{} more are kept; --json lists them",
+                "{} more are not restored; --json lists them",
                 self.left.len() - LEFT_NAMED_MAX
             ));
         }
@@ -183,6 +188,10 @@ const fn why(reason: Reason) -> &'static str {
         Reason::AuthorUnknown => "it changed during a tool call, and the edit may be yours",
         Reason::SavedMeanwhile => "someone else saved it while a command ran",
         Reason::MayBeRenamed => "it may be the new name of a file that cannot be restored",
+        Reason::IgnoredChangedSince => {
+            "it was changed again since; aiex list checkpoints has the step with its earlier content"
+        }
+        Reason::Lost => "a command overwrote or deleted it, and it was over the limits for a copy",
         Reason::NotKept => "checkpoints do not store this path, or a file inside it",
     }
 }

@@ -1,8 +1,8 @@
 //! The requests that run: how many may, and how a client reaches one of them.
 
-use crate::approval::{ApprovalChoice, Person};
 use crate::error::Error;
 use crate::interrupt::{Interrupt, StopRequest};
+use crate::person::{ApprovalChoice, Person};
 use aiex_proto::code::ErrorCode;
 use serde_json::Value;
 use std::collections::HashMap;

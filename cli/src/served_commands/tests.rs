@@ -2,7 +2,7 @@
 
 use super::in_flight::Running;
 use super::*;
-use crate::approval::ApprovalChoice;
+use crate::person::ApprovalChoice;
 use serde_json::json;
 use std::time::Duration;
 
@@ -44,7 +44,7 @@ fn requests_of_a_client_that_left_are_cancelled() {
     let running = in_flight.begin(&json!(1)).expect("a place");
     let worker = std::thread::spawn(move || {
         let work = std::future::pending::<Result<(), Error>>();
-        let ended = crate::invocation::to_end(running.interrupt().or(work));
+        let ended = crate::runtime::to_end(running.interrupt().or(work));
         drop(running);
         ended
     });

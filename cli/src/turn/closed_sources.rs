@@ -2,7 +2,7 @@
 //!
 //! What is found is told to the person. Of the closed files, only a path goes to the cluster.
 
-use crate::commands::graph_of;
+use crate::code_graph::graph_of;
 use crate::error::Error;
 use crate::invocation::Workplace;
 use crate::output::{Output, printable};

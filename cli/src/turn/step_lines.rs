@@ -7,6 +7,7 @@ use crate::present::plan::one_line;
 use crate::present::verification_line::ladder;
 use crate::theme::Theme;
 use aiex_contract::{Event, FileChange};
+use aiex_contract::{FileAccess, IGNORED_KEPT, NO_COPY_KEPT};
 use aiex_executor::ToolUse;
 use aiex_tool_calls::{Commit, RunCommand, RunSubtask, UpdateSteps, headline};
 
@@ -42,6 +43,7 @@ pub(crate) fn step(
             output,
             changes,
             verdict,
+            accesses,
             ..
         } => {
             let line = used.map_or_else(
@@ -60,10 +62,16 @@ pub(crate) fn step(
                 _ => explained(tool, text, verdict.as_ref()),
             };
             let mut lines = vec![match status.as_str() {
+                "ok" if verdict.as_ref().is_some_and(|it| it.obstacle().is_some()) => format!(
+                    "{} {line}{}: not checked",
+                    theme.warning("!"),
+                    changed(changes, theme)
+                ),
                 "ok" => format!("{} {line}{}", theme.good("✓"), changed(changes, theme)),
                 "denied" => format!("{} {line}: {ended}", theme.warning("−")),
                 _ => format!("{} {line}: {ended}", theme.bad("✗")),
             }];
+            lines.extend(overwritten(accesses, theme));
             lines.extend(indented(&text, theme));
             if with_diffs {
                 lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
@@ -73,6 +81,32 @@ pub(crate) fn step(
         }
         _ => None,
     }
+}
+
+/// The files that a command changed and that no diff shows.
+fn overwritten(accesses: &[FileAccess], theme: Theme) -> Vec<String> {
+    const NAMED_MAX: usize = 10;
+    let mut lines = Vec::new();
+    for (reason, fate) in [
+        (IGNORED_KEPT, "ignored by Git; undo can restore it"),
+        (NO_COPY_KEPT, "no copy was kept, so it cannot be restored"),
+    ] {
+        let mut files = accesses.iter().filter(|it| it.reason == reason);
+        for file in files.by_ref().take(NAMED_MAX) {
+            let verb = if file.operation == "delete" {
+                "deleted"
+            } else {
+                "changed"
+            };
+            lines.push(theme.warning(&format!("  {} {verb} ({fate})", file.path.escape_debug())));
+        }
+        lines.extend(
+            files
+                .next()
+                .map(|_| theme.warning("  and more; aiex undo --dry-run lists them")),
+        );
+    }
+    lines
 }
 
 /// What a call that went well has to tell: the steps, a commit's id, a server's address, a subtask's answer.
@@ -118,4 +152,29 @@ fn changed(changes: &[FileChange], theme: Theme) -> String {
         theme.good(&format!("+{}", counts.0)),
         theme.bad(&format!("−{}", counts.1))
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_says_what_was_not_checked_and_what_is_lost() {
+        let event = serde_json::json!({"type": "tool_call_finished", "turn": 1, "call_id": "verify", "status": "ok",
+            "output": {"inline": ""}, "changes": [],
+            "accesses": [{"operation": "delete", "path": "dev.db", "decision": "allowed", "reason": NO_COPY_KEPT, "size_bytes": 0}],
+            "verdict": {"steps": [{"name": "tests", "status": "skipped", "detail": "", "duration_ms": 0,
+                "obstacle": {"cause": "no database", "remedy": ""}}]}});
+        let lines = step(
+            &Event::received(&event).unwrap(),
+            None,
+            false,
+            Theme::default(),
+        )
+        .unwrap();
+        assert!(
+            lines.starts_with("! verify: not checked\n  dev.db deleted (no copy"),
+            "{lines}"
+        );
+    }
 }

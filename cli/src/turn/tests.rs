@@ -3,11 +3,11 @@
 mod node;
 
 use super::*;
-use crate::approval::Person;
 use crate::args::{self, Global};
 use crate::environment::Environment;
 use crate::interrupt::Interrupt;
 use crate::output::Output;
+use crate::person::Person;
 use aiex_proto::v1::sessions_server::SessionsServer;
 use aiex_proto::v1::workspaces_server::WorkspacesServer;
 use node::{Node, SESSION};
@@ -52,6 +52,7 @@ fn scene(tool: &'static str, arguments: serde_json::Value) -> Scene {
         node,
         invocation: Invocation {
             named: std::sync::OnceLock::new(),
+            dispatch: crate::commands::run,
             background: aiex_tools::BackgroundCommands::default(),
             environment,
             global: Global::default(),

@@ -68,14 +68,14 @@ pub enum Error {
         cluster: u32,
     },
     /// Levels are raised one by one and never lowered.
-    #[error("the cluster runs at feature level {current}; levels cannot be skipped or lowered, so it can only be raised to {}", current + 1)]
+    #[error("the cluster runs at feature level {current}, which cannot be lowered")]
     LevelStep {
         /// What the cluster runs at.
         current: u32,
     },
     /// A node does not know the next feature level yet.
     #[error(
-        "node {node} runs an older release; upgrade it before the cluster's feature level is raised"
+        "node {node} runs an older release than that level needs; upgrade it before the cluster's feature level is raised"
     )]
     Behind {
         /// The node.

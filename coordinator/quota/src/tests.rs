@@ -1,6 +1,6 @@
 //! The proof by simulation: whole clusters with every fault we know, against buckets that see everything at once.
 //!
-//! `AIEX_SEED` names the first seed and `AIEX_SEEDS` how many are played; without them the same few are, every time.
+//! `AIEX_SEED` names the first seed and `AIEX_ROUNDS` how many are played; without them the same few are, every time.
 
 mod faults;
 pub(crate) mod ledger_fixture;
@@ -30,15 +30,6 @@ const MUTANT_SEEDS: u64 = 200;
 /// Simulated seconds of a seed.
 const SECONDS: u64 = 60;
 
-#[allow(
-    clippy::disallowed_methods,
-    reason = "the one place where this suite learns how much to play"
-)]
-fn setting(name: &str) -> Option<u64> {
-    let text = std::env::var(name).ok()?;
-    Some(text.parse().unwrap())
-}
-
 /// A cluster of any size in any trouble.
 fn any_world(seed: u64) -> World {
     let mut dice = Dice::new(!seed);
@@ -49,14 +40,14 @@ fn any_world(seed: u64) -> World {
 
 #[test]
 fn nothing_ever_exceeds_a_limit() {
-    let first = setting("AIEX_SEED").unwrap_or(1);
-    let count = setting("AIEX_SEEDS").unwrap_or(SEEDS);
+    let first = aiex_soak::seed(1);
+    let count = aiex_soak::rounds(SEEDS);
     for seed in first..first + count {
         let mut world = any_world(seed);
         world.run(SECONDS);
         if let Some(violation) = world.violation {
             panic!(
-                "AIEX_SEED={seed} AIEX_SEEDS=1: at {} µs {violation}",
+                "AIEX_SEED={seed} AIEX_ROUNDS=1: at {} µs {violation}",
                 world.now
             );
         }
@@ -65,8 +56,8 @@ fn nothing_ever_exceeds_a_limit() {
 
 #[test]
 fn without_calls_nothing_is_written_and_nothing_is_held_back() {
-    let first = setting("AIEX_SEED").unwrap_or(1);
-    for seed in first..first + setting("AIEX_SEEDS").unwrap_or(SEEDS).div_ceil(4) {
+    let first = aiex_soak::seed(1);
+    for seed in first..first + aiex_soak::rounds(SEEDS).div_ceil(4) {
         let mut world = any_world(seed);
         world.run(20);
         let trouble = std::mem::take(&mut world.trouble);

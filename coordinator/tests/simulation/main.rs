@@ -33,8 +33,6 @@ use tracing_subscriber::EnvFilter;
 
 /// Names the seed of a process.
 const SEED: &str = "AIEX_SEED";
-/// Says how many seeds to run.
-const SEEDS: &str = "AIEX_SEEDS";
 /// Names the only faults of a run, with commas.
 const FAULTS: &str = "AIEX_FAULTS";
 /// Names a scripted run, in place of the storm.
@@ -142,7 +140,7 @@ fn run_apart(seed: u64, scenario: Option<&str>) -> Result<String, String> {
 
 #[test]
 fn seeds_lose_and_double_nothing() {
-    play_seeds(number(SEEDS).unwrap_or(6), None);
+    play_seeds(aiex_soak::rounds(6), None);
 }
 
 #[test]
@@ -157,7 +155,7 @@ fn a_failover_takes_a_bounded_time() {
 
 /// A scenario has few ways to go, so it gets one seed for each hundred of the storm.
 fn scenario_seeds() -> u64 {
-    1 + number(SEEDS).unwrap_or(0) / 100
+    1 + aiex_soak::rounds(0) / 100
 }
 
 fn play_seeds(seeds: u64, scenario: Option<&str>) {

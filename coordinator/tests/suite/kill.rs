@@ -24,7 +24,7 @@ fn note(line: &str, acknowledged: &mut [u64; WRITERS]) {
 
 #[test]
 fn a_killed_node_comes_back_with_all_it_acknowledged() {
-    let seed: u64 = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
     let dir = tempfile::tempdir().unwrap();

@@ -3,7 +3,6 @@
 //! The model is told once and asked again; what is still so after that is said to the person at the answer's end. Both are
 //! part of the same append as the answer, so a node that takes over knows whether the model was told.
 
-use crate::boundary_check::Stage;
 use crate::check_against_project::Doubts;
 use crate::config::{Config, Tools};
 use crate::confirmation::verdict;
@@ -37,7 +36,6 @@ pub(crate) struct Answer<'a> {
     pub(crate) content: &'a [ContentBlock],
     pub(crate) stop: StopReason,
     pub(crate) doubts: &'a Doubts,
-    pub(crate) stage: Stage,
 }
 
 /// What is recorded together with an answer.
@@ -144,14 +142,8 @@ pub(crate) fn settle(
     let calls = |block: &ContentBlock| matches!(block, ContentBlock::ToolUse { .. });
     let by_engine = speaker(answer.turn) == OFFLINE
         || proposed_tests::of_turn(answer.turn, answer.messages).is_some();
-    if by_engine || answer.stage == Stage::Example || answer.content.iter().any(calls) {
+    if by_engine || answer.content.iter().any(calls) {
         return Settled::default();
-    }
-    if let (Stage::Change, Some(boundary)) = (answer.stage, &answer.doubts.boundary) {
-        return Settled {
-            remarks: Vec::new(),
-            commands: boundary.question(answer.turn, session),
-        };
     }
     let tools = limits.of_route(&answer.turn.model, None).tools;
     let objections = objections(answer, tools);
@@ -244,6 +236,9 @@ pub(crate) fn ends_with_verdict(turn: &Turn, limits: &Config) -> bool {
     }
     if last.passed() {
         return request_intent::untouched_files(turn).is_empty()
+            && calls
+                .iter()
+                .all(|it| it.name != aiex_tool_calls::Refactor::NAME || it.status == "ok")
             && turn.last_stop != Some(StopReason::MaxTokens);
     }
     let verdicts = calls.iter().filter_map(verdict);

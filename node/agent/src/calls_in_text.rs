@@ -5,10 +5,12 @@ mod fenced_files;
 mod garbled_lines;
 mod lenient_json;
 mod plain_transcript;
+mod rename_lines;
 mod resulting_file_text;
 
-pub(crate) use fenced_files::{AnswerFiles, ChangedFiles, WholeFile};
+pub(crate) use fenced_files::{AnswerFiles, ChangedFiles};
 pub(crate) use plain_transcript::as_written;
+pub(crate) use rename_lines::add_renames;
 
 use aiex_session::ContentBlock;
 use serde_json::{Map, Value};

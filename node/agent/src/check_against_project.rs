@@ -2,7 +2,6 @@
 //!
 //! What becomes of the names is said in [`crate::answer_checks`].
 
-use crate::boundary_check::{Boundary, Stage};
 use crate::calls_in_text::{self, AnswerFiles, ChangedFiles};
 use crate::offline_engine::IndexedSources;
 use aiex_analysis::unfounded;
@@ -18,7 +17,6 @@ pub(crate) struct Reading {
     tools: Vec<String>,
     workspace_id: String,
     changed: ChangedFiles,
-    stage: Stage,
 }
 
 /// What speaks against an answer.
@@ -28,19 +26,16 @@ pub(crate) struct Doubts {
     pub(crate) unfounded: Vec<String>,
     /// Files that stand in it and cannot be written, each with the reason.
     pub(crate) unwritten: Vec<String>,
-    /// Its change, held back until an example has checked it.
-    pub(crate) boundary: Option<Box<Boundary>>,
 }
 
 impl Reading {
-    /// `None` for the offline engine, which says what it means, and for an example, which changes no file.
-    pub(crate) fn of(request: &ModelRequest, turn: &Turn, stage: Stage) -> Option<Self> {
-        (request.model != OFFLINE && stage != Stage::Example).then(|| Self {
+    /// `None` for the offline engine, which says what it means.
+    pub(crate) fn of(request: &ModelRequest, turn: &Turn) -> Option<Self> {
+        (request.model != OFFLINE).then(|| Self {
             task: request.task.clone(),
             tools: request.tools.iter().map(|tool| tool.name.clone()).collect(),
             workspace_id: request.workspace_id.clone(),
             changed: ChangedFiles::of(turn),
-            stage,
         })
     }
 
@@ -62,13 +57,14 @@ impl Reading {
                 has_tools: !tools.is_empty(),
                 is_cut_off: reply.stop == StopReason::MaxTokens,
             };
-            let said =
-                (tools.is_empty() && self.stage == Stage::Change).then(|| reply.content.clone());
             (reply.content, doubts.unwritten) = files.as_call(reply.content);
-            if let Some(said) = said
-                && let Some(boundary) = Boundary::of(&self.task, index, &reply.content)
-            {
-                (reply.content, doubts.boundary) = (said, Some(Box::new(boundary)));
+            let may_rename = self
+                .task
+                .to_carry_out()
+                .is_some_and(crate::request_intent::asks_for_change)
+                && !tools.contains(&aiex_tool_calls::Refactor::NAME);
+            if may_rename && doubts.unwritten.is_empty() {
+                calls_in_text::add_renames(&mut reply.content);
             }
         }
         let calls = reply.content.iter().filter(|block| is_call(block)).count();

@@ -6,7 +6,6 @@
 mod agent;
 mod answer_checks;
 mod attachment;
-mod boundary_check;
 mod calls_in_text;
 mod check_against_project;
 mod client_frames;
@@ -16,7 +15,6 @@ mod confirmation;
 mod error;
 mod frame_queue;
 mod invalid_or_repeated_calls;
-mod leading_rename;
 mod learned_context_windows;
 mod learned_token_ratios;
 mod metrics;

@@ -3,7 +3,6 @@
 //! Deterministic in the session's state and the workspace: a repeated call sends the same bytes.
 
 use crate::agent::Dependencies;
-use crate::boundary_check::without_copies;
 use crate::calls_in_text::as_written;
 use crate::config::Tools;
 use crate::learned_token_ratios::TokenRatio;
@@ -107,7 +106,7 @@ impl PromptInput {
             task,
             workspace_id: turn.workspace_id.clone(),
             earlier: Arc::clone(earlier),
-            messages: without_copies(conversation.messages),
+            messages: conversation.messages,
             turn_begins: conversation.turn_begins.unwrap_or_default(),
             project: state.project.clone(),
             payer: state.access.driver(&state.owner).to_owned(),

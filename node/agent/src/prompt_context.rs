@@ -36,7 +36,7 @@ const FILE_TOKENS_MIN: u32 = 40;
 /// Of a longer file the parts are shown that were found.
 const WHOLE_TOKENS_MAX: u32 = 4_000;
 
-pub(crate) const HOW_TO_CHANGE: &str = "To change files, write each one whole into your answer: `<file path=\"…\">`, its new text, `</file>`. Leave out files that do not change, and explain nothing.";
+pub(crate) const HOW_TO_CHANGE: &str = "To change files, write each one whole into your answer: `<file path=\"…\">`, its new text, `</file>`. Leave out files that do not change, and explain nothing. To rename a function or a module, keep its old name in your files and add the line `RENAME Module.function/arity TO name` or `RENAME Module TO Name`; Aiex then renames it everywhere.";
 
 /// What stands before the conversation, the same in all prompts until a new beginning.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -308,10 +308,7 @@ impl LookUp<'_> {
         files: &[Shown],
     ) -> Option<Shown> {
         let is_whole = |path: &str| {
-            self.has_seen(index, path)
-                || files
-                    .iter()
-                    .any(|it| it.source == path && it.reason.ends_with("whole"))
+            self.has_seen(index, path) || files.iter().any(|it| it.source == path && it.is_whole())
         };
         let named = wanted
             .iter()
@@ -337,7 +334,8 @@ impl LookUp<'_> {
         let whole = framed(&view.whole);
         let tokens = self.tokenizer.count(&whole);
         let is_small = tokens <= WHOLE_TOKENS_MAX && tokens <= room / 2;
-        let (form, text, tokens) = match is_small || (tokens <= room && hits.is_empty()) {
+        let is_whole = is_small || (tokens <= room && hits.is_empty());
+        let (form, text, tokens) = match is_whole {
             true => ("whole", whole, tokens),
             false => {
                 let parts = framed(&view.parts);
@@ -351,6 +349,7 @@ impl LookUp<'_> {
             (
                 Shown {
                     version,
+                    whole: Some(is_whole),
                     ..item(seen_files::FILE, path, &reason, text)
                 },
                 tokens,
@@ -382,6 +381,7 @@ pub(crate) fn item(kind: &str, source: &str, reason: &str, text: String) -> Show
         kind: kind.to_owned(),
         source: source.to_owned(),
         version: String::new(),
+        whole: None,
         reason: reason.to_owned(),
         text: Content::Inline(text),
     }

@@ -42,7 +42,7 @@ pub use notes::{Note, NoteAdded};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-pub(crate) use steps::{not_run, told};
+pub(crate) use steps::told;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -361,7 +361,8 @@ impl SessionActor {
                 plan,
                 reason,
             } => {
-                self.change(
+                self.answer_of(
+                    attachment,
                     person,
                     SessionChange::ApprovePlan {
                         call_id,
@@ -376,7 +377,8 @@ impl SessionActor {
                 granted,
                 reason,
             } => {
-                self.change(
+                self.answer_of(
+                    attachment,
                     person,
                     SessionChange::Decide {
                         call_id,

@@ -45,7 +45,9 @@ impl Agent {
             seq: event_or_head(at, &summary)?,
         };
         let dependencies = Arc::clone(self.dependencies());
-        let recorder = self.recorder(&permit.principal().user);
+        let mut recorder = self.recorder(&permit.principal().user);
+        // inherited costs are told by their time, and the parent may have been written by a faster clock
+        recorder.at_unix_ms = recorder.at_unix_ms.max(summary.updated_unix_ms);
         let write = async move {
             let store = &*dependencies.store;
             let source = ForkSource::find(store, point).await?;

@@ -7,6 +7,7 @@ mod failures;
 mod fallback;
 mod grounding;
 mod harness;
+mod judged_plans;
 mod limits;
 mod long_sessions;
 mod misbehaving;

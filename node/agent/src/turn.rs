@@ -4,11 +4,9 @@
 //! same question; the answer is the same, so the work goes on where it stood (ADR 0003).
 
 use crate::answer_checks::ends_with_verdict;
-use crate::boundary_check;
 use crate::config::Config;
 use crate::confirmation;
 use crate::invalid_or_repeated_calls::{self, RequestedCall};
-use crate::leading_rename;
 use crate::offline_fallback::speaker;
 use crate::proposed_tests;
 use crate::undo::UndoPlan;
@@ -112,22 +110,13 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
     if !unanswered.is_empty() {
         return step_of_calls(state, turn, unanswered);
     }
-    if let Some(call) = boundary_check::wanted(state, turn, session) {
-        return Step::IntendTools(vec![call]);
-    }
     let answered = state
         .turn_messages()
         .last()
         .is_some_and(|message| message.role == Role::Assistant);
     // calls that may not run are answered so by the next call of the model
     let is_answered = answered && asked.is_empty() && !awaits_judgement(state, turn);
-    let is_renamed = match leading_rename::step(state, turn, session, limits) {
-        Some(Step::Finish(TurnEnd::Completed)) => true,
-        Some(step) => return step,
-        None => false,
-    };
-    if is_answered || is_renamed || ends_with_verdict(turn, limits) || confirmation::is_given(turn)
-    {
+    if is_answered || ends_with_verdict(turn, limits) || confirmation::is_given(turn) {
         return match confirmation::wanted(turn, session) {
             Some(call) => Step::IntendTools(vec![call]),
             None => Step::Finish(TurnEnd::Completed),

@@ -33,13 +33,13 @@ pub(crate) fn assess(cluster: &mut ClusterStatus) {
         ));
     }
     for node in &cluster.nodes {
-        for text in &node.problems {
-            let runbook = if text.contains("disk") {
-                "grow-disks"
-            } else if text.contains("audit") {
-                "audit-log"
-            } else {
-                ""
+        for (at, text) in node.problems.iter().enumerate() {
+            let runbook = match node.problem_runbooks.get(at) {
+                Some(runbook) => runbook.as_str(),
+                // of a node before 0.4.0
+                None if text.contains("audit") => "audit-log",
+                None if text.contains("disk") => "grow-disks",
+                None => "",
             };
             problems.push(of_node(
                 "node_problem",

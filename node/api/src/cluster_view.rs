@@ -18,6 +18,7 @@ pub(crate) struct Vitals {
     /// True until it serves for the first time.
     pub(crate) starting: bool,
     pub(crate) problems: Vec<String>,
+    pub(crate) runbooks: Vec<String>,
 }
 
 /// One look at the cluster.
@@ -196,6 +197,7 @@ impl ClusterView {
             state: self.state(entry, vitals.starting).to_owned(),
             rss_bytes: vitals.rss_bytes,
             problems: vitals.problems,
+            problem_runbooks: vitals.runbooks,
             zone: entry.facts.zone.clone(),
             peer_address: entry.facts.peer_address.clone(),
             lag: self.lag(entry.id, shards),

@@ -135,6 +135,7 @@ impl Services {
             rss_bytes: resident_bytes(),
             starting: self.readiness.get() == Life::Starting,
             problems: self.problems.described(),
+            runbooks: self.problems.runbooks(),
         }
     }
 }

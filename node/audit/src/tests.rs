@@ -1,4 +1,4 @@
-//! Sound logs verify, and no tampering does. `AIEX_TAMPERINGS` and `AIEX_SEED` say how many are tried, and which.
+//! Sound logs verify, and no tampering does. `AIEX_ROUNDS` and `AIEX_SEED` say how many are tried, and which.
 
 use crate::*;
 use rand::rngs::StdRng;
@@ -87,10 +87,6 @@ fn records(count: i64) -> Records {
         .collect()
 }
 
-fn setting(name: &str) -> Option<u64> {
-    std::env::var_os(name)?.to_str()?.parse().ok()
-}
-
 fn damage_a_file(files: &mut Files, random: &mut StdRng) {
     let bytes = files.values_mut().choose(random).unwrap();
     let at = random.random_range(0..bytes.len());
@@ -117,10 +113,7 @@ fn rewritten(mut records: Records, random: &mut StdRng) -> Records {
 
 #[test]
 fn every_tampering_is_found() {
-    let (seed, count) = (
-        setting("AIEX_SEED").unwrap_or_else(rand::random),
-        setting("AIEX_TAMPERINGS").unwrap_or(2_000),
-    );
+    let (seed, count) = (aiex_soak::seed(1), aiex_soak::rounds(2_000));
     println!("seed {seed}, {count} tamperings");
     let (mut random, keeper) = (StdRng::seed_from_u64(seed), Keeper::new());
     let logs: Vec<_> = (2..40)

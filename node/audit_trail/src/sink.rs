@@ -5,6 +5,7 @@ mod syslog;
 
 use crate::Error;
 use aiex_audit::TreeHead;
+use aiex_destination::{REASON_BYTES_MAX, with_reason};
 use s3::{S3Config, S3Sink};
 use secrecy::{ExposeSecret as _, SecretString};
 use serde::{Deserialize, Serialize};
@@ -128,10 +129,22 @@ impl CheckpointSink {
             .body(line)
             .send()
             .await;
-        match answer.map_err(reqwest::Error::without_url)?.status() {
-            status if status.is_success() => Ok(()),
-            status => Err(format!("it returned {status}").into()),
+        let mut answer = answer.map_err(reqwest::Error::without_url)?;
+        if answer.status().is_success() {
+            return Ok(());
         }
+        let mut body = Vec::new();
+        while body.len() < REASON_BYTES_MAX
+            && let Ok(Some(chunk)) = answer.chunk().await
+        {
+            body.extend(chunk);
+        }
+        if let Self::Webhook(_, _, Some(token)) = self {
+            body = String::from_utf8_lossy(&body)
+                .replace(token.expose_secret(), "[token]")
+                .into();
+        }
+        Err(format!("it returned {}", with_reason(answer.status(), &body)).into())
     }
 }
 

@@ -333,8 +333,12 @@ impl<'a> History<'a> {
             Give::AllButTheNewest => self.shortened(tokenizer, index, OUTPUT_TIGHT_TOKENS),
             Give::Nothing | Give::OldOutputs => self.whole(index),
         });
+        // without a summary, nothing else would have what steered the turn
+        let steering = (self.prompt.saturating_add(1)..from)
+            .filter(|it| give == Give::AllButTheNewest && is_request(&self.full[*it]));
+        let steering = steering.map(|it| self.without_shown(tokenizer, it));
         Fitting {
-            kept: request.into_iter().chain(kept).collect(),
+            kept: request.into_iter().chain(steering).chain(kept).collect(),
             ledger: self.summary(tokenizer, beginning, give),
             is_full: false,
         }

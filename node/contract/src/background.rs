@@ -10,7 +10,8 @@ pub use change::{BackgroundChange, BackgroundPhase, BackgroundStatus, WorkerNews
 pub use event::BackgroundEvent;
 pub use launch::{ForgeAccess, WorkerLaunch};
 pub use request::{
-    BackgroundPrompt, PublishTerms, RemoteSource, StandingApproval, WorkerJob, WorkerRequest,
+    BackgroundPrompt, PublishTerms, RemoteSource, SenderCheckout, StandingApproval, WorkerJob,
+    WorkerRequest,
 };
 pub use state::{BackgroundState, Publication, SentWork};
 

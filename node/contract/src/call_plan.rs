@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 /// The term of an executor that makes plans.
 pub const PLANS_TERM: &str = "plans";
+/// The term of an executor whose answers on its stream hold only for itself. It gives any other by `UpdateSession`.
+pub const OWN_ANSWERS_TERM: &str = "own_answers";
 /// The feature level from which plans are recorded.
 pub const PLANS_LEVEL: u32 = 4;
 /// Digits of a digest that people are shown and may give.

@@ -23,6 +23,11 @@ pub struct ClosedFiles {
 }
 
 impl ClosedFiles {
+    /// True when a rule that closed one of the files covers this path.
+    pub fn covers(&self, path: &str) -> bool {
+        self.rules.iter().any(|rule| rule.covers(path))
+    }
+
     /// Finds the paths that one of the rules covers.
     pub fn among<'p>(paths: impl IntoIterator<Item = &'p str>, rules: &[PathRule]) -> Self {
         let mut closed = Self::default();

@@ -160,7 +160,17 @@ pub struct Shown {
     pub version: String,
     /// Why it is there, and in which form.
     pub reason: String,
+    /// Whether `text` is all of the file. Nodes before 0.4.0 leave it out; see [`Self::is_whole`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub whole: Option<bool>,
     pub text: Content,
+}
+
+impl Shown {
+    /// True for a file that is shown from its first line to its last.
+    pub fn is_whole(&self) -> bool {
+        self.whole.unwrap_or_else(|| self.reason.ends_with("whole"))
+    }
 }
 
 /// How a turn ended.
@@ -303,6 +313,9 @@ pub enum Event {
         call_id: String,
         granted: bool,
         by: String,
+        /// False for an answer that holds only at the terminal that gave it, such as `--yes`. `None` from peers before 0.4.0.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        counts_elsewhere: Option<bool>,
         reason: String,
         /// The digest of the plan that was answered.
         #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -29,8 +29,8 @@ pub use ask_options::{
     AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX,
 };
 pub use call_plan::{
-    CallPlan, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedCommit, PlannedEffect,
-    names_plan,
+    CallPlan, OWN_ANSWERS_TERM, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedCommit,
+    PlannedEffect, names_plan,
 };
 pub use closed_files::{CLOSED_FILES_PATH, ClosedFiles};
 pub use compaction::{COMPACTION_LEVEL, Compaction, CompactionStrategy};
@@ -56,4 +56,4 @@ pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, UNCHECKED};
-pub use writers::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
+pub use writers::{BY_COMMAND_ALONE, DURING_COMMAND, IGNORED_KEPT, NO_COPY_KEPT, Writers};

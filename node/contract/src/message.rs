@@ -55,6 +55,9 @@ pub enum ContentBlock {
         output: String,
         #[serde(default)]
         is_error: bool,
+        /// The first step of the call's verdict that failed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        failed_step: Option<String>,
     },
     /// Anything this version does not know, kept as it came.
     Other {

@@ -7,6 +7,10 @@ use std::path::{Path, PathBuf};
 pub const BY_COMMAND_ALONE: &str = "by the command alone";
 /// The same where somebody else may have saved the file. Up to 0.2.0 it stood with every file that changed meanwhile.
 pub const DURING_COMMAND: &str = "by the command";
+/// The same of an ignored file, whose earlier content only the machine's checkpoint has.
+pub const IGNORED_KEPT: &str = "ignored, copy kept";
+/// The same of a file whose earlier content is gone.
+pub const NO_COPY_KEPT: &str = "no copy kept";
 
 /// What the sandbox saw of one command, by paths from the project's top. It stays on the machine.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

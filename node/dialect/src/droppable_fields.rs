@@ -38,7 +38,6 @@ const HINTS: &[(&str, &str)] = &[
     ("labels", "as metadata"),
     ("service_tier", "a price and speed of one provider"),
     ("speed", "as service_tier"),
-    ("inference_geo", "a place of one provider"),
     ("prompt_cache_key", "steers one provider's cache"),
     ("prompt_cache_retention", "as prompt_cache_key"),
     ("prompt_cache_options", "as prompt_cache_key"),

@@ -5,7 +5,7 @@
 //! Knows nothing of what a frame means, not even of `[DONE]`.
 
 use crate::error::Error;
-use crate::lone_surrogates::mend;
+use crate::lone_surrogates::{OpenPair, mend};
 
 /// Most bytes of one frame's data, and of one line.
 pub(crate) const FRAME_BYTES_MAX: usize = 8 << 20;
@@ -45,6 +45,7 @@ impl Frame {
 #[derive(Debug)]
 pub(crate) struct Frames {
     framing: Framing,
+    pair: OpenPair,
     line: Vec<u8>,
     data: Vec<u8>,
     has_data: bool,
@@ -58,6 +59,7 @@ pub(crate) struct Frames {
 impl Frames {
     pub(crate) fn new(framing: Framing) -> Self {
         Self {
+            pair: OpenPair::default(),
             framing,
             line: Vec::new(),
             data: Vec::new(),
@@ -163,6 +165,7 @@ impl Frames {
         if !std::mem::take(&mut self.has_data) {
             return Ok(());
         }
+        data = self.pair.joined(&data).unwrap_or(data);
         mend(&mut data);
         let text = |bytes| {
             String::from_utf8(bytes).map_err(|_| Error::Malformed("a streamed event is not UTF-8"))

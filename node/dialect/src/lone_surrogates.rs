@@ -24,6 +24,32 @@ pub fn without_half_characters(json: Bytes) -> Bytes {
     Bytes::from(mended)
 }
 
+/// Of a stream: the first half of a pair, with which its last piece of text ended.
+#[derive(Debug, Default)]
+pub(crate) struct OpenPair(Option<Vec<u8>>);
+
+impl OpenPair {
+    /// Moves a half at the end of a string to the later string that begins with its other half. `None` when there are no halves.
+    pub(crate) fn joined(&mut self, json: &[u8]) -> Option<Vec<u8>> {
+        let mut halves = escaped_halves(json).peekable();
+        halves.peek()?;
+        let (mut out, mut copied) = (Vec::with_capacity(json.len()), 0);
+        for at in halves {
+            out.extend(&json[copied..at]);
+            copied = at;
+            let is_first = escaped(&json[at..]) < Some(0xdc00);
+            if is_first && json.get(at + 6) == Some(&b'"') {
+                copied += 6;
+                self.0 = Some(json[at..copied].to_vec());
+            } else if !is_first && out.ends_with(b"\"") {
+                out.extend(self.0.take().unwrap_or_default());
+            }
+        }
+        out.extend(&json[copied..]);
+        Some(out)
+    }
+}
+
 /// Replaces half characters where they stand.
 pub(crate) fn mend(json: &mut [u8]) {
     for (at, whole) in halves(json).collect::<Vec<_>>() {
@@ -100,5 +126,26 @@ mod tests {
             let mended = without_half_characters(Bytes::copy_from_slice(&json[..end]));
             assert_eq!(mended.len(), end);
         }
+    }
+
+    #[test]
+    fn an_emoji_that_is_split_across_two_events_stays_whole() {
+        let mut stream = crate::stream_passthrough::Relay::new(crate::Dialect::OpenaiChat, false);
+        let (mut events, mut passed) = (Vec::new(), Vec::new());
+        for text in [r"a\ud83d", r"\ude00b"] {
+            let frame = format!(
+                "data: {{\"choices\":[{{\"index\":0,\"delta\":{{\"content\":\"{text}\"}}}}]}}\n\n"
+            );
+            passed.extend(stream.feed(frame.into(), &mut events));
+        }
+        let (passed, events) = (String::from_utf8(passed).unwrap(), format!("{events:?}"));
+        assert!(
+            passed.contains(r#""a""#) && passed.contains(r#""\ud83d\ude00b""#),
+            "{passed}"
+        );
+        assert!(
+            events.contains("😀b") && !events.contains('\u{fffd}'),
+            "{events}"
+        );
     }
 }

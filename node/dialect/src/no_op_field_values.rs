@@ -34,6 +34,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("spaces_between_special_tokens", "true"),
     ("add_generation_prompt", "true"),
     ("chat_template_kwargs", "{}"),
+    // Anthropic
+    ("inference_geo", r#""global""#),
     // Gemini
     ("responseModalities", r#"["TEXT"]"#),
     // Ollama

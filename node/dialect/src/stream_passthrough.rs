@@ -4,7 +4,7 @@ use crate::dialect::Dialect;
 use crate::error::Error;
 use crate::event::Event;
 use crate::frames::Frame;
-use crate::lone_surrogates::without_half_characters;
+use crate::lone_surrogates::{OpenPair, without_half_characters};
 use crate::reader::StreamReader;
 use bytes::Bytes;
 use memchr::memmem::Finder;
@@ -25,6 +25,7 @@ pub struct Relay {
     hides_usage: bool,
     /// Bytes of a frame that is not whole yet.
     pending: Vec<u8>,
+    pair: OpenPair,
     failed: Option<Error>,
 }
 
@@ -36,6 +37,7 @@ impl Relay {
             reader: StreamReader::new(dialect, "call"),
             hides_usage,
             pending: Vec::new(),
+            pair: OpenPair::default(),
             failed: None,
         }
     }
@@ -43,7 +45,8 @@ impl Relay {
     /// Takes bytes of the provider and gives those for the client; `events` gets what they say. A half character is the only
     /// thing that is replaced in them.
     pub fn feed(&mut self, bytes: Bytes, events: &mut Vec<Event>) -> Bytes {
-        without_half_characters(self.frames(bytes, events))
+        let frames = self.frames(bytes, events);
+        without_half_characters(self.pair.joined(&frames).map_or(frames, Bytes::from))
     }
 
     /// The bytes up to the end of a frame, and those that waited.

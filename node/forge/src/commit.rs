@@ -1,8 +1,8 @@
 //! Turns directories into commits. The same plan always gives the same commit id.
 
 use crate::git::{ScratchGit, text};
-use crate::tree::ListedTree;
-use crate::{Error, ForgeRepository, ci_files, lfs};
+use crate::{Error, ForgeRepository, ci_files, tree};
+use aiex_contract::background::SenderCheckout;
 use std::path::{Path, PathBuf};
 
 const DEFAULT_NAME: &str = "Aiex";
@@ -11,9 +11,9 @@ const DEFAULT_EMAIL: &str = "noreply@aiex.invalid";
 /// One state of the project.
 #[derive(Debug, Clone)]
 pub struct TreeCommit {
-    /// All the project's files; `.gitignore` does not apply. Untrusted, but nothing may write to it meanwhile.
+    /// All the project's files. Untrusted, but nothing may write to it meanwhile.
     pub directory: PathBuf,
-    /// Relative files or directories that stay as in the parent commit, as submodules do.
+    /// Relative files or directories that stay as in the parent commit.
     pub left_out: Vec<PathBuf>,
     pub message: String,
 }
@@ -24,41 +24,63 @@ pub struct BranchPlan {
     pub base_commit: String,
     /// The project's place in the repository, or `""`.
     pub subdirectory: String,
-    /// In order. One that changes nothing is skipped.
-    pub commits: Vec<TreeCommit>,
+    /// `None` from a sender before 0.4.0.
+    pub checkout: Option<SenderCheckout>,
+    /// The files before the task. They get a commit only if they hold uncommitted work.
+    pub sent: TreeCommit,
+    pub done: TreeCommit,
     /// A name, an email address, or `Name <address>`.
     pub author: String,
     pub at_unix_s: i64,
     pub allows_ci_changes: bool,
 }
 
+/// What a plan came to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Committed {
+    /// `None` if the task changed nothing.
+    pub head: Option<String>,
+    /// New files of the task that are in no commit, because Git ignores them.
+    pub ignored: Vec<PathBuf>,
+}
+
 impl ForgeRepository {
-    /// Makes the plan's commits in `git_dir` and gives the last, or `None` if the last changes nothing.
+    /// Fetches the base, and makes the plan's commits in `git_dir`.
     ///
     /// # Errors
-    /// Needs approval if CI files differ from the base. Refuses if the last commit changes Git LFS files.
-    pub fn commit(&self, git_dir: &Path, plan: &BranchPlan) -> Result<Option<String>, Error> {
+    /// Needs approval if CI files differ from the base. Refuses a change that cannot be stored as the sender's Git would.
+    pub fn commit(&self, git_dir: &Path, plan: &BranchPlan) -> Result<Committed, Error> {
+        let base = ScratchGit::open(self, git_dir)?.fetch(&plan.base_commit)?;
+        self.commit_on(git_dir, &base, plan)
+    }
+
+    /// The same on a base that `git_dir` has already.
+    pub fn commit_on(
+        &self,
+        git_dir: &Path,
+        base: &str,
+        plan: &BranchPlan,
+    ) -> Result<Committed, Error> {
         let git = ScratchGit::open(self, git_dir)?;
-        let base = git.fetch(&plan.base_commit)?;
-        let mut head = base.clone();
-        let mut previous = None;
-        let mut changed = false;
-        for (index, wanted) in plan.commits.iter().enumerate() {
-            let files = ListedTree::read(&git, &head, &plan.subdirectory, wanted)?;
-            let (tree, lfs_paths) = files.write(&git)?;
-            if index + 1 == plan.commits.len() {
-                lfs::check_unchanged(&git, lfs_paths, &files, previous.as_ref())?;
-            }
-            changed = tree != text(&git.local(&["rev-parse", &format!("{head}^{{tree}}")])?);
-            if changed {
-                head = commit_tree(&git, plan, &tree, &head, &wanted.message)?;
-            }
-            previous = Some(files);
+        let ([sent, done], ignored) = tree::write(&git, base, plan)?;
+        if done == sent {
+            return Ok(Committed {
+                head: None,
+                ignored,
+            });
         }
-        if changed && !plan.allows_ci_changes {
-            ci_files::check_unchanged(&git, &base, &head)?;
+        let mut head = base.to_owned();
+        if sent != text(&git.local(&["rev-parse", &format!("{base}^{{tree}}")])?) {
+            head = commit_tree(&git, plan, &sent, &head, &plan.sent.message)?;
         }
-        Ok(changed.then_some(head))
+        head = commit_tree(&git, plan, &done, &head, &plan.done.message)?;
+        if !plan.allows_ci_changes {
+            ci_files::check_unchanged(&git, base, &head)?;
+        }
+        Ok(Committed {
+            head: Some(head),
+            ignored,
+        })
     }
 }
 

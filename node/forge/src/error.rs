@@ -52,6 +52,30 @@ impl Error {
     }
 }
 
+pub(crate) const HAS_FILTER: &str =
+    "Git stores them through a filter, such as git-crypt or Git LFS";
+pub(crate) const IN_SUBMODULE: &str = "they belong to a submodule";
+
+/// Refuses to publish unless there are no such paths.
+pub(crate) fn refuse_any(
+    paths: impl IntoIterator<Item: Into<PathBuf>>,
+    because: &str,
+) -> Result<(), Error> {
+    let paths = Vec::from_iter(std::collections::BTreeSet::from_iter(
+        paths.into_iter().map(Into::into),
+    ));
+    if paths.is_empty() {
+        return Ok(());
+    }
+    Err(Error {
+        hint: "get the changes with `aiex take session`, and push them yourself".to_owned(),
+        ..Error::refused(format!(
+            "changes to these files cannot be published, as {because}: {}",
+            list(&paths)
+        ))
+    })
+}
+
 pub(crate) fn is_transient(status: u16) -> bool {
     matches!(status, 408 | 429 | 500..)
 }

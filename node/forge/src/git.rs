@@ -103,7 +103,7 @@ impl<'a> ScratchGit<'a> {
     }
 
     pub(crate) fn run(&self, command: &mut Command, input: &[u8]) -> Result<Vec<u8>, Error> {
-        let output = run_with_limit(command, input)?;
+        let output = run_with_limit(command, input, &self.directory)?;
         if !output.status.success() {
             let cause = self.repository.quote(&text(&output.stderr));
             return Err(Error::refused(format!(
@@ -125,11 +125,7 @@ impl<'a> ScratchGit<'a> {
         arguments: &[&str],
         paths: impl IntoIterator<Item = &'p PathBuf>,
     ) -> Result<Vec<u8>, Error> {
-        let mut input = Vec::new();
-        for path in paths {
-            input.extend(path.as_os_str().as_bytes());
-            input.push(0);
-        }
+        let input = terminated(paths);
         self.run(
             self.command(arguments)
                 .env("GIT_WORK_TREE", tree)
@@ -160,7 +156,7 @@ impl<'a> ScratchGit<'a> {
         if is_loopback(&self.url) {
             command.env("no_proxy", "*");
         }
-        let output = run_with_limit(&mut command, &[])?;
+        let output = run_with_limit(&mut command, &[], &self.directory)?;
         if output.status.success() {
             return Ok(text(&output.stdout));
         }
@@ -258,14 +254,35 @@ pub(crate) fn records(output: &[u8]) -> impl Iterator<Item = &[u8]> {
         .filter_map(|record| record.strip_suffix(&[0]))
 }
 
+/// The input of a command with `-z --stdin`.
+pub(crate) fn terminated<'p>(paths: impl IntoIterator<Item = &'p PathBuf>) -> Vec<u8> {
+    let bytes = paths
+        .into_iter()
+        .flat_map(|it| it.as_os_str().as_bytes().iter().chain(&[0]));
+    bytes.copied().collect()
+}
+
+/// The paths with a filter in the output of `check-attr -z filter`.
+pub(crate) fn filtered(output: &[u8]) -> Vec<PathBuf> {
+    let fields = Vec::from_iter(records(output));
+    let all = fields.as_chunks().0.iter();
+    all.filter(|[_, _, value]| !matches!(*value, b"unspecified" | b"unset" | b""))
+        .map(|[path, ..]| path_from(path))
+        .collect()
+}
+
 pub(crate) fn path_from(bytes: &[u8]) -> PathBuf {
     OsStr::from_bytes(bytes).into()
 }
 
-fn run_with_limit(command: &mut Command, input: &[u8]) -> Result<Output, Error> {
+pub(crate) fn run_with_limit(
+    command: &mut Command,
+    input: &[u8],
+    scratch: &Path,
+) -> Result<Output, Error> {
     let cannot_run = |error: io::Error| Error::refused(format!("cannot run git: {error}"));
-    let directory = command.get_current_dir().unwrap_or(Path::new("."));
-    let mut stdin = tempfile::tempfile_in(directory).map_err(cannot_run)?;
+
+    let mut stdin = tempfile::tempfile_in(scratch).map_err(cannot_run)?;
     stdin
         .write_all(input)
         .and_then(|()| stdin.rewind())

@@ -33,6 +33,7 @@ pub use peers::Peers;
 pub use policy_in_force::PolicyInForce;
 pub use refusal::Refusal;
 pub use security::{Security, background_work, need_level, now_unix_ms};
+pub use session_retention::note_erasure;
 pub use tasks::blocking;
 pub use token_freshness::TokenFreshness;
 pub use tokens::{Entrance, FirstTokenError, TokenDirectory};

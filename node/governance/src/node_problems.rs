@@ -14,6 +14,14 @@ pub enum NodeProblem {
 }
 
 impl NodeProblem {
+    const fn runbook(self) -> &'static str {
+        match self {
+            Self::DiskFull => "grow-disks",
+            Self::AuditSpoolFull | Self::AuditSink(_) => "audit-log",
+            Self::KeyService => "",
+        }
+    }
+
     /// The word for `/readyz`, if the node cannot serve. An outside service fails for all nodes at once, and stops none.
     const fn readiness(self) -> Option<&'static str> {
         match self {
@@ -45,6 +53,15 @@ impl fmt::Display for NodeProblem {
 pub struct NodeProblems(watch::Sender<BTreeSet<NodeProblem>>);
 
 impl NodeProblems {
+    /// In the order of [`Self::described`].
+    pub fn runbooks(&self) -> Vec<String> {
+        self.0
+            .borrow()
+            .iter()
+            .map(|it| it.runbook().to_owned())
+            .collect()
+    }
+
     pub fn set(&self, problem: NodeProblem, is_present: bool) {
         self.0.send_if_modified(|all| {
             if is_present {

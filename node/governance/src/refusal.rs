@@ -211,6 +211,11 @@ impl From<aiex_journal::Error> for Refusal {
             aiex_journal::Error::Keys(error @ Keys::RotationUnderWay { .. }) => {
                 Self::new(ErrorCode::Conflict, error.to_string(), error.hint())
             }
+            aiex_journal::Error::NotPurged { .. } => Self::new(
+                ErrorCode::Unavailable,
+                error.to_string(),
+                "erase the session again",
+            ),
             error => aiex_session::StoreError::from(error).into(),
         }
     }

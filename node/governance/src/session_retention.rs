@@ -84,7 +84,7 @@ async fn erase_one(services: &NodeParts, session: SessionId, days: f64) -> Resul
             summary.state() == "archived" && summary.updated_unix_ms <= moment_before(days);
         Ok::<_, Refusal>(is_old && !is_held)
     };
-    if !is_due().await? || services.journal.copy_into_forks(session).await? && !is_due().await? {
+    if !is_due().await? {
         return Ok(());
     }
     let mut record = AuditRecord {
@@ -93,8 +93,20 @@ async fn erase_one(services: &NodeParts, session: SessionId, days: f64) -> Resul
         ..AuditRecord::new("", now_unix_ms())
     };
     record.add(json!({"reason": format!("agent.erase_archived_after_days = {days}")}));
+    note_erasure(services, record.clone());
+    if services.journal.copy_into_forks(session).await? && !is_due().await? {
+        return Ok(());
+    }
     services.journal.erase(session, record).await?;
     Ok(())
+}
+
+/// Records that an erasure begins: it may fail, or its node may die, while it copies events into forks.
+pub fn note_erasure(services: &NodeParts, by: AuditRecord) {
+    services.security.trail.note(AuditRecord {
+        action: "erasure.started".to_owned(),
+        ..by
+    });
 }
 
 async fn own_older_than(

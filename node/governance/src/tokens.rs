@@ -50,6 +50,7 @@ pub enum Entrance {
 
 /// Finds, makes and ends tokens.
 pub struct TokenDirectory {
+    workload_rules: std::sync::OnceLock<Vec<String>>,
     coordinator: Handle,
     clock: Arc<dyn Clock>,
     /// Records, each with the change of the register that was the newest before it was read.
@@ -68,6 +69,7 @@ impl TokenDirectory {
             coordinator,
             clock,
             believed: Mutex::new(HashMap::new()),
+            workload_rules: Default::default(),
             heard: watch::Sender::new(0),
             journal,
             people: watch::Sender::default(),
@@ -104,6 +106,7 @@ impl TokenDirectory {
             );
             ended(&record, error)
         })?;
+        self.check_workload_rule(&record)?;
         if !record.unused_on.is_empty() {
             Box::pin(self.note_first_use(presented.id())).await;
         }

@@ -9,7 +9,7 @@ use ring::signature::{
 use serde_json::Value;
 
 /// How far the provider's clock may be from ours.
-const LEEWAY_S: f64 = 60.0;
+pub(crate) const LEEWAY_S: f64 = 60.0;
 
 /// Gives the claims.
 pub(crate) fn verify(

@@ -108,13 +108,14 @@ impl IssuerResponse {
     /// Fails unless the request succeeded.
     pub(crate) fn check(&self) -> Result<(), Error> {
         let Self { url, status, .. } = self;
+        let told = || aiex_destination::with_reason(status, &self.body);
         if status.is_server_error() || *status == 429 {
-            return Err(Error::Unreachable(format!("it returned {status}")));
+            return Err(Error::Unreachable(format!("it returned {}", told())));
         }
         let error = match self.error() {
             Some(error) => error,
             None if status.is_success() => return Ok(()),
-            None => return Err(Error::Protocol(format!("{url} returned {status}"))),
+            None => return Err(Error::Protocol(format!("{url} returned {}", told()))),
         };
         let reason = self.json["error_description"].as_str().unwrap_or(error);
         let message = format!("the identity provider refused: {reason:.200}");

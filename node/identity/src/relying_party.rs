@@ -259,6 +259,15 @@ impl RelyingParty {
         workload::grant(rules, &claims)
     }
 
+    /// The digests of all `[[sign_on.workload]]`.
+    pub fn workload_rules(&self) -> Vec<String> {
+        self.config
+            .workload
+            .iter()
+            .map(workload::WorkloadRule::digest)
+            .collect()
+    }
+
     fn provider(&self) -> Result<&IssuerClient, Error> {
         let provider = self.issuers.get(&self.config.issuer);
         provider.ok_or_else(|| Error::Protocol("sign_on.issuer is not set".to_owned()))

@@ -15,6 +15,12 @@ pub struct WorkloadGrant {
     /// The job's `sub`, for the audit log.
     pub subject: String,
     pub token: NewToken,
+    /// The digest of the rule that admits it.
+    pub rule: String,
+    /// The same for every presentation of one ID token, however its signature is written.
+    pub claims: String,
+    /// From then on the ID token itself is refused.
+    pub expires_unix_ms: i64,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -73,6 +79,19 @@ impl WorkloadRule {
             })
     }
 
+    /// Of whom it admits, and as what.
+    pub(crate) fn digest(&self) -> String {
+        let terms = serde_json::json!([
+            self.issuer,
+            self.audience,
+            self.claims,
+            self.user,
+            self.roles,
+            self.scopes
+        ]);
+        blake3::hash(terms.to_string().as_bytes()).to_string()
+    }
+
     fn token(&self) -> NewToken {
         NewToken {
             user: self.user.clone(),
@@ -93,6 +112,11 @@ pub(crate) fn grant(rules: &[WorkloadRule], claims: &Value) -> Result<WorkloadGr
         return Ok(WorkloadGrant {
             subject: format!("{:.255}", claims["sub"].as_str().unwrap_or_default()),
             token: rule.token(),
+            rule: rule.digest(),
+            claims: claims.to_string(),
+            expires_unix_ms: ((claims["exp"].as_f64().unwrap_or_default()
+                + crate::id_token::LEEWAY_S)
+                * 1_000.0) as i64,
         });
     }
     let compared = rules

@@ -5,6 +5,10 @@ use aiex_session::{SessionId, StoreError};
 /// Failures of the journal; the port shows them as [`StoreError`].
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
+    #[error(
+        "the erasure of session {session} is incomplete: its key is destroyed, but its encrypted events are still stored ({cause})"
+    )]
+    NotPurged { session: SessionId, cause: String },
     #[error(transparent)]
     Shard(#[from] aiex_coordinator::Error),
     /// A stored record of the session cannot be read back.
@@ -71,9 +75,12 @@ impl From<Error> for StoreError {
                 limit: *limit,
                 unit: "bytes",
             },
-            Error::Shard(_) | Error::Keys(_) | Error::Seal(_) | Error::Refused | Error::Task(_) => {
-                Self::Unavailable(error.to_string())
-            }
+            Error::Shard(_)
+            | Error::Keys(_)
+            | Error::Seal(_)
+            | Error::Refused
+            | Error::Task(_)
+            | Error::NotPurged { .. } => Self::Unavailable(error.to_string()),
         }
     }
 }

@@ -1,4 +1,6 @@
 //! Workers as child processes of the node. Each ends when its standard input closes, so at the latest with the node.
+//!
+//! A worker holds a lock on its log until it has cleaned up. A directory without such a lock is free.
 
 use crate::{Config, LaunchState, Launched, Launcher, PoolConfig};
 use aiex_contract::background::WorkerLaunch;
@@ -8,6 +10,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::{Child, Command};
@@ -15,11 +18,16 @@ use tokio::sync::Mutex;
 
 /// A child that nobody asks about belongs to a session that another node has taken over.
 const ORPHANED_AFTER: Duration = Duration::from_secs(30);
+/// For a worker to drop its databases, before it is killed.
+const ENDS_WITHIN: Duration = Duration::from_secs(15);
+const SWEEP_EVERY: Duration = Duration::from_secs(5);
+const SLOTS_MAX: usize = 1_000;
+const LOG: &str = "worker.log";
 
 pub(crate) struct ChildWorkers {
     program: PathBuf,
     directory: PathBuf,
-    children: Mutex<BTreeMap<String, ChildWorker>>,
+    children: Arc<Mutex<BTreeMap<String, ChildWorker>>>,
 }
 
 struct ChildWorker {
@@ -33,8 +41,18 @@ impl ChildWorkers {
     pub(crate) fn new(config: &Config, directory: PathBuf) -> Self {
         let beside =
             || Some(std::env::current_exe().ok()?.with_file_name("aiex")).filter(|it| it.exists());
-        // what an earlier run left is removed again before its slot is used
-        remove(&directory).ok();
+        let children = Arc::<Mutex<_>>::default();
+        let (known, top) = (Arc::downgrade(&children), directory.clone());
+        // ends with the launcher
+        std::thread::spawn(move || {
+            while known
+                .upgrade()
+                .map(|it| sweep(&top, &mut it.blocking_lock()))
+                .is_some()
+            {
+                std::thread::sleep(SWEEP_EVERY);
+            }
+        });
         Self {
             program: config
                 .program
@@ -42,7 +60,7 @@ impl ChildWorkers {
                 .or_else(beside)
                 .unwrap_or_else(|| "aiex".into()),
             directory,
-            children: Mutex::default(),
+            children,
         }
     }
 
@@ -62,6 +80,8 @@ impl ChildWorkers {
             .mode(0o700)
             .create(self.place(slot))?;
         launch.directory = self.place(slot).canonicalize()?;
+        let log = fs::File::create(launch.directory.join(LOG))?;
+        log.try_lock()?;
         let mut child = Command::new(&self.program)
             .args(["serve", "worker", "-"])
             .current_dir(&launch.directory)
@@ -71,8 +91,7 @@ impl ChildWorkers {
             )
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
-            .stderr(fs::File::create(launch.directory.join("worker.log"))?)
-            .kill_on_drop(true)
+            .stderr(log)
             .spawn()?;
         if let Some(input) = &mut child.stdin {
             input
@@ -92,12 +111,9 @@ impl Launcher for ChildWorkers {
         launch: WorkerLaunch,
     ) -> Result<(), String> {
         let mut children = self.children.lock().await;
-        children.retain(|_, it| {
-            it.looked_at.elapsed() < ORPHANED_AFTER || matches!(it.child.try_wait(), Ok(None))
-        });
-        let slot = (0..=children.len())
-            .find(|slot| children.values().all(|it| it.slot != *slot))
-            .unwrap_or(0);
+        let slot = (0..SLOTS_MAX)
+            .find(|slot| is_free(&self.directory, *slot, &children))
+            .ok_or("all directories for workers are in use")?;
         let child = self.spawn(slot, launch).await.map_err(|error| {
             format!(
                 "cannot start {} in {}: {error}",
@@ -125,7 +141,7 @@ impl Launcher for ChildWorkers {
         let Ok(Some(status)) = known.child.try_wait() else {
             return LaunchState::Running;
         };
-        let log = tokio::fs::read_to_string(self.place(known.slot).join("worker.log"))
+        let log = tokio::fs::read_to_string(self.place(known.slot).join(LOG))
             .await
             .unwrap_or_default();
         let said = log
@@ -138,13 +154,51 @@ impl Launcher for ChildWorkers {
     }
 
     async fn stop(&self, worker: &Launched) -> Result<(), String> {
-        let mut children = self.children.lock().await;
-        if let Some(mut known) = children.remove(&worker.name()) {
+        let known = self.children.lock().await.remove(&worker.name());
+        let Some(mut known) = known else {
+            return Ok(());
+        };
+        // waiting closes its standard input
+        if tokio::time::timeout(ENDS_WITHIN, known.child.wait())
+            .await
+            .is_err()
+        {
+            tracing::warn!(
+                worker = worker.name(),
+                "killing a worker that did not end; its test database may be left"
+            );
             known.child.kill().await.ok();
-            // its sandboxes may write for another moment; the slot's next use tries again
+        }
+        let children = self.children.lock().await;
+        if is_free(&self.directory, known.slot, &children) {
+            // its sandboxes may write for another moment; the next sweep tries again
             self.clear(known.slot).await.ok();
         }
         Ok(())
+    }
+}
+
+fn is_free(top: &Path, slot: usize, children: &BTreeMap<String, ChildWorker>) -> bool {
+    let is_locked = || {
+        fs::File::open(top.join(slot.to_string()).join(LOG)).is_ok_and(|it| it.try_lock().is_err())
+    };
+    children.values().all(|it| it.slot != slot) && !is_locked()
+}
+
+/// Reaps the children that have ended, and removes the directories that nobody uses, also those of an earlier run.
+fn sweep(top: &Path, children: &mut BTreeMap<String, ChildWorker>) {
+    children.retain(|_, it| {
+        matches!(it.child.try_wait(), Ok(None)) || it.looked_at.elapsed() < ORPHANED_AFTER
+    });
+    for entry in fs::read_dir(top).into_iter().flatten().flatten() {
+        if entry
+            .file_name()
+            .to_string_lossy()
+            .parse()
+            .is_ok_and(|slot| is_free(top, slot, children))
+        {
+            remove(&entry.path()).ok();
+        }
     }
 }
 
@@ -162,4 +216,36 @@ fn remove(top: &Path) -> io::Result<()> {
         waiting.extend(inside.map(|it| it.path()));
     }
     fs::remove_dir_all(top)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_the_directories_of_living_workers_stay() {
+        let top = tempfile::tempdir().unwrap();
+        let logs = ["0", "1", "2"].map(|slot| {
+            fs::create_dir_all(top.path().join(slot).join("tree")).unwrap();
+            fs::File::create(top.path().join(slot).join(LOG)).unwrap()
+        });
+        logs[1].lock().unwrap();
+        let mut child = Command::new("true").spawn().unwrap();
+        child.wait().await.unwrap();
+        let looked_at = Instant::now().checked_sub(ORPHANED_AFTER).unwrap();
+        let mut children = BTreeMap::from([(
+            String::new(),
+            ChildWorker {
+                child,
+                slot: 2,
+                looked_at,
+            },
+        )]);
+        sweep(top.path(), &mut children);
+        assert!(children.is_empty());
+        assert_eq!(
+            ["0", "1", "2"].map(|it| top.path().join(it).exists()),
+            [false, true, false]
+        );
+    }
 }

@@ -1,5 +1,6 @@
 //! Tells a program that its task has ended, signed as Standard Webhooks describes.
 
+use aiex_destination::{REASON_BYTES_MAX, with_reason};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use ring::hmac;
 use std::net::SocketAddr;
@@ -40,8 +41,9 @@ impl Webhook {
             url.host_str().unwrap_or_default(),
             url.port_or_known_default().unwrap_or(0)
         );
-        let resolved =
-            tokio::task::spawn_blocking(move || aiex_tools::listed_addresses(&authority, &hosts));
+        let resolved = tokio::task::spawn_blocking(move || {
+            aiex_destination::listed_addresses(&authority, &hosts)
+        });
         Ok(Self {
             addresses: resolved.await.map_err(|it| it.to_string())??,
             url,
@@ -79,15 +81,23 @@ impl Webhook {
                 "webhook-signature",
                 format!("v1,{}", BASE64_STANDARD.encode(signature)),
             );
-        match request
+        let mut answer = request
             .body(body)
             .send()
             .await
-            .map_err(|it| it.without_url().to_string())?
-            .status()
-        {
-            status if status.is_success() => Ok(()),
-            status => Err(format!("the webhook's receiver answered {status}")),
+            .map_err(|it| it.without_url().to_string())?;
+        if answer.status().is_success() {
+            return Ok(());
         }
+        let mut body = Vec::new();
+        while body.len() < REASON_BYTES_MAX
+            && let Ok(Some(chunk)) = answer.chunk().await
+        {
+            body.extend(chunk);
+        }
+        Err(format!(
+            "the webhook's receiver answered {}",
+            with_reason(answer.status(), &body)
+        ))
     }
 }

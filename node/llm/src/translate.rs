@@ -141,6 +141,7 @@ fn block(block: &ContentBlock) -> Result<Block, Error> {
             id,
             output,
             is_error,
+            ..
         } => Block::ToolResult {
             id: id.clone(),
             content: vec![Block::text(output)],

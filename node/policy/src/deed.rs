@@ -1,6 +1,7 @@
 //! What the policy is asked about a tool call, at whichever door it comes in.
 
 use crate::rules::AccessKind;
+use aiex_contract::PlannedEffect;
 use aiex_tool_calls::{Access, EditFiles, Effect, Tool};
 use serde::{Deserialize, Serialize};
 
@@ -26,7 +27,7 @@ pub struct Deed {
     pub risks: Vec<Risk>,
 }
 
-/// What a call would do, as far as its arguments say.
+/// What a call would do, as far as its arguments and its plan say.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Risk {
@@ -64,7 +65,24 @@ impl Deed {
             Tool::Refactor(call) if call.may_move_files() => Some(Risk::Deletion),
             _ => None,
         });
-        for access in tool.accesses() {
+        deed.with_accesses(tool.accesses())
+    }
+
+    /// The same with the files that its plan changes: a refactoring's arguments name none, and an edit may abbreviate one.
+    #[must_use]
+    pub fn with_plan(self, plan: &PlannedEffect) -> Self {
+        let PlannedEffect::Change { files } = plan else {
+            return self;
+        };
+        self.with_accesses(files.iter().map(|file| match file.after {
+            Some(_) => Access::Write(file.path.clone()),
+            None => Access::Delete(file.path.clone()),
+        }))
+    }
+
+    fn with_accesses(self, accesses: impl IntoIterator<Item = Access>) -> Self {
+        let (known, mut deed) = (self.accesses.len(), self);
+        for access in accesses {
             let migrates = match &access {
                 Access::Write(path) | Access::Delete(path) => is_migration(path),
                 Access::Command(line) => DATABASE_TASKS.iter().any(|task| line.contains(task)),
@@ -73,11 +91,14 @@ impl Deed {
             let deletes = matches!(access, Access::Delete(_));
             deed.risks.extend(migrates.then_some(Risk::Migration));
             deed.risks.extend(deletes.then_some(Risk::Deletion));
-            deed.accesses.push(match access {
+            let access = match access {
                 Access::Read(path) => (AccessKind::Read, path),
                 Access::Write(path) | Access::Delete(path) => (AccessKind::Write, path),
                 Access::Command(line) => (AccessKind::Command, line),
-            });
+            };
+            if !deed.accesses[..known].contains(&access) {
+                deed.accesses.push(access);
+            }
         }
         deed.risks.sort();
         deed.risks.dedup();

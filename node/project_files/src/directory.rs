@@ -1,6 +1,7 @@
 //! One directory of a project, with the rules that hold in it.
 
 use crate::repository::{Repository, read_regular};
+use crate::{IgnoreSettings, InstalledGit};
 use ignore::WalkBuilder;
 use ignore::gitignore::{Gitignore, GitignoreBuilder, gitconfig_excludes_path};
 use std::collections::HashMap;
@@ -25,6 +26,8 @@ pub struct Directory {
     rules: Vec<Arc<Gitignore>>,
     /// Then only what is tracked belongs.
     is_ignored: bool,
+    ignores_case: bool,
+    git: Option<Arc<InstalledGit>>,
 }
 
 impl Directory {
@@ -34,15 +37,17 @@ impl Directory {
     pub fn top(root: &Path) -> Self {
         let root = root.canonicalize().unwrap_or_else(|_| root.to_owned());
         let repository = Repository::around(&root);
+        let git = InstalledGit::find(&root).map(Arc::new);
         let start = repository.as_ref().map_or(Path::new("/"), Repository::top);
         let start = start.to_owned();
         let mut names = root.strip_prefix(&start).into_iter().flatten();
-        let reached = names.try_fold(Self::first(start, repository), |above, name| {
-            above.below(name)
-        });
+        let reached = names.try_fold(
+            Self::first(start, repository, git.clone()),
+            |above, name| above.below(name),
+        );
         Self {
             is_top: true,
-            ..reached.unwrap_or_else(|| Self::first(root, None))
+            ..reached.unwrap_or_else(|| Self::first(root, None, git))
         }
     }
 
@@ -68,10 +73,26 @@ impl Directory {
         self.below(name)
     }
 
-    fn first(path: PathBuf, repository: Option<Repository>) -> Self {
-        let of_repository = repository.as_ref().and_then(Repository::excludes_file);
+    fn first(
+        path: PathBuf,
+        repository: Option<Repository>,
+        git: Option<Arc<InstalledGit>>,
+    ) -> Self {
+        let without_git = || IgnoreSettings {
+            file: repository
+                .as_ref()
+                .and_then(Repository::excludes_file)
+                .or_else(gitconfig_excludes_path),
+            ignores_case: repository.as_ref().is_some_and(Repository::ignores_case),
+            ..IgnoreSettings::default()
+        };
+        let settings = git
+            .as_ref()
+            .filter(|_| repository.is_some())
+            .and_then(|it| it.ignore_settings(&path))
+            .unwrap_or_else(without_git);
         let shared = [
-            of_repository.or_else(gitconfig_excludes_path),
+            settings.file,
             repository.as_ref().map(Repository::info_exclude),
         ];
         // Git follows a link to these two, and none to a `.gitignore`
@@ -82,6 +103,8 @@ impl Directory {
             repository: repository.map(Arc::new),
             rules: Vec::new(),
             is_ignored: false,
+            ignores_case: settings.ignores_case,
+            git,
         };
         for file in shared.chain([first.path.join(".gitignore")]) {
             first.add_rules(&file);
@@ -98,13 +121,16 @@ impl Directory {
         }
         if let Some(inner) = Repository::at(&path) {
             // another working tree is the same project a second time
-            return (!inner.is_linked_worktree()).then(|| Self::first(path, Some(inner)));
+            return (!inner.is_linked_worktree())
+                .then(|| Self::first(path, Some(inner), self.git.clone()));
         }
         let mut below = Self {
             path,
             is_top: false,
             repository: self.repository.clone(),
             rules: self.rules.clone(),
+            ignores_case: self.ignores_case,
+            git: self.git.clone(),
             is_ignored,
         };
         below.add_rules(&below.path.join(".gitignore"));
@@ -126,8 +152,7 @@ impl Directory {
             return;
         };
         let mut builder = GitignoreBuilder::new(&self.path);
-        let ignores_case = self.repository.as_ref().is_some_and(|it| it.ignores_case());
-        builder.case_insensitive(ignores_case).ok();
+        builder.case_insensitive(self.ignores_case).ok();
         let text = String::from_utf8_lossy(&bytes);
         for line in text.trim_start_matches('\u{feff}').lines() {
             builder.add_line(None, &with_literal_braces(line)).ok();

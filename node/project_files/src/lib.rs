@@ -1,13 +1,15 @@
 //! Which paths belong to a project: one answer for the upload, the tools and the checkpoints.
 //!
-//! It is Git's answer, what is tracked or not ignored, without the directories that are fetched or built. Git's files are
-//! read and Git is never started: its configuration can name programs, and a command may have written it.
+//! It is Git's answer, what is tracked or not ignored, without the directories that are fetched or built. Git is asked only
+//! for its settings: anything else may start a program that they name, and a command may have written them.
 
 mod directory;
 mod index;
+mod installed_git;
 mod repository;
 #[cfg(test)]
 mod tests;
 
 pub use directory::{Directory, is_fetched_or_built, walker};
+pub use installed_git::{IgnoreSettings, InstalledGit};
 pub use repository::Head;

@@ -80,6 +80,24 @@ fn the_answer_is_that_of_git() {
 }
 
 #[test]
+fn included_settings_count() {
+    for key in ["include.path", "includeIf.onbranch:main.path"] {
+        let place = tempfile::tempdir().unwrap();
+        let top = place.path().join("top");
+        let included = "[core] excludesFile = \"../my list\" ; why\nignoreCase\n";
+        write(
+            place.path(),
+            &[("included", included), ("my list", "*.key\n")],
+        );
+        touch(&top, "a.ex a.key B.KEY");
+        git(&top, "init -b main");
+        git(&top, &format!("config {key} ../../included"));
+        assert_eq!(ours(&top), listed("a.ex"));
+        assert_as_git(&top);
+    }
+}
+
+#[test]
 fn a_worktree_has_the_rules_of_its_repository_and_an_inner_repository_its_own() {
     let place = tempfile::tempdir().unwrap();
     let top = place.path();

@@ -46,5 +46,5 @@ pub use principal::{AccessRole, Principal, WORKER_SCOPE};
 pub use redact::redact;
 pub use token::{
     MintedToken, NewToken, PresentedToken, SignOnRecord, TOKEN_LIFETIME_MS_MAX, TokenRecord, mint,
-    verify,
+    mint_for, verify,
 };

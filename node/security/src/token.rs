@@ -54,6 +54,9 @@ pub struct TokenRecord {
 /// What a token has that an identity provider vouched for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignOnRecord {
+    /// Of a CI job: the digest of the rule that admitted it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rule: Option<String>,
     /// The provider's name for the account.
     pub subject: String,
     /// No renewal reaches beyond this.
@@ -192,6 +195,12 @@ pub fn mint(request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
         request,
         now_unix_ms,
     )
+}
+
+/// As [`mint`], with an id that `voucher` decides, so that a second token for it cannot be stored.
+pub fn mint_for(voucher: &str, request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {
+    let digest = blake3::derive_key("aiex token id of a voucher", voucher.as_bytes());
+    mint_as(hex::encode(&digest[..ID_BYTES]), request, now_unix_ms)
 }
 
 fn mint_as(id: String, request: NewToken, now_unix_ms: i64) -> Result<MintedToken, Error> {

@@ -178,6 +178,26 @@ pub(crate) fn filter(
     if chosen.len() > 4_096 {
         return Err(refuse("it is above 4096 bytes".into()));
     }
+    // a word that is no level would name a module, and silence all others
+    let chosen = Vec::from_iter(chosen.split(',').map(|it| {
+        if it.trim().eq_ignore_ascii_case("warning") {
+            "warn"
+        } else {
+            it
+        }
+    }))
+    .join(",");
+    let is_unknown = |word: &&str| {
+        word.chars().all(char::is_alphabetic)
+            && word.parse::<tracing::level_filters::LevelFilter>().is_err()
+            && *word != "aiex"
+            && !LOG_QUIETED.contains(&format!("{word}="))
+    };
+    if let Some(word) = chosen.split(',').map(str::trim).find(is_unknown) {
+        return Err(refuse(format!(
+            "{word:?} is not one of error, warn, info, debug, trace and off; for a module write {word}=trace"
+        )));
+    }
     let directives = if chosen.trim().is_empty() {
         format!("info,{defaults}")
     } else {

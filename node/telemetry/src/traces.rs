@@ -11,6 +11,7 @@ use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{
     BatchConfigBuilder, BatchSpanProcessor, Sampler, SdkTracerProvider, SpanData, SpanExporter,
 };
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 const QUEUE_SPANS_MAX: usize = 4_096;
@@ -62,6 +63,7 @@ pub(crate) fn provider(
             resource.with_attribute(KeyValue::new("service.instance.id", process.node.clone()));
     }
     let exporter = RedactingExporter {
+        is_failing: false.into(),
         inner: otlp(endpoint, config.trace_protocol)?,
         redact: process.redact,
     };
@@ -122,16 +124,28 @@ fn batched<E: SpanExporter + 'static>(exporter: E) -> BatchSpanProcessor {
 /// Redacts every text of a span on the exporting thread, away from requests.
 #[derive(Debug)]
 struct RedactingExporter<E> {
+    is_failing: AtomicBool,
     inner: E,
     redact: Redact,
 }
 
 impl<E: SpanExporter> SpanExporter for RedactingExporter<E> {
-    fn export(&self, mut batch: Vec<SpanData>) -> impl Future<Output = OTelSdkResult> + Send {
+    async fn export(&self, mut batch: Vec<SpanData>) -> OTelSdkResult {
         for span in &mut batch {
             redact_span(span, self.redact);
         }
-        self.inner.export(batch)
+        let exported = self.inner.export(batch).await;
+        match (
+            &exported,
+            self.is_failing.swap(exported.is_err(), Ordering::Relaxed),
+        ) {
+            (Err(error), false) => {
+                tracing::warn!(%error, "traces cannot be exported, and are dropped until that works again");
+            }
+            (Ok(()), true) => tracing::info!("traces are exported again"),
+            _ => {}
+        }
+        exported
     }
 
     fn shutdown_with_timeout(&self, limit: Duration) -> OTelSdkResult {
@@ -195,6 +209,7 @@ mod tests {
         let capture = Capture::default();
         let redact: Redact = |text| Cow::Owned(text.replace("hunter2", "[x]"));
         let exporter = RedactingExporter {
+            is_failing: false.into(),
             inner: capture.clone(),
             redact,
         };

@@ -60,7 +60,7 @@ def pinned(package):
     """Refuses to judge with another version than the pinned one: it would be another judge."""
     lines = pathlib.Path(__file__).with_name("requirements.txt").read_text().splitlines()
     wanted = dict(line.split("==") for line in lines if "==" in line)[package]
-    same(importlib.metadata.version(package), wanted, f"{package} (run judges/setup)")
+    same(importlib.metadata.version(package), wanted, f"{package} (run tests/installers/provider_sdks)")
 
 
 def judge(package, **context):

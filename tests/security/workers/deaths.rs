@@ -3,7 +3,7 @@
 use super::{
     arrived, ask, at_gate, command, open_gate, set_policy, signal, start_without_mix, until_state,
 };
-use crate::harness::{Background, WITHIN, Words, assert_has, text};
+use crate::security::harness::{Background, WITHIN, Words, assert_has, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{CommandLine, copy_tree, run_to_end, wait_for_exit, wait_until};
 use anyhow::Result;

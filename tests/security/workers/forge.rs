@@ -1,7 +1,7 @@
 //! Branches and pull requests at a real Gitea, asked for from a checkout and over HTTP.
 
 use super::{ask, set_policy, signal, start_without_mix, until_state, workers, write};
-use crate::harness::{Background, Company, Words, assert_has, items, text};
+use crate::security::harness::{Background, Company, Words, assert_has, items, text};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{Gitea, ScriptedModel, installed, run_to_end};
 use anyhow::Result;
@@ -86,7 +86,7 @@ fn a_refusal_loses_nothing_and_killed_publishers_leave_one_branch_and_one_pull_r
     );
     company.write("mine.txt", "uncommitted\n")?;
     std::fs::write(&token, "0".repeat(40))?;
-    let id = ask(person, "--pull-request workflow")?;
+    let id = ask(person, "--pull-request --include-untracked workflow")?;
     assert_has(&person.ends(1, "show worker --wait")?, "token");
     std::fs::write(&token, &forge.gitea.token)?;
     assert_has(
@@ -207,6 +207,42 @@ fn a_task_over_http_is_made_once_streams_and_calls_its_webhook() -> Result<()> {
     assert_has(
         &curl(&format!("/{other}"), &["-X", "DELETE"])?,
         r#""state":"cancelled""#,
+    );
+    Ok(())
+}
+
+#[test]
+fn a_sealed_file_stays_sealed_and_an_untracked_one_stays_out() -> Result<()> {
+    let forge = WithForge::start()?;
+    let (company, person) = (&forge.company, &forge.company.admin);
+    company.write(".gitattributes", "sealed filter=seal\n")?;
+    company.write("sealed", "marmalade\n")?;
+    for line in [
+        "config filter.seal.clean base64",
+        "add .",
+        "commit -m Seal",
+        "push origin main",
+    ] {
+        forge.git(line)?;
+    }
+    company.write("customers.csv", "a,b\n")?;
+    company.write("gate.sh", "mine\n")?;
+    let said = person.ends(0, "ask --background --model scripted --branch work")?;
+    assert_has(&said, "published, too:\n  gate.sh\n");
+    assert_has(&said, "--include-untracked): customers.csv");
+    let id = person.last_session()?;
+    until_state(person, &id, "done")?;
+    forge.git("fetch origin")?;
+    assert_eq!(
+        forge
+            .git(&format!("diff --name-only main origin/aiex/{id}"))?
+            .trim(),
+        "fixed.txt\ngate.sh"
+    );
+    company.write("sealed", "jam\n")?;
+    assert_has(
+        &person.ends(1, "ask --background --model scripted --branch work")?,
+        "Git LFS: sealed",
     );
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Builds from seeds beside cold ones, and the best of several attempts.
 
 use super::{ask, command, start};
-use crate::harness::{Words, assert_has, items};
+use crate::security::harness::{Words, assert_has, items};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::run_to_end;
 use anyhow::Result;
@@ -31,7 +31,7 @@ const FILES: [(&str, &str); 5] = [
     ("priv/rate", "NNN"),
 ];
 
-/// `AIEX_EDITS=200` makes more edits than one of each file; those are drawn at random.
+/// `AIEX_ROUNDS=200` makes more edits than one of each file; those are drawn at random.
 #[test]
 fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again() -> Result<()> {
     let (company, _model) = start(
@@ -54,9 +54,7 @@ fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again()
         )
     };
     FILES.into_iter().try_for_each(|file| edit(file, 0))?;
-    let edits = std::env::var_os("AIEX_EDITS")
-        .and_then(|it| it.to_str()?.parse().ok())
-        .unwrap_or(FILES.len());
+    let edits = aiex_soak::rounds(FILES.len() as u64) as usize;
     for round in 0..=edits {
         let drawn = aiex_tool_calls::content_hash(&round.to_string())
             .bytes()

@@ -1,6 +1,6 @@
 //! Undo and rewind beside a person who works in the same tree, with real commands in the sandbox.
 
-use crate::harness::World;
+use crate::session::harness::World;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;

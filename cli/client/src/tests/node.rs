@@ -278,7 +278,6 @@ impl Attached {
     }
 }
 
-#[tonic::async_trait]
 impl Sessions for TestNode {
     type AttachStream = Answers<ServerFrame>;
     type ExportStream = Answers<DocumentChunk>;

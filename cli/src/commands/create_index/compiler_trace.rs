@@ -1,6 +1,7 @@
 //! What a trace of the compiler adds to the texts: calls that macros write.
 
-use crate::commands::analyze_code::{Sources, graph_of};
+use crate::code_graph::graph_of;
+use crate::commands::analyze_code::Sources;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use aiex_analysis::{TracedCall, TracedCalls, TracedFile, read_trace};

@@ -1,10 +1,11 @@
 //! The part of a review that runs the project's code: the verdict, and which changed lines the affected tests run.
 
 use super::report::ChangesReport;
-use crate::commands::graph_of;
+use crate::code_graph::graph_of;
 use crate::commands::test_measurement::measure;
 use crate::error::Error;
-use crate::invocation::{Invocation, Workplace, to_end};
+use crate::invocation::{Invocation, Workplace};
+use crate::runtime::to_end;
 use crate::single_calls::with_offers;
 use aiex_analysis::CodeGraph;
 use aiex_analysis::measurement::{Coverage, MeasurementRequest, application, test_files};

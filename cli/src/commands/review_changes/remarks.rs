@@ -107,7 +107,7 @@ fn answer(
         session: None,
         ..invocation.global.clone()
     };
-    let requests = Requests::new(invocation.environment.clone(), global);
+    let requests = Requests::new(invocation, global);
     let work = move |invocation: &Invocation| crate::commands::ask::run(invocation, ask);
     requests.start_with(
         json!("review"),

@@ -1,7 +1,7 @@
 //! What a review says, as far as it follows from texts.
 
 use super::Reviewed;
-use crate::commands::graph_of;
+use crate::code_graph::graph_of;
 use crate::exit_code::Exit;
 use aiex_analysis::findings::{self, Finding, Severity};
 use aiex_analysis::{Chunk, ChunkKind, CodeGraph};

@@ -10,18 +10,16 @@ use aiex_analysis::{MIX_FILE, read_mix_file};
 use aiex_checkpoints::{Checkpoints, ObjectId};
 use aiex_contract::background::{PublishTerms, RemoteSource, StandingApproval, WorkerRequest};
 use aiex_contract::{ErrorCode, Restrictions, wildcard_matches};
-use aiex_project_files::{Directory, Head};
+use aiex_project_files::{Directory, Head, InstalledGit};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::Command;
 
 /// They travel only if Git tracks them.
 const SECRET_NAMES: &str = ".env .env.* .envrc .netrc .npmrc .pgpass *.pem *.key *.p12 *.secret.exs id_rsa id_ecdsa id_ed25519 credentials.json";
 /// A worker has its own, or gets them in another way.
 const UNMENTIONED: [&str; 4] = [".git", "_build", "deps", PROJECT_FILE];
 const FILE_BYTES_MAX: u64 = 16 << 20;
-const NAMED_MAX: usize = 10;
 
 #[derive(Debug, Serialize)]
 pub(super) struct LeftBehind {
@@ -137,17 +135,9 @@ pub(super) fn lines(left: &[LeftBehind]) -> Vec<String> {
     for it in left {
         by_reason.entry(it.reason).or_default().push(&it.path);
     }
-    let lines =
-        by_reason
-            .into_iter()
-            .map(|(reason, paths)| match paths.split_at_checked(NAMED_MAX) {
-                Some((named, more @ [_, ..])) => format!(
-                    "not sent ({reason}): {} and {} more",
-                    named.join(", "),
-                    more.len()
-                ),
-                _ => format!("not sent ({reason}): {}", paths.join(", ")),
-            });
+    let lines = by_reason
+        .into_iter()
+        .map(|(reason, paths)| format!("not sent ({reason}): {}", aiex_checkpoints::named(&paths)));
     lines.collect()
 }
 
@@ -217,19 +207,14 @@ fn remote(workplace: &Workplace, is_published: bool) -> Result<Option<RemoteSour
         return Ok(None);
     };
     // it reads only references and commits, so no program that the repository's configuration names is run
-    let listed = Command::new("git")
-        .args([
-            "for-each-ref",
-            "--format=%(refname:lstrip=3)",
-            "--contains=HEAD",
-            "refs/remotes/origin",
-        ])
-        .env("GIT_NO_LAZY_FETCH", "1")
-        .env("GIT_ALLOW_PROTOCOL", "")
-        .current_dir(root)
-        .output();
-    let pushed = listed
-        .ok()
+    let words = [
+        "for-each-ref",
+        "--format=%(refname:lstrip=3)",
+        "--contains=HEAD",
+        "refs/remotes/origin",
+    ];
+    let pushed = InstalledGit::find(root)
+        .and_then(|git| git.command(root).args(words).output().ok())
         .filter(|it| it.status.success())
         .map(|it| String::from_utf8_lossy(&it.stdout).into_owned());
     // CI checks out a commit without any branch

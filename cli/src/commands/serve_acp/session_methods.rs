@@ -6,8 +6,8 @@ use super::session_options::{EditorSession, EditorSessions};
 use crate::args::{Ask, Command, TurnOptions};
 use crate::chat::slash_commands::{self, SlashCommand};
 use crate::custom_commands::CustomCommands;
-use crate::default_session;
 use crate::error::Error;
+use crate::invocation::default_session;
 use crate::invocation::{Invocation, Workplace};
 use crate::project::Project;
 use crate::session_calls::{is_running, request_id};
@@ -65,15 +65,18 @@ pub(super) fn answer(
             }
             "session/delete" => {
                 let session_id = text(params, "sessionId")?.to_owned();
-                sessions.remove(
-                    &client
-                        .archive(ArchiveSessionRequest {
-                            request_id: request_id(),
-                            session_id,
-                        })
-                        .await?
-                        .session_id,
-                );
+                match client
+                    .archive(ArchiveSessionRequest {
+                        request_id: request_id(),
+                        session_id,
+                    })
+                    .await
+                {
+                    Ok(archived) => sessions.remove(&archived.session_id),
+                    // as the protocol advises
+                    Err(error) if error.code == aiex_contract::ErrorCode::NotFound => {}
+                    Err(error) => return Err(error.into()),
+                }
                 return Ok(result);
             }
             "session/new" => {

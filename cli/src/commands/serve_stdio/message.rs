@@ -1,7 +1,7 @@
 //! What a client may say: one JSON object a line.
 
-use crate::approval::ApprovalChoice;
 use crate::error::Error;
+use crate::person::ApprovalChoice;
 use crate::served_commands::Manner;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

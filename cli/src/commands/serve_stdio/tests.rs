@@ -1,11 +1,11 @@
 //! Whole conversations without a cluster: what a client sends and which lines it gets.
 
 use super::*;
-use crate::approval::Person;
 use crate::args::Global;
 use crate::environment::Environment;
 use crate::interrupt::Interrupt;
 use crate::output::Output;
+use crate::person::Person;
 use std::sync::Mutex;
 
 /// Sends `input` from a project with one module; every line that came back, in order.
@@ -21,6 +21,7 @@ fn converse(input: &[u8]) -> Vec<Value> {
     };
     let invocation = Invocation {
         named: std::sync::OnceLock::new(),
+        dispatch: crate::commands::run,
         background: aiex_tools::BackgroundCommands::default(),
         output: Output::new(&environment, false, true, true),
         environment,

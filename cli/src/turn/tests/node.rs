@@ -176,7 +176,6 @@ impl Node {
     }
 }
 
-#[tonic::async_trait]
 impl Sessions for Node {
     type AttachStream = Answers<ServerFrame>;
     type ExportStream = Answers<DocumentChunk>;
@@ -270,7 +269,6 @@ impl Sessions for Node {
     }
 }
 
-#[tonic::async_trait]
 impl Workspaces for Node {
     async fn sync(&self, request: Request<SyncRequest>) -> Result<Response<SyncReply>, Status> {
         let files = request.into_inner().files;

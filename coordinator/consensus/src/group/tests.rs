@@ -168,7 +168,7 @@ async fn a_panicking_machine_is_an_error_not_a_hang() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn power_loss_loses_nothing_acknowledged_and_applies_nothing_twice() {
     const KEYS: [&str; 4] = ["a", "b", "c", "d"];
-    let seed: u64 = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     for round in 0..6 {
         let mut rng = StdRng::seed_from_u64(seed + round);

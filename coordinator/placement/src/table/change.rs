@@ -79,12 +79,12 @@ impl PlacementTable {
     /// Raises the feature level to `level`, unless it is there already.
     ///
     /// # Errors
-    /// [`Error::LevelStep`] for any but the next one, [`Error::Behind`] as [`PlacementTable::raised`].
+    /// [`Error::LevelStep`] for a lower one, [`Error::Behind`] as [`PlacementTable::raised`].
     pub fn at_level(&self, level: u32) -> Result<Self, Error> {
         match level.checked_sub(self.feature_level) {
             Some(0) => Ok(self.clone()),
-            Some(1) => self.raised(),
-            _ => Err(Error::LevelStep {
+            Some(_) => self.raised_to(level),
+            None => Err(Error::LevelStep {
                 current: self.feature_level,
             }),
         }
@@ -95,7 +95,10 @@ impl PlacementTable {
     /// # Errors
     /// [`Error::Behind`] names a node that does not know the next level.
     pub fn raised(&self) -> Result<Self, Error> {
-        let feature_level = self.feature_level + 1;
+        self.raised_to(self.feature_level + 1)
+    }
+
+    fn raised_to(&self, feature_level: u32) -> Result<Self, Error> {
         let mut members = self
             .nodes
             .iter()

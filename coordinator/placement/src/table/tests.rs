@@ -117,10 +117,10 @@ fn only_neighbouring_releases_run_together() {
     assert_eq!(upgraded.raised().unwrap().feature_level, 4);
     assert_eq!(upgraded.at_level(4), upgraded.raised());
     assert_eq!(upgraded.at_level(3), Ok(upgraded.clone()));
-    for level in [2, 5] {
-        let refused = Err(Error::LevelStep { current: 3 });
-        assert_eq!(upgraded.at_level(level), refused);
-    }
+    assert_eq!(upgraded.at_level(2), Err(Error::LevelStep { current: 3 }));
+    assert_eq!(upgraded.at_level(5), Err(Error::Behind { node: NodeId(1) }));
+    let newer = table.with_facts(NodeId(1), facts(5)).unwrap();
+    assert_eq!(newer.at_level(5).unwrap().feature_level, 5);
 }
 
 #[test]

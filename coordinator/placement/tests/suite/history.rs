@@ -1,6 +1,6 @@
 //! What happens to a cluster in some minutes, made from a seed; one that ends badly is cut down to what it needs.
 //!
-//! `AIEX_SEED` names the first seed and `AIEX_HISTORIES` how many follow; without them the same few are played every time.
+//! `AIEX_SEED` names the first seed and `AIEX_ROUNDS` how many follow; without them the same few are played every time.
 
 #![allow(clippy::print_stdout, reason = "a failed history is there to be read")]
 
@@ -62,8 +62,8 @@ struct History {
 
 /// Plays histories until one fails, and then the shortest form of that one.
 pub(crate) fn play(faults: Faults) {
-    let first = setting("AIEX_SEED").unwrap_or(1);
-    let count = setting("AIEX_HISTORIES").unwrap_or(HISTORIES);
+    let first = aiex_soak::seed(1);
+    let count = aiex_soak::rounds(HISTORIES);
     for seed in first..first.saturating_add(count) {
         let history = History::new(seed, faults);
         if history.fails() {
@@ -72,15 +72,6 @@ pub(crate) fn play(faults: Faults) {
             shortest.play(true);
         }
     }
-}
-
-#[allow(
-    clippy::disallowed_methods,
-    reason = "the one place where this suite learns how much to play"
-)]
-fn setting(name: &str) -> Option<u64> {
-    let text = std::env::var(name).ok()?;
-    Some(text.parse().unwrap())
 }
 
 impl Event {

@@ -90,7 +90,7 @@ fn an_untouched_image_serves() {
 
 #[test]
 fn a_torn_tail_is_served_only_if_nothing_acknowledged_was_in_it() {
-    let seed: u64 = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
     let dir = tempfile::tempdir().unwrap();
@@ -128,7 +128,7 @@ fn a_torn_tail_is_served_only_if_nothing_acknowledged_was_in_it() {
 
 #[test]
 fn a_flipped_bit_anywhere_in_the_log_is_harmless_or_found() {
-    let seed: u64 = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
     let dir = tempfile::tempdir().unwrap();
@@ -149,7 +149,7 @@ fn a_flipped_bit_anywhere_in_the_log_is_harmless_or_found() {
 
 #[test]
 fn flipped_bits_in_flushed_files_are_found() {
-    let seed: u64 = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
     let dir = tempfile::tempdir().unwrap();

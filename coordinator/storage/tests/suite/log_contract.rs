@@ -356,7 +356,7 @@ impl Model {
 
 #[test]
 fn any_sequence_equals_a_plain_model() {
-    let seed = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     check(|disk| {
         let mut rng = StdRng::seed_from_u64(seed);

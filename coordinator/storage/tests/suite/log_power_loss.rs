@@ -27,7 +27,7 @@ fn quarantine(result: Result<aiex_storage::log::SimLog, Error>) -> String {
 
 #[test]
 fn power_loss_at_any_moment_keeps_what_was_acknowledged() {
-    let seed: u64 = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     for round in 0..200 {
         let mut rng = StdRng::seed_from_u64(seed + round);

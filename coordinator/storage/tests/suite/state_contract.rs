@@ -164,7 +164,7 @@ fn write_and_flush(replica: &Arc<dyn Replica>) {
 
 #[test]
 fn any_sequence_equals_a_plain_map() {
-    let seed = rand::random();
+    let seed = aiex_soak::seed(1);
     println!("seed {seed}");
     check(|store| {
         let mut rng = StdRng::seed_from_u64(seed);

@@ -118,6 +118,7 @@ impl AnswerFiles<'_> {
         if files.is_empty() || !unwritten.is_empty() {
             return (content, unwritten);
         }
+        let files = Vec::from_iter(files.iter().map(|it| self.with_base(it)));
         let (name, arguments) = match &files[..] {
             [file] => (WriteFile::NAME, json!(file)),
             _ => (EditFiles::NAME, json!({ "files": files })),
@@ -128,6 +129,18 @@ impl AnswerFiles<'_> {
             arguments: arguments.to_string(),
         });
         (said, Vec::new())
+    }
+
+    /// Names the version that the text was made from, which the model may have seen only in part.
+    fn with_base(&self, file: &WholeFile) -> serde_json::Value {
+        let mut arguments = json!(file);
+        if !self.has_tools
+            && !self.changed.0.contains_key(&file.path)
+            && let Some(version) = self.index.version(&file.path)
+        {
+            arguments["expected_hash"] = version.into();
+        }
+        arguments
     }
 
     /// Code without a path counts if one function is to change: the last piece that defines it. Reasoning has only drafts.

@@ -3,10 +3,11 @@
 
 use super::fenced_files::{CLOSES, OPENS, WholeFile};
 use crate::answer_checks::CHECK;
-use crate::boundary_check::QUESTION;
 use aiex_session::{ContentBlock, Message, Role};
 use aiex_tool_calls::{Refactor, RunSubtask, RunTests};
 
+/// A call of the node itself in sessions of 0.3.0.
+const QUESTION: &str = "ask_for_example";
 /// The first line of a verdict. What stands above it repeats the file.
 const VERDICT: &str = "\nparse ";
 /// Without it a small model explains a failure, or repeats its answer.
@@ -40,11 +41,11 @@ fn write_out(content: &mut Vec<ContentBlock>) -> Vec<(String, String)> {
         else {
             return true;
         };
-        if name.starts_with(CHECK) || name == QUESTION {
+        if name.starts_with(CHECK) || name == QUESTION || name == Refactor::NAME {
             begins.push((id.clone(), String::new()));
             return false;
         }
-        if [Refactor::NAME, RunSubtask::NAME, RunTests::NAME].contains(&name.as_str()) {
+        if [RunSubtask::NAME, RunTests::NAME].contains(&name.as_str()) {
             texts.push("(Aiex tries this by itself.)".to_owned());
             begins.push((id.clone(), String::new()));
             return false;
@@ -80,15 +81,20 @@ fn write_out(content: &mut Vec<ContentBlock>) -> Vec<(String, String)> {
 
 fn tell_results(content: &mut [ContentBlock], begins: &[(String, String)]) {
     for block in content {
-        let ContentBlock::ToolResult { id, output, .. } = block else {
+        let ContentBlock::ToolResult {
+            id,
+            output,
+            failed_step,
+            ..
+        } = block
+        else {
             continue;
         };
         if let Some((_, begin)) = begins.iter().find(|(known, _)| known == id) {
             let verdict = output
                 .find(VERDICT)
                 .map_or(&**output, |at| &output[at + 1..]);
-            let failed = |line: &str| line.split([' ', ':']).nth(1) == Some("failed");
-            let mend = match verdict.lines().any(failed) {
+            let mend = match failed_step.is_some() {
                 true if verdict.contains("is undefined or private") => WITHOUT_IT,
                 true => MEND,
                 false => "",
@@ -117,6 +123,7 @@ mod tests {
             id: id.to_owned(),
             output: "changed lib/a.ex\n+defmodule A do\nparse passed\ncompile failed".to_owned(),
             is_error: false,
+            failed_step: Some("compile".to_owned()),
         };
         let message = |role, content| Message { role, content };
         let shown = as_written(vec![

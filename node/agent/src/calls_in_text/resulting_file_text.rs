@@ -21,7 +21,7 @@ pub(super) struct Rewrite<'a> {
 }
 
 impl Rewrite<'_> {
-    /// Gives the file's new text, or why `code` cannot be that. No function or test is lost unless the request says so.
+    /// Gives the file's new text, or why `code` cannot be that. No function, test, route or field is lost unless the request says so.
     pub(super) fn text(&self, mut code: String) -> Result<String, String> {
         let elides = |code: &str| {
             let is_new = |mark: &&str| {
@@ -53,7 +53,14 @@ impl Rewrite<'_> {
             };
             !may_go && definitions(&code).all(|(_, kept)| kept != name)
         };
-        let reason = match definitions(there).find(is_lost) {
+        let kept = Vec::from_iter(declarations(&code));
+        let dropped =
+            declarations(there).find(|it| !kept.contains(it) && !mentions(&removals, it.1));
+        // a merge would take only its functions
+        if let Some((keyword, name)) = dropped.filter(|_| !kept.is_empty() && !self.must_merge) {
+            return Err(format!("would lose `{keyword} {name}`"));
+        }
+        let reason = match definitions(there).find(is_lost).or(dropped) {
             _ if self.must_merge => {
                 "needs each function in valid Elixir, with all of its clauses".to_owned()
             }
@@ -109,6 +116,17 @@ pub(super) fn definitions(text: &str) -> impl Iterator<Item = (&str, &str)> {
             _ => return None,
         };
         Some((keyword, name))
+    })
+}
+
+/// Keyword and name of the routes, plugs, fields and attributes of a text.
+fn declarations(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    const KEYWORDS: &str = "get post put patch delete live resources forward plug pipeline field belongs_to has_one has_many many_to_many embeds_one embeds_many attribute attr slot";
+    text.lines().filter_map(|line| {
+        let (keyword, rest) = line.trim().split_once([' ', '('])?;
+        let is_named = rest.starts_with([':', '"']) || rest.starts_with(char::is_uppercase);
+        let name = rest.split([',', ' ', ')']).next()?.trim_matches([':', '"']);
+        (is_named && KEYWORDS.split(' ').any(|it| it == keyword)).then_some((keyword, name))
     })
 }
 
@@ -202,6 +220,29 @@ mod tests {
                 must_merge: false,
             };
             assert_eq!(rewrite.text(code.to_owned()).as_deref(), Ok(code));
+        }
+    }
+
+    #[test]
+    fn a_route_or_a_field_goes_only_when_the_request_says_so() {
+        let there = "defmodule A do\n  get \"/cart\", C, :show\n  field(:age, :integer)\n  field :name\nend\n";
+        for (line, request, lost) in [
+            (1, "Add a route", Some("get /cart")),
+            (2, "Add a field", Some("field age")),
+            (2, "Remove the field age", None),
+        ] {
+            let code = there.replace(there.lines().nth(line).unwrap(), "");
+            let rewrite = Rewrite {
+                path: "lib/a.ex",
+                there: Some(there),
+                request,
+                may_merge: true,
+                must_merge: false,
+            };
+            assert_eq!(
+                rewrite.text(code).err(),
+                lost.map(|it| format!("would lose `{it}`"))
+            );
         }
     }
 }

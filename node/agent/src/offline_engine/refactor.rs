@@ -129,7 +129,8 @@ fn without_read_variables(request: &Request, plan: &Plan, tried: &ToolResult) ->
     if !is_first || tried.failed_rung() != Some("compile") {
         return None;
     }
-    let (_, told) = tried.output.split_once("\ncompile failed")?;
+    // the compiler's words, without the diff above them
+    let told = tried.output.rsplit("\ncompile ").next()?;
     let splices = plan.edits.iter().flat_map(|file| &file.splices);
     let renamed = splices.filter_map(|splice| splice.text.strip_prefix('_'));
     let is_missed = |name: &&str| {

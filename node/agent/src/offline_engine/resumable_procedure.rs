@@ -12,6 +12,7 @@ pub(super) struct ToolResult {
     pub(super) tool: String,
     pub(super) output: String,
     pub(super) is_error: bool,
+    failed_step: Option<String>,
 }
 
 impl ToolResult {
@@ -37,13 +38,9 @@ impl ToolResult {
     /// The rung of the verification ladder that failed, as the tool's answer names it.
     pub(super) fn failed_rung(&self) -> Option<&'static str> {
         const RUNGS: [&str; 4] = ["parse", "format", "compile", "tests"];
-        let failed = |rung: &str| {
-            self.output
-                .lines()
-                .filter_map(|line| line.strip_prefix(rung))
-                .any(|rest| rest.starts_with(" failed"))
-        };
-        RUNGS.into_iter().find(|rung| failed(rung))
+        RUNGS
+            .into_iter()
+            .find(|rung| self.failed_step.as_deref() == Some(rung))
     }
 }
 
@@ -101,12 +98,14 @@ impl Replay {
                     id: answered,
                     output,
                     is_error,
-                } if answered == id => Some((output.clone(), *is_error)),
+                    failed_step,
+                } if answered == id => Some((output.clone(), *is_error, failed_step.clone())),
                 _ => None,
             });
-            if let Some((output, is_error)) = answer {
+            if let Some((output, is_error, failed_step)) = answer {
                 results.push(ToolResult {
                     tool: name.clone(),
+                    failed_step,
                     output,
                     is_error,
                 });

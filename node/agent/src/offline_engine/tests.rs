@@ -143,6 +143,11 @@ impl Turn {
             arguments: arguments.to_string(),
         };
         let result = ContentBlock::ToolResult {
+            failed_step: output
+                .lines()
+                .filter_map(|it| it.split_once(" failed"))
+                .map(|it| it.0.to_owned())
+                .find(|it| !it.contains(' ')),
             id,
             output: output.to_owned(),
             is_error,

@@ -31,11 +31,7 @@ impl Seen {
         for (index, message) in messages.iter().enumerate().skip(begins) {
             for shown in shown.get(&index).into_iter().flatten() {
                 match shown.kind.as_str() {
-                    FILE => seen.saw(
-                        &shown.source,
-                        &shown.version,
-                        shown.reason.ends_with("whole"),
-                    ),
+                    FILE => seen.saw(&shown.source, &shown.version, shown.is_whole()),
                     LIST => seen.has_list = true,
                     _ => seen.texts.push(shown.text.shown()),
                 }

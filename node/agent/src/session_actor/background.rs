@@ -96,6 +96,7 @@ impl SessionActor {
             silent_ms: since(heard),
             idle_ms: since(self.state.updated_at_unix_ms),
             is_call_running: self.is_call_running(),
+            follows_senders_git: true,
             restrictions: self.worker_restrictions(),
             open_turn: if is_ready {
                 self.state.open_turn()

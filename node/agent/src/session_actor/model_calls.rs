@@ -6,7 +6,6 @@ use super::append_events::Staged;
 use super::model_tasks::{self, ModelTask};
 use super::{ModelFailure, SessionActor};
 use crate::answer_checks::{self, Answer};
-use crate::boundary_check::Stage;
 use crate::check_against_project::{Doubts, Reading};
 use crate::client_frames::{DeltaKind, Outgoing};
 use crate::clock::{Moment, now};
@@ -204,10 +203,7 @@ impl SessionActor {
         if let Some(task) = self.model_task(&prepared.request.call_id, &token) {
             let dependencies = Arc::clone(&self.dependencies);
             let turn = self.state.turn.as_ref();
-            let reading = turn.and_then(|turn| {
-                let stage = Stage::of(&self.state, turn, &dependencies.config);
-                Reading::of(&prepared.request, turn, stage)
-            });
+            let reading = turn.and_then(|turn| Reading::of(&prepared.request, turn));
             model_tasks::model_call(&self.tracker, task, dependencies, prepared.request, reading);
         }
     }
@@ -278,7 +274,6 @@ impl SessionActor {
             content: &content,
             stop: reply.stop,
             doubts,
-            stage: Stage::of(&self.state, turn, &self.dependencies.config),
         };
         let limits = &self.dependencies.config;
         let default_model = self.dependencies.gateway.default_model();

@@ -8,7 +8,7 @@ use crate::offline_fallback::speaker;
 use crate::policy_enforcer::PolicyEnforcer;
 use aiex_llm::OFFLINE;
 use aiex_policy::{Approvals, Deed, PolicyDecision, Ruling};
-use aiex_session::{Command, ErrorCode, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
+use aiex_session::{Actor, Command, ErrorCode, Event, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
 
 const TOO_OLD: &str =
     "the policy has rules about files, which this version of aiex cannot enforce; upgrade it";
@@ -43,17 +43,20 @@ impl SessionActor {
             return Ok(false);
         };
         let (driver, mut denials) = (self.state.access.driver(&self.state.owner), Vec::new());
+        let mut stricter = Vec::new();
         for call in turn
             .open_tool_calls
             .iter()
             .filter(|call| !self.dispatched.contains_key(&call.call_id))
         {
-            let ruling = enforcer.decide(
-                driver,
-                &self.state.project,
-                Deed::of_call(&call.name, &call.arguments),
-            );
+            let ruling = enforcer.decide(driver, &self.state.project, deed_of(call));
             let known = self.rulings.insert(call.call_id.clone(), ruling.clone());
+            // the terms came from its arguments, and its plan says more
+            let is_replanned = call.approval.is_none()
+                && known.as_ref().is_some_and(|it| {
+                    matches!(it.decision, PolicyDecision::Approve(_))
+                        && it.request.deed != ruling.request.deed
+                });
             let is_new = known.is_none_or(|known| {
                 known.summary() != ruling.summary() || known.request.who != ruling.request.who
             });
@@ -65,8 +68,17 @@ impl SessionActor {
             let reason = match ruling.decision {
                 PolicyDecision::Deny { explanation } => explanation,
                 PolicyDecision::Approve(wanted)
-                    if is_new && self.was_put_to_fewer(call, &wanted) =>
+                    if (is_new || is_replanned) && self.was_put_to_fewer(call, &wanted) =>
                 {
+                    if is_replanned {
+                        let terms = wanted.terms(self.dependencies.clock.now_unix_ms());
+                        stricter.push(Event::ApprovalRequested {
+                            turn: turn.number,
+                            call_id: call.call_id.clone(),
+                            terms,
+                        });
+                        continue;
+                    }
                     format!(
                         "{} now requires different approvals; ask again",
                         wanted.explanation
@@ -87,6 +99,7 @@ impl SessionActor {
                 break;
             }
         }
+        self.commit(stricter, &Actor::Node).await?;
         if denials.is_empty() {
             return Ok(false);
         }
@@ -143,5 +156,17 @@ impl SessionActor {
             .and_then(|holder| self.clients.get(&holder)?.executor.as_ref());
         restrictions.is_some_and(|it| !it.unreadable.is_empty() || !it.unwritable.is_empty())
             && executor.is_some_and(|it| !it.terms.iter().any(|term| term == RESTRICTIONS_TERM))
+    }
+}
+
+fn deed_of(call: &OpenToolCall) -> Deed {
+    let deed = Deed::of_call(&call.name, &call.arguments);
+    match call
+        .plan
+        .as_ref()
+        .and_then(|it| serde_json::from_str::<aiex_contract::CallPlan>(it.text.text()?).ok())
+    {
+        Some(plan) => deed.with_plan(&plan.effect),
+        None => deed,
     }
 }

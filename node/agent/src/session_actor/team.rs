@@ -2,8 +2,10 @@
 
 use super::SessionActor;
 use super::append_events::rejected;
+use crate::client_frames::AttachmentId;
 use crate::error::Error;
 use crate::offline_fallback::speaker;
+use aiex_contract::OWN_ANSWERS_TERM;
 use aiex_llm::OFFLINE;
 use aiex_policy::{PolicyDecision, check_approver};
 use aiex_session::{
@@ -23,7 +25,7 @@ impl SessionActor {
         change: SessionChange,
         reply: oneshot::Sender<Result<Seq, Error>>,
     ) -> Result<(), Error> {
-        let changed = self.change(person, change).await;
+        let changed = self.change(person, change, Some(true)).await;
         let _ = reply.send(changed.clone().map(|()| self.state.head));
         match changed {
             Err(Error::Rejected { .. } | Error::LimitReached { .. }) => Ok(()),
@@ -31,16 +33,39 @@ impl SessionActor {
         }
     }
 
-    pub(super) async fn change(
+    /// An answer on a session's stream.
+    pub(super) async fn answer_of(
+        &mut self,
+        from: AttachmentId,
+        person: &Participant,
+        answer: SessionChange,
+    ) -> Result<(), Error> {
+        let executor = self.clients.get(&from).and_then(|it| it.executor.as_ref());
+        let is_own = executor
+            .is_some_and(|it| it.terms.iter().any(|term| term == OWN_ANSWERS_TERM))
+            && self.dependencies.records_plans();
+        self.change(person, answer, is_own.then_some(false)).await
+    }
+
+    async fn change(
         &mut self,
         person: &Participant,
         change: SessionChange,
+        answer_counts_elsewhere: Option<bool>,
     ) -> Result<(), Error> {
         // after a takeover an answer may come before the first step
         self.apply_approval_policy().await?;
         self.check_possible(&change)?;
         let now = self.dependencies.clock.now_unix_ms();
-        let events = decide_change(&self.state, change, person, now).map_err(rejected)?;
+        let mut events = decide_change(&self.state, change, person, now).map_err(rejected)?;
+        if let [
+            Event::ApprovalDecided {
+                counts_elsewhere, ..
+            },
+        ] = &mut events[..]
+        {
+            *counts_elsewhere = answer_counts_elsewhere;
+        }
         let actor = Actor::User(person.user.clone());
         if let [Event::ConversationCompacted(asked)] = events[..] {
             return self.compact(asked, &actor).await;
@@ -85,6 +110,7 @@ impl SessionActor {
                 if let Some(waiting) = self.state.access.approvals.get(&call_id) {
                     return (waiting.terms.expires_unix_ms <= now).then(|| {
                         Event::ApprovalDecided {
+                            counts_elsewhere: None,
                             turn,
                             call_id,
                             granted: false,

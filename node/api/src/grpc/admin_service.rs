@@ -29,7 +29,6 @@ pub(crate) struct AdminService {
     pub(crate) services: Arc<Services>,
 }
 
-#[tonic::async_trait]
 impl Admin for AdminService {
     type BackupStream = BoxStream<'static, Result<v1::BackupChunk, Status>>;
 

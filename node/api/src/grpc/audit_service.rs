@@ -28,7 +28,6 @@ const TEXT_BYTES_MAX: usize = 256;
 /// Serves `aiex.v1.Audit`.
 pub(crate) struct AuditService(pub(crate) Arc<Services>);
 
-#[tonic::async_trait]
 impl Audit for AuditService {
     async fn list_audit(
         &self,
@@ -216,6 +215,9 @@ impl Audit for AuditService {
         check_text("the reason", &wanted.reason)?;
         audit::about("", json!({"reason": wanted.reason}));
         refuse_if_held(&self.0, session).await?;
+        if let Some(record) = audit::of_success() {
+            aiex_governance::note_erasure(&self.0, record);
+        }
         let copied = self.0.journal.copy_into_forks(session).await;
         if copied.map_err(Refusal::from)? {
             // that may have taken long

@@ -40,7 +40,6 @@ impl BudgetService {
     }
 }
 
-#[tonic::async_trait]
 impl Budgets for BudgetService {
     async fn set_budget(
         &self,

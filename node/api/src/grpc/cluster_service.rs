@@ -33,7 +33,6 @@ pub(crate) struct ClusterService {
     pub(crate) services: Arc<Services>,
 }
 
-#[tonic::async_trait]
 impl Cluster for ClusterService {
     async fn show_node(
         &self,
@@ -289,6 +288,7 @@ fn vitals_to_wire(vitals: &Vitals) -> v1::NodeStatus {
         uptime_ms: vitals.uptime_ms,
         rss_bytes: vitals.rss_bytes,
         problems: vitals.problems.clone(),
+        problem_runbooks: vitals.runbooks.clone(),
         state: if vitals.starting { "starting" } else { "up" }.to_owned(),
         ..v1::NodeStatus::default()
     }
@@ -299,6 +299,7 @@ fn vitals_from_wire(node: &v1::NodeStatus) -> Vitals {
         uptime_ms: node.uptime_ms,
         rss_bytes: node.rss_bytes,
         problems: node.problems.clone(),
+        runbooks: node.problem_runbooks.clone(),
         starting: node.state == "starting",
     }
 }

@@ -19,7 +19,6 @@ const NO_FOOTPRINT: &str = "no uncommitted changes are on record for this sessio
 /// Serves `aiex.v1.Conflicts`.
 pub(crate) struct ConflictService(pub(crate) SessionService);
 
-#[tonic::async_trait]
 impl Conflicts for ConflictService {
     async fn report_footprint(
         &self,

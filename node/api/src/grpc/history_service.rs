@@ -19,7 +19,6 @@ const WORDS_MAX: usize = 64;
 /// Serves `aiex.v1.History`.
 pub(crate) struct HistoryService(pub(crate) SessionService, pub(crate) session_code::CodeMaps);
 
-#[tonic::async_trait]
 impl History for HistoryService {
     type WatchStream = session_watch::Updates;
 

@@ -22,7 +22,6 @@ pub(crate) struct KeyService {
     pub(crate) services: Arc<Services>,
 }
 
-#[tonic::async_trait]
 impl Keys for KeyService {
     async fn set_key(
         &self,

@@ -11,7 +11,6 @@ use tonic::{Request, Response, Status};
 /// Serves `aiex.peer.v1.NodeKeys`.
 pub(crate) struct NodeKeysService(pub(crate) Arc<Services>);
 
-#[tonic::async_trait]
 impl NodeKeys for NodeKeysService {
     async fn cosign(
         &self,

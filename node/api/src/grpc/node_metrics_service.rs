@@ -17,7 +17,6 @@ const ANSWER_WITHIN: Duration = Duration::from_millis(800);
 /// Serves `aiex.peer.v1.NodeMetrics`.
 pub(crate) struct NodeMetricsService(pub(crate) Arc<Services>);
 
-#[tonic::async_trait]
 impl NodeMetrics for NodeMetricsService {
     async fn read_metrics(
         &self,

@@ -28,7 +28,6 @@ const UNDER_WAY_MAX: usize = 256;
 /// Serves `aiex.v1.Notes`.
 pub(crate) struct NoteService(pub(crate) Arc<Services>);
 
-#[tonic::async_trait]
 impl Notes for NoteService {
     type AddStream = BoxStream<'static, Result<v1::NoteAnswers, Status>>;
 

@@ -31,7 +31,6 @@ const TERMS_LEVEL: u32 = 4;
 /// Serves `aiex.v1.Policies`.
 pub(crate) struct PolicyService(pub(crate) Arc<Services>);
 
-#[tonic::async_trait]
 impl Policies for PolicyService {
     async fn get_policy(
         &self,

@@ -32,7 +32,6 @@ pub(crate) struct SessionService {
     pub(crate) services: Arc<Services>,
 }
 
-#[tonic::async_trait]
 impl Sessions for SessionService {
     type AttachStream = session_stream::Frames;
     type ExportStream = BoxStream<'static, Result<v1::DocumentChunk, Status>>;

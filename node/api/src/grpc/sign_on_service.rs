@@ -34,7 +34,6 @@ pub(crate) struct SignOnService {
     exchanges: Semaphore,
 }
 
-#[tonic::async_trait]
 impl SignOn for SignOnService {
     async fn begin_sign_on(
         &self,
@@ -106,6 +105,7 @@ impl SignOn for SignOnService {
             mint(token_for(&identity, provider.config.token_ms), now).map_err(sign_on_again)?;
         let ends_unix_ms = now.saturating_add_unsigned(provider.config.login_ms);
         minted.record.sign_on = Some(SignOnRecord {
+            rule: None,
             subject: identity.subject.clone(),
             ends_unix_ms,
             previous: None,
@@ -219,10 +219,11 @@ impl SignOn for SignOnService {
         let user = grant.token.user.clone();
         audit::describe(|record| record.user.clone_from(&user));
         let MintedToken { text, record } =
-            mint(grant.token, now_unix_ms()).map_err(Refusal::internal)?;
+            aiex_security::mint_for(&grant.claims, grant.token.clone(), now_unix_ms())
+                .map_err(Refusal::internal)?;
         self.services
             .tokens
-            .store_for_workload(record.clone(), &grant.subject)
+            .store_for_workload(record.clone(), &grant)
             .await?;
         Ok(Response::new(v1::Login {
             token: text.expose_secret().to_owned(),

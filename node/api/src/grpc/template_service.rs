@@ -26,7 +26,6 @@ impl TemplateService {
     }
 }
 
-#[tonic::async_trait]
 impl Templates for TemplateService {
     async fn set_template(
         &self,

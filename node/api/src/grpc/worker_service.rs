@@ -24,7 +24,6 @@ const FIRST_FRAME_WITHIN: Duration = Duration::from_secs(10);
 /// Serves `aiex.v1.Workers`.
 pub(crate) struct WorkerService(pub(crate) SessionService);
 
-#[tonic::async_trait]
 impl Workers for WorkerService {
     type OpenTunnelStream = tunnel::TunnelFrames;
 

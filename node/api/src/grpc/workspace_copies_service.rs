@@ -23,7 +23,6 @@ pub(crate) struct WorkspaceCopiesService {
     pub(crate) services: Arc<Services>,
 }
 
-#[tonic::async_trait]
 impl WorkspaceCopies for WorkspaceCopiesService {
     type ReadContentsStream = BoxStream<'static, Result<v1::FileContent, Status>>;
 

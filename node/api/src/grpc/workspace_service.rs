@@ -31,7 +31,6 @@ pub(crate) struct WorkspaceService {
     pub(crate) copies: Copies,
 }
 
-#[tonic::async_trait]
 impl Workspaces for WorkspaceService {
     async fn sync(
         &self,

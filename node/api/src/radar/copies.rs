@@ -21,7 +21,6 @@ const COPY_BYTES_MAX: usize = 128 << 20;
 /// Serves `aiex.peer.v1.FootprintCopies`.
 pub(crate) struct FootprintCopiesService(pub(crate) Arc<Services>);
 
-#[tonic::async_trait]
 impl FootprintCopies for FootprintCopiesService {
     type FollowFootprintsStream = BoxStream<'static, Result<FootprintCopy, Status>>;
 

@@ -20,7 +20,7 @@ pub(crate) type TunnelFrames = BoxStream<'static, Result<TunnelFrame, Status>>;
 
 pub(crate) async fn dial(destination: String, hosts: Vec<String>) -> Result<TcpStream, Refusal> {
     let denied = |cause| Refusal::new(ErrorCode::PermissionDenied, cause, "see: aiex show policy");
-    let addresses = computing(move || aiex_tools::listed_addresses(&destination, &hosts))
+    let addresses = computing(move || aiex_destination::listed_addresses(&destination, &hosts))
         .await?
         .map_err(denied)?;
     if addresses
@@ -62,7 +62,7 @@ pub(crate) fn carry(
     };
     let ended = async move {
         tokio::select! {
-            _ = timeout(aiex_tools::Policy::COMMAND_MAX, sending) => {}
+            _ = timeout(aiex_tool_calls::RunCommand::TIMEOUT_MAX, sending) => {}
             _ = tokens.ended(&token_id) => {}
             () = stopping.cancelled() => {}
         }

@@ -59,6 +59,7 @@ pub(super) async fn page(viewer: &Viewer, id: &str) -> Fetched<ConsolePage> {
             (report.summary())
             @if report.not_checked.is_empty() { " This session's files were last read: " (time(report.reported_unix_ms)) }
         }
+        p { small { "Large files and some types of files are not compared; " code { "aiex show conflicts" } " in the checkout names them." } }
         @for (title, list) in lists.iter().filter(|it| !it.1.is_empty()) {
             section.card.stack { h2 { (title) } @for it in *list { (with_other_side(it)) } }
         }

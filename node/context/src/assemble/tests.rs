@@ -32,6 +32,7 @@ fn step(id: usize, words: usize) -> [Message; 2] {
     };
     let output = (0..words).map(|word| format!("line {word}\n")).collect();
     let result = ContentBlock::ToolResult {
+        failed_step: None,
         id,
         output,
         is_error: false,
@@ -50,6 +51,7 @@ fn step(id: usize, words: usize) -> [Message; 2] {
 
 fn file(path: &str, text: &str) -> Shown {
     Shown {
+        whole: None,
         kind: "file".into(),
         source: path.into(),
         version: String::new(),
@@ -429,4 +431,22 @@ proptest! {
             Err(other) => return Err(TestCaseError::fail(other.to_string())),
         }
     }
+}
+
+#[test]
+fn the_smallest_prompt_still_has_what_steered_the_turn() {
+    let transcript = [
+        &[user("go")][..],
+        &step(0, 900),
+        &[user("but keep the old name")],
+        &step(1, 900),
+    ]
+    .concat();
+    let Err(Error::BudgetTooSmall { needed_tokens, .. }) =
+        assemble(tokenizer(), &input(&transcript, 0, 10))
+    else {
+        panic!("it fits")
+    };
+    let assembled = assemble(tokenizer(), &input(&transcript, 0, needed_tokens)).unwrap();
+    assert!(format!("{:?}", assembled.messages).contains("keep the old name"));
 }

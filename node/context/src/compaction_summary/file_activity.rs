@@ -57,9 +57,10 @@ impl Work {
                     id,
                     output,
                     is_error,
+                    failed_step,
                 } => {
                     if let Some(call) = calls.remove(id.as_str()) {
-                        self.answered(call, output, *is_error);
+                        self.answered(call, output, *is_error, failed_step.as_deref());
                     }
                 }
                 _ => {}
@@ -104,11 +105,17 @@ impl Work {
         }
     }
 
-    fn answered(&mut self, (name, arguments): (&str, &str), output: &str, is_error: bool) {
+    fn answered(
+        &mut self,
+        (name, arguments): (&str, &str),
+        output: &str,
+        is_error: bool,
+        failed_step: Option<&str>,
+    ) {
         let writes = effect_of(name) == Some(Effect::Write);
         // what a refused change was told says nothing about the files as they are
         let is_check = (writes && !is_error) || matches!(name, RunCommand::NAME | Verify::NAME);
-        if let Some(verdict) = verdict(output).filter(|_| is_check) {
+        if let Some(verdict) = verdict(output, failed_step).filter(|_| is_check) {
             self.checked = verdict;
         }
         if is_error {
@@ -226,13 +233,16 @@ fn list<'t>(
 }
 
 /// The line of an answer that says how tests or a verification ended, with the first failure.
-fn verdict(output: &str) -> Option<String> {
+fn verdict(output: &str, failed_step: Option<&str>) -> Option<String> {
     let lines = || output.lines().map(str::trim);
-    let is_broken =
-        |line: &&str| line.starts_with("parse failed") || line.starts_with("compile failed");
     let is_summary = |line: &&str| line.contains(" test") && line.contains(" failure");
-    if let Some(at) = lines().position(|line| is_broken(&line)) {
-        return Some(lines().skip(at).take(3).collect::<Vec<_>>().join(" "));
+    if let Some(step @ ("parse" | "compile")) = failed_step {
+        let told = Vec::from_iter(lines().skip_while(|line| !line.starts_with(step)).take(3));
+        return Some(if told.is_empty() {
+            format!("{step} failed")
+        } else {
+            told.join(" ")
+        });
     }
     let summary = lines().rfind(is_summary)?;
     let first = lines().find(|line| line.starts_with("1) "));

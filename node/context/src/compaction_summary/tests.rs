@@ -18,6 +18,7 @@ fn called(name: &str, path: &str, output: &str, is_error: bool) -> [Message; 2] 
         arguments: format!("{{\"path\":\"{path}\"}}"),
     };
     let result = ContentBlock::ToolResult {
+        failed_step: None,
         id,
         output: output.into(),
         is_error,

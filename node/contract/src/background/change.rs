@@ -134,6 +134,8 @@ pub struct BackgroundStatus {
     pub driver: String,
     pub is_turn_running: bool,
     pub is_call_running: bool,
+    /// The node passes on [`WorkerRequest::checkout`]; one before 0.4.0 drops it.
+    pub follows_senders_git: bool,
     pub is_attached: bool,
     /// Since the worker was last heard, and since the last event.
     pub silent_ms: u64,

@@ -27,6 +27,9 @@ pub struct WorkerRequest {
     pub grants: serde_json::Value,
     pub remote: Option<RemoteSource>,
     pub publish: Option<PublishTerms>,
+    /// `None` without a checkout, and from a sender before 0.4.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub checkout: Option<SenderCheckout>,
     /// Asked as soon as the tree is there.
     pub prompt: Option<BackgroundPrompt>,
     pub webhook: String,
@@ -54,6 +57,20 @@ pub struct RemoteSource {
     pub branch: String,
     /// The project's place in the repository.
     pub subdirectory: String,
+}
+
+/// What the sender's own Git says of the files that were sent.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SenderCheckout {
+    /// The uncommitted work by its paths in the repository: `MODE ID` as `git add` stores it, or `None` if deleted.
+    pub changes: BTreeMap<String, Option<String>>,
+    /// Those that decide how a file is stored, such as `core.autocrlf`.
+    pub settings: BTreeMap<String, String>,
+    /// The files of attributes and ignore rules that apply from outside of the project.
+    pub rule_files: BTreeMap<String, String>,
+    /// Why nothing can be published from this checkout.
+    pub obstacle: Option<crate::Obstacle>,
 }
 
 /// How finished work reaches the forge.

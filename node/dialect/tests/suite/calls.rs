@@ -201,5 +201,9 @@ fn half_a_character_in_an_answer_is_no_end_of_it() {
     let (mut reader, mut events) = (StreamReader::new(OpenaiChat, "seed"), Vec::new());
     reader.feed(body.as_bytes(), &mut events).unwrap();
     reader.finish(&mut events).unwrap();
-    assert_eq!(Reply::from_events(events).unwrap().content, reply.content);
+    // it waited for its other half
+    assert_eq!(
+        Reply::from_events(events).unwrap().content,
+        [Block::text("a")]
+    );
 }

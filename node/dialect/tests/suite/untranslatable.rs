@@ -59,6 +59,7 @@ fn fields_of_one_dialect_are_refused_by_all_others() {
             "tools[0]",
         ),
         (Anthropic, r#""container":"c1""#, "container"),
+        (Anthropic, r#""inference_geo":"us""#, "inference_geo"),
         (
             Anthropic,
             r#""tools":[{"type":"web_search_20250305","name":"web_search"}]"#,

@@ -6,6 +6,7 @@
 mod gitea;
 mod mocks;
 mod publishing;
+mod random_checkouts;
 mod remotes;
 
 use aiex_forge::{Error, ForgeFailure, PullRequest};

@@ -87,15 +87,22 @@ impl Project {
         self.repository
             .check_out(&self.path("git"), &self.base, &self.path(name))?;
         let directory = self.path(name).join(subdirectory);
-        let commits = vec![TreeCommit {
-            directory: directory.clone(),
+        self.repository.check_out(
+            &self.path("git"),
+            &self.base,
+            &self.path(&format!("{name}-sent")),
+        )?;
+        let state = |name: String| TreeCommit {
+            directory: self.path(&name).join(subdirectory),
             left_out: vec![],
             message: format!("--{name}"),
-        }];
+        };
         let plan = BranchPlan {
             base_commit: self.base.clone(),
             subdirectory: subdirectory.into(),
-            commits,
+            checkout: Some(Default::default()),
+            sent: state(format!("{name}-sent")),
+            done: state(name.to_owned()),
             author: "ann@example.test".into(),
             at_unix_s: 1000,
             allows_ci_changes: false,
@@ -104,7 +111,7 @@ impl Project {
     }
 
     fn commit(&self, plan: &BranchPlan) -> Result<Option<String>, Error> {
-        self.repository.commit(&self.path("git"), plan)
+        Ok(self.repository.commit(&self.path("git"), plan)?.head)
     }
 
     fn push(&self, commit: &str, branch: &str, replaceable: &[String]) -> Result<(), Error> {
@@ -186,13 +193,14 @@ fn modes_links_and_binaries_are_kept(project: &Project) -> Result<()> {
     fs::remove_dir_all(files.join("dir"))?;
     fs::remove_dir_all(files.join("big"))?;
     fs::remove_file(files.join("a.ex"))?;
-    for name in ["-x y.bin", "a.ex/b", "vendor/x", "big/y", ".git/config"] {
+    for name in ["-x y.bin", "a.ex/b", "big/y", ".git/config"] {
         write(&files, name, binary);
     }
     write(&files, "logo.psd", "abc");
+    write(&plan.sent.directory, "logo.psd", "abc");
     symlink(project.path("home"), files.join("dir"))?;
     fs::set_permissions(files.join("run"), fs::Permissions::from_mode(0o755))?;
-    plan.commits[0].left_out = vec!["big/".into()];
+    plan.done.left_out = vec!["big/".into()];
     project.push(&project.commit(&plan)?.unwrap(), "modes", &[])?;
     project.git("fetch origin");
     project.git("fsck --strict --full");
@@ -223,11 +231,17 @@ fn modes_links_and_binaries_are_kept(project: &Project) -> Result<()> {
 }
 
 fn only_the_last_commit_must_change(project: &Project) -> Result<()> {
-    let (mut plan, first) = project.plan("first", "")?;
-    assert_eq!(project.commit(&plan)?, None);
     let (alone, second) = project.plan("second", "")?;
+    // as from a sender before 0.4.0
+    let (plan, first) = (
+        BranchPlan {
+            checkout: None,
+            ..alone.clone()
+        },
+        alone.sent.directory.clone(),
+    );
+    assert_eq!(project.commit(&plan)?, None);
     write(&second, "new", "1");
-    plan.commits.extend(alone.commits.clone());
     assert_eq!(project.commit(&plan)?, project.commit(&alone)?);
     write(&first, "new", "1");
     assert_eq!(project.commit(&plan)?, None);
@@ -240,8 +254,10 @@ fn only_the_last_commit_must_change(project: &Project) -> Result<()> {
         project.git(&format!(
             "-C ../git log -2 --format=%s --name-only {commit}"
         )),
-        "--second\n\nnew\n--first\n\nnew"
+        "--second\n\nnew\n--second-sent\n\nnew"
     );
+    fs::remove_file(plan.sent.directory.join("app/run"))?;
+    fails(project.commit(&plan), Refused, "sparse checkout: app/run");
     Ok(())
 }
 
@@ -266,6 +282,8 @@ fn lfs_changes_are_refused(project: &Project) -> Result<()> {
     fails(project.commit(&plan), Refused, "app/logo.psd");
     fs::rename(files.join("logo.psd"), files.join("new.psd"))?;
     fails(project.commit(&plan), Refused, "app/logo.psd, app/new.psd");
+    write(&files, "vendor/x", "");
+    fails(project.commit(&plan), Refused, "submodule: app/vendor/x");
     Ok(())
 }
 

@@ -78,10 +78,20 @@ impl TokenDirectory {
     pub async fn store_for_workload(
         &self,
         mut token: TokenRecord,
-        subject: &str,
+        grant: &aiex_identity::WorkloadGrant,
     ) -> Result<(), Refusal> {
         let now = self.clock.now_unix_ms();
         let known = self.logins_of(&token.user, WORKLOAD_SUBJECT).await?;
+        if known.iter().any(|it| it.token_id == token.token_id) {
+            return Err(Refusal::new(
+                ErrorCode::Unauthenticated,
+                "this ID token has been exchanged already",
+                "log in once in a job, or ask the CI system for a new ID token",
+            ));
+        }
+        // a record is kept for as long as its ID token could be presented again
+        let is_over =
+            |it: &&TokenRecord| it.sign_on.as_ref().is_none_or(|it| it.ends_unix_ms <= now);
         let (expired, unexpired): (Vec<_>, Vec<_>) =
             known.iter().partition(|it| it.expires_unix_ms <= now);
         if unexpired.len() >= WORKLOAD_TOKENS_MAX {
@@ -94,23 +104,49 @@ impl TokenDirectory {
                 "wait until a token expires, or lower token_ms in its [[sign_on.workload]]",
             ));
         }
-        for old in expired.into_iter().take(REMOVED_PER_EXCHANGE_MAX) {
+        for old in expired
+            .into_iter()
+            .filter(is_over)
+            .take(REMOVED_PER_EXCHANGE_MAX)
+        {
             self.remove(old).await?;
         }
         token.sign_on = Some(SignOnRecord {
             subject: WORKLOAD_SUBJECT.to_owned(),
-            ends_unix_ms: token.expires_unix_ms,
+            ends_unix_ms: token.expires_unix_ms.max(grant.expires_unix_ms),
+            rule: Some(grant.rule.clone()),
             previous: None,
             frees_name: false,
         });
         let mut record = self.record_of("token.issued", &token);
-        record.add(json!({"workload": subject}));
+        record.add(json!({"workload": grant.subject}));
         audit::with_change(
             &self.journal,
             move || Some(record.clone()),
             self.store(&token, Some(0)),
         )
         .await?
+    }
+
+    /// Names this node's `[[sign_on.workload]]`. A token that another rule gave is refused.
+    pub fn set_workload_rules(&self, digests: Vec<String>) {
+        self.workload_rules.get_or_init(|| digests);
+    }
+
+    pub(super) fn check_workload_rule(&self, token: &TokenRecord) -> Result<(), Refusal> {
+        let rule = token.sign_on.as_ref().and_then(|it| it.rule.as_ref());
+        if rule.is_none_or(|rule| {
+            self.workload_rules
+                .get()
+                .is_some_and(|all| all.contains(rule))
+        }) {
+            return Ok(());
+        }
+        Err(Refusal::new(
+            ErrorCode::Unauthenticated,
+            "the [[sign_on.workload]] that gave this token was changed or removed",
+            "log in with a new ID token",
+        ))
     }
 
     /// Lists a user's logins. Fails if the name belongs to another account.

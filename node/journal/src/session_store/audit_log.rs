@@ -156,12 +156,8 @@ impl SessionStore {
                 session: *session.as_bytes(),
             })
         };
-        let mut has_more = self.has_growth_formats();
-        while has_more {
-            has_more = self.commit_record(shard, purge()).await.unwrap_or_else(|error| {
-                tracing::warn!(%session, %error, "unreadable events of an erased session are still stored; erase it again");
-                false
-            });
+        if self.has_growth_formats() {
+            purge_all(session, || self.commit_record(shard, purge())).await?;
         }
         Ok(true)
     }
@@ -382,4 +378,32 @@ fn open_records(
         });
     }
     Ok(records)
+}
+
+/// Repeats a step that deletes some events, until it says that none is left.
+async fn purge_all<F: Future<Output = Result<bool, Error>>>(
+    session: SessionId,
+    mut step: impl FnMut() -> F,
+) -> Result<(), Error> {
+    let incomplete = |error: Error| Error::NotPurged {
+        session,
+        cause: error.to_string(),
+    };
+    while step().await.map_err(incomplete)? {}
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_erasure_that_leaves_events_is_no_success() {
+        let mut steps = [Ok(true), Err(Error::Refused)].into_iter();
+        let ended = purge_all(SessionId::from_bytes([1; 16]), || {
+            std::future::ready(steps.next().unwrap())
+        })
+        .await;
+        assert!(matches!(ended, Err(Error::NotPurged { .. })));
+    }
 }

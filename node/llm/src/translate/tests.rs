@@ -44,6 +44,7 @@ fn call(id: &str) -> ContentBlock {
 
 fn result(id: &str) -> ContentBlock {
     ContentBlock::ToolResult {
+        failed_step: None,
         id: id.into(),
         output: "no".into(),
         is_error: true,

@@ -74,6 +74,7 @@ mod tests {
             arguments: r#"{"path":"a"}"#.to_owned(),
         };
         let answer = ContentBlock::ToolResult {
+            failed_step: None,
             id: "1".to_owned(),
             output: "x = 1".to_owned(),
             is_error: false,

@@ -96,6 +96,7 @@ async fn code_in_a_tools_result_and_in_a_repeated_call_reaches_the_provider_unch
                 arguments: arguments.clone(),
             };
             let result = ContentBlock::ToolResult {
+                failed_step: None,
                 id: "t1".into(),
                 output: code.into(),
                 is_error: false,
@@ -169,6 +170,7 @@ async fn thinking_is_kept_and_comes_back_as_it_was() {
             content: reply.content,
         });
         let result = ContentBlock::ToolResult {
+            failed_step: None,
             id,
             output: "ok".into(),
             is_error: false,
@@ -260,6 +262,7 @@ async fn broken_arguments_are_passed_on_as_they_came() {
         assert_eq!(arguments, r#"{"path":"lib/long/"#);
         // and the model is shown what it wrote
         let result = ContentBlock::ToolResult {
+            failed_step: None,
             id: id.clone(),
             output: "not JSON".into(),
             is_error: true,

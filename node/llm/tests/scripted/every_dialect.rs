@@ -46,6 +46,7 @@ async fn a_conversation_with_parallel_tools_works_in_every_dialect() {
                 "{lane}"
             );
             let result = |(id, ..): &(String, String, String)| ContentBlock::ToolResult {
+                failed_step: None,
                 id: id.clone(),
                 output: "defmodule X".into(),
                 is_error: false,

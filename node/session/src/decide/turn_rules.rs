@@ -220,6 +220,7 @@ pub(super) fn decide_approval(
             "a tool call's first approval or denial is final",
         )),
         None => Ok(vec![Event::ApprovalDecided {
+            counts_elsewhere: None,
             turn: turn.number,
             plan: super::plan_rules::digest(state, &call_id),
             call_id,

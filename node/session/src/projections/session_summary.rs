@@ -111,7 +111,8 @@ impl SessionSummary {
             Event::ModelReplied {
                 provider, usage, ..
             } if provider != "offline"
-                && (self.forked_from.is_none() || at_unix_ms > self.created_unix_ms) =>
+                && (self.forked_from.is_none_or(|it| self.head_seq > it.seq)
+                    || at_unix_ms > self.created_unix_ms) =>
             {
                 self.spending.add(at_unix_ms, usage);
             }
@@ -127,5 +128,37 @@ impl SessionSummary {
             }
             _ => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fork_counts_its_own_replies_although_its_clock_is_behind() {
+        let forked_from = Some(ForkPoint {
+            session: crate::SessionId::from_bytes([1; 16]),
+            seq: 2,
+        });
+        let mut summary = SessionSummary {
+            forked_from,
+            created_unix_ms: 900,
+            ..Default::default()
+        };
+        let (turn, call_id, provider, content, usage) = Default::default();
+        let reply = Event::ModelReplied {
+            turn,
+            call_id,
+            provider,
+            content,
+            usage,
+            stop: crate::StopReason::EndTurn,
+        };
+        let before = summary.spending.clone();
+        summary.take(2, 900, &reply);
+        assert_eq!(summary.spending, before);
+        summary.take(3, 100, &reply);
+        assert_ne!(summary.spending, before);
     }
 }

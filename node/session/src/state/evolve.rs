@@ -317,8 +317,12 @@ impl State {
         forget_oldest(&mut self.finished_calls, |(seq, _)| *seq);
         let text = output.shown();
         let is_error = status != "ok";
+        let mut steps = verdict.iter().flat_map(|it| &it.steps);
+        let failed_step = steps
+            .find(|it| it.status == "failed")
+            .map(|it| it.name.clone());
         if let Some(late) = self.abandoned_calls.remove(call_id) {
-            self.replace_result(&late, &text, is_error);
+            self.replace_result(&late, &text, is_error, failed_step);
             return;
         }
         let Some(turn) = &mut self.turn else { return };
@@ -336,12 +340,19 @@ impl State {
             changed_paths: changes.iter().map(|change| change.path.clone()).collect(),
             verdict: verdict.clone(),
         });
-        self.push_result(call.tool_use_id, text, is_error);
+        self.push_result(call.tool_use_id, text, is_error, failed_step);
     }
 
     /// Adds a result; results that answer one reply share one user message.
-    fn push_result(&mut self, id: String, output: String, is_error: bool) {
+    fn push_result(
+        &mut self,
+        id: String,
+        output: String,
+        is_error: bool,
+        failed_step: Option<String>,
+    ) {
         let block = ContentBlock::ToolResult {
+            failed_step,
             id,
             output,
             is_error,
@@ -359,7 +370,13 @@ impl State {
         }
     }
 
-    fn replace_result(&mut self, late: &AbandonedCall, text: &str, failed: bool) {
+    fn replace_result(
+        &mut self,
+        late: &AbandonedCall,
+        text: &str,
+        failed: bool,
+        step: Option<String>,
+    ) {
         let Some(message) = late.message.and_then(|at| self.messages.get_mut(at)) else {
             return;
         };
@@ -368,11 +385,13 @@ impl State {
                 id,
                 output,
                 is_error,
+                failed_step,
             } = block
                 && *id == late.tool_use_id
             {
                 text.clone_into(output);
                 *is_error = failed;
+                failed_step.clone_from(&step);
             }
         }
     }
@@ -383,7 +402,7 @@ impl State {
             .map(|(id, _, _)| id.to_owned())
             .collect();
         for id in ids {
-            self.push_result(id, NOT_RUN.to_owned(), true);
+            self.push_result(id, NOT_RUN.to_owned(), true, None);
         }
     }
 
@@ -394,7 +413,7 @@ impl State {
             None => Vec::new(),
         };
         for call in open {
-            self.push_result(call.tool_use_id.clone(), NO_RESULT.to_owned(), true);
+            self.push_result(call.tool_use_id.clone(), NO_RESULT.to_owned(), true, None);
             let abandoned = AbandonedCall {
                 turn: self.turns,
                 tool_use_id: call.tool_use_id,

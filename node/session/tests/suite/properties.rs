@@ -10,7 +10,7 @@ use aiex_session::{
 };
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
-use proptest::test_runner::{RngSeed, TestRunner};
+use proptest::test_runner::TestRunner;
 use std::collections::BTreeSet;
 
 const COMMANDS_MAX: usize = 80;
@@ -273,7 +273,7 @@ fn stored_and_read(events: &[Recorded]) -> Vec<Recorded> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 192, rng_seed: RngSeed::Fixed(34), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 192, ..ProptestConfig::default() })]
 
     #[test]
     fn replay_of_what_was_stored_equals_the_state_along_the_way(given in runs()) {

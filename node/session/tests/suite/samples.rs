@@ -273,6 +273,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
         said("I look at the file.\n"),
         tool_use("toolu_1"),
         ContentBlock::ToolResult {
+            failed_step: None,
             id: text("toolu_0"),
             output: text("out"),
             is_error: true,
@@ -290,6 +291,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
     };
     let intended = intending(Vec::new());
     let showing = intending(vec![Shown {
+        whole: None,
         kind: text("file"),
         source: text("lib/a.ex"),
         version: text("cd34"),
@@ -337,6 +339,7 @@ fn tool_events() -> Vec<(&'static str, Event)> {
         arguments: text("{\"path\": not json"),
     };
     let decided = Event::ApprovalDecided {
+        counts_elsewhere: None,
         plan: None,
         turn,
         call_id: call_id.clone(),

@@ -26,6 +26,7 @@ fn results(message: &Message) -> Vec<(&str, &str, bool)> {
             id,
             output,
             is_error,
+            ..
         } => Some((id.as_str(), output.as_str(), *is_error)),
         _ => None,
     });

@@ -362,3 +362,19 @@ async fn spans_are_sent_over_http_and_over_tls() {
         built.guard.shutdown().await;
     }
 }
+
+#[test]
+fn a_mistyped_level_silences_nothing() {
+    let read = |chosen| super::filter("log_filter", "h2=warn", chosen).map(|it| it.to_string());
+    assert_eq!(
+        read("warning,aiex_agent=debug").unwrap(),
+        read("warn,aiex_agent=debug").unwrap()
+    );
+    assert!(read("info,aiex_agent,openraft").is_ok());
+    assert!(
+        read("degub")
+            .unwrap_err()
+            .to_string()
+            .contains("is not one of")
+    );
+}

@@ -1,6 +1,6 @@
 //! Runs a program in the project.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -45,6 +45,9 @@ pub struct RunCommand {
 }
 
 impl RunCommand {
+    /// Built-in ceiling for one command.
+    pub const TIMEOUT_MAX: Duration = Duration::from_secs(600);
+
     /// A command that is nothing but its words.
     pub const fn of_words(argv: Vec<String>) -> Self {
         Self {

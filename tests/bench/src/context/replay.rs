@@ -94,6 +94,7 @@ impl Replay {
             let text = format!("<file path=\"{path}\">\n{found}</file>");
             self.score.reads(path, &text);
             let shown = Shown {
+                whole: None,
                 kind: "file".to_owned(),
                 source: path.clone(),
                 version: String::new(),
@@ -125,6 +126,7 @@ impl Replay {
         let output = act.output.clone();
         let is_error = false;
         let result = ContentBlock::ToolResult {
+            failed_step: None,
             id,
             output,
             is_error,

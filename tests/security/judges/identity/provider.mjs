@@ -49,7 +49,7 @@ for (const event of ["authorization.error", "grant.error", "server_error"]) {
 provider.on("grant.revoked", () => console.error("grant.revoked"));
 
 function jobToken(claims) {
-  const parts = [{ alg: "RS256" }, { iss: provider.issuer, exp: Math.floor(Date.now() / 1000) + 300, ...claims }];
+  const parts = [{ alg: "RS256" }, { iss: provider.issuer, jti: randomUUID(), ...claims, exp: Number(claims.exp ?? Math.floor(Date.now() / 1000) + 300) }];
   const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
   return `${text}.${sign("sha256", Buffer.from(text), { key: privateKey, format: "jwk" }).toString("base64url")}`;
 }

@@ -44,7 +44,7 @@ async fn with_laggard(disks: Vec<Disk>) -> (Cluster, NodeId) {
     let lagging = cluster.nodes.keys().copied().find(|id| *id != leader);
     let lagging = lagging.unwrap();
     cluster.isolate(lagging, true);
-    for key in keys(rand::random()) {
+    for key in keys(aiex_soak::seed(1)) {
         cluster.add(A, &key).await;
     }
     let leader = cluster.leader(A, Some(lagging)).await;
@@ -169,7 +169,7 @@ async fn a_laggard_gets_the_state_and_keeps_it_on_real_disks() {
 async fn a_new_node_joins_a_group_that_has_forgotten_its_log() {
     let mut cluster = Cluster::start(2, 1).await;
     let (first, joining) = (NodeId(1), NodeId(2));
-    for key in keys(rand::random()) {
+    for key in keys(aiex_soak::seed(1)) {
         cluster.add(A, &key).await;
     }
     let group = cluster.nodes[&first].group(A);

@@ -1,4 +1,4 @@
-//! Names, paths and texts of generated modules. That they compile and pass is shown with real Mix in `tests/mix.rs`.
+//! Names, paths and texts of generated modules. That they compile and pass is shown with real Mix in `tests/suite/mix.rs`.
 
 mod schemas;
 

@@ -1,4 +1,4 @@
-//! Names and files of projects. That Mix takes them, without a warning, is shown in `tests/mix.rs`.
+//! Names and files of projects. That Mix takes them, without a warning, is shown in `tests/suite/mix.rs`.
 
 use super::*;
 use aiex_graph::module_path;

@@ -1,4 +1,4 @@
-//! The script's rows and the run's lines; what real Mix says of them is in `tests/mix.rs`.
+//! The script's rows and the run's lines; what real Mix says of them is in `tests/suite/mix.rs`.
 
 use super::*;
 use crate::mutation::mutants;

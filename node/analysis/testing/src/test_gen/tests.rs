@@ -1,4 +1,4 @@
-//! Proposals without Mix; what Mix says of them is in `tests/mix.rs`.
+//! Proposals without Mix; what Mix says of them is in `tests/suite/mix.rs`.
 
 mod database;
 mod recorded_values;

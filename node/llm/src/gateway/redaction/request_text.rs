@@ -5,6 +5,16 @@ use std::borrow::Cow;
 
 /// Longest value that is also searched together with its name.
 const NAMED_VALUE_BYTES_MAX: usize = 512;
+/// The keys under which the dialects have what people and tools say.
+const SAID_KEYS: [&str; 7] = [
+    "content",
+    "text",
+    "input",
+    "output",
+    "prompt",
+    "system",
+    "instructions",
+];
 
 #[derive(Clone, Copy)]
 pub(in crate::gateway) enum RequestText<'a> {
@@ -28,6 +38,13 @@ impl<'a> RequestText<'a> {
                 search(&format!("\"{name}\": \"{text}\""));
             }
             search(&text);
+            // by itself one word is taken for a field of the request, such as an id
+            if (place[0] == "plain" || SAID_KEYS.contains(&place[1]))
+                && text.len() <= NAMED_VALUE_BYTES_MAX
+                && !text.contains(' ')
+            {
+                search(&format!("{text}\n"));
+            }
         });
     }
 
@@ -60,4 +77,31 @@ pub(super) fn is_attachment(key: &str, text: &str) -> bool {
                 .bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || b"+/=-_".contains(&byte))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use aiex_redaction::{CleanTexts, SecretScanner};
+
+    #[test]
+    fn a_key_is_hidden_as_a_whole_message_and_an_id_is_not() {
+        let (scanner, clean, seen) = (
+            SecretScanner::new(&Default::default()).unwrap(),
+            CleanTexts::new([0; 32]),
+            Default::default(),
+        );
+        for (key, is_hidden) in [("content", true), ("id", false)] {
+            let mut scan = RequestScan::new(&scanner, &clean, "", &seen);
+            RequestText::Json(
+                JsonField {
+                    key,
+                    is_free_form: false,
+                },
+                RawJsonString(br#""Zk39xQp7LmW2vRt8YbN4cHs6JdF1""#),
+            )
+            .add_to(&mut scan);
+            assert_eq!(scan.finish().unwrap().placeholders.is_some(), is_hidden);
+        }
+    }
 }

@@ -5,7 +5,6 @@ use super::*;
 use crate::Payer;
 use aiex_redaction::{Config, rewrite_json_strings};
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 const PEOPLE: [&str; 2] = ["ana", "ben"];
 /// A secret only behind a name, or once the node knows it as a provider's key.
@@ -131,6 +130,9 @@ fn visit_body(body: &mut Vec<u8>, change: &mut dyn FnMut(&str) -> Option<String>
         if field.is_free_form && text.len() <= 512 {
             change(&format!("\"{}\": \"{text}\"", field.key));
         }
+        if ["content", "text"].contains(&field.key) {
+            change(&format!("{text}\n"));
+        }
         change(text)
     });
     if let Some(changed) = changed {
@@ -139,7 +141,7 @@ fn visit_body(body: &mut Vec<u8>, change: &mut dyn FnMut(&str) -> Option<String>
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(34), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 100, ..ProptestConfig::default() })]
 
     #[test]
     fn a_provider_gets_what_a_search_of_every_text_would_leave(happenings in happenings()) {
@@ -165,7 +167,10 @@ proptest! {
                 Happening::TurnCall(who, said) => {
                     let mut said: Vec<_> = said.iter().map(|&text| texts[text].clone()).collect();
                     let call = turn_call(PEOPLE[who], said.iter().cloned());
-                    let expected = redact_all(&plain, &mut seen[who], |change| said.iter_mut().for_each(|text| replace(text, change)));
+                    let expected = redact_all(&plain, &mut seen[who], |change| said.iter_mut().for_each(|text| {
+                        change(&format!("{text}\n"));
+                        replace(text, change);
+                    }));
                     let (redacted, _) = redactor.redact(&call).unwrap();
                     prop_assert_eq!(&redacted.call.messages, &turn_call("", said.into_iter()).messages);
                     (redacted.placeholders, expected)

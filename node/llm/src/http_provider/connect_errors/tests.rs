@@ -17,6 +17,12 @@ async fn failure(client: &reqwest::Client, url: &str) -> Error {
     unreachable("p", &failed)
 }
 
+fn client_resolving_by(resolver: impl Resolve + 'static) -> reqwest::Client {
+    let _already_there = rustls::crypto::ring::default_provider().install_default();
+    let builder = reqwest::Client::builder().no_proxy();
+    builder.dns_resolver(Arc::new(resolver)).build().unwrap()
+}
+
 fn client() -> reqwest::Client {
     http_provider::client(&TimeoutConfig::default(), true).unwrap()
 }
@@ -43,8 +49,7 @@ impl Resolve for Nobody {
 
 #[tokio::test]
 async fn a_host_that_nobody_knows() {
-    let builder = reqwest::Client::builder().no_proxy();
-    let client = builder.dns_resolver(Arc::new(Nobody)).build().unwrap();
+    let client = client_resolving_by(Nobody);
     let error = failure(&client, "http://api.example.org/v1?key=secret").await;
     let expected = "provider \"p\" cannot be reached: no such host (Name or service not known)";
     assert_eq!(error.message, expected);
@@ -62,11 +67,7 @@ impl Resolve for NoDescriptors {
 
 #[tokio::test]
 async fn a_lack_of_file_descriptors_is_not_blamed_on_the_provider() {
-    let builder = reqwest::Client::builder().no_proxy();
-    let client = builder
-        .dns_resolver(Arc::new(NoDescriptors))
-        .build()
-        .unwrap();
+    let client = client_resolving_by(NoDescriptors);
     let error = failure(&client, "http://provider.invalid/v1").await;
     assert!(error.message.contains("no file descriptor left"), "{error}");
     assert!(error.hint.contains("ulimit -Hn"), "{}", error.hint);

@@ -1,0 +1,197 @@
+//! Ignored files around a command. Git has no copy of them, so its checkpoint keeps those that it overwrites or deletes.
+
+use crate::authors::Evidence;
+use crate::draft::Draft;
+use crate::error::Error;
+use crate::history::{Checkpoint, Checkpoints, Config};
+use crate::object_store::ObjectId;
+use crate::scan::{FILE_BYTES_MAX, NEVER_KEPT};
+use crate::session_work::SessionWork;
+use crate::tree::TreeEntry;
+use aiex_contract::TurnNumber;
+use aiex_project_files::{Directory, is_fetched_or_built};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fs::{self, Metadata};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+const KEPT_FILES_MAX: usize = 5_000;
+const KEPT_BYTES_MAX: u64 = 128 << 20;
+/// Of the files beyond, only their directory is watched.
+const WATCHED_MAX: usize = 100_000;
+
+/// A command's checkpoint, with the files that other checkpoints leave out.
+#[derive(Debug)]
+pub struct BegunCommand {
+    checkpoint: Checkpoint,
+    watched: Vec<(PathBuf, Metadata)>,
+    kept: BTreeSet<PathBuf>,
+    /// The ignored ones.
+    directories: Vec<PathBuf>,
+}
+
+/// What a command overwrote or deleted of the files that are ignored or over 16 MiB.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Overwritten {
+    pub kept: Vec<PathBuf>,
+    pub lost: Vec<PathBuf>,
+}
+
+impl Checkpoints<'_> {
+    /// As [`Self::begin`], for a step that may write anywhere. Ignored files near the top and small ones are kept first.
+    pub fn begin_command(&mut self, label: &str, call_id: &str) -> Result<BegunCommand, Error> {
+        let (mut watched, directories) = list(self.config);
+        watched.sort_by_cached_key(|(path, it)| (path.iter().count(), it.len()));
+        let mut room = KEPT_BYTES_MAX;
+        let fitting = watched.iter().filter(|(_, it)| {
+            let fits = !it.is_dir() && it.len() <= room.min(FILE_BYTES_MAX);
+            room -= if fits { it.len() } else { 0 };
+            fits
+        });
+        let mut kept = BTreeSet::from_iter(fitting.take(KEPT_FILES_MAX).map(|it| it.0.clone()));
+        let checkpoint = match self.begin(label, call_id, &kept) {
+            // they must not cost the project its checkpoint
+            Err(Error::TooLarge { .. }) if !kept.is_empty() => {
+                kept.retain(|it| it.iter().count() == 1);
+                self.begin(label, call_id, &kept)?
+            }
+            begun => begun?,
+        };
+        Ok(BegunCommand {
+            checkpoint,
+            watched,
+            kept,
+            directories,
+        })
+    }
+
+    /// As [`Self::finish`]. Of the ignored files, only those that the command may have changed stay in the checkpoint.
+    pub fn finish_command(
+        &mut self,
+        begun: &BegunCommand,
+        evidence: Evidence<'_>,
+    ) -> Result<Overwritten, Error> {
+        let before = begun.checkpoint.before;
+        let after = self.present_with(Some(before), &evidence.paths().collect())?;
+        let mut sides = [
+            Draft::of(&self.objects, before)?,
+            Draft::of(&self.objects, after)?,
+        ];
+        let mut overwritten = Overwritten::default();
+        for (path, then) in &begun.watched {
+            if !evidence.writers.is_none_or(|it| it.may_have_written(path)) {
+                continue;
+            }
+            let [earlier, later] = sides.each_mut().map(|it| it.get(&self.objects, path));
+            let (earlier, later) = (earlier?, later?);
+            if ![&earlier, &later].contains(&&Some(TreeEntry::LeftOut)) {
+                overwritten
+                    .kept
+                    .extend((earlier != later).then(|| path.clone()));
+            } else if !self
+                .config
+                .root
+                .join(path)
+                .symlink_metadata()
+                .is_ok_and(|now| is_unwritten(then, &now))
+            {
+                overwritten.lost.push(path.clone());
+            }
+        }
+        overwritten.kept.sort();
+        overwritten.lost.sort();
+        let needed = BTreeSet::from_iter(overwritten.kept.iter().flat_map(|it| it.ancestors()));
+        for path in begun
+            .directories
+            .iter()
+            .chain(&begun.kept)
+            .filter(|it| !needed.contains(it.as_path()))
+        {
+            sides
+                .iter_mut()
+                .try_for_each(|it| it.leave_out(&self.objects, path))?;
+        }
+        let [before, after] = sides.map(|it| it.store(&mut self.objects));
+        self.objects.commit()?;
+        self.finish_between(&begun.checkpoint, [before?, after?], evidence, &overwritten)?;
+        Ok(overwritten)
+    }
+
+    /// The files that commands of the turns after this one destroyed, and of which no copy was kept.
+    pub fn lost_after(&self, work: &SessionWork, turn: TurnNumber) -> Result<Vec<String>, Error> {
+        let lost = BTreeMap::from_iter(
+            self.list()?
+                .into_iter()
+                .filter_map(|it| Some((it.call_id, it.authors?.lost))),
+        );
+        let calls = work
+            .turns
+            .range(turn.saturating_add(1)..)
+            .flat_map(|(_, it)| &it.calls);
+        Ok(
+            BTreeSet::from_iter(calls.filter_map(|it| lost.get(&it.id)).flatten().cloned())
+                .into_iter()
+                .collect(),
+        )
+    }
+
+    /// The ignored files on disk that a tree lacks; for those in an ignored directory, that directory.
+    pub fn ignored_beside(&self, tree: ObjectId) -> Result<BTreeSet<PathBuf>, Error> {
+        let (mut tree, mut found) = (Draft::of(&self.objects, tree)?, BTreeSet::new());
+        for (path, _) in list(self.config).0 {
+            let mut highest = None;
+            for above in path.ancestors().filter(|it| *it != Path::new("")) {
+                if matches!(
+                    tree.get(&self.objects, above)?,
+                    None | Some(TreeEntry::LeftOut)
+                ) {
+                    highest = Some(above.to_owned());
+                }
+            }
+            found.extend(highest);
+        }
+        Ok(found)
+    }
+}
+
+fn is_unwritten(then: &Metadata, now: &Metadata) -> bool {
+    let stamp = |it: &Metadata| (it.ino(), it.len(), it.mtime(), it.mtime_nsec());
+    stamp(then) == stamp(now)
+}
+
+/// The files and the directories that a plain scan leaves out, from the top down, without what is fetched or built.
+fn list(config: &Config) -> (Vec<(PathBuf, Metadata)>, Vec<PathBuf>) {
+    let (mut files, mut directories) = (Vec::new(), Vec::new());
+    let mut waiting = VecDeque::from([(PathBuf::new(), Some(Directory::top(&config.root)))]);
+    let mut entries = 0;
+    while let Some((at, rules)) = waiting.pop_front() {
+        for entry in fs::read_dir(config.root.join(&at))
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
+            let (name, place) = (entry.file_name(), entry.path());
+            let Ok(metadata) = entry.metadata() else {
+                continue;
+            };
+            let is_own = NEVER_KEPT.iter().any(|it| name == *it)
+                || place == config.store
+                || config.hidden.contains(&place);
+            if is_own || metadata.is_dir() && is_fetched_or_built(&place, at == Path::new("")) {
+                continue;
+            }
+            entries += 1;
+            if metadata.is_dir() && entries < WATCHED_MAX {
+                let inside = rules.as_ref().and_then(|it| it.enter(&name));
+                directories.extend(inside.is_none().then(|| at.join(&name)));
+                waiting.push_back((at.join(&name), inside));
+            } else if (metadata.is_file() || metadata.is_symlink() || metadata.is_dir())
+                && (metadata.len() > FILE_BYTES_MAX
+                    || !rules.as_ref().is_some_and(|it| it.has_file(&name)))
+            {
+                files.push((at.join(&name), metadata));
+            }
+        }
+    }
+    (files, directories)
+}

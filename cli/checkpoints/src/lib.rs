@@ -1,0 +1,35 @@
+//! Checkpoints of a working tree: what it was before and after each step, and whose each change is.
+//!
+//! Contents and directories are stored once under their hash, outside the tree. `.git` is never written.
+//! Blocking; processes that share a store take turns.
+
+mod authors;
+mod draft;
+mod error;
+mod history;
+mod ignored_files;
+mod object_store;
+mod packs;
+mod restore;
+mod retention;
+mod scan;
+mod sent_tree;
+mod session_work;
+mod stat_cache;
+mod take_back;
+#[cfg(test)]
+mod tests;
+mod tree;
+
+pub use authors::{Author, Authors, Evidence};
+pub use error::Error;
+pub use history::{Checkpoint, Checkpoints, Config};
+pub use ignored_files::{BegunCommand, Overwritten};
+pub use object_store::ObjectId;
+pub use retention::Retention;
+pub use session_work::SessionWork;
+pub use take_back::{
+    HeadMoved, Left, MergeConflict, MergeSide, Plan, Planned, Reason, Restored, Reverts,
+    TakeBackScope,
+};
+pub use tree::{PathChange, TreeEntry, named};

@@ -1,0 +1,221 @@
+//! The uncommitted changes of a working tree, as the conflict radar is told of them.
+
+use crate::Error;
+use crate::source_hashes::{is_source, overrides};
+use crate::upload_sources::blocking;
+use aiex_client::Client;
+use aiex_project_files::is_fetched_or_built;
+use aiex_proto::code::ErrorCode;
+use aiex_proto::conflicts::{FOOTPRINT_BYTES_MAX, FOOTPRINT_FILES_MAX, FOOTPRINT_TEXT_BYTES_MAX};
+use aiex_proto::v1::{ConflictReport, FootprintEntry, ReportFootprintRequest};
+use aiex_tools::{Executor, FileChange};
+use ignore::overrides::Override;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+
+/// What counts beside the sources. Other files may hold secrets, and stay here.
+const OTHER_ENDINGS: [&str; 9] = [
+    "mix.lock",
+    ".erl",
+    ".js",
+    ".ts",
+    ".css",
+    ".scss",
+    ".po",
+    ".pot",
+    "structure.sql",
+];
+/// The second round has the texts; a third is for a node that lost them meanwhile.
+const ROUNDS_MAX: usize = 3;
+
+/// What differs from Git's `HEAD`.
+#[derive(Debug, Clone)]
+pub struct UncommittedChanges {
+    files: BTreeMap<String, Arc<FootprintEntry>>,
+    excluded: Override,
+    /// Changed files that are too large or no UTF-8 text, or whose text is the same.
+    pub skipped: BTreeSet<String>,
+}
+
+/// Without Git there is no merge to warn of.
+pub fn is_in_repository(root: &Path) -> bool {
+    root.ancestors().any(|it| it.join(".git").exists())
+}
+
+impl UncommittedChanges {
+    /// Asks Git, in the sandbox.
+    ///
+    /// # Errors
+    /// When Git cannot run, or too many files have changed.
+    pub async fn read(
+        executor: Arc<Executor>,
+        root: &Path,
+        exclude: &[String],
+    ) -> Result<Self, Error> {
+        let mut all = Self::of(root, exclude, Vec::new())?;
+        blocking(move || {
+            let (mut count, mut of_other_types) = (0, Vec::new());
+            let read = executor.changes_since("HEAD", |path| {
+                let counts = all.counts(path);
+                count += usize::from(counts);
+                of_other_types.extend((!counts && all.is_included(path)).then(|| path.to_owned()));
+                counts && count <= FOOTPRINT_FILES_MAX
+            });
+            let (changes, others) =
+                read.map_err(|it| Error::refused(ErrorCode::Conflict, it.to_string(), it.hint()))?;
+            check_size(count, 0)?;
+            all.skipped.extend(others.into_iter().chain(of_other_types));
+            all.apply(changes);
+            Ok(all)
+        })
+        .await
+    }
+
+    pub(crate) fn of(
+        root: &Path,
+        exclude: &[String],
+        changes: Vec<FileChange>,
+    ) -> Result<Self, Error> {
+        let mut all = Self {
+            files: BTreeMap::new(),
+            excluded: overrides(root, exclude)?,
+            skipped: BTreeSet::new(),
+        };
+        all.apply(changes);
+        Ok(all)
+    }
+
+    /// Puts later changes on top.
+    pub(crate) fn apply(&mut self, changes: Vec<FileChange>) {
+        for FileChange {
+            path,
+            before,
+            after,
+        } in changes
+        {
+            let before = self
+                .files
+                .remove(&path)
+                .map_or(before, |it| Arc::unwrap_or_clone(it).before);
+            if before == after || !self.is_included(&path) {
+                continue;
+            }
+            if before
+                .iter()
+                .chain(&after)
+                .any(|it| it.len() > FOOTPRINT_TEXT_BYTES_MAX)
+                || !self.counts(&path)
+            {
+                self.skipped.insert(path);
+                continue;
+            }
+            let hash = |text: &Option<String>| {
+                text.as_deref()
+                    .map(aiex_tool_calls::content_hash)
+                    .unwrap_or_default()
+            };
+            let digest = format!("{:.16}-{:.16}", hash(&before), hash(&after));
+            self.files.insert(
+                path.clone(),
+                Arc::new(FootprintEntry {
+                    path,
+                    digest,
+                    before,
+                    after,
+                }),
+            );
+        }
+    }
+
+    /// Sends the texts of `wanted` and those that the node asks for, so files that the policy closes never leave this machine.
+    ///
+    /// # Errors
+    /// What the cluster refused; too many changes.
+    pub async fn report(
+        &self,
+        client: &Client,
+        mut request: ReportFootprintRequest,
+        mut wanted: BTreeSet<String>,
+    ) -> Result<ConflictReport, Error> {
+        let texts = self
+            .files
+            .values()
+            .flat_map(|it| it.before.iter().chain(&it.after));
+        check_size(self.files.len(), texts.map(String::len).sum())?;
+        for _ in 0..ROUNDS_MAX {
+            request.files = Vec::from_iter(self.files.values().map(|it| {
+                if wanted.contains(&it.path) {
+                    FootprintEntry::clone(it)
+                } else {
+                    FootprintEntry {
+                        path: it.path.clone(),
+                        digest: it.digest.clone(),
+                        ..Default::default()
+                    }
+                }
+            }));
+            let reply = or_unsupported(client.report_footprint(request.clone()).await)?;
+            if reply.missing_paths.is_empty() {
+                return Ok(ConflictReport {
+                    skipped_paths: self.skipped.iter().cloned().collect(),
+                    ..reply
+                });
+            }
+            wanted.extend(reply.missing_paths);
+        }
+        Err(Error::refused(
+            ErrorCode::Unavailable,
+            "another aiex process is reporting this working tree's changes for conflict detection",
+            "try again",
+        ))
+    }
+
+    fn counts(&self, path: &str) -> bool {
+        (is_source(path) || OTHER_ENDINGS.iter().any(|it| path.ends_with(it)))
+            && self.is_included(path)
+    }
+
+    fn is_included(&self, path: &str) -> bool {
+        let folders = path.match_indices('/').map(|(at, _)| (&path[..at], true));
+        let is_excluded = |(part, is_folder): (&str, bool)| {
+            is_folder && is_fetched_or_built(&self.excluded.path().join(part), !part.contains('/'))
+                || self.excluded.matched(part, is_folder).is_ignore()
+        };
+        !folders.chain([(path, false)]).any(is_excluded)
+    }
+}
+
+/// Turns the refusal of a node of an earlier release into a report that says so.
+///
+/// # Errors
+/// Any other refusal.
+pub fn or_unsupported(
+    reply: Result<ConflictReport, aiex_client::Error>,
+) -> Result<ConflictReport, Error> {
+    match reply {
+        Err(error)
+            if error.code == ErrorCode::NotFound && error.message.contains("aiex.v1.Conflicts") =>
+        {
+            Ok(ConflictReport {
+                not_checked: "conflict detection needs nodes of version 0.3.0 or later".to_owned(),
+                ..Default::default()
+            })
+        }
+        reply => Ok(reply?),
+    }
+}
+
+fn check_size(files: usize, bytes: usize) -> Result<(), Error> {
+    if files <= FOOTPRINT_FILES_MAX && bytes <= FOOTPRINT_BYTES_MAX {
+        return Ok(());
+    }
+    Err(Error::refused(
+        ErrorCode::LimitReached,
+        format!(
+            "{files} files have uncommitted changes; the limits are {FOOTPRINT_FILES_MAX} files and {} MiB",
+            FOOTPRINT_BYTES_MAX >> 20
+        ),
+        "commit some changes, or list generated files under exclude in .aiex.toml",
+    ))
+}

@@ -1,0 +1,357 @@
+//! Finds the rules for agents: the person's own, and `AGENTS.md` or `CLAUDE.md` from the repository's top down to the
+//! project, with what they link to and import.
+//!
+//! A repository's files lead only to Markdown in that repository.
+
+use crate::source_hashes::{self, Skipped, SourceFile};
+use aiex_contract::ClosedFiles;
+use aiex_contract::{RULE_FILE_NAMES, RuleFile, RuleFiles};
+use ignore::overrides::Override;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+const FILES_MAX: usize = 50;
+/// Of a file outside of the project; these travel together as one.
+const OUTSIDE_BYTES_MAX: usize = 64 << 10;
+/// Far above what a node lists, so that it can say how many it leaves out.
+const DEPENDENCIES_MAX: usize = 5_000;
+const OF_DEPENDENCY: &str = "usage-rules.md";
+
+/// The person's places that matter for rules.
+#[derive(Debug, Clone, Default)]
+pub struct PersonalPlaces {
+    /// A repository of dotfiles there is not the project's.
+    pub home: Option<PathBuf>,
+    /// Their rules for all projects; it need not exist.
+    pub rules: Option<PathBuf>,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub(crate) struct FoundRules {
+    pub(crate) list: RuleFiles,
+    /// Those of the list that lie in the project.
+    pub(crate) sources: Vec<SourceFile>,
+    pub(crate) skipped: Vec<Skipped>,
+    /// The files whose imports were followed.
+    pub(crate) importers: Vec<String>,
+}
+
+impl FoundRules {
+    pub(crate) fn find(
+        root: &Path,
+        excluded: &Override,
+        person: &PersonalPlaces,
+        closed: &ClosedFiles,
+    ) -> Self {
+        let root = root.canonicalize().unwrap_or_else(|_| root.to_owned());
+        let top = repository_top(&root, person.home.as_deref());
+        let mut search = RuleSearch {
+            root: &root,
+            top,
+            home: person.home.as_deref(),
+            excluded,
+            seen: BTreeSet::new(),
+            closed,
+            found: Self::default(),
+        };
+        let is_there = |place: &PathBuf| place.symlink_metadata().is_ok();
+        if let Some(own) = person.rules.clone().filter(is_there) {
+            search.add(&own, true);
+        }
+        let directories = Vec::from_iter(root.ancestors().take_while(|it| it.starts_with(top)));
+        for directory in directories.into_iter().rev() {
+            let mut places = RULE_FILE_NAMES.iter().map(|name| directory.join(name));
+            if let Some(place) = places.find(is_there) {
+                search.add(&place, false);
+            }
+        }
+        search.found.list.of_dependencies = of_dependencies(&root);
+        search.found.list.skills = crate::skills::listed(&root, person.home.as_deref());
+        search.found
+    }
+
+    /// The list as it is sent; `None` where a node comes to the same without it.
+    pub(crate) fn list_json(&self) -> Option<Vec<u8>> {
+        let is_usual = match &self.list.files[..] {
+            [] => true,
+            [RuleFile::Inside(path)] => RULE_FILE_NAMES.contains(&path.as_str()),
+            _ => false,
+        };
+        let is_needed =
+            !is_usual || !self.list.of_dependencies.is_empty() || !self.list.skills.is_empty();
+        serde_json::to_vec(&self.list).ok().filter(|_| is_needed)
+    }
+}
+
+struct RuleSearch<'s> {
+    root: &'s Path,
+    top: &'s Path,
+    home: Option<&'s Path>,
+    excluded: &'s Override,
+    closed: &'s ClosedFiles,
+    seen: BTreeSet<PathBuf>,
+    found: FoundRules,
+}
+
+impl RuleSearch<'_> {
+    /// `is_personal`: the person named it, not the repository.
+    fn add(&mut self, place: &Path, is_personal: bool) {
+        if let Err(reason) = self.try_add(place, is_personal) {
+            let path = self.name(place);
+            self.found.skipped.push(Skipped { path, reason });
+        }
+    }
+
+    fn try_add(&mut self, place: &Path, is_personal: bool) -> Result<(), String> {
+        let real = place.canonicalize().map_err(|error| error.to_string())?;
+        if !is_personal {
+            self.check_reach(&real)?;
+        }
+        if !self.seen.insert(real.clone()) || self.is_excluded(&real) && !is_personal {
+            return Ok(());
+        }
+        if self.seen.len() > FILES_MAX {
+            return Err(format!("there are more than {FILES_MAX} rule files"));
+        }
+        let text = String::from_utf8(source_hashes::read(&real)?).ok();
+        let text = text
+            .filter(|it| !it.contains('\0'))
+            .ok_or("it is not UTF-8")?;
+        if text.len() > OUTSIDE_BYTES_MAX && !real.starts_with(self.root) {
+            return Err(format!("it has more than {OUTSIDE_BYTES_MAX} bytes"));
+        }
+        let name = self.name(&real);
+        self.found.list.files.push(if real.starts_with(self.root) {
+            self.found
+                .sources
+                .push(SourceFile::of(&name, text.as_bytes()));
+            RuleFile::Inside(name)
+        } else {
+            let text = text.clone();
+            RuleFile::Outside { name, text }
+        });
+        let is_personal = is_personal && !real.starts_with(self.top);
+        let name = self.name(&real);
+        if self.closed.covers(&name) {
+            return Ok(());
+        }
+        for import in imports(&text) {
+            self.found.importers.push(name.clone());
+            let at_home = import.strip_prefix("~/").zip(self.home);
+            let (path, base) = at_home.unwrap_or((import, real.parent().unwrap_or(self.top)));
+            self.add(&base.join(path), is_personal);
+        }
+        Ok(())
+    }
+
+    fn check_reach(&self, real: &Path) -> Result<(), &'static str> {
+        let inner = real.strip_prefix(self.top).ok();
+        let inner = inner.filter(|it| !it.iter().any(|name| name == ".git"));
+        let inner = inner.ok_or("a rule file may not link outside the repository")?;
+        let path = inner
+            .to_str()
+            .filter(|it| !it.contains(|it: char| it == '\\' || it.is_control()));
+        let is_rules = path.is_some_and(is_markdown);
+        is_rules
+            .then_some(())
+            .ok_or("a rule file may link only to Markdown files")
+    }
+
+    fn is_excluded(&self, real: &Path) -> bool {
+        let path = real.strip_prefix(self.root).into_iter();
+        let mut places = path.flat_map(Path::ancestors).enumerate();
+        places.any(|(at, it)| {
+            !it.as_os_str().is_empty() && self.excluded.matched(it, at > 0).is_ignore()
+        })
+    }
+
+    /// As seen from the project. The person's own paths are not told to the team.
+    fn name(&self, place: &Path) -> String {
+        let above = self
+            .root
+            .ancestors()
+            .take_while(|it| it.starts_with(self.top));
+        let mut inner = above
+            .enumerate()
+            .filter_map(|(up, it)| Some((up, place.strip_prefix(it).ok()?)));
+        match inner.next() {
+            Some((up, path)) => format!("{}{}", "../".repeat(up), path.display()),
+            None => format!(
+                "personal {}",
+                place.file_name().unwrap_or_default().display()
+            ),
+        }
+    }
+}
+
+/// The project itself where it is in no repository.
+pub fn repository_top<'r>(root: &'r Path, home: Option<&Path>) -> &'r Path {
+    let home = home.and_then(|it| it.canonicalize().ok());
+    let is_below_home = |place: &&Path| !home.as_ref().is_some_and(|it| it.starts_with(place));
+    let mut places = root.ancestors().take_while(is_below_home);
+    places.find(|it| it.join(".git").exists()).unwrap_or(root)
+}
+
+fn is_markdown(path: &str) -> bool {
+    path.ends_with(".md") || path.ends_with(".mdc")
+}
+
+/// `@PATH.md`, outside of code.
+fn imports(text: &str) -> impl Iterator<Item = &str> {
+    let mut is_code = false;
+    let prose = text
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .filter(move |line| {
+            is_code ^= line.trim_start().starts_with("```");
+            !is_code
+        });
+    let words = prose
+        .flat_map(|line| line.split('`').step_by(2))
+        .flat_map(str::split_whitespace);
+    let paths = words.filter_map(|word| {
+        word.trim_end_matches(['.', ',', ';', ':', ')'])
+            .strip_prefix('@')
+    });
+    paths.filter(|path| is_markdown(path))
+}
+
+fn of_dependencies(root: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(root.join("deps"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let names = entries.filter_map(|it| it.file_name().into_string().ok());
+    let paths = names.map(|name| format!("deps/{name}/{OF_DEPENDENCY}"));
+    let paths = BTreeSet::from_iter(paths.filter(|path| root.join(path).is_file()));
+    paths.into_iter().take(DEPENDENCIES_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    /// A text that begins with `-> ` makes a link. The project is `repo/api`.
+    fn find(files: &[(&str, &str)], exclude: &[String]) -> (Vec<String>, Vec<String>, FoundRules) {
+        let home = tempfile::tempdir().unwrap();
+        for (path, text) in [(".git/HEAD", ""), ("repo/api/mix.exs", "")]
+            .iter()
+            .chain(files)
+        {
+            let place = home.path().join(path);
+            fs::create_dir_all(place.parent().unwrap()).unwrap();
+            match text.strip_prefix("-> ") {
+                Some(target) => std::os::unix::fs::symlink(target, place).unwrap(),
+                None => fs::write(place, text).unwrap(),
+            }
+        }
+        let person = PersonalPlaces {
+            home: Some(home.path().to_owned()),
+            rules: Some(home.path().join("config/AGENTS.md")),
+        };
+        let root = home.path().join("repo/api");
+        let found = FoundRules::find(
+            &root,
+            &source_hashes::overrides(&root, exclude).unwrap(),
+            &person,
+            &closed(),
+        );
+        let name = |file: &RuleFile| match file {
+            RuleFile::Inside(name) | RuleFile::Outside { name, .. } => name.clone(),
+        };
+        let skipped = found
+            .skipped
+            .iter()
+            .map(|it| format!("{}: {}", it.path, it.reason));
+        (
+            found.list.files.iter().map(name).collect(),
+            skipped.collect(),
+            found,
+        )
+    }
+
+    #[test]
+    fn rules_come_from_the_person_from_above_from_links_and_from_imports() {
+        let files = [
+            ("AGENTS.md", "of dotfiles"),
+            ("config/AGENTS.md", "@~/notes/me.md"),
+            ("notes/me.md", ""),
+            ("repo/.git/HEAD", ""),
+            (
+                "repo/CLAUDE.md",
+                "\u{feff}@docs/money.md, `@no.md` @doc\r\n```\r\n@no.md\r\n```",
+            ),
+            ("repo/docs/money.md", "@../CLAUDE.md"),
+            ("repo/api/AGENTS.md", "-> .rules/team.md"),
+            ("repo/api/CLAUDE.md", "second"),
+            ("repo/api/.rules/team.md", "@../private/a.md"),
+            ("repo/api/private/a.md", ""),
+            ("repo/api/deps/ash/usage-rules.md", ""),
+        ];
+        let (names, skipped, found) = find(&files, &["private".into()]);
+        let expected = [
+            "personal AGENTS.md",
+            "personal me.md",
+            "../CLAUDE.md",
+            "../docs/money.md",
+            ".rules/team.md",
+        ];
+        assert_eq!(
+            (names, skipped),
+            (expected.map(str::to_owned).to_vec(), vec![])
+        );
+        assert_eq!(found.list.of_dependencies, ["deps/ash/usage-rules.md"]);
+        assert_eq!(found.sources.len(), 1);
+    }
+
+    #[test]
+    fn a_repository_gets_nothing_read_that_is_not_its_markdown() {
+        let files = [
+            ("secret.md", "s3cret"),
+            ("repo/.git/a.md", "s3cret"),
+            ("repo/.env", "s3cret"),
+            ("repo/AGENTS.md", "-> .env"),
+            (
+                "repo/api/AGENTS.md",
+                "@../../secret.md @../.git/a.md @link.md @../.env",
+            ),
+            ("repo/api/link.md", "-> ../../secret.md"),
+        ];
+        let (names, skipped, found) = find(&files, &[]);
+        assert_eq!((names, skipped.len()), (vec!["AGENTS.md".to_owned()], 4));
+        assert_eq!(
+            skipped[3],
+            "link.md: a rule file may not link outside the repository"
+        );
+        assert_eq!(found.list_json(), None);
+    }
+
+    #[test]
+    fn without_a_repository_nothing_above_counts() {
+        assert_eq!(
+            find(&[("AGENTS.md", ""), ("repo/AGENTS.md", "")], &[]).0,
+            [""; 0]
+        );
+    }
+
+    fn closed() -> ClosedFiles {
+        let rule = aiex_contract::PathRule {
+            paths: vec!["closed.md".into()],
+            except: Vec::new(),
+            explanation: String::new(),
+        };
+        ClosedFiles::among(["closed.md"], &[rule])
+    }
+
+    #[test]
+    fn what_an_unreadable_file_imports_is_not_sent() {
+        let files = [
+            ("repo/api/AGENTS.md", "@closed.md\n"),
+            ("repo/api/closed.md", "@more.md\n"),
+            ("repo/api/more.md", "x"),
+        ];
+        assert_eq!(find(&files, &[]).0, ["AGENTS.md", "closed.md"]);
+    }
+}

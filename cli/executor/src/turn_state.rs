@@ -1,0 +1,482 @@
+//! What a turn has come to, computed from its events alone.
+
+use aiex_contract::{AskOptions, Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
+use aiex_proto::code::ErrorCode;
+use aiex_tool_calls::RunTests;
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+/// The tokens of model replies, by route and provider.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Replies {
+    /// The route of the last call.
+    route: String,
+    pub usage: BTreeMap<(String, String), Usage>,
+}
+
+impl Replies {
+    pub fn apply(&mut self, event: &Event) {
+        match event {
+            Event::ModelCallIntended { model, .. } => self.route.clone_from(model),
+            Event::ModelReplied {
+                provider, usage, ..
+            } if provider != "offline" => {
+                self.count((self.route.clone(), provider.clone()), *usage);
+            }
+            _ => {}
+        }
+    }
+
+    pub fn add(&mut self, other: &Self) {
+        for (key, usage) in &other.usage {
+            self.count(key.clone(), *usage);
+        }
+    }
+
+    pub fn total(&self) -> Usage {
+        self.usage
+            .values()
+            .copied()
+            .fold(Usage::default(), Usage::plus)
+    }
+
+    fn count(&mut self, key: (String, String), usage: Usage) {
+        let sum = self.usage.entry(key).or_default();
+        *sum = sum.plus(usage);
+    }
+}
+
+/// Which turn is followed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Follow {
+    /// The turn this request starts.
+    Request(String),
+    /// The turn started last.
+    Latest,
+}
+
+/// A turn so far. Events of other turns change nothing.
+#[derive(Debug, Clone)]
+pub struct Progress {
+    follow: Follow,
+    turn: Option<u32>,
+    calls: HashMap<String, ToolUse>,
+    /// Calls for which one yes is not enough.
+    guarded: BTreeSet<String>,
+    report: TurnReport,
+    end: Option<TurnEnd>,
+    denied: bool,
+    /// It goes on at a worker.
+    pub(crate) is_sent: bool,
+    /// A change was shown and refused because this is a dry run.
+    only_shown: bool,
+    /// The person wants a change also when it could not be checked.
+    allows_unchecked: bool,
+    /// Verdicts as they were given here: a node of 0.2.0 drops their obstacles.
+    own_verdicts: HashMap<String, Verdict>,
+    /// Why `run_tests` could not run, if that was the last call.
+    unrun_tests: Option<Obstacle>,
+    /// Those of subtasks too.
+    pub replies: Replies,
+    /// What a subtask inherits: the route, and the options without images.
+    pub(crate) asked: (String, AskOptions),
+}
+
+/// What a turn has come to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Ending {
+    Done,
+    /// Through no fault of the code; with what can be done about it.
+    NotChecked(Obstacle),
+    Denied,
+    VerificationFailed,
+    Failed(ErrorCode),
+    Cancelled,
+    LimitReached,
+    /// It still runs.
+    Open,
+}
+
+/// A tool call as it was asked for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ToolUse {
+    pub name: String,
+    pub arguments: String,
+}
+
+/// The outcome of a turn, as `--json` prints it in its last line.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct TurnReport {
+    pub turn: u32,
+    /// The answer; empty when the turn only did something.
+    pub text: String,
+    pub model_calls: u32,
+    pub tool_calls: u32,
+    pub usage: Usage,
+    pub changed_files: BTreeSet<String>,
+    /// Of the last change; none when nothing was verified.
+    pub verdict: Option<Verdict>,
+}
+
+impl Progress {
+    pub(crate) fn new(follow: Follow) -> Self {
+        Self {
+            follow,
+            turn: None,
+            calls: HashMap::new(),
+            guarded: BTreeSet::new(),
+            report: TurnReport::default(),
+            end: None,
+            denied: false,
+            is_sent: false,
+            only_shown: false,
+            allows_unchecked: false,
+            own_verdicts: HashMap::new(),
+            unrun_tests: None,
+            replies: Replies::default(),
+            asked: Default::default(),
+        }
+    }
+
+    pub fn allowing_unchecked(self, allows_unchecked: bool) -> Self {
+        Self {
+            allows_unchecked,
+            ..self
+        }
+    }
+
+    pub fn note_verdict(&mut self, call_id: &str, verdict: Option<&Verdict>) {
+        self.own_verdicts
+            .extend(verdict.map(|it| (call_id.to_owned(), it.clone())));
+    }
+
+    /// Takes an event in; true when it belongs to the followed turn.
+    pub fn apply(&mut self, event: &Event) -> bool {
+        if let Event::TurnStarted {
+            turn,
+            request_id,
+            task,
+            model,
+            ..
+        } = event
+        {
+            let ours = match &self.follow {
+                Follow::Request(id) => id == request_id,
+                Follow::Latest => true,
+            };
+            if ours {
+                *self = Self {
+                    turn: Some(*turn),
+                    allows_unchecked: self.allows_unchecked,
+                    ..Self::new(self.follow.clone())
+                };
+                self.report.turn = *turn;
+                self.asked = (
+                    model.clone(),
+                    task.ask_options()
+                        .map(AskOptions::lasting)
+                        .unwrap_or_default(),
+                );
+            }
+            return ours;
+        }
+        if turn_of(event).is_none() || turn_of(event) != self.turn {
+            return false;
+        }
+        self.replies.apply(event);
+        self.advance(event);
+        true
+    }
+
+    fn advance(&mut self, event: &Event) {
+        match event {
+            Event::ModelReplied {
+                content,
+                stop,
+                usage,
+                ..
+            } => {
+                self.report.model_calls += 1;
+                self.report.usage = self.report.usage.plus(*usage);
+                let text = text_of(content);
+                // What is said before a tool call is the way, not the answer.
+                if !text.is_empty() && *stop != StopReason::ToolUse {
+                    self.report.text = text;
+                }
+            }
+            Event::ToolCallIntended {
+                call_id,
+                name,
+                arguments,
+                ..
+            } => {
+                self.unrun_tests = None;
+                let used = ToolUse {
+                    name: name.clone(),
+                    arguments: arguments.clone(),
+                };
+                self.calls.insert(call_id.clone(), used);
+            }
+            Event::ToolCallFinished {
+                call_id,
+                changes,
+                verdict,
+                ..
+            } => {
+                self.report.tool_calls += 1;
+                self.report
+                    .changed_files
+                    .extend(changes.iter().map(|change| change.path.clone()));
+                let verdict = self
+                    .own_verdicts
+                    .remove(call_id)
+                    .or_else(|| verdict.clone());
+                if self
+                    .call(call_id)
+                    .is_some_and(|call| call.name == RunTests::NAME)
+                {
+                    self.unrun_tests = verdict.and_then(|it| it.obstacle().cloned());
+                } else if verdict.is_some() {
+                    self.report.verdict = verdict;
+                }
+            }
+            Event::ApprovalRequested { call_id, .. } => {
+                self.guarded.insert(call_id.clone());
+            }
+            Event::ApprovalDecided { granted: false, .. } => self.denied = true,
+            Event::TurnFinished { end, .. } => self.end = Some(end.clone()),
+            _ => {}
+        }
+    }
+
+    /// Whether the followed turn has started.
+    pub fn has_begun(&self) -> bool {
+        self.turn.is_some()
+    }
+
+    /// Notes that a person or a rule refused a change.
+    pub fn note_denied(&mut self) {
+        self.denied = true;
+    }
+
+    /// Notes that a change was shown and refused because this is a dry run.
+    pub fn note_only_shown(&mut self) {
+        self.only_shown = true;
+    }
+
+    /// True when the turn failed for no other reason than the refusals of a dry run.
+    pub fn ended_as_dry_run(&self) -> bool {
+        let refused = matches!(&self.end, Some(TurnEnd::Failed { code, .. })
+            if *code == ErrorCode::ApprovalDenied);
+        self.only_shown && refused
+    }
+
+    pub fn is_guarded(&self, call_id: &str) -> bool {
+        self.guarded.contains(call_id)
+    }
+
+    /// The call behind an id.
+    pub fn call(&self, call_id: &str) -> Option<&ToolUse> {
+        self.calls.get(call_id)
+    }
+
+    /// How the turn ended, once it did.
+    pub fn end(&self) -> Option<&TurnEnd> {
+        self.end.as_ref()
+    }
+
+    /// See [`AskOptions::lasting`].
+    pub const fn options(&self) -> &AskOptions {
+        &self.asked.1
+    }
+
+    pub fn report(&self) -> &TurnReport {
+        &self.report
+    }
+
+    /// Set when the turn's end is that something could not be checked.
+    fn not_checked(&self) -> Option<Obstacle> {
+        match &self.end {
+            Some(TurnEnd::Completed) if !self.denied && !self.allows_unchecked => {
+                let obstacle = self.report.verdict.as_ref()?.obstacle()?;
+                let otherwise = if self.report.changed_files.is_empty() {
+                    "with --allow-unchecked the change is made without a check"
+                } else {
+                    "the change was kept, and `aiex undo` reverts it; with --allow-unchecked this is not an error"
+                };
+                Some(obstacle.otherwise(otherwise))
+            }
+            // the offline engine gives up when its tests cannot run
+            Some(TurnEnd::Failed { .. }) if self.replies.route == "offline" => {
+                self.unrun_tests.clone()
+            }
+            _ => None,
+        }
+    }
+
+    /// What the turn has come to.
+    pub fn ending(&self) -> Ending {
+        if let Some(obstacle) = self.not_checked() {
+            return Ending::NotChecked(obstacle);
+        }
+        let verified = self.report.verdict.as_ref().is_none_or(Verdict::passed);
+        match &self.end {
+            Some(TurnEnd::Completed) if self.denied => Ending::Denied,
+            Some(TurnEnd::Completed) if !verified => Ending::VerificationFailed,
+            Some(TurnEnd::Completed) => Ending::Done,
+            Some(TurnEnd::Failed { .. }) if self.ended_as_dry_run() => Ending::Done,
+            Some(TurnEnd::Failed { code, .. }) => Ending::Failed(*code),
+            Some(TurnEnd::Cancelled { .. }) => Ending::Cancelled,
+            Some(TurnEnd::LimitReached { .. }) => Ending::LimitReached,
+            None if self.is_sent => Ending::Done,
+            None => Ending::Open,
+        }
+    }
+}
+
+fn turn_of(event: &Event) -> Option<u32> {
+    match event {
+        Event::TurnStarted { turn, .. }
+        | Event::ModelCallIntended { turn, .. }
+        | Event::ModelReplied { turn, .. }
+        | Event::ModelCallFailed { turn, .. }
+        | Event::ToolCallIntended { turn, .. }
+        | Event::ApprovalRequested { turn, .. }
+        | Event::CallPlanned { turn, .. }
+        | Event::ApprovalGiven { turn, .. }
+        | Event::TurnSteered { turn, .. }
+        | Event::ApprovalDecided { turn, .. }
+        | Event::ToolCallFinished { turn, .. }
+        | Event::TurnFinished { turn, .. } => Some(*turn),
+        Event::SessionCreated { .. }
+        | Event::SessionRetitled { .. }
+        | Event::SessionArchived
+        | Event::SessionUnarchived
+        | Event::Background(_)
+        | Event::ConversationCompacted(_)
+        | Event::SessionShared { .. }
+        | Event::ToolsOffered { .. }
+        | Event::NoteAdded { .. } => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(json: &str) -> Event {
+        let payload = serde_json::from_str(json).expect("json");
+        Event::received(&payload).expect(json)
+    }
+
+    fn started(turn: u32, request: &str) -> Event {
+        read(&format!(
+            r#"{{"type":"turn_started","turn":{turn},"request_id":"{request}","task":{{}},"model":"m","workspace_id":""}}"#
+        ))
+    }
+
+    fn finished(end: &str) -> Event {
+        read(&format!(
+            r#"{{"type":"turn_finished","turn":2,"end":{end}}}"#
+        ))
+    }
+
+    fn tool(status: &str) -> Event {
+        read(&format!(
+            r#"{{"type":"tool_call_finished","turn":2,"call_id":"c","status":"ok","output":{{"inline":""}},"accesses":[],
+                "changes":[{{"path":"lib/a.ex","before":null,"after":{{"inline":"x"}}}}],
+                "verdict":{{"steps":[{{"name":"compile","status":"{status}","detail":"","duration_ms":1}}]}}}}"#
+        ))
+    }
+
+    fn after(events: &[Event]) -> Progress {
+        let mut progress = Progress::new(Follow::Request("r-2".into()));
+        progress.apply(&started(2, "r-2"));
+        for event in events {
+            progress.apply(event);
+        }
+        progress
+    }
+
+    #[test]
+    fn only_the_followed_turn_counts() {
+        let mut progress = Progress::new(Follow::Request("r-2".into()));
+        assert!(!progress.apply(&started(1, "r-1")));
+        assert!(!progress.apply(&finished(r#"{"end":"completed"}"#)));
+        assert!(progress.end().is_none());
+        assert!(progress.apply(&started(2, "r-2")));
+        assert!(progress.apply(&finished(r#"{"end":"completed"}"#)));
+        assert_eq!(progress.ending(), Ending::Done);
+    }
+
+    #[test]
+    fn the_end_decides_the_exit_code() {
+        for (end, exit) in [
+            (r#"{"end":"completed"}"#, Ending::Done),
+            (
+                r#"{"end":"cancelled","reason":"ctrl-c"}"#,
+                Ending::Cancelled,
+            ),
+            (
+                r#"{"end":"limit_reached","limit":"tokens"}"#,
+                Ending::LimitReached,
+            ),
+            (
+                r#"{"end":"failed","code":"verification_failed","message":"","hint":""}"#,
+                Ending::Failed(ErrorCode::VerificationFailed),
+            ),
+            (
+                r#"{"end":"failed","code":"provider_failed","message":"","hint":""}"#,
+                Ending::Failed(ErrorCode::ProviderFailed),
+            ),
+            (
+                r#"{"end":"failed","code":"unavailable","message":"","hint":""}"#,
+                Ending::Failed(ErrorCode::Unavailable),
+            ),
+            (
+                r#"{"end":"failed","code":"moon","message":"","hint":""}"#,
+                Ending::Failed(ErrorCode::Internal),
+            ),
+            (
+                r#"{"end":"evaporated"}"#,
+                Ending::Failed(ErrorCode::Internal),
+            ),
+        ] {
+            assert_eq!(after(&[finished(end)]).ending(), exit, "{end}");
+        }
+    }
+
+    #[test]
+    fn the_last_verdict_counts_and_a_denial_outweighs_it() {
+        let done = finished(r#"{"end":"completed"}"#);
+        assert_eq!(
+            after(&[tool("failed"), done.clone()]).ending(),
+            Ending::VerificationFailed
+        );
+        let repaired = after(&[tool("failed"), tool("passed"), done.clone()]);
+        assert_eq!(repaired.ending(), Ending::Done);
+        assert_eq!(repaired.report().changed_files.len(), 1);
+        assert_eq!(repaired.report().tool_calls, 2);
+        let mut denied = after(&[tool("skipped"), done]);
+        assert_eq!(denied.ending(), Ending::Done);
+        denied.note_denied();
+        assert_eq!(denied.ending(), Ending::Denied);
+    }
+
+    #[test]
+    fn the_latest_turn_starts_afresh() {
+        let mut progress = Progress::new(Follow::Latest);
+        progress.apply(&started(2, "a"));
+        progress.apply(&tool("failed"));
+        progress.apply(&finished(r#"{"end":"completed"}"#));
+        progress.apply(&started(3, "b"));
+        assert!(progress.end().is_none());
+        assert_eq!(
+            progress.report(),
+            &TurnReport {
+                turn: 3,
+                ..TurnReport::default()
+            }
+        );
+    }
+}

@@ -1,0 +1,436 @@
+//! Carries out tool calls beneath one project root, each effect once.
+//!
+//! Blocking; the caller gives it a thread. The VMs that it keeps for verdicts end when its last clone is dropped. Several
+//! executors of one project, in one process or more, may share a state directory.
+
+mod apply;
+mod code_graph;
+mod commands;
+mod compact_edits;
+mod external_tools;
+mod finish_write;
+mod guess_path;
+mod interrupted_calls;
+mod outcome_builder;
+mod plan_writes;
+mod prepared_call;
+mod read_list_search;
+mod restricted;
+mod seen_versions;
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    path::{Path, PathBuf},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+};
+
+use aiex_tool_calls::{Tool, ToolSpec, specs};
+
+use crate::{
+    BackgroundCommands, Cancellation, CodeAnalysis, Grant, ToolCall, ToolOutcome,
+    access_log::AccessLog,
+    allowed_roots::Workspace,
+    content_store::Contents,
+    error::{Error, Result},
+    file_rules::FileRules,
+    ledger::{CallKey, CallRecord, Intent, Ledger},
+    lock::Lock,
+    output_sanitizing::bounded,
+    path::WorkspacePath,
+    policy::Policy,
+    sandbox::{Finished, Job, Sandbox, SandboxSite, Tier},
+    syntax_check_trait::SyntaxCheck,
+    toolchain::Toolchain,
+    verification_plan::warnings::CompilerWarning,
+};
+pub use commands::CheckupLine;
+use commands::{Copy, ProjectVm, TurnMemory, check};
+use outcome_builder::OutcomeBuilder;
+pub use prepared_call::{PreparedCall, planned_changes};
+use read_list_search::read;
+
+/// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
+const CALL_LOCKS: u64 = 1024;
+
+/// Texts remembered as formatted or not before all are forgotten.
+const FORMATTED_TEXTS_MAX: usize = 10_000;
+
+/// What an executor needs to know.
+#[derive(Clone)]
+pub struct Config {
+    pub project_root: PathBuf,
+    /// Of this project alone, readable by its owner only; tools do not see it, even where it lies in the project.
+    pub state_dir: PathBuf,
+    pub policy: Policy,
+    /// The parse step of verification; skipped when absent.
+    pub syntax: Option<Arc<dyn SyntaxCheck>>,
+    /// `PATH` of the caller, where Elixir is looked for.
+    pub search_path: String,
+    /// The caller's environment. It says where Mix keeps things; commands get of it only what is granted.
+    pub variables: BTreeMap<String, String>,
+}
+
+/// Asks the person for grants, all or none; `None` when nobody answers. May block.
+type Offer = dyn Fn(&[Grant]) -> Option<bool> + Send + Sync;
+
+/// What the person has said of grants, before this executor and since.
+#[derive(Debug)]
+struct GrantAnswers {
+    granted: BTreeSet<Grant>,
+    declined: BTreeSet<Grant>,
+}
+
+/// What this executor can do, to be announced when it attaches.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Capabilities {
+    pub tools: Vec<ToolSpec>,
+    pub elixir_available: bool,
+    pub sandbox_tier: Tier,
+    /// Why the tier is not the best one; empty when it is.
+    pub sandbox_note: String,
+    pub sandbox_remedy: &'static str,
+}
+
+/// See the module's description. A clone is the same executor.
+#[derive(Clone)]
+pub struct Executor {
+    config: Config,
+    workspace: Workspace,
+    /// Those of the present call; the workspace is under them.
+    rules: Arc<FileRules>,
+    contents: Arc<Contents>,
+    ledger: Arc<Ledger>,
+    session: Arc<OnceLock<seen_versions::FollowedSession>>,
+    /// Or why Elixir does not start.
+    toolchain: Arc<OnceLock<std::result::Result<Toolchain, String>>>,
+    sandbox: Arc<OnceLock<Sandbox>>,
+    /// Whether a text is formatted, by path and content: the formatter is slow to start.
+    formatted: Arc<Mutex<HashMap<String, bool>>>,
+    cancellation: Cancellation,
+    progress: Arc<dyn Fn(&str) + Send + Sync>,
+    /// Warnings for which the last change of a project was refused, while they last.
+    refused: Arc<Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>>,
+    memory: Arc<Mutex<TurnMemory>>,
+    /// By Mix environment.
+    vms: Arc<Mutex<BTreeMap<String, ProjectVm>>>,
+    warms_up: bool,
+    /// False until the first yes: the project's code then sees the tree read-only.
+    may_write: Arc<AtomicBool>,
+    /// What the present call was agreed to do.
+    prepared: Option<Arc<PreparedCall>>,
+    /// Where the present call runs the project's code, if not in the tree.
+    check_copy: Option<Arc<Copy>>,
+    /// Of the last command.
+    writers: Arc<Mutex<Option<aiex_contract::Writers>>>,
+    grants: Arc<Mutex<GrantAnswers>>,
+    offer: Arc<Offer>,
+    analysis: Option<Arc<dyn CodeAnalysis>>,
+    background: BackgroundCommands,
+    tunnel: Option<crate::Tunnel>,
+}
+
+impl Executor {
+    /// Opens the project and the state, and completes writes that a crash left half-done.
+    ///
+    /// # Errors
+    /// When a directory cannot be opened or made, the project lies inside the state, or the ledger is damaged.
+    pub fn new(mut config: Config) -> Result<Self> {
+        create_private(&config.state_dir)?;
+        config.state_dir = config.state_dir.canonicalize().map_err(|error| {
+            Error::io(format!("resolving {}", config.state_dir.display()), error)
+        })?;
+        let policy = &mut config.policy;
+        policy.hidden.push(config.state_dir.clone());
+        let workspace = Workspace::open(&config.project_root, &policy.outside, &policy.hidden)?;
+        config.project_root = workspace.project().location().to_owned();
+        if config.project_root.starts_with(&config.state_dir) {
+            return Err(Error::PathRefused {
+                path: config.project_root.display().to_string(),
+                reason: "it is internal to aiex",
+            });
+        }
+        create_private(&config.state_dir.join("calls"))?;
+        let executor = Self {
+            contents: Arc::new(Contents::open(&config.state_dir)?),
+            ledger: Arc::new(Ledger::open(&config.state_dir)?),
+            rules: Arc::default(),
+            session: Arc::default(),
+            grants: Arc::new(Mutex::new(GrantAnswers {
+                granted: config.policy.grants.iter().cloned().collect(),
+                declined: config.policy.declined.iter().cloned().collect(),
+            })),
+            offer: Arc::new(|_| None),
+            analysis: None,
+            tunnel: None,
+            background: BackgroundCommands::default(),
+            memory: Arc::default(),
+            vms: Arc::default(),
+            warms_up: false,
+            may_write: Arc::new(true.into()),
+            prepared: None,
+            check_copy: None,
+            writers: Arc::default(),
+            workspace,
+            config,
+            toolchain: Arc::default(),
+            sandbox: Arc::default(),
+            formatted: Arc::default(),
+            cancellation: Cancellation::new()?,
+            progress: Arc::new(|_| {}),
+            refused: Arc::default(),
+        };
+        // whoever holds the lock is alive and completes its own write
+        if let Some(lock) = Lock::attempt(&executor.tree_lock())? {
+            executor.recover(&lock)?;
+        }
+        Ok(executor)
+    }
+
+    /// Has programs say what they are at while they run, a line at a time.
+    #[must_use]
+    pub fn telling_progress(mut self, tell: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        self.progress = Arc::new(tell);
+        self
+    }
+
+    /// Has the person asked when a check needs a service or a variable that they have not decided about. With a yes the
+    /// check is tried again.
+    #[must_use]
+    pub fn offering_grants(
+        mut self,
+        ask: impl Fn(&[Grant]) -> Option<bool> + Send + Sync + 'static,
+    ) -> Self {
+        self.offer = Arc::new(ask);
+        self
+    }
+
+    /// Lends the code graph, for `query_code`, `refactor` and `read_docs`.
+    #[must_use]
+    pub fn analysing_with(mut self, analysis: Arc<dyn CodeAnalysis>) -> Self {
+        self.analysis = Some(analysis);
+        self
+    }
+
+    /// Has the proxy's connections made elsewhere.
+    #[must_use]
+    pub fn dialling_through(mut self, tunnel: Option<crate::Tunnel>) -> Self {
+        self.tunnel = tunnel;
+        self
+    }
+
+    /// Has background commands live as long as these do, not only as long as this executor.
+    #[must_use]
+    pub fn keeping_commands_in(mut self, background: BackgroundCommands) -> Self {
+        self.background = background;
+        self
+    }
+
+    /// Has the project's VM started as soon as a source file is read. Whoever asks for it cancels at the end.
+    #[must_use]
+    pub const fn warming_up(mut self) -> Self {
+        self.warms_up = true;
+        self
+    }
+
+    /// Keeps the tree read-only for the project's code, such as `mix.exs` and formatters, until a call that needs a yes runs.
+    #[must_use]
+    pub fn before_any_yes(self) -> Self {
+        self.may_write.store(false, Ordering::Relaxed);
+        self
+    }
+
+    /// The real paths of the files that a write would change; none for other calls, and for one that would fail.
+    pub fn paths_to_write(&self, call: &ToolCall) -> Vec<String> {
+        let planned = Tool::of(call)
+            .ok()
+            .and_then(|tool| self.plan(tool, &mut AccessLog::default()).ok());
+        let files = planned.into_iter().flat_map(|plan| plan.files);
+        files.map(|file| file.path).collect()
+    }
+
+    /// Carries out a call, or gives the recorded answer when the id was carried out before.
+    ///
+    /// Never fails as such: what goes wrong is the outcome.
+    pub fn run(&self, call: &ToolCall) -> ToolOutcome {
+        match self.answer_once(call) {
+            Ok(outcome) => outcome,
+            // the ledger itself failed or refused: nothing was recorded and nothing done
+            Err(error) => OutcomeBuilder::error(&error, AccessLog::default()),
+        }
+    }
+
+    /// Ends a call early, from another thread: its programs are killed, and it is answered. What it wrote is put back if
+    /// the call says so, else the answer has it. The executor then runs no program any more.
+    pub fn cancellation(&self) -> Cancellation {
+        self.cancellation.clone()
+    }
+
+    /// Says what this executor can do. The first call proves the sandbox, which takes some 100 ms.
+    pub fn capabilities(&self) -> Capabilities {
+        let sandbox = self.sandbox();
+        Capabilities {
+            tools: specs(),
+            elixir_available: self.has_elixir(),
+            sandbox_tier: sandbox.tier(),
+            sandbox_note: sandbox.note().to_owned(),
+            sandbox_remedy: sandbox.remedy(),
+        }
+    }
+
+    fn answer_once(&self, call: &ToolCall) -> Result<ToolOutcome> {
+        let key = CallKey::new(&call.call_id, &call.name, &call.arguments);
+        let _call = Lock::wait(&self.call_lock(&key))?;
+        self.note_yes(call);
+        let outcome = match self.ledger.look_up(&key)? {
+            CallRecord::Answered(outcome) => return Ok(*outcome),
+            CallRecord::OtherArguments => {
+                return Err(Error::CallIdReused {
+                    call_id: call.call_id.clone(),
+                });
+            }
+            CallRecord::Forgotten => {
+                return Err(Error::Forgotten {
+                    call_id: call.call_id.clone(),
+                });
+            }
+            CallRecord::Nothing => self.carry_out(call, &key)?,
+            CallRecord::Intended(Intent::Command { repeatable: true }) => {
+                self.carry_out(call, &key)?
+            }
+            CallRecord::Intended(Intent::Command { repeatable: false }) => OutcomeBuilder::error(
+                &Error::Interrupted {
+                    call_id: call.call_id.clone(),
+                },
+                AccessLog::default(),
+            ),
+            CallRecord::Intended(intent @ Intent::Write { .. }) => {
+                let lock = Lock::wait(&self.tree_lock())?;
+                self.complete_write(&key, &intent, &lock)?;
+                drop(lock);
+                match self.ledger.look_up(&key)? {
+                    CallRecord::Answered(outcome) => return Ok(*outcome),
+                    _ => self.conclude_again(call, &key, &intent)?,
+                }
+            }
+            CallRecord::Applied(intent) => self.conclude_again(call, &key, &intent)?,
+        };
+        self.ledger.answer(&key, &outcome)?;
+        Ok(outcome)
+    }
+
+    fn note_yes(&self, call: &ToolCall) {
+        self.may_write.fetch_or(
+            aiex_tool_calls::needs_approval(&call.name),
+            Ordering::Relaxed,
+        );
+    }
+
+    /// The end of a write that another executor began.
+    fn conclude_again(
+        &self,
+        call: &ToolCall,
+        key: &CallKey,
+        intent: &Intent,
+    ) -> Result<ToolOutcome> {
+        let terms = Tool::of(call).map(|tool| tool.terms()).unwrap_or_default();
+        let mut outcome = self.conclude(&terms, key, intent, AccessLog::default())?;
+        let told = "(completed after an interruption; applied once)\n";
+        outcome.output = bounded(outcome.output + told);
+        Ok(outcome)
+    }
+
+    fn carry_out(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
+        let mut outcome = match Tool::of(call) {
+            Ok(Tool::ReadFile(wanted)) => read(|trail| self.read_file(&wanted, trail)),
+            Ok(Tool::ListFiles(wanted)) => read(|trail| self.list_files(&wanted, trail)),
+            Ok(Tool::SearchText(wanted)) => read(|trail| self.search_text(&wanted, trail)),
+            Ok(Tool::ReadGit(wanted)) => read(|trail| self.read_git(&wanted, trail)),
+            Ok(Tool::QueryCode(wanted)) => read(|trail| self.query_code(&wanted, trail)),
+            Ok(Tool::ReadDocs(wanted)) => read(|trail| self.read_docs(&wanted, trail)),
+            Ok(Tool::ReadOutput(wanted)) => read(|_| self.background.read(&wanted)),
+            Ok(Tool::UpdateSteps(_)) => read(|_| Ok("the user can see the steps".to_owned())),
+            Ok(Tool::FetchPage(wanted)) => read(|trail| self.fetch_page(&wanted, trail)),
+            Ok(Tool::Commit(wanted)) => self.commit(&wanted, key)?,
+            Ok(
+                tool @ (Tool::WriteFile(_)
+                | Tool::EditFile(_)
+                | Tool::EditFiles(_)
+                | Tool::Refactor(_)),
+            ) => self.write(tool, key)?,
+            // it needs a session, so whoever drives one carries it out
+            Ok(Tool::RunSubtask(_)) => unreadable(aiex_tool_calls::Error::UnknownTool {
+                name: call.name.clone(),
+            }),
+            Ok(Tool::RunCommand(wanted)) => self.run_command(&wanted, key)?,
+            Ok(Tool::Verify(wanted)) => check(|trail| self.verify_paths(&wanted, trail)),
+            Ok(Tool::RunTests(wanted)) => check(|trail| self.run_tests(&wanted, trail)),
+            // no server of this project has it
+            Ok(Tool::External(call)) => {
+                unreadable(aiex_tool_calls::Error::UnknownTool { name: call.name })
+            }
+            Err(error) => unreadable(error),
+        };
+        self.warm_up(&mut outcome);
+        Ok(outcome)
+    }
+
+    /// Runs a job, and tells its name with the last line that it wrote.
+    fn run_job(&self, name: &str, job: &Job) -> Result<Finished> {
+        (self.progress)(name);
+        self.run_masked(job, &|line| (self.progress)(&format!("{name}: {line}")))
+    }
+
+    fn sandbox(&self) -> &Sandbox {
+        self.sandbox.get_or_init(|| {
+            let bubblewrap = self.search_path().find("bwrap");
+            let site = SandboxSite {
+                project: &self.config.project_root,
+                state: &self.config.state_dir,
+                bubblewrap: bubblewrap.as_deref(),
+                variables: &self.config.variables,
+            };
+            Sandbox::prove(&site, &self.config.policy, self.cancellation.clone())
+        })
+    }
+
+    fn formatted_texts(&self) -> MutexGuard<'_, HashMap<String, bool>> {
+        let mut texts = self
+            .formatted
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if texts.len() > FORMATTED_TEXTS_MAX {
+            texts.clear();
+        }
+        texts
+    }
+
+    fn call_lock(&self, key: &CallKey) -> PathBuf {
+        let number = u64::from_str_radix(&key.id()[..8], 16).unwrap_or(0) % CALL_LOCKS;
+        self.config.state_dir.join("calls").join(number.to_string())
+    }
+
+    /// Held from intent to applied by every write; a write intent met under it belongs to the dead.
+    fn tree_lock(&self) -> PathBuf {
+        self.config.state_dir.join("tree.lock")
+    }
+}
+
+fn unreadable(error: aiex_tool_calls::Error) -> ToolOutcome {
+    OutcomeBuilder::error(&error.into(), AccessLog::default())
+}
+
+/// Makes a directory that only its owner can enter.
+fn create_private(directory: &Path) -> Result<()> {
+    use std::os::unix::fs::DirBuilderExt;
+    std::fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(directory)
+        .map_err(|error| Error::io(format!("creating {}", directory.display()), error))
+}
+
+#[cfg(test)]
+mod tests;

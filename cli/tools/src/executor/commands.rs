@@ -1,0 +1,333 @@
+//! The tools that run programs: `run_command` here, the others in a file each.
+
+mod background;
+mod builds;
+mod changed_files;
+mod checkup;
+mod commit;
+mod exchange;
+mod fake_environment_run;
+mod fetch_page;
+mod git_changes;
+mod ignore_rules;
+mod installed_docs;
+mod machine;
+mod mix;
+mod mix_in_scripts;
+mod online;
+mod project_copy;
+mod read_git;
+mod sandbox_job_builder;
+mod tests_run;
+mod verification;
+mod warm_up;
+mod worker_databases;
+
+use std::path::Path;
+use std::sync::{MutexGuard, PoisonError};
+use std::time::Duration;
+
+use aiex_contract::Writers;
+use aiex_tool_calls::RunCommand;
+
+use super::{Executor, outcome_builder::OutcomeBuilder};
+use crate::{
+    ToolOutcome, ToolStatus, Verdict,
+    access_log::AccessLog,
+    error::{Error, Result},
+    ledger::{CallKey, Intent},
+    lock::Lock,
+    path::WorkspacePath,
+    sandbox::{Access, Finished, Job, Mount, ServerProcess, Tier, WriteWatch},
+    verification_plan::{mixfile, obstacles},
+};
+use aiex_graph::mix_file::read_mix_file;
+use changed_files::Sources;
+pub use checkup::CheckupLine;
+use exchange::Exchange;
+pub(super) use mix::ProjectVm;
+pub(super) use project_copy::Copy;
+use sandbox_job_builder::Start;
+pub(super) use verification::TurnMemory;
+
+/// Time a command gets unless the call says otherwise.
+const COMMAND_DEFAULT: Duration = Duration::from_secs(120);
+/// Most words in `argv`, and bytes in them together.
+const ARGV_WORDS_MAX: usize = 200;
+const ARGV_BYTES_MAX: usize = 64 << 10;
+/// Mix tasks that may be run again after an interruption: they change only what they can make anew.
+const REPEATABLE_TASKS: [&str; 6] = ["test", "compile", "format", "xref", "help", "deps.tree"];
+
+/// Answers with what a check has found. It needs no intent: an interrupted one simply runs again.
+pub(super) fn check(
+    run: impl FnOnce(&mut AccessLog) -> Result<(ToolStatus, String, Option<Verdict>)>,
+) -> ToolOutcome {
+    let mut trail = AccessLog::default();
+    match run(&mut trail) {
+        Ok((status, output, verdict)) => {
+            OutcomeBuilder::with(status, output, trail, Vec::new(), verdict)
+        }
+        Err(error) => OutcomeBuilder::error(&error, trail),
+    }
+}
+
+impl Executor {
+    pub(super) fn run_command(&self, wanted: &RunCommand, key: &CallKey) -> Result<ToolOutcome> {
+        let mut trail = AccessLog::default();
+        let line = wanted.argv.join(" ");
+        if let Err(error) = self.check_command(wanted) {
+            trail.refused("execute", &line, &error);
+            return Ok(OutcomeBuilder::error(&error, trail));
+        }
+        let repeatable = is_repeatable(wanted);
+        self.ledger.intend(key, &Intent::Command { repeatable })?;
+        if wanted.background {
+            let started = self.start_in_background(wanted, &mut trail);
+            return Ok(match started {
+                Ok((status, output)) => {
+                    OutcomeBuilder::with(status, output, trail, Vec::new(), None)
+                }
+                Err(error) => {
+                    trail.refused("execute", &line, &error);
+                    OutcomeBuilder::error(&error, trail)
+                }
+            });
+        }
+        let watch = WriteWatch::start(&self.config.project_root).ok();
+        let before = Sources::take(self.workspace.project());
+        let finished = self.run_checked(wanted, watch.as_ref(), &mut trail);
+        let mut effects = before.compare(self.workspace.project());
+        let writers = watch.and_then(WriteWatch::finish);
+        self.memory().note(&effects.changes);
+        effects.attribute(writers.as_ref());
+        for change in effects.own_changes() {
+            self.note_command_change(change);
+        }
+        *self.last_writers() = writers;
+        Ok(match finished {
+            Ok(finished) => {
+                let text = finished.combined();
+                trail.allowed_with("execute", &line, self.tier_note(), text.len() as u64);
+                trail.extend(&finished.accesses);
+                effects.record(&mut trail);
+                let output = format!("{}\n{}{text}", finished.end(), effects.summary());
+                let status = if finished.succeeded() {
+                    ToolStatus::Ok
+                } else if finished.broke_rules {
+                    ToolStatus::Denied
+                } else {
+                    ToolStatus::Failed
+                };
+                OutcomeBuilder::with(status, output, trail, effects.changes, None)
+            }
+            Err(error) => {
+                trail.refused("execute", &line, &error);
+                OutcomeBuilder::error(&error, trail)
+            }
+        })
+    }
+
+    /// Who wrote to the project while the last command ran, if the sandbox could watch it. Told once.
+    pub fn take_writers(&self) -> Option<Writers> {
+        self.last_writers().take()
+    }
+
+    fn last_writers(&self) -> MutexGuard<'_, Option<Writers>> {
+        self.writers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn run_checked(
+        &self,
+        wanted: &RunCommand,
+        watch: Option<&WriteWatch>,
+        trail: &mut AccessLog,
+    ) -> Result<Finished> {
+        let root = WorkspacePath::root();
+        let (mixfile, parts) = (self.top_mixfile(), wanted.parts());
+        let starts_mix = self.may_start_mix(&parts);
+        let environment = if starts_mix {
+            mix_in_scripts::ENVIRONMENTS[0].to_owned()
+        } else {
+            mix_environment(wanted, &mixfile)
+        };
+        let lock =
+            |environment| Lock::wait_unless(&self.build_lock(environment), &self.cancellation);
+        let _build = lock(&environment)?;
+        let _test_build = starts_mix
+            .then(|| lock(mix_in_scripts::ENVIRONMENTS[1]))
+            .transpose()?;
+        let mut argv = wanted.words();
+        let is_task =
+            matches!(&argv[..], [mix, task, ..] if mix == "mix" && !task.starts_with('-'));
+        if is_task {
+            argv.splice(..1, ["elixir", "-S", "mix", "aiex.run"].map(str::to_owned));
+        }
+        let start = Start {
+            project: &root,
+            program: Path::new(&argv[0]),
+            words: &argv[1..],
+            environment: &environment,
+            limit: self
+                .config
+                .policy
+                .command_limit(wanted.timeout_ms, COMMAND_DEFAULT),
+        };
+        let mut job = self.project_job(&start)?;
+        let misses_history = self.settle_history(&mut job, &parts, &mixfile);
+        job.services.extend(self.background.ports());
+        job.write_watch = watch.map(WriteWatch::socket);
+        let exchange = Exchange::new(self.sandbox().place())?;
+        if is_task {
+            self.follow_build(&root, &environment)?;
+            self.load_scripts(&mut job, &exchange)?;
+        } else if starts_mix {
+            self.lend_mix(
+                &mut job,
+                &exchange,
+                &mix_in_scripts::test_tasks(&parts, &mixfile),
+            )?;
+        }
+        job.env.extend(wanted.harmless_variables());
+        let mut finished = match self.rules.restrictions.hosts.is_empty() {
+            true => self.run_job(&wanted.argv.join(" "), &job),
+            false => self.run_online(&wanted.argv, job, trail),
+        }?;
+        if misses_history {
+            finished.remark("the policy hides files, so commands cannot see .git; use read_git");
+        }
+        let blocked = ((is_task || starts_mix) && !finished.succeeded())
+            .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));
+        if let Some(blocked) = blocked.flatten().filter(|it| it.is_certain) {
+            finished.remark(&format!(
+                "{}; {}",
+                blocked.obstacle.cause, blocked.obstacle.remedy
+            ));
+        }
+        Ok(finished)
+    }
+
+    /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule. True when the
+    /// command runs Git and does not get them.
+    fn settle_history(&self, job: &mut Job, parts: &[Vec<String>], mixfile: &str) -> bool {
+        let runs_git = parts.iter().any(|words| words[0] == "git");
+        let hides = !self.rules.restrictions.unreadable.is_empty()
+            && (runs_git || !mixfile::runs_git(mixfile));
+        let (root, directories) = (&self.config.project_root, self.git_directories());
+        let own = root.join(".git");
+        if hides {
+            job.mounts
+                .retain(|it| it.to == own || !directories.contains(&it.to));
+            job.mounts
+                .extend(own.is_dir().then(|| Mount::same(own, Access::Hidden)));
+        } else if runs_git && directories.first() == Some(&own) {
+            let outside = directories.into_iter().filter(|it| !it.starts_with(root));
+            job.mounts
+                .splice(..0, outside.map(|it| Mount::same(it, Access::Read)));
+        }
+        runs_git && hides
+    }
+
+    /// Starts a program in the project's sandbox that is spoken to over its standard streams.
+    ///
+    /// # Errors
+    /// Without a sandbox, or when it cannot be started.
+    pub fn start_server(
+        &self,
+        program: &Path,
+        words: &[String],
+        env: Vec<(String, String)>,
+    ) -> Result<ServerProcess> {
+        let start = Start {
+            project: &WorkspacePath::root(),
+            program,
+            words,
+            environment: "dev",
+            limit: Duration::MAX,
+        };
+        let mut job = self.project_job(&start)?;
+        // no policy comes with it, so it gets nothing that one could forbid
+        job.env.retain(|(name, _)| !self.is_granted_variable(name));
+        job.env.extend(env);
+        self.sandbox().start(&job)
+    }
+
+    /// Says why a command may not start.
+    pub(super) fn check_command(&self, wanted: &RunCommand) -> Result<()> {
+        let wrong = |reason: &str| Error::from(RunCommand::unusable(reason));
+        let Some(name) = wanted.argv.first() else {
+            return Err(wrong("`argv` is empty"));
+        };
+        let bytes: usize = wanted.argv.iter().map(String::len).sum();
+        if wanted.argv.len() > ARGV_WORDS_MAX || bytes > ARGV_BYTES_MAX {
+            return Err(wrong("`argv` is too long"));
+        }
+        let words = wanted.argv.iter().chain(wanted.env.values());
+        if words
+            .chain(wanted.env.keys())
+            .any(|word| word.contains('\0'))
+        {
+            return Err(wrong("an argument contains a NUL byte"));
+        }
+        if wanted.background {
+            self.check_background(wanted)?;
+        }
+        self.check_program(name)
+    }
+
+    /// What a container has, and what a path leads to, shows only when it is tried.
+    fn check_program(&self, name: &str) -> Result<()> {
+        let program = name.to_owned();
+        match name {
+            "mix" | "elixir" if self.has_elixir() => Ok(()),
+            "mix" | "elixir" => Err(Error::ProgramMissing { program }),
+            _ if name.contains('/') || self.sandbox().tier() == Tier::Container => Ok(()),
+            _ if self.path_inside().find(name).is_some() => Ok(()),
+            _ => Err(Error::ProgramNotLent { program }),
+        }
+    }
+
+    /// Empty without one.
+    fn top_mixfile(&self) -> String {
+        let file = self
+            .workspace
+            .project()
+            .read_text(&WorkspacePath::root().child("mix.exs"));
+        file.map(|it| it.content).unwrap_or_default()
+    }
+
+    /// The tier, for the access record of a command.
+    fn tier_note(&self) -> String {
+        format!("sandbox: {}", self.sandbox().tier().name())
+    }
+}
+
+pub(super) fn is_repeatable(wanted: &RunCommand) -> bool {
+    !wanted.background
+        && matches!(&wanted.argv[..], [mix, task, ..] if mix == "mix" && REPEATABLE_TASKS.contains(&task.as_str()))
+}
+
+/// The Mix environment a command will use, which names its build directory.
+fn mix_environment(wanted: &RunCommand, mixfile: &str) -> String {
+    let asked = wanted.env.get("MIX_ENV").map(String::as_str);
+    let parts = wanted.parts();
+    let task = parts.iter().find_map(|words| match &words[..] {
+        [mix, task, ..] if mix == "mix" => Some(task.as_str()),
+        _ => None,
+    });
+    let preferred =
+        task.and_then(|task| read_mix_file(mixfile).preferred_environments.remove(task));
+    let is_test = matches!(task, Some("test" | "test.coverage"));
+    let name = asked
+        .or(preferred.as_deref())
+        .unwrap_or(if is_test { "test" } else { "dev" });
+    let plain = !name.is_empty()
+        && name.len() <= 32
+        && name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    if plain {
+        name.to_owned()
+    } else {
+        "other".to_owned()
+    }
+}

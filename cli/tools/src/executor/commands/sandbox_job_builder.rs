@@ -1,0 +1,294 @@
+//! Makes jobs: what a command sees of the project, the toolchain and the state, and its environment.
+
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use super::super::{Executor, create_private};
+use crate::{
+    Grant,
+    digest::parts_hash,
+    error::{Error, Result},
+    git_directory::git_directories,
+    path::WorkspacePath,
+    sandbox::{Access, Job, Mount, Tier},
+    toolchain::SearchPath,
+    verification_plan::{
+        mixfile,
+        obstacles::{GrantStanding, HostMachine},
+    },
+    walk::{WalkFilter, walk},
+};
+use aiex_graph::mix_file::read_mix_file;
+
+/// Not searched for protected entries: build output that commands own.
+const UNSEARCHED: &[&str] = &["_build", "node_modules", ".git"];
+
+/// What to start.
+pub(super) struct Start<'s> {
+    /// The Mix project it is for, or the workspace itself; has a build directory of its own.
+    pub(super) project: &'s WorkspacePath,
+    /// `elixir` and `mix` stand for those of the toolchain.
+    pub(super) program: &'s Path,
+    pub(super) words: &'s [String],
+    /// The Mix environment; each has a build directory of its own.
+    pub(super) environment: &'s str,
+    pub(super) limit: Duration,
+}
+
+impl Executor {
+    /// A job in the project itself, with the protected entries of every depth read-only.
+    pub(super) fn project_job(&self, start: &Start<'_>) -> Result<Job> {
+        let root = self.workspace.project();
+        let may_write = self.may_write.load(std::sync::atomic::Ordering::Relaxed);
+        let access = if may_write {
+            Access::WriteUnprotected
+        } else {
+            Access::Read
+        };
+        let mut mounts = vec![Mount::same(root.location(), access)];
+        // some dependencies build into their own folder
+        let dependencies = self.dependencies(start.project).filter(|_| !may_write);
+        mounts
+            .extend(dependencies.map(|it| {
+                Mount::same(root.location().join(it.as_str()), Access::WriteUnprotected)
+            }));
+        if self.sandbox().can_cover_mounts() {
+            let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
+            mounts.extend(
+                found
+                    .protected
+                    .iter()
+                    .map(|path| Mount::same(root.location().join(path.as_str()), Access::Read)),
+            );
+        }
+        if may_write && self.sandbox().tier() == Tier::Landlock && self.ignores_tmp() {
+            // ExUnit's `:tmp_dir`; a command cannot make a folder at the top there
+            std::fs::create_dir(root.location().join("tmp")).ok();
+        }
+        // last, since a protected entry may be or hold one of them
+        let hidden = root.hidden().filter(|directory| directory.is_dir());
+        mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
+        let directory = root.location().join(start.project.as_str());
+        self.with_ignore_rules(self.job(directory, start, mounts)?)
+    }
+
+    fn ignores_tmp(&self) -> bool {
+        let root = self.workspace.project();
+        let ignored = root.read_text(&WorkspacePath::root().child(".gitignore"));
+        ignored.is_ok_and(|it| {
+            it.content
+                .lines()
+                .any(|line| line.trim().trim_matches('/') == "tmp")
+        })
+    }
+
+    /// A job with the given mounts besides the toolchain, the build directory, the Mix home and what may be read outside.
+    pub(super) fn job(
+        &self,
+        directory: PathBuf,
+        start: &Start<'_>,
+        project: Vec<Mount>,
+    ) -> Result<Job> {
+        self.check_prefix()?;
+        let program = match start.program.to_str() {
+            Some(name @ ("elixir" | "mix")) => self.toolchain()?.program(name),
+            _ => start.program.to_owned(),
+        };
+        let build = self.build_directory(start.project, start.environment);
+        create_private(&build)?;
+        let lent = self.toolchain_directories().into_iter();
+        let lent = lent
+            .chain(self.link_into_home())
+            .chain(self.history(start.project));
+        let mut mounts: Vec<Mount> = lent.map(|it| Mount::same(it, Access::Read)).collect();
+        mounts.extend(self.outside_mounts());
+        mounts.extend(project);
+        mounts.push(Mount::same(&build, Access::Write));
+        // A state directory in the project was covered by it.
+        mounts.push(Mount::same(self.sandbox().home(), Access::Write));
+        Ok(Job {
+            program,
+            arguments: start.words.to_vec(),
+            directory,
+            env: self.variables(start.environment, &build),
+            services: self.services(),
+            mounts,
+            time_limit: start.limit,
+            ..Job::default()
+        })
+    }
+
+    /// The same without services, and with no variable but `PATH`: for programs that run no project code.
+    pub(super) fn plain_job(
+        &self,
+        directory: PathBuf,
+        start: &Start<'_>,
+        lent: Vec<Mount>,
+    ) -> Result<Job> {
+        let mut job = self.job(directory, start, lent)?;
+        job.services.clear();
+        job.env.retain(|(name, _)| name == "PATH");
+        Ok(job)
+    }
+
+    fn check_prefix(&self) -> Result<()> {
+        let prefix = self
+            .config
+            .policy
+            .prefix()
+            .map(|it| Grant::Prefix(it.to_vec()));
+        match prefix.map(|grant| (self.standing(&grant), grant)) {
+            Some((GrantStanding::Forbidden(explanation), grant)) => Err(Error::Ungranted {
+                grant: grant.to_string(),
+                explanation,
+            }),
+            _ => Ok(()),
+        }
+    }
+
+    fn variables(&self, environment: &str, build: &Path) -> Vec<(String, String)> {
+        let (sandbox, mut set) = (self.sandbox(), Vec::new());
+        let mut variables = Vec::new();
+        if sandbox.tier() != Tier::Container {
+            set.extend([
+                ("PATH", self.path_inside().text()),
+                ("HOME", shown(sandbox.home())),
+                ("TMPDIR", shown(sandbox.temporary())),
+                ("LANG", "C.UTF-8".to_owned()),
+                // the project is a mount of its own, and Git's directory may be above it
+                ("GIT_DISCOVERY_ACROSS_FILESYSTEM", "1".to_owned()),
+                // under Landlock that file is there and cannot be read, which ends Git
+                ("GIT_CONFIG_NOSYSTEM", "1".to_owned()),
+                ("HEX_HOME", shown(&sandbox.home().join(".hex"))),
+            ]);
+            let places = self.toolchain().into_iter().flat_map(|it| &it.places);
+            set.extend(places.map(|(name, place)| (*name, shown(place))));
+            variables = self.passed_variables();
+        }
+        set.extend([
+            ("TERM", "dumb".to_owned()),
+            ("NO_COLOR", "1".to_owned()),
+            ("MIX_ENV", environment.to_owned()),
+            ("MIX_BUILD_PATH", shown(build)),
+            ("HEX_OFFLINE", "1".to_owned()),
+        ]);
+        set.extend(
+            self.config
+                .policy
+                .worker
+                .clone()
+                .map(|it| ("AIEX_WORKER", it)),
+        );
+        if !self.config.policy.share_test_database {
+            // a number, as some projects add it to a port; another one for each checkout
+            let hash = parts_hash(&[&shown(&self.config.project_root)]);
+            let number = 1_000 + u32::from_str_radix(&hash[..7], 16).unwrap_or(0) % 9_000;
+            set.extend(
+                ["MIX_TEST_PARTITION", "AIEX_TEST_DATABASE"].map(|name| (name, number.to_string())),
+            );
+        }
+        variables.extend(
+            set.into_iter()
+                .map(|(name, value)| (name.to_owned(), value)),
+        );
+        variables
+    }
+
+    /// The caller's `PATH`, as far as commands see it.
+    pub(super) fn path_inside(&self) -> SearchPath {
+        let own = self.toolchain_directories();
+        let mut lent: Vec<&Path> = own.iter().map(PathBuf::as_path).collect();
+        lent.extend(self.workspace.outside());
+        let first = self.toolchain().map_or(&[][..], |it| &it.path);
+        self.search_path().within(first, &lent)
+    }
+
+    /// None of them holds the project or the state: a home directory is never lent whole.
+    fn toolchain_directories(&self) -> Vec<PathBuf> {
+        let kept = [&self.config.state_dir, &self.config.project_root];
+        let found = self.toolchain().into_iter();
+        let all = found.flat_map(|it| it.directories.iter().chain(it.places.values()));
+        all.filter(|it| !kept.iter().any(|kept| kept.starts_with(it)))
+            .cloned()
+            .collect()
+    }
+
+    /// Git's directories outside of the project, for a `mix.exs` that runs Git.
+    fn history(&self, project: &WorkspacePath) -> Vec<PathBuf> {
+        let root = self.workspace.project();
+        let runs_git = |place: WorkspacePath| {
+            let file = root.read_text(&place.child("mix.exs"));
+            file.is_ok_and(|it| mixfile::runs_git(&it.content))
+        };
+        if !runs_git(project.clone()) && !runs_git(self.owner(project)) {
+            return Vec::new();
+        }
+        let mut directories = self.git_directories();
+        directories.retain(|it| !it.starts_with(root.location()));
+        directories
+    }
+
+    pub(super) fn git_directories(&self) -> Vec<PathBuf> {
+        let home = self
+            .config
+            .variables
+            .get("HOME")
+            .and_then(|it| Path::new(it).canonicalize().ok());
+        git_directories(&self.config.project_root, home.as_deref())
+    }
+
+    /// For dependencies by `path:`; commands write there no more than in the toolchain.
+    pub(super) fn outside_mounts(&self) -> Vec<Mount> {
+        let outside = self.workspace.outside();
+        let mut mounts: Vec<Mount> = outside
+            .map(|directory| Mount::same(directory, Access::Read))
+            .collect();
+        if self.sandbox().can_cover_mounts() {
+            let hidden = self.workspace.hidden_outside();
+            mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
+        }
+        mounts
+    }
+
+    /// The umbrella that a project is an application of.
+    pub(super) fn umbrella(&self, project: &WorkspacePath) -> Option<WorkspacePath> {
+        let (applications, _) = project.split_last()?;
+        let mut place = applications.clone();
+        loop {
+            let mixfile = self.workspace.project().read_text(&place.child("mix.exs"));
+            let holds = mixfile.is_ok_and(|file| {
+                read_mix_file(&file.content).apps_path.is_some_and(|apps| {
+                    WorkspacePath::parse(&apps).is_ok_and(|apps| {
+                        applications.as_str() == place.child(apps.as_str()).as_str()
+                    })
+                })
+            });
+            if holds {
+                return Some(place);
+            }
+            place = place.split_last()?.0;
+        }
+    }
+
+    /// The nearest directory at or above `path` that holds a `mix.exs`.
+    pub(super) fn mix_project(&self, path: &WorkspacePath) -> Option<WorkspacePath> {
+        let mut place = path.clone();
+        loop {
+            if self
+                .workspace
+                .project()
+                .kind(&place.child("mix.exs"))
+                .is_ok()
+            {
+                return Some(place);
+            }
+            place = place.split_last()?.0;
+        }
+    }
+}
+
+fn shown(path: &Path) -> String {
+    path.display().to_string()
+}

@@ -1,0 +1,58 @@
+//! The end of a worker's test databases.
+
+use std::{fs, path::Path, time::Duration};
+
+use super::{super::Executor, sandbox_job_builder::Start};
+use crate::{
+    error::{Error, Result},
+    path::WorkspacePath,
+    sandbox::{Access, Mount},
+};
+
+const SCRIPT: &str = include_str!("../../project_vm/drop_databases.exs");
+const TIME_LIMIT: Duration = Duration::from_secs(20);
+
+impl Executor {
+    /// Drops the databases that were made under [`crate::Policy::worker`]. No other executor may still use them.
+    ///
+    /// # Errors
+    /// When one is left.
+    pub fn drop_worker_databases(&self) -> Result<()> {
+        let Some(worker) = &self.config.policy.worker else {
+            return Ok(());
+        };
+        let place = self.config.state_dir.join("sandbox");
+        let entries = fs::read_dir(place.join("home"))
+            .into_iter()
+            .flatten()
+            .flatten();
+        let noted = entries.filter(|it| {
+            it.file_name()
+                .to_str()
+                .is_some_and(|it| it.starts_with(worker) && it.ends_with(".storage"))
+        });
+        let mut words = Vec::from_iter(noted.map(|it| it.path().display().to_string()));
+        if words.is_empty() {
+            return Ok(());
+        }
+        words.splice(..0, ["-e", SCRIPT, "--"].map(str::to_owned));
+        let start = Start {
+            project: &WorkspacePath::root(),
+            program: Path::new("elixir"),
+            words: &words,
+            environment: "test",
+            limit: TIME_LIMIT,
+        };
+        let mut job = self.project_job(&start)?;
+        // the adapter is in the build of whichever Mix project used it
+        job.mounts
+            .insert(0, Mount::same(place.join("build"), Access::Read));
+        match self.run_job("dropping the test database", &job)? {
+            finished if finished.succeeded() => Ok(()),
+            finished => Err(Error::io(
+                "dropping the test database",
+                std::io::Error::other(finished.combined()),
+            )),
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! Plans writes: from a call's arguments to the old and new text of every file, nothing written yet.
+
+use std::collections::BTreeSet;
+
+use aiex_tool_calls::{
+    EditFiles, FileRequest, Tool,
+    edit::{Applied, Change, Grade, apply, three_way},
+};
+
+use super::Executor;
+use crate::{
+    PlannedRefactoring,
+    access_log::AccessLog,
+    allowed_roots::ResolvedPath,
+    confined_directory::TEXT_BYTES_MAX,
+    digest::{content_hash, is_hash, names, short},
+    error::{Error, Result},
+};
+
+/// One file before and after; `None` where it does not exist.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct PlannedFile {
+    pub(super) path: String,
+    pub(super) before: Option<String>,
+    pub(super) after: Option<String>,
+    /// How the edits matched, for people.
+    pub(super) grades: Vec<Grade>,
+}
+
+/// All files of one call.
+#[derive(Debug)]
+pub(super) struct WritePlan {
+    pub(super) files: Vec<PlannedFile>,
+    pub(super) verify: bool,
+    pub(super) refactoring: Option<RefactoringNotes>,
+}
+
+/// What the plan of a refactoring knows beside its files.
+#[derive(Debug, Clone)]
+pub(super) struct RefactoringNotes {
+    pub(super) claim: Vec<String>,
+    pub(super) summary: String,
+}
+
+impl Executor {
+    pub(super) fn plan(&self, tool: Tool, trail: &mut AccessLog) -> Result<WritePlan> {
+        let verify = !tool.terms().unverified;
+        let (wishes, refactoring) = match tool {
+            Tool::Refactor(wanted) => {
+                let PlannedRefactoring {
+                    files,
+                    claim,
+                    summary,
+                } = self.plan_refactoring(&wanted, trail)?;
+                (files, Some(RefactoringNotes { claim, summary }))
+            }
+            tool => (tool.into_file_requests()?, None),
+        };
+        let mut seen = BTreeSet::new();
+        let mut files = Vec::new();
+        for wish in wishes {
+            let operation = if wish.change.is_none() {
+                "delete"
+            } else {
+                "write"
+            };
+            let planned = self
+                .plan_file(&wish)
+                .inspect_err(|error| trail.refused(operation, &wish.path, error))?;
+            if !seen.insert(planned.path.clone()) {
+                return Err(
+                    EditFiles::unusable(format!("`{}` is named twice", planned.path)).into(),
+                );
+            }
+            trail.allowed(
+                "read",
+                &planned.path,
+                planned.before.as_ref().map_or(0, |text| text.len() as u64),
+            );
+            files.push(planned);
+        }
+        Ok(WritePlan {
+            files,
+            verify,
+            refactoring,
+        })
+    }
+
+    fn plan_file(&self, wish: &FileRequest) -> Result<PlannedFile> {
+        let mut place = self.workspace.place(&wish.path)?;
+        let present = |place: &ResolvedPath<'_>| {
+            place.check_writable()?;
+            let file = place.root.read_text_if_any(&place.path)?;
+            Ok::<_, Error>(file.map(|file| file.content))
+        };
+        let mut before = present(&place)?;
+        if wish.must_exist && before.is_none() {
+            place = self.workspace.place(&self.meant_file(place.shown)?)?;
+            before = present(&place)?;
+        }
+        if wish.must_be_new && before.is_some() {
+            return Err(Error::Exists { path: place.shown });
+        }
+        let Some(new) = &wish.change else {
+            let (present, named) = (before.as_deref(), wish.expected_hash.as_deref());
+            let base = present.and_then(|it| self.base_of(&place, it, named));
+            check_hash(
+                &place,
+                present.unwrap_or_default(),
+                base.as_deref().or(named),
+            )?;
+            return Ok(PlannedFile {
+                path: place.shown,
+                before,
+                after: None,
+                grades: Vec::new(),
+            });
+        };
+        let expected = wish.expected_hash.as_deref();
+        let (change, expected) = self.written_out(new, &place, before.as_deref(), expected)?;
+        let change = change.as_ref();
+        let applied = match &before {
+            None => apply("", change).or_else(|error| {
+                if matches!(change, Change::Whole(text) if text.is_empty()) {
+                    Ok(exact(""))
+                } else {
+                    Err(error)
+                }
+            })?,
+            Some(text) => self.change_text(&place, text, change, expected)?,
+        };
+        let bytes = applied.content.len() as u64;
+        if bytes > TEXT_BYTES_MAX {
+            return Err(Error::TooLarge {
+                path: place.shown,
+                bytes,
+                limit: TEXT_BYTES_MAX,
+            });
+        }
+        if let Some(offset) = applied.content.bytes().position(|byte| byte == 0) {
+            return Err(Error::Binary {
+                path: place.shown,
+                offset,
+            });
+        }
+        Ok(PlannedFile {
+            path: place.shown,
+            before,
+            after: Some(applied.content),
+            grades: applied.grades,
+        })
+    }
+
+    /// Applies a change to the present text, or to the version it was made for and merges.
+    fn change_text(
+        &self,
+        place: &ResolvedPath<'_>,
+        present: &str,
+        change: &Change,
+        expected: Option<&str>,
+    ) -> Result<Applied> {
+        // undo names a whole hash, and a replay follows no session
+        let may_restore = expected.is_some_and(is_hash) || self.session.get().is_none();
+        let is_restoring = |text: &str| may_restore && self.was_kept(text);
+        let base = self.base_of(place, present, expected);
+        let expected = base.as_deref();
+        let stale = check_hash(place, present, expected).err();
+        let direct = match (&stale, change) {
+            // a whole text made from another version would undo what came since
+            (Some(_), Change::Whole(_)) => None,
+            // what a file held before comes back byte for byte, odd line ends included
+            (None, Change::Whole(text)) if text != present && is_restoring(text) => {
+                Some(Ok(exact(text)))
+            }
+            _ => Some(apply(present, change).map_err(Error::from)),
+        };
+        let error = match direct {
+            // a loose match may be the very line that somebody has changed
+            Some(Ok(applied))
+                if stale.is_some() && applied.grades.iter().any(|it| *it > Grade::Exact) =>
+            {
+                None
+            }
+            Some(Ok(applied)) => return Ok(applied),
+            Some(Err(error)) => Some(error),
+            None => None,
+        };
+        let base = match expected {
+            Some(hash) => self.contents.named(hash),
+            None => self.contents.last_seen(&place.shown),
+        };
+        let merged = base
+            .filter(|base| base != present)
+            .and_then(|base| {
+                apply(&base, change)
+                    .ok()
+                    .and_then(|applied| three_way(&base, present, &applied.content))
+            })
+            .filter(|merged| merged != present);
+        match (merged, error.or(stale)) {
+            (Some(content), _) => Ok(Applied {
+                content,
+                grades: vec![Grade::Merged],
+            }),
+            (None, Some(error)) => Err(error),
+            (None, None) => Ok(apply(present, change)?),
+        }
+    }
+
+    fn was_kept(&self, text: &str) -> bool {
+        self.contents.get(&content_hash(text)).is_some()
+    }
+}
+
+fn exact(text: &str) -> Applied {
+    Applied {
+        content: text.to_owned(),
+        grades: vec![Grade::Exact],
+    }
+}
+
+fn check_hash(place: &ResolvedPath<'_>, present: &str, expected: Option<&str>) -> Result<()> {
+    super::seen_versions::check_seen(&place.shown, expected)?;
+    let actual = content_hash(present);
+    match expected {
+        Some(expected) if !names(expected, &actual) => Err(Error::Stale {
+            path: place.shown.clone(),
+            expected: short(expected).to_owned(),
+            actual: short(&actual).to_owned(),
+        }),
+        _ => Ok(()),
+    }
+}

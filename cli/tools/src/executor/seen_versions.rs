@@ -1,0 +1,187 @@
+//! The base of a session's writes: each file as its model knows it, which lacks what others have saved since.
+
+use std::{
+    fs,
+    ops::Range,
+    os::unix::fs::MetadataExt as _,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use aiex_tool_calls::edit::three_way;
+
+use super::{Executor, create_private};
+use crate::{
+    FileChange,
+    allowed_roots::ResolvedPath,
+    clock::today,
+    content_store::Keep,
+    digest::{content_hash, is_hash, names, parts_hash},
+    error::{Error, Result},
+};
+
+/// A session that comes back later has to read changed files again.
+const KEPT_FOR: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+const DIFF_TIME_MAX: Duration = Duration::from_secs(1);
+/// In the place of a hash: others changed the file, and the model has seen none of its versions.
+const UNSEEN: &str = "unseen";
+
+/// The session whose calls an executor carries out.
+#[derive(Debug)]
+pub(super) struct FollowedSession {
+    /// Has a hash for each path.
+    directory: PathBuf,
+    began_unix_ms: i64,
+}
+
+impl Executor {
+    /// From now on, writes are based on what this session has seen.
+    ///
+    /// # Errors
+    /// When the state directory cannot be written.
+    pub fn follow_session(&self, id: &str, began_unix_ms: i64) -> Result<()> {
+        let all = self.config.state_dir.join("seen-by");
+        for entry in fs::read_dir(&all).into_iter().flatten().flatten() {
+            if entry
+                .metadata()
+                .and_then(|it| it.modified())
+                .is_ok_and(|it| it + KEPT_FOR < today())
+            {
+                fs::remove_dir_all(entry.path()).ok();
+            }
+        }
+        let directory = named_in(&all, id);
+        create_private(&directory)?;
+        self.session.get_or_init(|| FollowedSession {
+            directory,
+            began_unix_ms,
+        });
+        Ok(())
+    }
+
+    /// Notes a file that a prompt showed. A part of it does not replace a version that is known.
+    pub fn note_shown(&self, path: &str, hash: &str, is_whole: bool) {
+        let Ok(place) = self.workspace.place(path) else {
+            return;
+        };
+        if is_whole || self.seen(&place.shown).is_none() {
+            match place.root.read_text(&place.path) {
+                Ok(file) if file.hash == hash => self.see(&place.shown, &file.content),
+                _ => self.record_seen(&place.shown, hash),
+            }
+        }
+    }
+
+    /// Notes that the model has read these lines, counted from 0.
+    pub(super) fn note_read(&self, path: &str, text: &str, lines: &Range<usize>) {
+        let known = self.seen(path).and_then(|hash| self.contents.get(&hash));
+        self.see(
+            path,
+            &known.map_or_else(|| text.to_owned(), |known| with_lines(&known, text, lines)),
+        );
+    }
+
+    /// Notes a change by the session itself. What it had not seen of the file stays unseen.
+    pub(super) fn note_change(&self, change: &FileChange) {
+        let (Some(after), path) = (&change.after, &change.path) else {
+            return;
+        };
+        let seen = self.seen(path).zip(change.before.as_ref());
+        let known = match seen.filter(|(hash, before)| *hash != content_hash(before)) {
+            Some((hash, before)) => self
+                .contents
+                .get(&hash)
+                .and_then(|known| three_way(before, &known, after)),
+            None => Some(after.clone()),
+        };
+        if let Some(known) = known {
+            self.see(path, &known);
+        }
+    }
+
+    /// A command changes a file without showing it, so one that was never read has no base afterwards either.
+    pub(super) fn note_command_change(&self, change: &FileChange) {
+        if change.before.is_none() || self.seen(&change.path).is_some() {
+            self.note_change(change);
+        }
+    }
+
+    /// The hash of the version that a write was made for, if one is known.
+    ///
+    /// A program names a whole hash. A model gets short ones, also of versions that it has not read.
+    pub(super) fn base_of(
+        &self,
+        place: &ResolvedPath<'_>,
+        present: &str,
+        named: Option<&str>,
+    ) -> Option<String> {
+        let is_binding = named.is_some_and(|it| is_hash(it) || !names(it, &content_hash(present)));
+        let Some(session) = self.session.get().filter(|_| !is_binding) else {
+            return named.map(str::to_owned);
+        };
+        self.seen(&place.shown).or_else(|| {
+            // it may know an earlier version from a command's output, or from another machine
+            let file = place
+                .root
+                .location()
+                .join(place.path.as_str())
+                .metadata()
+                .ok()?;
+            let is_newer =
+                file.ctime() * 1_000 + file.ctime_nsec() / 1_000_000 > session.began_unix_ms;
+            (is_newer && named.is_none()).then(|| {
+                self.record_seen(&place.shown, UNSEEN);
+                UNSEEN.to_owned()
+            })
+        })
+    }
+
+    fn seen(&self, path: &str) -> Option<String> {
+        fs::read_to_string(named_in(&self.session.get()?.directory, path)).ok()
+    }
+
+    fn see(&self, path: &str, text: &str) {
+        if self.session.get().is_some() {
+            let kept = self.contents.put(text, Keep::IfPossible);
+            self.record_seen(path, &kept.unwrap_or_else(|_| content_hash(text)));
+        }
+    }
+
+    /// After a failure the base is older or unreadable, so a write is merged or refused.
+    fn record_seen(&self, path: &str, hash: &str) {
+        if let Some(Err(error)) = self
+            .session
+            .get()
+            .map(|it| fs::write(named_in(&it.directory, path), hash))
+        {
+            tracing::warn!(%error, "could not store the version of a file that was read");
+        }
+    }
+}
+
+/// The refusal of a write that has no base, if this is none.
+pub(super) fn check_seen(path: &str, base: Option<&str>) -> Result<()> {
+    match base {
+        Some(UNSEEN | "") => Err(Error::Unseen {
+            path: path.to_owned(),
+        }),
+        _ => Ok(()),
+    }
+}
+
+fn named_in(directory: &Path, name: &str) -> PathBuf {
+    directory.join(&parts_hash(&[name])[..32])
+}
+
+/// `known` with those of the changes up to `present` that lie within some lines of `present`.
+fn with_lines(known: &str, present: &str, lines: &Range<usize>) -> String {
+    let [old, new] = [known, present].map(|it| Vec::from_iter(it.split_inclusive('\n')));
+    let diff = similar::TextDiff::configure()
+        .timeout(DIFF_TIME_MAX)
+        .diff_slices(&old, &new);
+    let parts = diff.ops().iter().flat_map(|it| match it.new_range() {
+        range if lines.start <= range.start && range.end <= lines.end => &new[range],
+        _ => &old[it.old_range()],
+    });
+    parts.copied().collect()
+}

@@ -1,0 +1,107 @@
+//! A write keeps what the person has saved since the session saw the file.
+
+use super::*;
+
+const TEXT: &str = "title\n\none\n\ntwo\n";
+
+/// The model has read the file, and the person has added to it since.
+fn saved_since() -> Kit {
+    let kit = kit();
+    kit.executor.follow_session("s", 0).unwrap();
+    kit.put("a.js", TEXT);
+    kit.run("read_file", json!({"path": "a.js"}));
+    kit.put("a.js", &format!("{TEXT}\nmine\n"));
+    kit
+}
+
+fn write(kit: &Kit, content: &str) -> ToolOutcome {
+    kit.run("write_file", json!({"path": "a.js", "content": content}))
+}
+
+#[test]
+fn a_save_outlasts_every_write_until_the_model_has_read_it() {
+    let kit = saved_since();
+    let other = kit.again();
+    other.follow_session("other", 0).unwrap();
+    other.note_shown("a.js", &content_hash(&kit.text("a.js")), true);
+    write(&kit, &TEXT.replace("title", "first"));
+    kit.run(
+        "edit_file",
+        json!({"path": "a.js", "edits": [{"old": "first", "new": "second"}]}),
+    );
+    kit.run("read_file", json!({"path": "a.js", "end_line": 2}));
+    let told = &content_hash(&kit.text("a.js"))[..12];
+    kit.run(
+        "write_file",
+        json!({"path": "a.js", "content": TEXT, "expected_hash": told}),
+    );
+    assert_eq!(kit.text("a.js"), format!("{TEXT}\nmine\n"));
+    kit.run("read_file", json!({"path": "a.js", "start_line": 5}));
+    write(&kit, TEXT);
+    assert_eq!(kit.text("a.js"), TEXT);
+}
+
+#[test]
+fn what_cannot_be_merged_is_refused() {
+    let kit = saved_since();
+    for outcome in [
+        write(&kit, &format!("{TEXT}three\n")),
+        kit.run(
+            "edit_files",
+            json!({"files": [{"path": "a.js", "delete": true}]}),
+        ),
+    ] {
+        assert!(
+            outcome.output.contains("read the file again"),
+            "{outcome:?}"
+        );
+    }
+    assert!(kit.text("a.js").ends_with("mine\n"));
+}
+
+#[test]
+fn an_unread_file_is_replaced_only_if_it_is_older_than_the_session() {
+    for (began, expected) in [(0, "title\n\n1\n\ntwo\n"), (i64::MAX, "new\n")] {
+        let kit = kit();
+        kit.executor.follow_session("s", began).unwrap();
+        kit.put("a.js", TEXT);
+        kit.run(
+            "edit_file",
+            json!({"path": "a.js", "edits": [{"old": "one", "new": "1"}]}),
+        );
+        write(&kit, "new\n");
+        assert_eq!(kit.text("a.js"), expected);
+    }
+}
+
+#[test]
+fn a_file_in_a_prompt_is_a_base() {
+    let kit = saved_since();
+    for (is_whole, status) in [(false, ToolStatus::Failed), (true, ToolStatus::Ok)] {
+        kit.executor
+            .note_shown("a.js", &content_hash(&kit.text("a.js")), is_whole);
+        assert_eq!(write(&kit, &format!("{TEXT}three\n")).status, status);
+    }
+}
+
+#[test]
+fn a_command_does_not_make_an_unread_file_known() {
+    let kit = kit();
+    kit.executor.follow_session("s", 0).unwrap();
+    kit.put("a.js", "1\nmine\n");
+    kit.executor.note_command_change(&crate::FileChange {
+        path: "a.js".into(),
+        before: Some("one\nmine\n".into()),
+        after: Some(kit.text("a.js")),
+    });
+    assert_eq!(write(&kit, "2\n").status, ToolStatus::Failed);
+}
+
+#[test]
+fn a_text_that_another_file_has_still_gets_the_line_ends_of_this_one() {
+    let kit = saved_since();
+    kit.put("b.js", "old\r\n");
+    kit.run("read_file", json!({"path": "b.js"}));
+    kit.run("write_file", json!({"path": "b.js", "content": TEXT}));
+    assert_eq!(kit.text("b.js"), TEXT.replace('\n', "\r\n"));
+}

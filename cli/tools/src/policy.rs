@@ -1,0 +1,95 @@
+//! What this executor may do, decided by configuration and never by the project's own files.
+
+use std::{path::PathBuf, time::Duration};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Grant,
+    sandbox::{CommandLimits, Tier},
+};
+
+/// The boundary around one project.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Policy {
+    /// Directories outside the project that tools may read, or write where it says so.
+    pub outside: Vec<OutsideDirectory>,
+    /// Directories that no tool and no command sees, even where they lie in the project: the caller's own, with its keys.
+    pub hidden: Vec<PathBuf>,
+    /// Lets commands run with no sandbox at all when none works here. Named so that it is seen.
+    pub allow_unsandboxed: bool,
+    /// The one tier to use; the best that works here when absent.
+    pub sandbox: Option<Tier>,
+    /// Longest any one command may run; the built-in limit when absent.
+    pub command_ms_max: Option<u64>,
+    /// What one command may use.
+    pub limits: CommandLimits,
+    /// What project code gets of this machine, unless the restrictions of a call forbid it.
+    pub grants: Vec<Grant>,
+    /// What the person was offered and did not want; it is not offered again.
+    pub declined: Vec<Grant>,
+    /// Scripts that the project wants run after a change; each is offered as a grant.
+    pub proposed_checks: Vec<String>,
+    /// A change that was to prove itself stays when it could not be checked.
+    pub allow_unchecked: bool,
+    /// Tests use the person's own test database, not one beside it.
+    pub share_test_database: bool,
+    /// Names a background worker. Its test databases start empty, whatever another one has left.
+    pub worker: Option<String>,
+}
+
+/// One allowed place outside the project.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OutsideDirectory {
+    pub path: PathBuf,
+    #[serde(default)]
+    pub writable: bool,
+}
+
+impl Policy {
+    /// Built-in ceiling for one command.
+    pub const COMMAND_MAX: Duration = aiex_tool_calls::RunCommand::TIMEOUT_MAX;
+
+    /// The last command prefix among the grants.
+    pub(crate) fn prefix(&self) -> Option<&[String]> {
+        self.grants.iter().rev().find_map(|grant| match grant {
+            Grant::Prefix(words) => Some(words.as_slice()),
+            Grant::Service(_) | Grant::Variable(_) | Grant::Check(_) => None,
+        })
+    }
+
+    /// The limit for a command that asked for `requested_ms`, or for nothing.
+    pub(crate) fn command_limit(&self, requested_ms: Option<u64>, default: Duration) -> Duration {
+        let ceiling = self
+            .command_ms_max
+            .map_or(Self::COMMAND_MAX, Duration::from_millis);
+        requested_ms
+            .map_or(default, Duration::from_millis)
+            .min(ceiling)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_keys_are_errors() {
+        let error = serde_json::from_str::<Policy>(r#"{"allow_unsandbox": true}"#).unwrap_err();
+        assert!(error.to_string().contains("allow_unsandbox"), "{error}");
+    }
+
+    #[test]
+    fn a_call_cannot_raise_the_time_limit() {
+        let policy = Policy {
+            command_ms_max: Some(50),
+            ..Policy::default()
+        };
+        assert_eq!(
+            policy.command_limit(Some(1_000), Duration::from_secs(1)),
+            Duration::from_millis(50)
+        );
+    }
+}

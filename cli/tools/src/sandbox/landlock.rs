@@ -1,0 +1,288 @@
+//! The Landlock tier: our own program starts anew, fences itself in, and becomes the command.
+//!
+//! Starting anew gives a process with one thread, in which restricting and allocating are both safe.
+//! It works only in programs whose `main` calls [`super::reexec_main_if_child`] first; in others the tier is
+//! not there. Landlock cannot take a part out of what it allows, so the project's protected entries are
+//! kept by allowing writes to all its other entries one by one.
+//!
+//! There is no network. A preloaded library, `loopback.c`, gives programs a private loopback over unix sockets.
+
+use std::{
+    os::{
+        linux::net::SocketAddrExt,
+        unix::{
+            net::{SocketAddr, UnixListener},
+            process::CommandExt,
+        },
+    },
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use landlock::{
+    ABI, Access, AccessFs, CompatLevel, Compatible, PathBeneath, PathFd, Ruleset, RulesetAttr,
+    RulesetCreatedAttr, RulesetStatus, Scope,
+};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    forwarder::Openings,
+    job::{self, Job},
+    process::PreparedCommand,
+    reexec::require_reexec,
+    seccomp::{Sockets, filters},
+};
+use crate::{
+    clock::unique_name,
+    error::{Error, Result},
+    path::WorkspacePath,
+};
+
+/// First argument of a program that is to fence itself in. Not a flag people type.
+pub(super) const CHILD_ARGUMENT: &str = "--aiex-sandbox-child";
+/// Newest rules asked for; older kernels give what they have, and the probes judge it.
+const NEWEST: ABI = ABI::V6;
+/// Readable by every command, with what bubblewrap lends of `/etc`.
+const READABLE: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
+/// Harmless devices.
+const DEVICES: [&str; 4] = ["/dev/null", "/dev/zero", "/dev/urandom", "/dev/random"];
+/// Entries of one writable directory that are allowed one by one.
+const ENTRIES_MAX: usize = 4096;
+
+/// The compiled `loopback.c`.
+pub(super) const LOOPBACK: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/loopback.so"));
+const PRELOAD: &str = "LD_PRELOAD";
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Fence {
+    readable: Vec<PathBuf>,
+    /// Directories whose names may be listed, but not all of their contents read.
+    listable: Vec<PathBuf>,
+    writable: Vec<PathBuf>,
+    program: PathBuf,
+    arguments: Vec<String>,
+    /// Libraries for the command; not for our own program, which runs before the fence stands.
+    preloaded: Vec<String>,
+    /// Names the private loopback; `None` where no socket may be opened.
+    network: Option<String>,
+    /// The network is a pod's own, so internet sockets may be opened.
+    is_pod: bool,
+    openings: Openings,
+}
+
+/// Builds the command that runs a job; without `loopback` for a pod.
+pub(super) fn command(
+    job: &Job,
+    home: &Path,
+    scratch: &Path,
+    loopback: Option<&Path>,
+    openings: Openings,
+) -> Result<PreparedCommand> {
+    let failed = |error: std::io::Error| Error::io("preparing the sandbox", error);
+    require_reexec()?;
+    let mut fence = Fence {
+        readable: READABLE
+            .iter()
+            .chain(&super::bubblewrap::ETC)
+            .map(PathBuf::from)
+            .collect(),
+        listable: Vec::new(),
+        writable: vec![home.to_owned(), scratch.to_owned()],
+        program: job.program.clone(),
+        arguments: job.arguments.clone(),
+        preloaded: Vec::new(),
+        network: None,
+        is_pod: loopback.is_none() && !job.sees_machine,
+        openings,
+    };
+    let (preloaded, env): (Vec<_>, Vec<_>) = job
+        .env
+        .iter()
+        .cloned()
+        .partition(|it| it.0 == PRELOAD && !fence.is_pod);
+    if job.sees_machine {
+        fence.readable.push("/".into());
+        fence.writable.clear();
+    } else if let Some(loopback) = loopback {
+        fence.readable.push(loopback.to_owned());
+        fence.preloaded.push(loopback.display().to_string());
+        fence.preloaded.extend(preloaded.into_iter().map(|it| it.1));
+        fence.network = Some(format!("aiex-{}", unique_name()));
+    }
+    let is_hidden =
+        |mount: &&job::Mount| matches!(mount.access, job::Access::Hidden | job::Access::Empty);
+    let hidden: Vec<&Path> = job
+        .mounts
+        .iter()
+        .filter(is_hidden)
+        .map(|mount| mount.to.as_path())
+        .collect();
+    for mount in &job.mounts {
+        if mount.from != mount.to {
+            return Err(Error::NoSandbox {
+                remedy: "aiex doctor shows how to get a sandbox here",
+                reason: "the Landlock sandbox cannot mount a directory at another path".into(),
+            });
+        }
+        match mount.access {
+            job::Access::Read => fence.readable.push(mount.to.clone()),
+            job::Access::Write => fence.writable.push(mount.to.clone()),
+            job::Access::Hidden | job::Access::Empty => {}
+            job::Access::WriteUnprotected if fence.is_pod => fence.writable.push(mount.to.clone()),
+            job::Access::WriteUnprotected => {
+                fence.lend_beside(&hidden, &mount.to).map_err(failed)?;
+            }
+        }
+    }
+    let text = serde_json::to_string(&fence).map_err(|error| failed(error.into()))?;
+    let mut command = Command::new("/proc/self/exe");
+    command
+        .arg(CHILD_ARGUMENT)
+        .arg(text)
+        .env_clear()
+        .envs(env)
+        .current_dir(&job.directory);
+    Ok(PreparedCommand {
+        command,
+        inherited: Vec::new(),
+    })
+}
+
+impl Fence {
+    /// Lends a directory without what tools never write, and without what is hidden.
+    fn lend_beside(&mut self, hidden: &[&Path], directory: &Path) -> std::io::Result<()> {
+        let found = entries(directory)?;
+        if hidden.is_empty() {
+            self.readable.push(directory.to_owned());
+        } else {
+            self.listable.push(directory.to_owned());
+            self.readable.extend(entries_beside(hidden, found.clone())?);
+        }
+        self.writable
+            .extend(entries_beside(hidden, unprotected(found))?);
+        Ok(())
+    }
+}
+
+/// What lies directly in a directory, but for symbolic links.
+fn entries(directory: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut entries: Vec<PathBuf> = std::fs::read_dir(directory)?
+        .take(ENTRIES_MAX)
+        .filter_map(|entry| {
+            let entry = entry.ok()?;
+            (!entry.file_type().ok()?.is_symlink()).then(|| entry.path())
+        })
+        .collect();
+    entries.sort();
+    Ok(entries)
+}
+
+/// What a command may write in a directory: all entries that tools may write, but no new ones beside them.
+fn unprotected(mut entries: Vec<PathBuf>) -> Vec<PathBuf> {
+    entries.retain(|entry| {
+        let name = entry.file_name().and_then(|name| name.to_str());
+        name.is_some_and(|name| !WorkspacePath::root().child(name).is_protected())
+    });
+    entries
+}
+
+/// The entries without what is hidden: a directory with something hidden gives way to what else is in it.
+fn entries_beside(hidden: &[&Path], found: Vec<PathBuf>) -> std::io::Result<Vec<PathBuf>> {
+    let mut beside = Vec::new();
+    for entry in found {
+        if hidden.iter().any(|hidden| *hidden == entry) {
+            continue;
+        }
+        if hidden.iter().any(|hidden| hidden.starts_with(&entry)) {
+            beside.extend(entries_beside(hidden, entries(&entry)?)?);
+        } else {
+            beside.push(entry);
+        }
+    }
+    Ok(beside)
+}
+
+/// Returns only what went wrong.
+pub(super) fn become_command(text: &str) -> String {
+    let fence: Fence = match serde_json::from_str(text) {
+        Ok(fence) => fence,
+        Err(error) => return format!("the sandbox launcher cannot parse its command: {error}"),
+    };
+    if let Err(reason) = restrict(&fence) {
+        return reason;
+    }
+    let mut command = Command::new(&fence.program);
+    if let Some(network) = &fence.network {
+        // behind the fence, as Landlock lets it connect only to abstract sockets of its own
+        let opened = fence.openings.open_services(|port| {
+            let name = SocketAddr::from_abstract_name(format!("{network}:{port:05}"))?;
+            Ok(vec![UnixListener::bind_addr(&name)?.into()])
+        });
+        if let Err(error) = opened {
+            return format!("forwarding services: {error}");
+        }
+        command
+            .env("AIEX_LOOPBACK", network)
+            .env(PRELOAD, fence.preloaded.join(":"));
+    }
+    if fence.is_pod
+        && let Err(error) = fence.openings.open_proxy(&mut command)
+    {
+        return format!("starting the proxy: {error}");
+    }
+    let error = command.args(&fence.arguments).exec();
+    format!("{}: {error}", fence.program.display())
+}
+
+fn restrict(fence: &Fence) -> std::result::Result<(), String> {
+    let status = rules(fence).map_err(|error| format!("landlock: {error}"))?;
+    if status == RulesetStatus::NotEnforced {
+        return Err("landlock: the kernel does not enforce it".into());
+    }
+    let sockets = match fence.network {
+        _ if fence.is_pod => Sockets::Internet,
+        Some(_) => Sockets::Local,
+        None => Sockets::None,
+    };
+    for filter in filters(sockets).map_err(|error| format!("seccomp: {error}"))? {
+        seccompiler::apply_filter(&filter).map_err(|error| format!("seccomp: {error}"))?;
+    }
+    // believed only when seen: a socket that opens here means the filter is not in force
+    let internet = rustix::net::socket(
+        rustix::net::AddressFamily::INET,
+        rustix::net::SocketType::STREAM,
+        None,
+    );
+    if internet.is_ok() && !fence.is_pod {
+        return Err("seccomp: the filter is not active".into());
+    }
+    Ok(())
+}
+
+fn rules(fence: &Fence) -> std::result::Result<RulesetStatus, landlock::RulesetError> {
+    let all = AccessFs::from_all(NEWEST);
+    let mut ruleset = Ruleset::default()
+        .set_compatibility(CompatLevel::BestEffort)
+        .handle_access(all)?
+        .scope(Scope::from_all(NEWEST))?
+        .create()?;
+    let readable = fence
+        .readable
+        .iter()
+        .map(|path| (path.as_path(), AccessFs::from_read(NEWEST)));
+    let writable = fence.writable.iter().map(|path| (path.as_path(), all));
+    let listable = fence
+        .listable
+        .iter()
+        .map(|path| (path.as_path(), AccessFs::ReadDir.into()));
+    let devices = DEVICES
+        .iter()
+        .map(|path| (Path::new(path), AccessFs::ReadFile | AccessFs::WriteFile));
+    for (path, access) in readable.chain(listable).chain(writable).chain(devices) {
+        // what is not there needs no permission
+        if let Ok(descriptor) = PathFd::new(path) {
+            ruleset = ruleset.add_rule(PathBeneath::new(descriptor, access))?;
+        }
+    }
+    Ok(ruleset.restrict_self()?.ruleset)
+}

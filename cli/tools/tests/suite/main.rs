@@ -1,0 +1,19 @@
+//! The tools on real projects, with real Mix and the real sandbox.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::print_stdout,
+    unreachable_pub,
+    dead_code
+)]
+
+mod claims;
+mod crash;
+mod dependencies;
+mod elsewhere;
+mod mix;
+mod project;
+mod random_edits;
+mod resident_vm;
+mod sandbox;
+mod verification;

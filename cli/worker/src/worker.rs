@@ -1,0 +1,189 @@
+//! A worker's life: it claims the session, does its job on a thread that may block, and ends when it is replaced.
+
+use crate::link::{WorkerLink, patiently};
+use crate::tasks;
+use aiex_checkpoints::Checkpoints;
+use aiex_client::{Client, Endpoints, Token};
+use aiex_contract::background::{
+    BackgroundChange, BackgroundStatus, SentWork, WorkerJob, WorkerLaunch, WorkerNews,
+};
+use aiex_contract::{ErrorCode, Obstacle};
+use aiex_executor::project_state::ProjectState;
+use aiex_executor::tool_host::Variables;
+use aiex_executor::upload_sources::{WorkingTree, send_sources};
+use aiex_executor::{Error, PersonalPlaces, now_unix_ms, request_id};
+use serde::Deserialize;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+/// Shorter values are not looked for in outputs.
+const SECRET_BYTES_MIN: usize = 8;
+
+pub(crate) struct WorkerRun {
+    pub(crate) launch: WorkerLaunch,
+    pub(crate) link: WorkerLink,
+    pub(crate) executor_id: String,
+    /// Both as of the claim.
+    pub(crate) status: BackgroundStatus,
+    pub(crate) work: SentWork,
+    pub(crate) latest: watch::Receiver<BackgroundStatus>,
+    pub(crate) trees: aiex_checkpoints::Config,
+    pub(crate) state: ProjectState,
+    pub(crate) variables: Variables,
+    pub(crate) leftovers: crate::Leftovers,
+}
+
+/// Of `.aiex.toml`, which the sender has checked.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ProjectLimits {
+    pub(crate) exclude: Vec<String>,
+    pub(crate) read_only: bool,
+    pub(crate) deny_tools: Vec<String>,
+    pub(crate) checks: Vec<String>,
+}
+
+/// Runs until the job is done, or the node no longer wants this worker. The caller then ends the process.
+///
+/// # Errors
+/// Whatever ended it; the session has been told if another worker would fare no better.
+pub async fn serve(
+    mut launch: WorkerLaunch,
+    variables: Variables,
+    leftovers: crate::Leftovers,
+) -> Result<(), Error> {
+    launch.directory = launch
+        .directory
+        .canonicalize()
+        .map_err(|error| Error::file("use", &launch.directory, error))?;
+    let config = aiex_client::Config {
+        ca_pem: launch.ca_pem.clone().map(String::into_bytes),
+        ..Default::default()
+    };
+    let (endpoints, token) = (
+        Endpoints::parse(&launch.endpoint)?,
+        Token::new(&launch.token)?,
+    );
+    let client =
+        patiently(|| Client::connect_with(endpoints.clone(), token.clone(), config.clone()))
+            .await?;
+    let (mut link, executor_id) = (
+        WorkerLink::new(client, launch.session_id.clone()),
+        request_id(),
+    );
+    let status = link
+        .change(BackgroundChange::Claim {
+            executor_id: executor_id.clone(),
+            job: launch.job,
+        })
+        .await?;
+    link.epoch = status.state.epoch;
+    let (answers, latest) = watch::channel(status.clone());
+    let run = WorkerRun {
+        trees: aiex_checkpoints::Config {
+            root: launch.directory.join("tree"),
+            store: launch.directory.join("trees"),
+            hidden: Vec::new(),
+        },
+        state: ProjectState::open(&launch.directory.join("state"))?,
+        work: status.work().cloned().unwrap_or_default(),
+        link: link.clone(),
+        launch,
+        executor_id,
+        status,
+        latest,
+        leftovers,
+        variables,
+    };
+    let runtime = Handle::current();
+    let ended = tokio::select! {
+        replaced = tasks::report(&link, answers) => return unless_released(replaced),
+        ended = tokio::task::spawn_blocking(move || runtime.block_on(run.do_job())) => ended.map_err(|it| Error::internal(it.to_string()))?,
+    };
+    let news = match &ended {
+        Ok(()) => return Ok(()),
+        Err(
+            Error::Refused {
+                code: ErrorCode::Conflict | ErrorCode::LimitReached | ErrorCode::PermissionDenied,
+                message,
+                hint,
+            }
+            | Error::Settings { message, hint },
+        ) => WorkerNews::GaveUp {
+            failure: Obstacle {
+                cause: message.clone(),
+                remedy: hint.clone(),
+            },
+        },
+        Err(_) => WorkerNews::Alive,
+    };
+    link.tell(news)
+        .await
+        .map_or_else(unless_released, |_| ended)
+}
+
+/// That the node no longer hears this worker is its usual end, and no failure of its pod.
+fn unless_released(refusal: Error) -> Result<(), Error> {
+    match refusal {
+        Error::Refused {
+            code: ErrorCode::Conflict | ErrorCode::Unauthenticated,
+            ..
+        } => Ok(()),
+        other => Err(other),
+    }
+}
+
+impl WorkerRun {
+    async fn do_job(mut self) -> Result<(), Error> {
+        match self.launch.job {
+            WorkerJob::Fetch => self.fetch().await,
+            WorkerJob::Tools => self.run_turns().await,
+            WorkerJob::Publish => self.publish().await,
+        }
+    }
+
+    pub(crate) fn store(&self) -> Result<Checkpoints<'_>, Error> {
+        Ok(Checkpoints::open(&self.trees, now_unix_ms())?.temporary())
+    }
+
+    /// A pool's variables may be secrets that the session's readers do not have.
+    pub(crate) fn without_variables(&self, text: &str) -> String {
+        let values = self
+            .launch
+            .variables
+            .iter()
+            .filter_map(|name| self.variables.0.get_key_value(name));
+        values
+            .filter(|(_, value)| value.len() >= SECRET_BYTES_MIN)
+            .fold(text.to_owned(), |text, (name, value)| {
+                text.replace(value, &format!("[{name}]"))
+            })
+    }
+
+    pub(crate) fn limits(&self) -> Result<ProjectLimits, Error> {
+        let read = toml::from_str(
+            self.work
+                .request
+                .project_file
+                .trim_start_matches('\u{feff}'),
+        );
+        read.map_err(|error| {
+            Error::settings(
+                format!(".aiex.toml cannot be read: {}", error.message()),
+                "fix the file, then run the task again",
+            )
+        })
+    }
+
+    /// Sends the sources that a turn's context comes from.
+    pub(crate) async fn sync(&self) -> Result<String, Error> {
+        let tree = WorkingTree {
+            project: &self.status.project,
+            root: &self.trees.root,
+            exclude: &self.limits()?.exclude,
+            state: &self.state,
+            person: &PersonalPlaces::default(),
+        };
+        Ok(send_sources(&self.link.client, tree, &|_| {}).await?.0)
+    }
+}
