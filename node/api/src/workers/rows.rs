@@ -10,6 +10,7 @@ use aiex_session::SessionId;
 pub(super) const NAMESPACE: &str = "workers";
 const ROWS_MAX: usize = 1_000;
 const ROWS_PER_USER_MAX: usize = 100;
+const ANNOUNCE_ATTEMPTS_MAX: usize = 8;
 
 #[derive(Clone)]
 pub(super) struct StoredRow {
@@ -49,6 +50,20 @@ pub(super) async fn announce(
     session: SessionId,
     sender: &Principal,
 ) -> Result<(), Refusal> {
+    // the supervisor writes the same row several times as a worker starts or ends
+    for _ in 0..ANNOUNCE_ATTEMPTS_MAX {
+        if try_announce(services, session, sender).await? {
+            return Ok(());
+        }
+    }
+    Err(changed_meanwhile())
+}
+
+async fn try_announce(
+    services: &Services,
+    session: SessionId,
+    sender: &Principal,
+) -> Result<bool, Refusal> {
     let all = list(services).await?;
     let known = all.iter().find(|it| it.session == session).cloned();
     if known.is_none()
@@ -77,7 +92,15 @@ pub(super) async fn announce(
         stage: stored.row.stage.clone(),
         ..WorkerRow::default()
     };
-    stored.replace(services, Some(row)).await
+    stored.try_replace(services, Some(row)).await
+}
+
+fn changed_meanwhile() -> Refusal {
+    Refusal::new(
+        ErrorCode::Unavailable,
+        "another request is updating the session's background worker",
+        "try again",
+    )
 }
 
 impl StoredRow {
@@ -87,6 +110,16 @@ impl StoredRow {
         services: &Services,
         row: Option<WorkerRow>,
     ) -> Result<(), Refusal> {
+        let is_written = self.try_replace(services, row).await?;
+        is_written.then_some(()).ok_or_else(changed_meanwhile)
+    }
+
+    /// False if the row has changed since it was read.
+    async fn try_replace(
+        &self,
+        services: &Services,
+        row: Option<WorkerRow>,
+    ) -> Result<bool, Refusal> {
         let (key, id, registry) = (
             self.session.to_string(),
             uuid::Uuid::now_v7().to_string(),
@@ -111,12 +144,8 @@ impl StoredRow {
             }
         };
         match written {
-            Err(aiex_coordinator::Error::VersionMismatch { .. }) => Err(Refusal::new(
-                ErrorCode::Unavailable,
-                "another request is updating the session's background worker",
-                "try again",
-            )),
-            other => Ok(other.map(drop)?),
+            Err(aiex_coordinator::Error::VersionMismatch { .. }) => Ok(false),
+            other => Ok(other.map(|_| true)?),
         }
     }
 }
