@@ -48,16 +48,17 @@ fn script() -> Script {
         asked("drop the sample"),
         Step::tool("read_file", json!({"path": "test/shop_test.exs"})),
     )
+    // first, because the result of the deletion also shows the file's text
+    .with_rule(
+        answered("deleted test/shop_test.exs"),
+        Step::text("The suite is green, and the sample is gone."),
+    )
     .with_rule(
         answered("defmodule ShopTest"),
         Step::tool(
             "edit_files",
             json!({"files": [{"path": "test/shop_test.exs", "delete": true}]}),
         ),
-    )
-    .with_rule(
-        answered("deleted test/shop_test.exs"),
-        Step::text("The suite is green, and the sample is gone."),
     )
 }
 
