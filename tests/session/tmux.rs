@@ -42,6 +42,8 @@ impl Terminal {
         command
             .arg(self.sockets.path().join("tmux"))
             .args(arguments)
+            // else tmux takes the login shell, which may be fish or nologin
+            .env("SHELL", "/bin/sh")
             .env("TERM", "xterm-256color");
         let ran = run_to_end(&mut command).context("run tmux; tests/setup installs it")?;
         Ok(ran.expect(0)?.to_owned())
