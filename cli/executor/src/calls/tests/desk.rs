@@ -59,6 +59,8 @@ pub(super) struct Desk {
     pub(super) warnings: Vec<String>,
     /// `PATH LINE` of the files that commands changed, each named and kept.
     pub(super) kept_lines: BTreeSet<String>,
+    /// `PATH LINE` of what calls removed, even if the next one wrote it again.
+    pub(super) removed_lines: BTreeSet<String>,
     state_directories: u32,
     to_executor: VecDeque<ToExecutor>,
     to_host: VecDeque<HostRequest>,
@@ -71,6 +73,14 @@ pub(super) struct Desk {
     pub(super) runs: usize,
     pub(super) writes: usize,
     pub(super) repeated: usize,
+}
+
+/// Each as `PATH LINE`.
+pub(super) fn lines_of(files: &BTreeMap<&str, String>) -> BTreeSet<String> {
+    files
+        .iter()
+        .flat_map(|(path, text)| text.lines().map(move |it| format!("{path} {it}\n")))
+        .collect()
 }
 
 impl Desk {
@@ -104,6 +114,7 @@ impl Desk {
             accepts_edits: false,
             warnings: Vec::new(),
             kept_lines: BTreeSet::new(),
+            removed_lines: BTreeSet::new(),
         };
         let (title, project, owner) = ("t".into(), "p".into(), "ana".into());
         desk.command(Command::CreateSession {
@@ -304,6 +315,8 @@ impl Desk {
         self.to_executor
             .extend(self.workbench.serve(request).map(ToExecutor::Host));
         let after = self.files();
+        self.removed_lines
+            .extend(&lines_of(&before) - &lines_of(&after));
         let hash = |files: &BTreeMap<_, String>, path| files.get(path).map(|it| content_hash(it));
         let changed = PATHS
             .into_iter()

@@ -4,7 +4,7 @@
 //! `AIEX_ROUNDS` and `AIEX_SEED` choose how many and which; `make test-approvals` runs 10,000.
 
 use super::EVERY_NODE;
-use super::desk::{Desk, PATHS};
+use super::desk::{Desk, PATHS, lines_of};
 use crate::PersonChoice;
 use aiex_checkpoints::{Checkpoints, SessionWork, TakeBackScope};
 use aiex_contract::{Event, PlannedEffect};
@@ -216,12 +216,7 @@ impl RandomHistory {
     }
 
     fn present(&self) -> BTreeSet<String> {
-        let files = self.desk.files().into_iter();
-        files
-            .flat_map(|(path, text)| {
-                Vec::from_iter(text.lines().map(|it| format!("{path} {it}\n")))
-            })
-            .collect()
+        lines_of(&self.desk.files())
     }
 
     /// A line of the person's goes by a command that names and keeps its file, or by a model that had seen it: with edits
@@ -245,7 +240,8 @@ impl RandomHistory {
                     .extend(removed.map(|it| format!("{} {it}\n", file.path)));
             }
         }
-        let lost = &self.theirs - &self.present();
+        let stayed = &self.present() - &std::mem::take(&mut self.desk.removed_lines);
+        let lost = &self.theirs - &stayed;
         let by_edits = &lost - &self.desk.kept_lines;
         assert!(
             self.accepts_edits || by_edits.is_subset(&self.shown_going),
