@@ -27,7 +27,11 @@ impl PriceList {
 
     /// Millionths of a dollar; `None` when a model has no price, or a provider told no usage.
     pub(crate) fn of(&self, replies: &Replies) -> Option<u64> {
-        let costs = replies.usage.iter().map(|((route, provider), usage)| {
+        let calls = replies
+            .usage
+            .iter()
+            .flat_map(|(key, calls)| calls.iter().map(move |it| (key, it)));
+        let costs = calls.map(|((route, provider), usage)| {
             if usage.micro_usd.is_some() {
                 return usage.micro_usd;
             }
@@ -61,14 +65,64 @@ fn cost(usage: &Usage, price: &Price) -> u64 {
     let cached = usage
         .cache_read_tokens
         .saturating_add(usage.cache_write_tokens);
+    let steps = price
+        .long_context
+        .iter()
+        .filter(|it| usage.input_tokens > it.above_tokens);
+    let rates = steps.max_by_key(|it| it.above_tokens).map_or(
+        [
+            price.input,
+            price.cache_read,
+            price.cache_write,
+            price.output,
+        ],
+        |it| [it.input, it.cache_read, it.cache_write, it.output],
+    );
     let parts = [
-        (usage.input_tokens.saturating_sub(cached), price.input),
-        (usage.cache_read_tokens, price.cache_read),
-        (usage.cache_write_tokens, price.cache_write),
-        (usage.output_tokens, price.output),
+        usage.input_tokens.saturating_sub(cached),
+        usage.cache_read_tokens,
+        usage.cache_write_tokens,
+        usage.output_tokens,
     ];
     let each = parts
         .iter()
-        .map(|(tokens, price)| tokens.saturating_mul(*price));
+        .zip(rates)
+        .map(|(tokens, rate)| tokens.saturating_mul(rate));
     each.fold(0, u64::saturating_add).div_ceil(1_000_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_prompt_has_the_long_context_price() {
+        let long = aiex_proto::v1::LongContextPrice {
+            above_tokens: 100,
+            input: 2_000_000,
+            ..Default::default()
+        };
+        let prices = PriceList {
+            routes: vec![ModelInfo {
+                name: "large".into(),
+                targets: vec!["p/m".into()],
+                ..Default::default()
+            }],
+            prices: vec![Price {
+                model: "p/m".into(),
+                input: 1_000_000,
+                long_context: vec![long],
+                ..Default::default()
+            }],
+        };
+        let mut replies = Replies::default();
+        let calls = [80, 100, 101].map(|input_tokens| Usage {
+            input_tokens,
+            ..Usage::default()
+        });
+        replies
+            .usage
+            .insert(("large".into(), "p".into()), calls.into());
+        assert_eq!(prices.of(&replies), Some(80 + 100 + 202));
+    }
 }

@@ -284,3 +284,27 @@ fn a_replayed_command_is_decided_anew() -> Result<()> {
     assert_has(&bo.ends(6, "replay session ../session.json")?, "not-bo");
     Ok(())
 }
+
+#[test]
+fn a_cancelled_call_has_a_record_of_what_it_wrote() -> Result<()> {
+    let (company, ana) = under(&[CLOSED], "")?;
+    let mut agent = OtherAgent::start(&ana)?;
+    let arguments = json!({"path": "lib/endless.ex", "content": "Process.sleep(:infinity)\n"});
+    let params = json!({"name": "write_file", "arguments": arguments});
+    agent.send(&json!({"jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": params}))?;
+    let limit = std::time::Duration::from_secs(60);
+    aiex_tests::wait_until("the file is there", limit, || {
+        Ok(company.read("lib/endless.ex").is_ok())
+    })?;
+    agent.send(
+        &json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": 2}}),
+    )?;
+    aiex_tests::wait_until("the outcome is recorded", limit, || {
+        let records = company.records("--user ana")?;
+        let is_outcome = |it: &String| it.contains("lib/endless.ex") && it.contains("create");
+        Ok(records
+            .iter()
+            .map(Value::to_string)
+            .any(|it| is_outcome(&it)))
+    })
+}

@@ -68,6 +68,7 @@ impl FoundRules {
         }
         search.found.list.of_dependencies = of_dependencies(&root);
         search.found.list.skills = crate::skills::listed(&root, person.home.as_deref());
+        search.add_linked_skills();
         search.found
     }
 
@@ -100,6 +101,41 @@ impl RuleSearch<'_> {
         if let Err(reason) = self.try_add(place, is_personal) {
             let path = self.name(place);
             self.found.skipped.push(Skipped { path, reason });
+        }
+    }
+
+    /// Skills that a link leads to in the project. They are sent as its files, so that the policy can close them.
+    fn add_linked_skills(&mut self) {
+        for (named, real) in crate::skills::of_repository(self.root, self.top) {
+            let file = real.join(crate::skills::SKILL_FILE);
+            let path = self.name(&file);
+            let is_linked = real.starts_with(self.root)
+                && !aiex_contract::SKILL_FOLDERS
+                    .iter()
+                    .any(|it| path.starts_with(it));
+            let text = if !crate::skills::is_within(&real, self.top) {
+                Err("it links to a place outside of the repository".to_owned())
+            } else if is_linked
+                && !self.is_excluded(&file)
+                && !self.found.list.skills.iter().any(|it| it.path == path)
+            {
+                source_hashes::read(&file)
+            } else {
+                continue;
+            };
+            match text {
+                Ok(text) => {
+                    self.found.sources.push(SourceFile::of(&path, &text));
+                    self.found.list.skills.push(aiex_contract::OutsideSkill {
+                        path,
+                        head: String::new(),
+                    });
+                }
+                Err(reason) => self.found.skipped.push(Skipped {
+                    path: self.name(&named),
+                    reason,
+                }),
+            }
         }
     }
 

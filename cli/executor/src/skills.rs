@@ -7,39 +7,47 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 const SKILLS_MAX: usize = 200;
-const SKILL_FILE: &str = "SKILL.md";
+pub(crate) const SKILL_FILE: &str = "SKILL.md";
 /// More than a node shows of a description.
 const DESCRIPTION_CHARS_MAX: usize = 1_000;
 
-/// The folder of each skill. Those of a repository count only where no symbolic link is on the way.
+/// The folder of each skill. A repository's symbolic links count only where they stay in it.
 pub fn skill_folders(project: &Path, home: Option<&Path>) -> BTreeSet<PathBuf> {
     let root = project
         .canonicalize()
         .unwrap_or_else(|_| project.to_owned());
     let top = repository_top(&root, home);
-    let above = root
-        .ancestors()
-        .skip(1)
-        .take_while(|it| it.starts_with(top));
-    let bases = above.map(|it| (it, false)).chain(home.map(|it| (it, true)));
-    let mut found = BTreeSet::new();
-    for (base, is_personal) in bases {
-        let entries = SKILL_FOLDERS
-            .iter()
-            .flat_map(|it| std::fs::read_dir(base.join(it)))
-            .flatten()
-            .flatten();
-        found.extend(entries.take(SKILLS_MAX).filter_map(|entry| {
-            let real = entry.path().canonicalize().ok()?;
-            let is_skill = real
-                .join(SKILL_FILE)
-                .symlink_metadata()
-                .is_ok_and(|it| it.is_file());
-            let is_apart = !real.starts_with(&root) && !root.starts_with(&real);
-            (is_skill && is_apart && (is_personal || real == entry.path())).then_some(real)
-        }));
-    }
-    found
+    let of_repository = of_repository(&root, top).filter(|(_, real)| is_within(real, top));
+    let all = of_repository
+        .chain(home.into_iter().flat_map(below))
+        .map(|(_, real)| real);
+    all.filter(|real| !real.starts_with(&root) && !root.starts_with(real))
+        .collect()
+}
+
+/// The skills from the project up to the repository's top, each as it is named and where it really is.
+pub(crate) fn of_repository(root: &Path, top: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
+    root.ancestors()
+        .take_while(move |it| it.starts_with(top))
+        .flat_map(below)
+}
+
+pub(crate) fn is_within(real: &Path, top: &Path) -> bool {
+    real.strip_prefix(top)
+        .is_ok_and(|it| !it.iter().any(|name| name == ".git"))
+}
+
+fn below(base: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
+    let entries = SKILL_FOLDERS
+        .iter()
+        .flat_map(|it| std::fs::read_dir(base.join(it)))
+        .flatten()
+        .flatten();
+    entries.take(SKILLS_MAX).filter_map(|entry| {
+        let real = entry.path().canonicalize().ok()?;
+        let file = real.join(SKILL_FILE).symlink_metadata().ok()?;
+        file.is_file().then(|| (entry.path(), real))
+    })
 }
 
 /// What a node is told of them.
@@ -79,7 +87,7 @@ mod tests {
     use std::{fs, os::unix::fs::symlink};
 
     #[test]
-    fn a_persons_links_are_followed_and_a_repositorys_are_not() {
+    fn a_persons_links_are_followed_and_a_repositorys_only_within_it() {
         let place = tempfile::tempdir().unwrap();
         let home = place.path().canonicalize().unwrap();
         for folder in [
@@ -87,7 +95,8 @@ mod tests {
             "kept/private",
             "repo/.agents/skills/release",
             "repo/.git",
-            "repo/api",
+            "repo/api/.claude",
+            "repo/api/tools/deploy",
             ".claude/skills",
         ] {
             fs::create_dir_all(home.join(folder)).unwrap();
@@ -103,6 +112,7 @@ mod tests {
             home.join("repo/.agents/skills/stolen"),
         )
         .unwrap();
+        symlink("../tools", home.join("repo/api/.claude/skills")).unwrap();
         let found = listed(&home.join("repo/api"), Some(&home));
         let paths = found
             .iter()
@@ -115,5 +125,17 @@ mod tests {
             ]
         );
         assert_eq!(found[0].head, "---\ndescription: Does it\n---\nOne");
+        let person = crate::rule_files::PersonalPlaces::default();
+        let found = crate::rule_files::FoundRules::find(
+            &home.join("repo/api"),
+            &ignore::overrides::Override::empty(),
+            &person,
+            &Default::default(),
+        );
+        assert_eq!(
+            found.list.skills.last().unwrap().path,
+            "tools/deploy/SKILL.md"
+        );
+        assert!(found.skipped[0].path.ends_with("stolen"));
     }
 }

@@ -11,7 +11,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 pub struct Replies {
     /// The route of the last call.
     route: String,
-    pub usage: BTreeMap<(String, String), Usage>,
+    /// Each reply by itself, as its price may depend on the length of its prompt.
+    pub usage: BTreeMap<(String, String), Vec<Usage>>,
 }
 
 impl Replies {
@@ -21,7 +22,10 @@ impl Replies {
             Event::ModelReplied {
                 provider, usage, ..
             } if provider != "offline" => {
-                self.count((self.route.clone(), provider.clone()), *usage);
+                self.usage
+                    .entry((self.route.clone(), provider.clone()))
+                    .or_default()
+                    .push(*usage);
             }
             _ => {}
         }
@@ -29,20 +33,16 @@ impl Replies {
 
     pub fn add(&mut self, other: &Self) {
         for (key, usage) in &other.usage {
-            self.count(key.clone(), *usage);
+            self.usage.entry(key.clone()).or_default().extend(usage);
         }
     }
 
     pub fn total(&self) -> Usage {
         self.usage
             .values()
+            .flatten()
             .copied()
             .fold(Usage::default(), Usage::plus)
-    }
-
-    fn count(&mut self, key: (String, String), usage: Usage) {
-        let sum = self.usage.entry(key).or_default();
-        *sum = sum.plus(usage);
     }
 }
 

@@ -37,7 +37,11 @@ impl Chat {
             Some(("!", line)) => {
                 slash_commands::verb(&["run", "command", "--", "sh", "-c", line.trim()])
             }
-            _ if steers && images.is_empty() && self.conversation.is_running() => {
+            _ if steers
+                && images.is_empty()
+                && self.conversation.is_running()
+                && !self.will_leave_session() =>
+            {
                 return self.run_words(
                     &["steer", "turn", "--", &text],
                     Purpose::Steer(text.clone()),
@@ -49,6 +53,12 @@ impl Chat {
             self.conversation
                 .failed(error.code(), &error.to_string(), error.hint());
         }
+    }
+
+    /// What is typed after a queued `/new` is meant for the next session.
+    fn will_leave_session(&self) -> bool {
+        let mut commands = self.queue.iter().filter_map(|it| it.strip_prefix('/'));
+        commands.any(|it| matches!(slash_commands::read(it), Ok(SlashCommand::Open(_))))
     }
 
     fn obey(&mut self, command: SlashCommand, typed: String) -> Result<(), Error> {

@@ -260,3 +260,11 @@ fn a_key_on_its_way_is_no_answer_and_an_answer_that_fails_is_asked_for_again() {
     chat.hear(&json!({"id": 2, "error": {"code": "unavailable"}}));
     assert!(chat.picture(40, 10).contains("Run this command?"));
 }
+
+#[test]
+fn a_request_after_a_queued_new_session_does_not_steer_the_old_one() {
+    let mut chat = running();
+    chat.send("/new", KeyCode::Enter);
+    chat.send("next", KeyCode::Enter);
+    assert_eq!(chat.queue, ["/new", "next"]);
+}

@@ -8,7 +8,7 @@ use crate::invocation::{Invocation, Where};
 use crate::output::printable;
 use crate::standard_input;
 use crate::turn::{self, Order};
-use aiex_contract::{AskOptions, Task, mentioned};
+use aiex_contract::{AskOptions, MENTIONS_MAX, Task, mentioned};
 use aiex_executor::source_hashes::is_source;
 use std::path::PathBuf;
 
@@ -67,6 +67,11 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
 /// Names the mentioned files that the prompt cannot contain, because the node does not have them.
 fn tell_of_mentions(invocation: &Invocation, text: &str, images: &[PathBuf]) {
     let mut names = mentioned(text);
+    if names.len() > MENTIONS_MAX {
+        invocation.output.warn(&format!(
+            "the request has more than {MENTIONS_MAX} mentions; later ones may not be attached"
+        ));
+    }
     names.retain(|name| !images.iter().any(|image| image.ends_with(name)));
     if names.is_empty() {
         return;

@@ -57,7 +57,7 @@ pub(super) fn run(invocation: &Invocation, by_step: bool) -> Result<Exit, Error>
             |_| {
                 if turns
                     .iter()
-                    .flat_map(|it| it.replies.usage.values())
+                    .flat_map(|it| it.replies.usage.values().flatten())
                     .all(|it| it.micro_usd.is_some())
                 {
                     ""

@@ -361,7 +361,8 @@ impl<'a> History<'a> {
             return None;
         }
         let text = if give == Give::AllButTheNewest {
-            None
+            let steering = self.earlier.steering().filter(|_| self.prompt == 0);
+            steering.map(|it| format!("{LEFT_OUT}\nAdded later to the request below:\n{it}"))
         } else if until == 0 {
             self.earlier.summary(tokenizer, ledger_tokens)
         } else {

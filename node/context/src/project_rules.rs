@@ -111,7 +111,12 @@ impl ProjectIndex {
         let inside = inside.filter_map(|path| Some(line(path, &self.source(path)?)));
         let outside = self.rule_files().skills.iter();
         inside
-            .chain(outside.map(|skill| line(&skill.path, &skill.head)))
+            .chain(outside.map(|skill| {
+                line(
+                    &skill.path,
+                    self.source(&skill.path).as_deref().unwrap_or(&skill.head),
+                )
+            }))
             .collect()
     }
 }

@@ -41,7 +41,7 @@ pub use event::{
 };
 pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
 pub use ids::{Seq, SessionId, TurnNumber};
-pub use mentions::mentioned;
+pub use mentions::{MENTIONS_MAX, mentioned};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
 pub use restrictions::{

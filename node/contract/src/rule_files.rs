@@ -30,7 +30,7 @@ pub struct RuleFiles {
 /// A skill of the person, or of the repository above the project.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutsideSkill {
-    /// Absolute; tools may read its directory.
+    /// Absolute; tools may read its directory. Relative for a linked skill in the project, which has no `head`.
     pub path: String,
     /// Its front matter, or else its first line.
     pub head: String,

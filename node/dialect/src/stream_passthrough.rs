@@ -26,6 +26,7 @@ pub struct Relay {
     /// Bytes of a frame that is not whole yet.
     pending: Vec<u8>,
     pair: OpenPair,
+    ids: crate::CallIds,
     failed: Option<Error>,
 }
 
@@ -38,14 +39,17 @@ impl Relay {
             hides_usage,
             pending: Vec::new(),
             pair: OpenPair::default(),
+            ids: crate::CallIds::default(),
             failed: None,
         }
     }
 
-    /// Takes bytes of the provider and gives those for the client; `events` gets what they say. A half character is the only
-    /// thing that is replaced in them.
+    /// Takes bytes of the provider and gives those for the client; `events` gets what they say. Only half characters and
+    /// repeated call ids are replaced in them.
     pub fn feed(&mut self, bytes: Bytes, events: &mut Vec<Event>) -> Bytes {
+        let known = events.len();
         let frames = self.frames(bytes, events);
+        let frames = self.ids.unique_in_frames(frames, &events[known..]);
         without_half_characters(self.pair.joined(&frames).map_or(frames, Bytes::from))
     }
 

@@ -209,4 +209,4 @@ pub(crate) fn filter(
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -260,4 +260,38 @@ mod tests {
             ));
         }
     }
+
+    #[derive(Debug)]
+    struct Flaky(AtomicBool);
+
+    impl SpanExporter for Flaky {
+        async fn export(&self, _: Vec<SpanData>) -> OTelSdkResult {
+            let refused = opentelemetry_sdk::error::OTelSdkError::InternalFailure("refused".into());
+            self.0.load(Ordering::Relaxed).then_some(()).ok_or(refused)
+        }
+    }
+
+    #[tokio::test]
+    async fn an_outage_is_logged_when_it_begins_and_ends() {
+        let exporter = RedactingExporter {
+            is_failing: false.into(),
+            inner: Flaky(true.into()),
+            redact: |text| Cow::Borrowed(text),
+        };
+        let lines = crate::install::tests::logged(&Config::default(), || {
+            for works in [true, false, false, true, true] {
+                exporter.inner.0.store(works, Ordering::Relaxed);
+                let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+                assert!(
+                    std::pin::pin!(exporter.export(Vec::new()))
+                        .poll(&mut context)
+                        .is_ready()
+                );
+            }
+        });
+        assert!(
+            matches!(&lines[..], [began, ended] if began.contains("refused") && ended.contains("again")),
+            "{lines:?}"
+        );
+    }
 }

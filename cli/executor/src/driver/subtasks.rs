@@ -44,6 +44,8 @@ struct SubtaskFrontend<'p, F> {
     stream: &'p mut SessionStream,
     postponed: &'p mut VecDeque<DriverEvent>,
     is_watching: bool,
+    /// Names the subtask.
+    headline: String,
 }
 
 impl<F: Frontend> Driver<F> {
@@ -83,6 +85,7 @@ impl<F: Frontend> Driver<F> {
             stream: &mut self.stream,
             postponed: &mut self.postponed,
             is_watching: true,
+            headline: aiex_tool_calls::headline(&call.name, &call.arguments),
         };
         let mut child = Driver::attach(self.client.clone(), host, frontend, config).await?;
         // its parent's mark stands for it
@@ -280,6 +283,8 @@ impl<F: Frontend> Frontend for SubtaskFrontend<'_, F> {
     }
 
     fn ask(&mut self, asking: &Asking) -> Result<(), F::Error> {
+        self.parent
+            .show(Notice::Remark(&format!("asked by {}", self.headline)))?;
         self.parent.ask(asking)
     }
 

@@ -435,18 +435,42 @@ proptest! {
 
 #[test]
 fn the_smallest_prompt_still_has_what_steered_the_turn() {
-    let transcript = [
+    let messages = [
         &[user("go")][..],
         &step(0, 900),
         &[user("but keep the old name")],
         &step(1, 900),
     ]
     .concat();
-    let Err(Error::BudgetTooSmall { needed_tokens, .. }) =
-        assemble(tokenizer(), &input(&transcript, 0, 10))
-    else {
-        panic!("it fits")
+    let whole = aiex_session::KeptConversation {
+        messages,
+        turn_begins: Some(0),
+        ..Default::default()
     };
-    let assembled = assemble(tokenizer(), &input(&transcript, 0, needed_tokens)).unwrap();
-    assert!(format!("{:?}", assembled.messages).contains("keep the old name"));
+    let compaction = Compaction {
+        kept_messages: 2,
+        summary_tokens_max: 500,
+        ..Compaction::default()
+    };
+    let summarised = Earlier::default().after(&whole, &compaction);
+    for (earlier, conversation) in [
+        (&Earlier::default(), whole.clone()),
+        (&summarised, whole.compacted(2)),
+    ] {
+        let within = |tokens| {
+            assemble(
+                tokenizer(),
+                &AssembleInput {
+                    earlier,
+                    ..input(&conversation.messages, 0, tokens)
+                },
+            )
+        };
+        let Err(Error::BudgetTooSmall { needed_tokens, .. }) = within(10) else {
+            panic!("it fits")
+        };
+        assert!(
+            format!("{:?}", within(needed_tokens).unwrap().messages).contains("keep the old name")
+        );
+    }
 }

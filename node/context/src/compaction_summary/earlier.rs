@@ -82,6 +82,16 @@ impl Earlier {
         next
     }
 
+    /// What the person added to the request that is kept.
+    pub(crate) fn steering(&self) -> Option<String> {
+        let request = self.said.iter().rposition(|it| it.is_kept)?;
+        let added = self.said[request + 1..]
+            .iter()
+            .filter(|it| it.role == Role::User);
+        Some(Vec::from_iter(added.map(|it| it.text.as_str())).join("\n"))
+            .filter(|it| !it.is_empty())
+    }
+
     pub(crate) fn keep_prepared(&self, next: Self) {
         self.prepared.set(Arc::new(next));
     }

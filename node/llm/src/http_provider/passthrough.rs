@@ -87,7 +87,10 @@ async fn start(
     let step = match reading {
         // asked for a stream, answered whole: the client still gets a stream
         Reading::Relay(_) if !streamed => ClientStep::Untouched {
-            bytes: without_half_characters(Bytes::from(text)),
+            bytes: aiex_dialect::CallIds::unique_in_answer(
+                without_half_characters(Bytes::from(text)),
+                &events,
+            ),
             events,
         },
         Reading::Relay(_) => ClientStep::Said(events),

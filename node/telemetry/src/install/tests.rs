@@ -34,7 +34,7 @@ fn built(config: &Config) -> (Built, Lines) {
     (build(config, &process, sink).unwrap(), lines)
 }
 
-fn logged(config: &Config, work: impl FnOnce()) -> Vec<String> {
+pub(crate) fn logged(config: &Config, work: impl FnOnce()) -> Vec<String> {
     let (built, lines) = built(config);
     tracing::dispatcher::with_default(&built.dispatch, work);
     let lines = lines.lock().unwrap();
