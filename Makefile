@@ -31,7 +31,7 @@ SOAK := AIEX_SEED=$(or $(SEED),1) tests/suite only --profile soak
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test test-slow demo bench bench-elixir chaos chaos-long real-model upgrade docs
-.PHONY: test-workers test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
+.PHONY: test-turns test-workers test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
 .PHONY: install shipped check-platforms console-pictures console-assets test-keycloak coverage
 
 help: ## list the targets
@@ -172,6 +172,10 @@ test-verdicts: ## 500 random edits: the VM that stays and a fresh mix test agree
 
 test-approvals: ## 10,000 random histories of edits, commands, saves, branches, crashes, undo and rewind; SEED=N draws others
 	AIEX_ROUNDS=10000 $(SOAK) calls::tests::histories
+
+test-turns: ## 100 random replies against their calls one by one; 300 steps with failing calls in each dialect
+	AIEX_ROUNDS=100 $(SOAK) long_turns::a_reply
+	AIEX_ROUNDS=300 $(SOAK) long_turns::in_each_dialect
 
 test-workers: ## a worker killed at each of 20 steps, 200 edits on seeds, 10,000 merges, 2,000 random checkouts
 	@tests/setup slow

@@ -117,10 +117,12 @@ impl<'a> Questioner<'a> {
             .strong(&format!("{}? [y]es, {options}[N]o: ", wording(name)));
         self.output
             .question(&format!("{}\n{question}", preview.trim_end_matches('\n')));
+        self.output.hold_back();
         Ok(())
     }
 
     pub(crate) fn withdraw(&mut self) {
+        self.output.release();
         if self.open.take().is_some() && matches!(self.person, Person::Terminal) {
             drop_typed_text();
         }
@@ -151,6 +153,7 @@ impl<'a> Questioner<'a> {
                 is_typed || said.as_ref().is_none_or(names_it)
             };
             if self.open.take_if(is_meant).is_some() {
+                self.output.release();
                 return choice(&said.unwrap_or_default().words, is_typed);
             }
         }
@@ -181,7 +184,10 @@ fn options(question: &CallQuestion) -> String {
     let rule = question
         .rule()
         .map(|rule| format!("[r]ule: always {}, ", one_line(&rule.allows)));
-    format!("[a]ll of this command, {}", rule.unwrap_or_default())
+    format!(
+        "[a]ll edits and commands of this turn, {}",
+        rule.unwrap_or_default()
+    )
 }
 
 /// What was typed before a question is on the screen is no answer to it.

@@ -13,6 +13,7 @@ mod session;
 mod team;
 mod time_travel;
 mod tools;
+mod turn_terms;
 mod update;
 pub(crate) mod workers;
 
@@ -302,6 +303,8 @@ pub(crate) struct Ask {
     pub(crate) turn: TurnOptions,
     #[command(flatten)]
     pub(crate) way: WayOfWork,
+    #[command(flatten)]
+    pub(crate) terms: turn_terms::TurnTerms,
     /// Attach an image: PNG, JPEG, GIF or WebP
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) image: Vec<std::path::PathBuf>,

@@ -1,8 +1,8 @@
 //! Images for a request: from files, from the words of a prompt, from the clipboard.
 
 use crate::error::Error;
-use aiex_contract::{AttachedImage, Content, IMAGES_BYTES_MAX};
-use base64::Engine as _;
+use aiex_contract::{AttachedImage, Content};
+use aiex_tools::images::{IMAGE_FILE_BYTES_MAX, fitted, media_type};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -14,30 +14,25 @@ const CLIPBOARDS: [&str; 3] = [
     "xclip -selection clipboard -target image/png -out",
     "pngpaste -",
 ];
-const FILE_BYTES_MAX: usize = IMAGES_BYTES_MAX / 4 * 3;
 
 /// Reads an image; its bytes say what it is.
 pub(crate) fn read(path: &Path) -> Result<AttachedImage, Error> {
     let mut bytes = Vec::new();
     aiex_executor::source_hashes::open(path)
-        .and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
+        .and_then(|file| {
+            file.take(IMAGE_FILE_BYTES_MAX as u64 + 1)
+                .read_to_end(&mut bytes)
+        })
         .map_err(|error| Error::file("read", path, &error))?;
-    let name = path.display();
-    let media_type = media_type(&bytes).ok_or_else(|| {
+    let (media_type, data) = fitted(bytes).map_err(|why| {
         Error::usage(
-            format!("{name} is not a PNG, JPEG, GIF or WebP image"),
-            "convert the image to PNG, JPEG, GIF or WebP",
+            format!("{} {why}", path.display()),
+            "save it as a PNG or JPEG of at most 2,000 pixels a side",
         )
     })?;
-    if bytes.len() > FILE_BYTES_MAX {
-        return Err(Error::usage(
-            format!("{name} is larger than {} MiB", FILE_BYTES_MAX >> 20),
-            "scale the image down",
-        ));
-    }
     Ok(AttachedImage {
         media_type: media_type.to_owned(),
-        data: Content::Inline(base64::engine::general_purpose::STANDARD.encode(bytes)),
+        data: Content::Inline(data),
     })
 }
 
@@ -82,30 +77,6 @@ pub(crate) fn of_clipboard() -> Option<Vec<u8>> {
             .ok()?;
         media_type(&output.stdout).map(|_| output.stdout)
     })
-}
-
-fn media_type(bytes: &[u8]) -> Option<&'static str> {
-    match bytes {
-        [0x89, b'P', b'N', b'G', ..] => Some("image/png"),
-        [0xff, 0xd8, 0xff, ..] => Some("image/jpeg"),
-        [b'G', b'I', b'F', b'8', ..] => Some("image/gif"),
-        [
-            b'R',
-            b'I',
-            b'F',
-            b'F',
-            _,
-            _,
-            _,
-            _,
-            b'W',
-            b'E',
-            b'B',
-            b'P',
-            ..,
-        ] => Some("image/webp"),
-        _ => None,
-    }
 }
 
 #[cfg(test)]

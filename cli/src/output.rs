@@ -15,7 +15,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use served_reply::Responder;
 use std::borrow::Cow;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
@@ -37,6 +37,10 @@ pub(crate) struct Output {
     spins: bool,
     /// The spinner while something is going on; ends with [`Output::rest`].
     spinner: RefCell<Option<ProgressBar>>,
+    /// Notes and warnings that wait while a question is open.
+    held: RefCell<Option<Vec<String>>>,
+    /// The last piece of a result did not end its line, so a spinner would stick to it.
+    is_in_line: Cell<bool>,
     /// Where everything goes instead, while a client is served.
     reply: Option<Responder>,
 }
@@ -57,6 +61,8 @@ impl Output {
             live: environment.stdout_is_terminal && environment.stderr_is_terminal && !json,
             spins: environment.stderr_is_terminal && !quiet && !json,
             spinner: RefCell::new(None),
+            held: RefCell::default(),
+            is_in_line: Cell::default(),
             reply: None,
         }
     }
@@ -73,6 +79,8 @@ impl Output {
             live: false,
             spins: false,
             spinner: RefCell::new(None),
+            held: RefCell::default(),
+            is_in_line: Cell::default(),
             reply: Some(reply),
         }
     }
@@ -100,11 +108,13 @@ impl Output {
             reply.keep_text(newline);
             return Ok(());
         }
+        self.is_in_line.set(false);
         self.aside(|| write_out(&[text.as_bytes(), newline.as_bytes()]))
     }
 
     /// Prints a piece of a result as it is.
     pub(crate) fn piece(&self, bytes: &[u8]) -> Result<(), Error> {
+        self.is_in_line.set(!bytes.ends_with(b"\n"));
         self.aside(|| write_out(&[bytes]))
     }
 
@@ -150,7 +160,7 @@ impl Output {
         if let Some(reply) = &self.reply {
             reply.tell("note", text);
         } else if !self.quiet {
-            self.aside(|| write_err(text));
+            self.say(text);
         }
     }
 
@@ -160,7 +170,36 @@ impl Output {
             return reply.tell("warning", text);
         }
         let label = self.side_theme.warning("warning");
-        self.aside(|| write_err(&format!("{label}: {text}")));
+        self.say(&format!("{label}: {text}"));
+    }
+
+    fn say(&self, text: &str) {
+        match &mut *self.held.borrow_mut() {
+            Some(held) => held.push(text.to_owned()),
+            None => self.aside(|| write_err(text)),
+        }
+    }
+
+    /// Prints no note and no progress until [`Output::release`].
+    pub(crate) fn hold_back(&self) {
+        self.held.borrow_mut().get_or_insert_default();
+    }
+
+    pub(crate) fn release(&self) {
+        self.held
+            .take()
+            .iter()
+            .flatten()
+            .for_each(|it| self.say(it));
+    }
+
+    /// Ends the line that the last piece of a result left open.
+    pub(crate) fn end_line(&self) -> Result<(), Error> {
+        if self.is_in_line.get() {
+            self.piece(b"\n")
+        } else {
+            Ok(())
+        }
     }
 
     /// Asks on stderr, without a newline.
@@ -177,7 +216,7 @@ impl Output {
         if let Some(reply) = &self.reply {
             return reply.tell("progress", text);
         }
-        if self.spins {
+        if self.spins && self.held.borrow().is_none() && !self.is_in_line.get() {
             let mut spinner = self.spinner.borrow_mut();
             spinner
                 .get_or_insert_with(new_spinner)
@@ -240,6 +279,7 @@ impl Output {
 impl Drop for Output {
     fn drop(&mut self) {
         self.rest();
+        self.release();
     }
 }
 

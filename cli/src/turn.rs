@@ -202,11 +202,8 @@ fn run_one(
             }
         }
         driver.undo_arguments = undo_arguments;
-        driver.frontend.view.has_options = order
-            .task
-            .ask_options()
-            .is_some_and(|it| *it != AskOptions::default());
-        driver.prompt(prompt);
+        driver.frontend.view.sent = order.task.ask_options().cloned().unwrap_or_default();
+        driver.prompt(prompt).await;
         let ended = finish(invocation, &mut driver, &session_id).await;
         if !driver.progress().has_begun() && is_refusal(&ended) {
             aiex_executor::forget_left_turn(&state, &session_id);

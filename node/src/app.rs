@@ -89,6 +89,7 @@ impl App {
             restore::sort_out_blobs(&journal, &handle).await;
         }
         let budgets = open_budgets(&handle, layout.model_calls).await?;
+
         let gateway = llm_gateway::gateway(config.llm, &workspaces, &budgets, &security)?;
         let (kept, ours, known) = (journal.clone(), gateway.clone(), workspaces.clone());
         let mut parts = Dependencies::new(config.agent, kept, ours, known, Arc::new(SystemClock))?;

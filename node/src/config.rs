@@ -230,6 +230,10 @@ impl Config {
                 "agent.archive_after_days or agent.erase_archived_after_days is not between 0 and 36600",
             ),
             (
+                !(25..=90).contains(&self.agent.compact_at_percent),
+                "agent.compact_at_percent is not between 25 and 90",
+            ),
+            (
                 self.audit.checkpoint_ms < 100,
                 "audit.checkpoint_ms is below 100",
             ),

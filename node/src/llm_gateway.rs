@@ -25,6 +25,7 @@ pub(crate) fn gateway(
     budgets: &Budgets,
     security: &Security,
 ) -> anyhow::Result<Arc<Gateway>> {
+    budgets.use_list_prices(&config);
     let engine = Arc::new(AnalysisEngine::new(Arc::clone(workspaces)));
     let unredacted = unredacted_providers(&config);
     let gateway = Gateway::new(config, engine, &secrets::provider_key);

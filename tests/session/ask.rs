@@ -174,7 +174,7 @@ fn a_provider_that_asks_to_wait_is_asked_again() -> Result<()> {
 fn a_provider_that_fails_ends_the_turn_and_not_the_session() -> Result<()> {
     let nobody = "127.0.0.1:1";
     let more = format!(
-        "[llm.retry]\nattempts_max = 2\nbackoff_start_ms = 10\n\n[agent]\nmodel_calls_max = 3\n\n\
+        "[llm.retry]\nattempts_max = 2\nbackoff_start_ms = 10\n\n[agent]\nmodel_calls_max = 3\nprovider_wait_ms_max = 0\n\n\
          [[llm.provider]]\nname = \"down\"\ndialect = \"openai\"\nbase_url = \"http://{nobody}/v1\"\n\n\
          [[llm.route]]\nmodel = \"down\"\ntargets = [\"down/model\"]\n"
     );

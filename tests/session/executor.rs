@@ -94,12 +94,14 @@ async fn turn(world: &World) -> Result<(String, Driver<Agreeing>)> {
     let mut driver =
         Driver::attach(client, host.ready().await?, Agreeing::default(), config).await?;
     let task_json = json!({"task": "ask", "text": "take notes"}).to_string();
-    driver.prompt(Prompt {
-        request_id,
-        task_json,
-        model: "scripted".into(),
-        workspace_id,
-    });
+    driver
+        .prompt(Prompt {
+            request_id,
+            task_json,
+            model: "scripted".into(),
+            workspace_id,
+        })
+        .await;
     driver.run().await?;
     Ok((session_id, driver))
 }

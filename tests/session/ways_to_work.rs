@@ -30,7 +30,10 @@ fn a_plan_changes_nothing_and_accepted_edits_cover_no_command_or_deletion() -> R
             .with_conversation("plan", [edit(), Step::text("1. Say yen.")])
             .with_conversation(
                 "",
-                [edit(), Step::tool("run_command", json!({"argv": ["ls"]}))],
+                [
+                    edit(),
+                    Step::tool("run_command", json!({"argv": ["touch", "x"]})),
+                ],
             ),
     )?;
     let before = world.files()?;

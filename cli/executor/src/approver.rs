@@ -166,6 +166,14 @@ impl Approver {
         })
     }
 
+    pub(crate) fn allow_read_only(&self, question: &CallQuestion) -> Result<Decision, Error> {
+        self.store(Decision::of(
+            question,
+            true,
+            format!("{BY_RULE} for read-only commands"),
+        ))
+    }
+
     /// What was decided about a call, in this run or an earlier one.
     pub(crate) fn decision(&self, call_id: &str) -> Option<Decision> {
         self.state.decision(call_id)

@@ -57,6 +57,8 @@ pub(crate) struct Calls {
     /// See [`CallPlan::made_by`].
     pub(crate) own_name: String,
     history: CallHistory,
+    /// Calls for which the policy wants a person's yes.
+    guarded: std::collections::HashSet<String>,
     head: head_watch::HeadWatch,
     queue: VecDeque<QueuedCall>,
     actions: Vec<CallAction>,
@@ -119,6 +121,7 @@ impl Calls {
             approve_here,
             own_name,
             history: CallHistory::default(),
+            guarded: Default::default(),
             head: head_watch::HeadWatch::default(),
             queue: VecDeque::new(),
             actions: Vec::new(),
@@ -148,11 +151,18 @@ impl Calls {
 
     /// Takes in an event from before this run attached.
     pub(crate) fn earlier(&mut self, event: &Event) {
-        self.history.apply(event, false);
+        self.note(event, false);
+    }
+
+    fn note(&mut self, event: &Event, is_live: bool) {
+        if let Event::ApprovalRequested { call_id, .. } = event {
+            self.guarded.insert(call_id.clone());
+        }
+        self.history.apply(event, is_live);
     }
 
     pub(crate) fn event(&mut self, event: &Event) -> Result<(), Error> {
-        self.history.apply(event, true);
+        self.note(event, true);
         match event {
             Event::ModelCallIntended { .. } => self.head.model_is_asked(),
             Event::CallPlanned { call_id, .. } => self.stand(call_id, Standing::Nothing),

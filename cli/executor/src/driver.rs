@@ -16,7 +16,7 @@ use crate::turn_state::{Follow, Progress};
 use crate::{Approver, Asking, Error, Frontend, Notice, PersonInput};
 use aiex_client::{Client, OpenSession, SessionStream, StreamItem, event_of};
 use aiex_contract::background::BackgroundEvent;
-use aiex_contract::{Event, GRANTS_TERM, PLANS_TERM, RESTRICTIONS_TERM};
+use aiex_contract::{Event, GRANTS_TERM, PLANS_TERM, RESTRICTIONS_TERM, Task};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ConflictReport, Executor, Prompt, SessionEvent};
 use aiex_tools::ToolCall;
@@ -139,6 +139,7 @@ impl<F: Frontend> Driver<F> {
                     for event in events.iter().filter_map(event_of) {
                         progress.apply(&event);
                         calls.earlier(&event);
+                        working_tree::note_turn(&host, &config, &event, false)?;
                         working_tree::note_prompt(&host, &event, false);
                     }
                     (progress, events.last().map_or(0, |last| last.seq))
@@ -148,19 +149,14 @@ impl<F: Frontend> Driver<F> {
         open.reconnect_deadline_ms = config
             .reconnect_deadline_ms
             .unwrap_or(open.reconnect_deadline_ms);
-        let terms = aiex_tool_calls::TERMS.into_iter().chain([
-            RESTRICTIONS_TERM,
-            GRANTS_TERM,
-            PLANS_TERM,
-            aiex_contract::OWN_ANSWERS_TERM,
-        ]);
+
         open.executor = Some(Executor {
             executor_id: config.executor_id.clone(),
             tools: host.capabilities.tools.clone(),
             workspace_id: config.workspace_id.clone(),
             elixir_available: host.capabilities.elixir_available,
             sandbox_tier: host.capabilities.sandbox_tier.clone(),
-            terms: terms.map(str::to_owned).collect(),
+            terms: terms(&config.limits),
         });
         Ok(Self {
             stream: SessionStream::open(&client, open).await?,
@@ -184,8 +180,16 @@ impl<F: Frontend> Driver<F> {
         })
     }
 
-    /// Asks for the turn.
-    pub fn prompt(&mut self, prompt: Prompt) {
+    /// Asks for the turn. A free request is told the situation here.
+    pub async fn prompt(&mut self, mut prompt: Prompt) {
+        if let Ok(Task::Ask { text, mut options }) = serde_json::from_str(&prompt.task_json) {
+            let tools = std::sync::Arc::clone(&self.host.executor);
+            options.situation = tokio::task::spawn_blocking(move || tools.situation())
+                .await
+                .unwrap_or_default();
+            self.progress.asked.1 = options.lasting();
+            prompt.task_json = serde_json::json!(Task::Ask { text, options }).to_string();
+        }
         self.stream.prompt(prompt);
     }
 
@@ -332,6 +336,7 @@ impl<F: Frontend> Driver<F> {
         changes: Vec<aiex_tools::FileChange>,
     ) -> Result<(), Error> {
         aiex_contract::background::WORKER.clone_into(&mut self.calls.own_name);
+        self.host.executor.note_session_changes(&changes);
         let known = crate::footprint::UncommittedChanges::of(&tree.root, &tree.exclude, changes)?;
         // all workers of a session have one footprint
         let config = Config {
@@ -380,6 +385,7 @@ impl<F: Frontend> Driver<F> {
                 }
                 if self.progress.apply(&event) {
                     self.follow_with_radar(&event);
+                    working_tree::note_turn(&self.host, &self.config, &event, true)?;
                     self.frontend.show(Notice::Event(&event, &self.progress))?;
                 }
                 working_tree::note_prompt(&self.host, &event, true);
@@ -431,6 +437,26 @@ impl<F: Frontend> Driver<F> {
         }
         Ok(())
     }
+}
+
+fn terms(limits: &Limits) -> Vec<String> {
+    let own = [
+        RESTRICTIONS_TERM,
+        GRANTS_TERM,
+        PLANS_TERM,
+        aiex_contract::OWN_ANSWERS_TERM,
+    ];
+    // joined edits have lost the names of their tools
+    let joins = !limits
+        .denied_tools
+        .iter()
+        .any(|it| crate::tool_host::changes_files(it));
+    aiex_tool_calls::TERMS
+        .into_iter()
+        .chain(own)
+        .chain(joins.then_some(aiex_contract::JOINED_EDITS_TERM))
+        .map(str::to_owned)
+        .collect()
 }
 
 async fn until(deadline: Option<Instant>) {

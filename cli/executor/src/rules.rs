@@ -37,6 +37,14 @@ impl AllowRule {
         )
     }
 
+    /// Allows every command that begins with these words.
+    pub fn of_prefix(words: &[String]) -> Self {
+        Self::new(
+            &format!("prefix {}", Value::from(words)),
+            format!("{} …", words.join(" ").replace('\n', LINE_BREAK)),
+        )
+    }
+
     /// The rule that would allow a call. Edits and commits have none, nor has a command in the background or with an
     /// environment of its own.
     pub fn of_call(tool: &str, arguments: &str) -> Option<Self> {
@@ -51,7 +59,13 @@ impl AllowRule {
         let Tool::RunCommand(command) = tool else {
             return None;
         };
-        (command.env.is_empty() && !command.background).then(|| Self::of_command(command.argv))
+        (command.env.is_empty() && !command.background).then(|| match &command.argv[..] {
+            // a generator never comes twice with the same arguments
+            [mix, task, ..] if mix == "mix" && task.contains(".gen.") => {
+                Self::of_prefix(&command.argv[..2])
+            }
+            _ => Self::of_command(command.argv),
+        })
     }
 
     /// The rules in force that allow a call: its own, or one for each command of a plain script.
@@ -62,22 +76,29 @@ impl AllowRule {
         now_unix_ms: i64,
     ) -> Option<Vec<Self>> {
         let own = Self::of_call(tool, arguments)?;
-        if own.is_in_force(state, now_unix_ms) {
+        let rules = list(state, now_unix_ms);
+        if own.is_among(&rules) {
             return Some(vec![own]);
         }
         let Ok(Tool::RunCommand(command)) = Tool::parse(tool, arguments) else {
             return None;
         };
-        let parts = plain_commands(&command.argv)?
-            .into_iter()
-            .map(Self::of_command);
-        parts
-            .map(|rule| rule.is_in_force(state, now_unix_ms).then_some(rule))
-            .collect()
+        let allowing = |argv: &Vec<String>| {
+            let prefixes = (1..=argv.len()).map(|words| Self::of_prefix(&argv[..words]));
+            prefixes
+                .chain([Self::of_command(argv.clone())])
+                .find(|it| it.is_among(&rules))
+        };
+        allowing(&command.argv).map(|it| vec![it]).or_else(|| {
+            plain_commands(&command.argv)?
+                .iter()
+                .map(allowing)
+                .collect()
+        })
     }
 
-    fn is_in_force(&self, state: &ProjectState, now_unix_ms: i64) -> bool {
-        list(state, now_unix_ms)
+    fn is_among(&self, rules: &[Self]) -> bool {
+        rules
             .iter()
             .any(|rule| rule.id == self.id && rule.allows.replace('\n', LINE_BREAK) == self.allows)
     }

@@ -1,50 +1,13 @@
 //! What a turn has come to, computed from its events alone.
 
+mod replies;
+
 use aiex_contract::{AskOptions, Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunTests;
+pub use replies::Replies;
 use serde::Serialize;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-
-/// The tokens of model replies, by route and provider.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Replies {
-    /// The route of the last call.
-    route: String,
-    /// Each reply by itself, as its price may depend on the length of its prompt.
-    pub usage: BTreeMap<(String, String), Vec<Usage>>,
-}
-
-impl Replies {
-    pub fn apply(&mut self, event: &Event) {
-        match event {
-            Event::ModelCallIntended { model, .. } => self.route.clone_from(model),
-            Event::ModelReplied {
-                provider, usage, ..
-            } if provider != "offline" => {
-                self.usage
-                    .entry((self.route.clone(), provider.clone()))
-                    .or_default()
-                    .push(*usage);
-            }
-            _ => {}
-        }
-    }
-
-    pub fn add(&mut self, other: &Self) {
-        for (key, usage) in &other.usage {
-            self.usage.entry(key.clone()).or_default().extend(usage);
-        }
-    }
-
-    pub fn total(&self) -> Usage {
-        self.usage
-            .values()
-            .flatten()
-            .copied()
-            .fold(Usage::default(), Usage::plus)
-    }
-}
+use std::collections::{BTreeSet, HashMap};
 
 /// Which turn is followed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -165,6 +128,8 @@ impl Progress {
                 Follow::Latest => true,
             };
             if ours {
+                // a node before 0.4.0 drops them
+                let sent = std::mem::take(&mut self.asked.1.must_pass);
                 *self = Self {
                     turn: Some(*turn),
                     allows_unchecked: self.allows_unchecked,
@@ -177,6 +142,9 @@ impl Progress {
                         .map(AskOptions::lasting)
                         .unwrap_or_default(),
                 );
+                if self.follow != Follow::Latest && !sent.is_empty() {
+                    self.asked.1.must_pass = sent;
+                }
             }
             return ours;
         }
@@ -294,9 +262,44 @@ impl Progress {
         &self.report
     }
 
+    /// The route and the options; of the money, what is left.
+    pub(crate) fn for_subtask(&self) -> (String, AskOptions) {
+        let (model, mut options) = self.asked.clone();
+        options.must_pass.clear();
+        options.limits.micro_usd = options
+            .limits
+            .micro_usd
+            .map(|it| it.saturating_sub(self.replies.total().micro_usd.unwrap_or(0)));
+        (model, options)
+    }
+
+    /// Set when nothing failed, and a command of `--must-pass` has not passed.
+    fn unrun_requirement(&self) -> Option<Obstacle> {
+        let verdict = self.report.verdict.clone().unwrap_or_default();
+        let has_passed = |command: &&String| {
+            verdict
+                .steps
+                .iter()
+                .any(|it| it.name == **command && it.status == "passed")
+        };
+        let command = self
+            .asked
+            .1
+            .must_pass
+            .iter()
+            .find(|it| verdict.passed() && !has_passed(it))?;
+        Some(verdict.obstacle().cloned().unwrap_or_else(|| Obstacle { cause: format!("`{command}` was not run"), remedy: "--must-pass needs a model, a node of 0.4.0 or later, and a policy that allows the command".to_owned() }))
+    }
+
     /// Set when the turn's end is that something could not be checked.
     fn not_checked(&self) -> Option<Obstacle> {
         match &self.end {
+            Some(TurnEnd::Completed)
+                if !self.denied
+                    && let Some(obstacle) = self.unrun_requirement() =>
+            {
+                Some(obstacle)
+            }
             Some(TurnEnd::Completed) if !self.denied && !self.allows_unchecked => {
                 let obstacle = self.report.verdict.as_ref()?.obstacle()?;
                 let otherwise = if self.report.changed_files.is_empty() {

@@ -291,6 +291,12 @@ pub(super) fn lifetime_ms(text: &str) -> Result<u64, String> {
 /// to ~/.config/aiex/node.toml. The file names the variables; keys are not copied into it.
 #[derive(Debug, Args)]
 pub(crate) struct CreateConfig {
+    /// The default model, of those that are found
+    #[arg(long, value_name = "NAME")]
+    pub(crate) model: Option<String>,
+    /// Try one call of the model, also with --yes
+    #[arg(long)]
+    pub(crate) check: bool,
     /// Write the file without asking
     #[arg(long, short)]
     pub(crate) yes: bool,

@@ -17,9 +17,12 @@ pub(crate) enum RunWhat {
 
 /// Allow a command to run in this project without approval
 ///
-/// 'mix test', 'mix compile' and 'mix format' are allowed with any arguments; other commands must match exactly.
+/// 'mix test', 'mix compile' and 'mix format' are allowed with any arguments; others must match exactly, or by --prefix.
 #[derive(Debug, Args)]
 pub(crate) struct CreateRule {
+    /// Also allow it with any further arguments
+    #[arg(long)]
+    pub(crate) prefix: bool,
     /// How long it is valid: 90m, 12h, 30d; never expires by default
     #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
     pub(crate) expires_in: Option<u64>,

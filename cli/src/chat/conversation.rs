@@ -252,14 +252,16 @@ impl Conversation {
             self.obstacle = verdict.obstacle().cloned();
         }
         let texts = changes.iter().map(FileChange::shown);
-        let summary =
-            step(event, self.calls.remove(call_id).as_ref(), false, THEME).unwrap_or_default();
-        // that of an edit is its diff once more
-        let output = if changes.is_empty() {
-            THEME.faint(printable(&output.shown()).trim_end())
-        } else {
-            String::new()
+        let Some(summary) = step(event, self.calls.remove(call_id).as_ref(), false, THEME) else {
+            return;
         };
+        // that of an edit is its diff once more
+        let output =
+            if changes.is_empty() && output.text().and_then(aiex_contract::image_of).is_none() {
+                THEME.faint(printable(&output.shown()).trim_end())
+            } else {
+                String::new()
+            };
         self.add(ChatBlock::Call {
             summary,
             hunks: hunks(&Vec::from_iter(texts)),

@@ -61,6 +61,13 @@ impl Chat {
                 self.conversation.event(seq, text(&line["actor"]), event);
             }
             "delta" if line["kind"] == "text" => self.conversation.write(text(&line["text"])),
+            "delta"
+                if line["kind"] == "progress"
+                    && text(&line["text"]).starts_with(aiex_contract::RETRYING) =>
+            {
+                self.conversation
+                    .warned(&crate::output::printable(text(&line["text"])));
+            }
             "delta" => self.conversation.doing(text(&line["text"])),
             "answer_restarted" => self.conversation.restart_answer(),
             "question" => self.asked(line, None),

@@ -15,6 +15,12 @@ pub(super) fn create(invocation: &Invocation, args: CreateRule) -> Result<Exit, 
         .expires_in
         .map(|ms| now_unix_ms().saturating_add_unsigned(ms));
     let is_script = args.argv[0].contains(|it: char| it == '=' || it.is_whitespace());
+    if is_script && args.prefix {
+        return Err(Error::usage(
+            "a prefix is a list of words, not a script",
+            "leave out the quotes: aiex create rule --prefix mix credo",
+        ));
+    }
     let argv = if is_script {
         vec!["sh".to_owned(), "-c".to_owned(), args.argv.join(" ")]
     } else {
@@ -22,7 +28,11 @@ pub(super) fn create(invocation: &Invocation, args: CreateRule) -> Result<Exit, 
     };
     let rule = AllowRule {
         expires_unix_ms,
-        ..AllowRule::of_command(argv)
+        ..if args.prefix {
+            AllowRule::of_prefix(&argv)
+        } else {
+            AllowRule::of_command(argv)
+        }
     };
     rule.store(&invocation.workplace()?.state, now_unix_ms())?;
     invocation.output.either(&rule, |_| {
@@ -47,7 +57,7 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
             table(
                 ["RULE", "EXPIRES", "ALLOWS"],
                 &rows,
-                "no rules: every command needs approval",
+                "no rules: every command that may write needs approval",
                 theme,
             )
         })?;

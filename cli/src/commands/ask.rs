@@ -37,7 +37,13 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
             .collect::<Result<_, _>>()?,
         plan: args.way.plan,
         effort: args.way.effort,
-        subtask_of: None,
+        limits: aiex_contract::TurnLimits {
+            model_calls: args.terms.max_steps,
+            minutes: args.terms.max_minutes,
+            micro_usd: args.terms.max_cost,
+        },
+        must_pass: args.terms.must_pass,
+        ..AskOptions::default()
     };
     if let Some(flaw) = options.flaw() {
         return Err(Error::usage(flaw, "see: aiex ask --help"));

@@ -2,6 +2,7 @@
 //! question at a terminal offers the same, once.
 
 mod found_models;
+mod trial_call;
 
 use crate::approval::{CONFIG_QUESTION, confirm};
 use crate::args::{Command, CreateConfig};
@@ -12,6 +13,7 @@ use crate::invocation::Invocation;
 use crate::local_node::LocalNode;
 use crate::output::printable;
 use crate::person::Person;
+use crate::present::amounts::dollars;
 use aiex_executor::project_state::{create_private_dir, replace_file};
 use aiex_proto::code::ErrorCode;
 use found_models::FoundModel;
@@ -31,7 +33,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateConfig) -> Result<Exit, 
             "edit that file; 'aiex list models' shows what is active",
         ));
     }
-    let found = found_models::find(&invocation.environment.variables.0);
+    let mut found = found_models::find(&invocation.environment.variables.0);
     if found.is_empty() {
         return Err(Error::refused(
             ErrorCode::NotFound,
@@ -39,14 +41,27 @@ pub(super) fn run(invocation: &Invocation, args: &CreateConfig) -> Result<Exit, 
             "set ANTHROPIC_API_KEY, OPENAI_API_KEY or GEMINI_API_KEY, or start Ollama, then run this again",
         ));
     }
-    if !args.yes && !confirm(invocation, CONFIG_QUESTION, &preview(&found, &file))? {
+    if let Some(wanted) = &args.model {
+        let names = Vec::from_iter(found.iter().map(|it| &*it.model));
+        let at = names.iter().position(|it| it == wanted).ok_or_else(|| {
+            Error::usage(
+                format!("{wanted:?} is not among the models that were found"),
+                format!("choose one of: {}", names.join(", ")),
+            )
+        })?;
+        found[..=at].rotate_right(1);
+    }
+    if !args.yes && !choose(invocation, &mut found, &file)? {
         return Err(Error::refused(
             ErrorCode::ApprovalDenied,
             "nothing was written",
             "write the file with --yes",
         ));
     }
-    let said = write(invocation, &found, &file)?;
+    let mut said = write(invocation, &found, &file)?;
+    if args.check || !args.yes {
+        said += &format!("\n{}", trial_call::run(invocation, &file)?);
+    }
     let models = Vec::from_iter(found.iter().map(|it| &it.model));
     invocation
         .output
@@ -71,10 +86,10 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
             .settings(None)
             .is_ok_and(|it| it.endpoint.is_none());
     let found = is_due.then(|| found_models::find(&environment.variables.0));
-    let Some(found) = found.filter(|it| !it.is_empty()) else {
+    let Some(mut found) = found.filter(|it| !it.is_empty()) else {
         return Ok(());
     };
-    if confirm(invocation, CONFIG_QUESTION, &preview(&found, &file))? {
+    if choose(invocation, &mut found, &file)? {
         invocation.output.note(&write(invocation, &found, &file)?);
     } else {
         create_private_dir(&environment.state_dir)?;
@@ -84,6 +99,31 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
             .note("continuing without a model; set one up later with: aiex create config");
     }
     Ok(())
+}
+
+/// Asks, and puts the chosen model first. False after a no.
+fn choose(invocation: &Invocation, found: &mut [FoundModel], file: &Path) -> Result<bool, Error> {
+    let preview = preview(found, file);
+    if found.len() == 1 || !matches!(invocation.person, Person::Terminal) {
+        return confirm(invocation, CONFIG_QUESTION, &preview);
+    }
+    crate::approval::drop_typed_text();
+    invocation.output.question(&format!(
+        "{preview}\nUse this? [y]es, the number of another default, [N]o: "
+    ));
+    let words = invocation
+        .block_on(async { Ok(invocation.person.clone().words().await) })?
+        .unwrap_or_default();
+    let number = if matches!(&*words, "y" | "yes") {
+        1
+    } else {
+        words.parse().unwrap_or(0)
+    };
+    Ok(found
+        .get_mut(..number)
+        .filter(|it| !it.is_empty())
+        .map(|it| it.rotate_right(1))
+        .is_some())
 }
 
 fn file(invocation: &Invocation) -> PathBuf {
@@ -108,7 +148,20 @@ fn preview(found: &[FoundModel], file: &Path) -> String {
     let lines = found.iter().enumerate().map(|(number, it)| {
         let source = it.key_variable.unwrap_or("Ollama");
         let role = if number == 0 { " (default)" } else { "" };
-        format!("\n  {source}: {} at {}{role}", it.model, it.base_url)
+        let price = aiex_contract::KnownModel::named(&it.model).map(|it| {
+            format!(
+                "\n     {} in, {} out for a million tokens",
+                dollars(it.rates[0]),
+                dollars(it.rates[3])
+            )
+        });
+        format!(
+            "\n  {}. {source}: {} at {}{role}{}",
+            number + 1,
+            it.model,
+            it.base_url,
+            price.unwrap_or_default()
+        )
     });
     let text = format!(
         "No language model is set up. Found:{}\nAiex would send your questions and parts of your code there.\nThe settings would be saved in {}.",
@@ -121,7 +174,7 @@ fn preview(found: &[FoundModel], file: &Path) -> String {
 /// Adds to the file, and says so.
 fn write(invocation: &Invocation, found: &[FoundModel], file: &Path) -> Result<String, Error> {
     create_private_dir(&invocation.environment.config_dir)?;
-    let tables = String::from_iter(found.iter().map(FoundModel::tables));
+    let tables = found_models::tables(found);
     let text = format!(
         "\n# The first route is the default. To use another model, change its targets.{tables}"
     );

@@ -27,7 +27,11 @@ pub(super) fn run(invocation: &Invocation, history: bool) -> Result<Exit, Error>
                 price.output,
             ];
             let [input, read, write, output] = figures.map(dollars);
-            let since = time(price.since_unix_ms, &zone);
+            let since = if price.version == 0 {
+                "built in".to_owned()
+            } else {
+                time(price.since_unix_ms, &zone)
+            };
             let version = price.version.to_string();
             [
                 price.model.clone(),

@@ -4,6 +4,7 @@ use crate::output::printable;
 use aiex_contract::Verdict;
 use aiex_tool_calls::RunTests;
 use aiex_tool_calls::TestReport;
+use aiex_tool_calls::Verify;
 use aiex_tools::PutBack;
 
 /// Failed tests that are named.
@@ -25,6 +26,7 @@ pub(crate) fn explained(tool: &str, output: &str, verdict: Option<&Verdict>) -> 
     };
     let text = match report {
         Some(report) => tests(&report),
+        None if told_below && tool == Verify::NAME => String::new(),
         None => output.to_owned(),
     };
     ("failed".to_owned(), text)
@@ -105,6 +107,7 @@ mod tests {
             warm: false,
             steps: vec![VerdictStep {
                 obstacle: None,
+                tests: None,
                 name: "compile".into(),
                 status: status.into(),
                 detail: String::new(),

@@ -38,6 +38,7 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
             env,
             background,
             port,
+            ..
         } => {
             let lines = joined_words(argv, env, "\n│ ");
             let lines = lines.lines().map(|line| theme.strong(line));

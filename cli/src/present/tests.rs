@@ -26,6 +26,7 @@ fn event(seq: u64, payload: serde_json::Value) -> SessionEvent {
 fn ladder() -> Verdict {
     let step = |name: &str, status: &str, detail: &str| VerdictStep {
         obstacle: None,
+        tests: None,
         name: name.into(),
         status: status.into(),
         detail: detail.into(),
@@ -114,6 +115,7 @@ fn a_ladder_in_colour() {
 fn a_passed_step_tells_what_it_found_and_left_out() {
     let step = |name: &str, detail: &str| VerdictStep {
         obstacle: None,
+        tests: None,
         name: name.into(),
         status: "passed".into(),
         detail: detail.into(),

@@ -102,7 +102,8 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
             verdict,
             ..
         } => {
-            let name = names.get(call_id).unwrap_or(call_id);
+            let name = Some(names.get(call_id).unwrap_or(call_id))
+                .filter(|it| !aiex_contract::is_bookkeeping(it))?;
             let (added, removed) = summary(changes);
             let counts = if changes.is_empty() {
                 String::new()
@@ -116,7 +117,12 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
             };
             let mut lines = vec![format!("{mark} {}{counts}", printable(name))];
             lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
-            lines.extend(verdict.as_ref().map(|verdict| ladder(verdict, theme)));
+            lines.extend(
+                verdict
+                    .as_ref()
+                    .filter(|it| it.applies())
+                    .map(|verdict| ladder(verdict, theme)),
+            );
             Some(lines.join("\n"))
         }
         Event::TurnFinished { end, .. } => match end {

@@ -21,11 +21,12 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
         let detail = printable(&step.detail);
         let mut said = detail.lines();
         match step.status.as_str() {
-            "passed" | "failed" => {
+            status if status != "skipped" || step.tests.is_some() => {
                 if step.status == "passed" && step.name == "tests" {
                     said.next(); // how many passed
                 }
-                let shown = said.by_ref().take(DETAIL_LINES_SHOWN);
+                let names = step.tests.as_ref().map_or(0, |it| it.counted().count() + 1);
+                let shown = said.by_ref().take(DETAIL_LINES_SHOWN + names);
                 lines.extend(shown.map(|line| format!("    {line}")));
                 let more = said.count();
                 if more > 0 {

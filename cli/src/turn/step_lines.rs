@@ -37,6 +37,7 @@ pub(crate) fn step(
     match event {
         // A call that failed ends its turn in the same append; the end says why, once.
         Event::ModelCallFailed { .. } => None,
+        _ if used.is_some_and(|it| aiex_contract::is_bookkeeping(&it.name)) => None,
         Event::ToolCallFinished {
             call_id,
             status,
@@ -76,7 +77,12 @@ pub(crate) fn step(
             if with_diffs {
                 lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
             }
-            lines.extend(verdict.as_ref().map(|verdict| ladder(verdict, theme)));
+            lines.extend(
+                verdict
+                    .as_ref()
+                    .filter(|it| it.applies())
+                    .map(|verdict| ladder(verdict, theme)),
+            );
             Some(lines.join("\n"))
         }
         _ => None,
@@ -116,6 +122,15 @@ fn for_the_person(used: &ToolUse, output: &str) -> String {
     }
     let is_told = match &*used.name {
         RunSubtask::NAME => return output.to_owned(),
+        aiex_tool_calls::EditFiles::NAME => {
+            return Vec::from_iter(
+                output
+                    .lines()
+                    .filter(|it| it.starts_with(aiex_contract::NOT_APPLIED)),
+            )
+            .join("\n");
+        }
+        aiex_tool_calls::RunTests::NAME => !output.starts_with('{'),
         Commit::NAME => true,
         RunCommand::NAME => output.starts_with("background command "),
         _ => false,

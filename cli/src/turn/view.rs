@@ -32,8 +32,10 @@ pub(crate) struct View<'a> {
     previewed: HashSet<String>,
     /// True when the person was told that the session is out of reach.
     break_told: bool,
-    /// The request had options, which a node before 0.3.0 drops.
-    pub(super) has_options: bool,
+    /// The options of the request, which an older node drops.
+    pub(super) sent: AskOptions,
+    /// Thinking that is not printed yet.
+    thought: String,
 }
 
 /// A session that moves to another node is back sooner than this; such a pause is nobody's business.
@@ -47,7 +49,8 @@ impl<'a> View<'a> {
             answer_printed: false,
             previewed: HashSet::new(),
             break_told: false,
-            has_options: false,
+            sent: AskOptions::default(),
+            thought: String::new(),
         }
     }
 
@@ -67,6 +70,18 @@ impl<'a> View<'a> {
         recorded: &SessionEvent,
         payload: Value,
     ) -> Result<(), Error> {
+        if !self.output.json
+            && recorded.r#type == "conversation_compacted"
+            && let Some(Event::ConversationCompacted(compaction)) = Event::received(&payload)
+            && compaction.tokens_before > 0
+        {
+            self.output.note(
+                &self
+                    .output
+                    .side_theme
+                    .faint(&crate::present::transcript::compaction_line(&compaction)),
+            );
+        }
         self.line(|| {
             json!({
                 "type": "event", "seq": recorded.seq, "at_unix_ms": recorded.at_unix_ms, "actor": recorded.actor,
@@ -77,17 +92,15 @@ impl<'a> View<'a> {
 
     /// Shows a person a committed event of the followed turn.
     pub(crate) fn event(&mut self, event: &Event, progress: &Progress) -> Result<(), Error> {
-        if let Event::TurnStarted { task, .. } = event
-            && self.has_options
-            && task.ask_options() == Some(&AskOptions::default())
-        {
-            self.output.warn("this node is older than 0.3.0: plan mode, effort and images are not sent to the model");
-        }
+        self.warn_of_ignored_options(event);
         if !self.output.text {
             return Ok(());
         }
         match event {
-            Event::ModelReplied { content, stop, .. } => self.reply(&text_of(content), *stop),
+            Event::ModelReplied { content, stop, .. } => {
+                self.print_thought()?;
+                self.reply(&text_of(content), *stop)
+            }
             other => {
                 if let Some(now) = activity(other) {
                     self.output.progress(&now);
@@ -112,6 +125,42 @@ impl<'a> View<'a> {
                 Ok(())
             }
         }
+    }
+
+    fn warn_of_ignored_options(&mut self, event: &Event) {
+        let warning = match event {
+            Event::TurnStarted { task, .. } => match task.ask_options() {
+                Some(kept) if kept.limits != self.sent.limits && !self.sent.limits.is_empty() => {
+                    "this node is older than 0.4.0: --max-steps, --max-minutes and --max-cost have no effect"
+                }
+                Some(kept)
+                    if *kept == AskOptions::default()
+                        && (self.sent.plan
+                            || self.sent.effort.is_some()
+                            || !self.sent.images.is_empty()) =>
+                {
+                    "this node is older than 0.3.0: plan mode, effort and images are not sent to the model"
+                }
+                _ => return,
+            },
+            Event::ModelReplied { usage, .. }
+                if usage.micro_usd.is_none() && self.sent.limits.micro_usd.take().is_some() =>
+            {
+                "the model has no price, so --max-cost has no effect; see: aiex create price --help"
+            }
+            _ => return,
+        };
+        self.output.warn(warning);
+    }
+
+    fn print_thought(&mut self) -> Result<(), Error> {
+        let thought = std::mem::take(&mut self.thought);
+        if !thought.trim().is_empty() {
+            self.output.end_line()?;
+            self.output
+                .note(&self.output.side_theme.faint(&printable(thought.trim())));
+        }
+        Ok(())
     }
 
     /// A subtask's events are in its own session; here they are notes.
@@ -161,12 +210,26 @@ impl<'a> View<'a> {
             );
         }
         match kind {
+            Kind::Progress if delta.text.starts_with(aiex_contract::RETRYING) => {
+                (self.shown, self.thought) = Default::default();
+                self.output.end_line()?;
+                self.output
+                    .note(&self.output.side_theme.warning(&printable(&delta.text)));
+                self.output
+                    .progress("waiting for the provider; Ctrl-C cancels");
+                Ok(())
+            }
             Kind::Text if self.output.live => {
+                self.print_thought()?;
                 self.output.rest();
                 self.shown.push_str(&delta.text);
                 self.output.piece(printable(&delta.text).as_bytes())
             }
             Kind::Progress | Kind::Thinking => {
+                if kind == Kind::Thinking {
+                    self.thought.push_str(&delta.text);
+                }
+                self.output.end_line()?;
                 if let Some(line) = delta.text.lines().rfind(|line| !line.trim().is_empty()) {
                     self.output.progress(line.trim());
                 }
@@ -257,6 +320,7 @@ impl<'a> View<'a> {
     }
 
     pub(crate) fn cancelling(&mut self) {
+        self.output.release();
         self.output
             .note("cancelling the turn; press Ctrl-C again to quit immediately");
     }
@@ -362,8 +426,7 @@ impl<'a> View<'a> {
         if !shown.is_empty() {
             self.answer_printed = true;
             return match text.strip_prefix(&*shown) {
-                Some("") if shown.ends_with('\n') => Ok(()),
-                Some("") => self.output.piece(b"\n"),
+                Some("") => self.output.end_line(),
                 Some(rest) => self.output.result(rest),
                 None => self.output.result(&format!("\n{text}")),
             };

@@ -4,17 +4,23 @@ use std::{
     collections::BTreeMap,
     fmt,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
 use aiex_tool_calls::ReadOutput;
 
 use crate::{
+    Cancellation,
+    clock::Stopwatch,
     error::{Error, Result},
     sandbox::BackgroundProcess,
 };
 
 /// Commands that may run at a time.
 const RUNNING_MAX: usize = 8;
+/// Well within the time that a node gives a call.
+const WAIT_MAX: Duration = Duration::from_secs(300);
+const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// A handle; its clones share the commands.
 #[derive(Clone, Default)]
@@ -90,7 +96,7 @@ impl BackgroundCommands {
         told
     }
 
-    pub(crate) fn read(&self, wanted: &ReadOutput) -> Result<String> {
+    pub(crate) fn read(&self, wanted: &ReadOutput, cancellation: &Cancellation) -> Result<String> {
         let Some(id) = wanted.id else {
             if wanted.stop {
                 return Err(ReadOutput::unusable("`stop` needs an `id`").into());
@@ -102,6 +108,20 @@ impl BackgroundCommands {
                 lines
             });
         };
+        let (stopwatch, limit) = (
+            Stopwatch::start(),
+            Duration::from_millis(wanted.wait_ms).min(WAIT_MAX),
+        );
+        let runs = || {
+            self.kept()
+                .by_id
+                .get(&id)
+                .is_some_and(|(_, it)| it.end().is_none())
+        };
+        while stopwatch.elapsed() < limit && runs() {
+            cancellation.wait(LOOK_EVERY);
+            cancellation.check()?;
+        }
         let mut kept = self.kept();
         let (line, process) = kept.by_id.get_mut(&id).ok_or_else(|| Error::Background {
             reason: format!(

@@ -9,6 +9,7 @@ mod commands;
 mod compact_edits;
 mod external_tools;
 mod finish_write;
+mod folder_rules;
 mod guess_path;
 mod interrupted_calls;
 mod outcome_builder;
@@ -17,6 +18,7 @@ mod prepared_call;
 mod read_list_search;
 mod restricted;
 mod seen_versions;
+mod session_record;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -322,8 +324,10 @@ impl Executor {
     }
 
     fn note_yes(&self, call: &ToolCall) {
+        let is_read_only =
+            || matches!(Tool::of(call), Ok(Tool::RunCommand(it)) if self.runs_read_only(&it));
         self.may_write.fetch_or(
-            aiex_tool_calls::needs_approval(&call.name),
+            aiex_tool_calls::needs_approval(&call.name) && !is_read_only(),
             Ordering::Relaxed,
         );
     }
@@ -344,13 +348,16 @@ impl Executor {
 
     fn carry_out(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
         let mut outcome = match Tool::of(call) {
+            Ok(Tool::ReadFile(wanted)) if wanted.images => self.read_image(&wanted.path),
             Ok(Tool::ReadFile(wanted)) => read(|trail| self.read_file(&wanted, trail)),
             Ok(Tool::ListFiles(wanted)) => read(|trail| self.list_files(&wanted, trail)),
             Ok(Tool::SearchText(wanted)) => read(|trail| self.search_text(&wanted, trail)),
             Ok(Tool::ReadGit(wanted)) => read(|trail| self.read_git(&wanted, trail)),
             Ok(Tool::QueryCode(wanted)) => read(|trail| self.query_code(&wanted, trail)),
             Ok(Tool::ReadDocs(wanted)) => read(|trail| self.read_docs(&wanted, trail)),
-            Ok(Tool::ReadOutput(wanted)) => read(|_| self.background.read(&wanted)),
+            Ok(Tool::ReadOutput(wanted)) => {
+                read(|_| self.background.read(&wanted, &self.cancellation))
+            }
             Ok(Tool::UpdateSteps(_)) => read(|_| Ok("the user can see the steps".to_owned())),
             Ok(Tool::FetchPage(wanted)) => read(|trail| self.fetch_page(&wanted, trail)),
             Ok(Tool::Commit(wanted)) => self.commit(&wanted, key)?,
@@ -366,6 +373,9 @@ impl Executor {
             }),
             Ok(Tool::RunCommand(wanted)) => self.run_command(&wanted, key)?,
             Ok(Tool::Verify(wanted)) => check(|trail| self.verify_paths(&wanted, trail)),
+            Ok(Tool::RunTests(wanted)) if wanted.content.is_empty() => {
+                check(|trail| self.run_existing_tests(&wanted, trail))
+            }
             Ok(Tool::RunTests(wanted)) => check(|trail| self.run_tests(&wanted, trail)),
             // no server of this project has it
             Ok(Tool::External(call)) => {
@@ -373,6 +383,7 @@ impl Executor {
             }
             Err(error) => unreadable(error),
         };
+        self.add_folder_rules(&mut outcome);
         self.warm_up(&mut outcome);
         Ok(outcome)
     }

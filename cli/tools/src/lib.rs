@@ -22,6 +22,7 @@ mod file_rules;
 mod git_directory;
 mod git_query;
 mod grant;
+pub mod images;
 mod ledger;
 mod lock;
 mod output_sanitizing;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use globset::GlobMatcher;
 use grep_matcher::Matcher as _;
 use grep_regex::{RegexMatcher, RegexMatcherBuilder};
-use grep_searcher::{Searcher, SearcherBuilder, sinks::Lossy};
+use grep_searcher::{Searcher, SearcherBuilder, Sink, SinkContext, SinkMatch};
 
 use crate::{
     confined_directory::{Root, TEXT_BYTES_MAX},
@@ -45,6 +45,7 @@ pub(crate) enum SkipReason {
 pub(crate) struct TextSearch {
     searcher: Searcher,
     matcher: RegexMatcher,
+    /// How many more matches are wanted.
     limit: usize,
     lines: Vec<String>,
     has_more: bool,
@@ -95,9 +96,13 @@ pub(crate) fn glob_matches(glob: &GlobMatcher, path: &WorkspacePath) -> bool {
 
 impl TextSearch {
     /// Finds at most `limit` lines.
-    pub(crate) fn new(matcher: RegexMatcher, limit: usize) -> Self {
+    pub(crate) fn new(matcher: RegexMatcher, limit: usize, context: usize) -> Self {
         let mut searcher = SearcherBuilder::new();
-        searcher.line_number(true).bom_sniffing(false);
+        searcher
+            .line_number(true)
+            .bom_sniffing(false)
+            .before_context(context)
+            .after_context(context);
         Self {
             searcher: searcher.heap_limit(Some(LINE_BYTES_MAX)).build(),
             matcher,
@@ -131,14 +136,13 @@ impl TextSearch {
     pub(crate) fn in_file(&mut self, path: &WorkspacePath, text: TextStream) {
         self.files_searched += 1;
         self.bytes_searched += text.size_bytes;
-        let sink = Lossy(|number, line: &str| {
-            self.has_more = self.lines.len() >= self.limit;
-            if !self.has_more {
-                let shown = excerpt(line.trim_end_matches(['\n', '\r']), &self.matcher);
-                self.lines.push(format!("{path}:{number}:{shown}"));
-            }
-            Ok(!self.has_more)
-        });
+        let sink = FoundLines {
+            path,
+            matcher: &self.matcher,
+            lines: &mut self.lines,
+            limit: &mut self.limit,
+            has_more: &mut self.has_more,
+        };
         match self.searcher.search_reader(&self.matcher, text, sink) {
             Ok(()) => {}
             Err(error) if error.raw_os_error().is_some() => self.skip(SkipReason::Unreadable, path),
@@ -207,6 +211,52 @@ impl TextSearch {
         } else {
             self.in_file(path, text);
         }
+    }
+}
+
+/// Takes the lines of one file, in the form of `grep -n`.
+struct FoundLines<'s> {
+    path: &'s WorkspacePath,
+    matcher: &'s RegexMatcher,
+    lines: &'s mut Vec<String>,
+    limit: &'s mut usize,
+    has_more: &'s mut bool,
+}
+
+impl FoundLines<'_> {
+    fn shown(&self, line: &[u8]) -> String {
+        excerpt(
+            String::from_utf8_lossy(line).trim_end_matches(['\n', '\r']),
+            self.matcher,
+        )
+    }
+}
+
+impl Sink for FoundLines<'_> {
+    type Error = std::io::Error;
+
+    fn matched(&mut self, _: &Searcher, found: &SinkMatch<'_>) -> std::io::Result<bool> {
+        *self.has_more = *self.limit == 0;
+        if !*self.has_more {
+            *self.limit -= 1;
+            self.lines.push(format!(
+                "{}:{}:{}",
+                self.path,
+                found.line_number().unwrap_or(0),
+                self.shown(found.bytes())
+            ));
+        }
+        Ok(!*self.has_more)
+    }
+
+    fn context(&mut self, _: &Searcher, near: &SinkContext<'_>) -> std::io::Result<bool> {
+        self.lines.push(format!(
+            "{}-{}-{}",
+            self.path,
+            near.line_number().unwrap_or(0),
+            self.shown(near.bytes())
+        ));
+        Ok(true)
     }
 }
 

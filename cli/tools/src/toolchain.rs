@@ -85,6 +85,21 @@ pub(crate) struct Toolchain {
 }
 
 impl Toolchain {
+    /// From its files, without starting it; `None` in a container.
+    pub(crate) fn elixir_version(&self) -> Option<String> {
+        let application =
+            std::fs::read_to_string(self.programs.parent()?.join("lib/elixir/ebin/elixir.app"))
+                .ok()?;
+        Some(
+            application
+                .split_once("{vsn,")?
+                .1
+                .split('"')
+                .nth(1)?
+                .to_owned(),
+        )
+    }
+
     /// The toolchain where the programs on the path are the real ones.
     pub(crate) fn without_asking(
         path: &SearchPath,

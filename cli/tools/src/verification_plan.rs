@@ -47,6 +47,7 @@ pub(crate) fn step(
         detail: clip(detail.into(), DETAIL_BYTES_MAX),
         duration_ms,
         obstacle: None,
+        tests: None,
     }
 }
 

@@ -7,9 +7,9 @@ use crate::check_against_project::Doubts;
 use crate::config::{Config, Tools};
 use crate::confirmation::verdict;
 use crate::offline_fallback::{self, speaker};
-use crate::prompt_context::HOW_TO_CHANGE;
 use crate::proposed_tests;
-use crate::request_intent;
+use crate::small_model::{HOW_TO_CHANGE, SmallModel};
+
 use crate::session_actor::told;
 use crate::turn::call_id;
 use aiex_llm::OFFLINE;
@@ -17,7 +17,7 @@ use aiex_session::{
     Command, ContentBlock, ErrorCode, Message, SessionId, StopReason, Task, ToolCallIntent, Turn,
     TurnEnd,
 };
-use aiex_tool_calls::{Effect, effect_of};
+
 use serde_json::json;
 
 /// Times that the model of one turn is asked again for its answer.
@@ -48,7 +48,9 @@ pub(crate) struct Settled {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Objection {
+pub(crate) enum Objection {
+    /// Thinking took all of the output limit.
+    OnlyThought,
     /// Not a word and not a call.
     Empty,
     /// Something was to be created, and no file was written.
@@ -67,7 +69,7 @@ enum Objection {
 impl Objection {
     const fn check(&self) -> &'static str {
         match self {
-            Self::Empty => "check_answer",
+            Self::Empty | Self::OnlyThought => "check_answer",
             Self::NothingCreated => "check_created",
             Self::Unfounded(_) => "check_names",
             Self::Unwritten(_) => "check_written",
@@ -85,6 +87,10 @@ impl Objection {
         match self {
             Self::Empty => {
                 "Your answer was empty. Answer the request in words, or call a tool.".to_owned()
+            }
+            Self::OnlyThought => {
+                "Your thinking used up the output limit. Go on, and answer or call a tool."
+                    .to_owned()
             }
             Self::NothingCreated => {
                 format!("No file was written. {how}")
@@ -114,7 +120,7 @@ impl Objection {
     /// `None` where the end of the turn says it.
     fn to_person(&self) -> Option<String> {
         match self {
-            Self::Empty | Self::NothingCreated => None,
+            Self::OnlyThought | Self::Empty | Self::NothingCreated => None,
             Self::Unfounded(names) => Some(format!(
                 "\nNamed above, but not found in the project: {}",
                 listed(names)
@@ -142,30 +148,59 @@ pub(crate) fn settle(
     let calls = |block: &ContentBlock| matches!(block, ContentBlock::ToolUse { .. });
     let by_engine = speaker(answer.turn) == OFFLINE
         || proposed_tests::of_turn(answer.turn, answer.messages).is_some();
-    if by_engine || answer.content.iter().any(calls) {
+    if answer.stop == StopReason::Refusal {
+        let message = format!(
+            "the provider of `{}` refused to answer; what it refused is left out of later prompts",
+            answer.turn.model
+        );
+        return Settled {
+            remarks: Vec::new(),
+            commands: vec![fail(message)],
+        };
+    }
+    if by_engine
+        || crate::turn_limits::announced(answer.turn).is_some()
+        || answer.content.iter().any(calls)
+    {
         return Settled::default();
     }
-    let tools = limits.of_route(&answer.turn.model, None).tools;
-    let objections = objections(answer, tools);
+    if crate::prompt_notes::has_only_notes(answer.content) {
+        let call_id = call_id(
+            "check",
+            session,
+            answer.turn.number,
+            answer.turn.model_calls,
+            0,
+        );
+        let go_on = "Your notes are kept. Go on with the request.".to_owned();
+        return Settled {
+            remarks: Vec::new(),
+            commands: own_call(call_id, aiex_contract::NOTICE, &[], go_on),
+        };
+    }
+    let objections = objections(answer);
     let remark = |text| ContentBlock::Text { text };
     let remarks = objections.iter().filter_map(Objection::to_person);
-    let cut_off =
-        (answer.stop == StopReason::MaxTokens).then(|| cut_off(limits, &answer.turn.model));
+    let cut_off = stop_remark(answer).filter(|_| objections != [Objection::OnlyThought]);
     let remarks = remarks.chain(cut_off).map(remark).collect();
     Settled {
         remarks,
-        commands: consequences(answer.turn, &objections, session, limits, default_model),
+        commands: consequences(answer, &objections, session, limits, default_model),
     }
 }
 
-fn objections(answer: &Answer<'_>, tools: Tools) -> Vec<Objection> {
+fn objections(answer: &Answer<'_>) -> Vec<Objection> {
     let says = |block: &ContentBlock| match block {
         ContentBlock::Text { text } => !text.trim().is_empty(),
         ContentBlock::Other { .. } => true,
         _ => false,
     };
     if !answer.content.iter().any(says) {
-        return vec![Objection::Empty];
+        return vec![if answer.stop == StopReason::MaxTokens {
+            Objection::OnlyThought
+        } else {
+            Objection::Empty
+        }];
     }
     let turn = answer.turn;
     let changed = turn
@@ -181,68 +216,14 @@ fn objections(answer: &Answer<'_>, tools: Tools) -> Vec<Objection> {
         return vec![Objection::NothingCreated];
     }
     let mut objections = Vec::new();
-    let Doubts {
-        unfounded,
-        unwritten,
-        ..
-    } = answer.doubts;
+    let unfounded = &answer.doubts.unfounded;
     if !unfounded.is_empty() {
         objections.push(Objection::Unfounded(unfounded.clone()));
     }
     objections.extend(failing(turn).map(Objection::Failing));
-    let untouched = request_intent::untouched_files(turn);
-    if !unwritten.is_empty() {
-        objections.push(Objection::Unwritten(unwritten.clone()));
-    } else if !untouched.is_empty() {
-        objections.push(Objection::Untouched(untouched));
-    } else if only_shows_code(answer) || (tools == Tools::None && !changed && wants_change(turn)) {
-        objections.push(Objection::Unchanged);
-    }
     objections
-}
-
-/// True for an answer with functions in it, to a request for a change that no call tried to make.
-fn only_shows_code(answer: &Answer<'_>) -> bool {
-    let Some(text) = answer.turn.task.to_carry_out() else {
-        return false;
-    };
-    let mut calls = answer.turn.finished_tool_calls.iter();
-    let tried = calls
-        .any(|call| effect_of(&call.name) == Some(Effect::Write) || !call.changed_paths.is_empty());
-    let is_code = |line: &str| {
-        ["def ", "defp ", "defmodule "]
-            .iter()
-            .any(|word| line.starts_with(word))
-    };
-    let shows = |block: &ContentBlock| matches!(block, ContentBlock::Text { text } if text.lines().map(str::trim).any(is_code));
-    request_intent::asks_for_change(text) && !tried && answer.content.iter().any(shows)
-}
-
-fn wants_change(turn: &Turn) -> bool {
-    turn.task
-        .to_carry_out()
-        .is_some_and(request_intent::asks_for_change)
-}
-
-/// True when the verdict of the last change ends the turn of a model without tools. Such a model has nothing to look up, so
-/// another call would only retell what holds; of a change that fails it is told once.
-pub(crate) fn ends_with_verdict(turn: &Turn, limits: &Config) -> bool {
-    let calls = &turn.finished_tool_calls;
-    let Some(last) = calls.last().and_then(verdict) else {
-        return false;
-    };
-    if !wants_change(turn) || limits.of_route(&turn.model, None).tools != Tools::None {
-        return false;
-    }
-    if last.passed() {
-        return request_intent::untouched_files(turn).is_empty()
-            && calls
-                .iter()
-                .all(|it| it.name != aiex_tool_calls::Refactor::NAME || it.status == "ok")
-            && turn.last_stop != Some(StopReason::MaxTokens);
-    }
-    let verdicts = calls.iter().filter_map(verdict);
-    verdicts.filter(|verdict| !verdict.passed()).count() > 1
+        .extend(SmallModel::of(answer.doubts.tools).and_then(|it| it.left_undone(answer, changed)));
+    objections
 }
 
 /// The failed rung of the last verdict.
@@ -257,24 +238,25 @@ fn failing(turn: &Turn) -> Option<String> {
 }
 
 fn consequences(
-    turn: &Turn,
+    answer: &Answer<'_>,
     objections: &[Objection],
     session: SessionId,
     limits: &Config,
     default_model: &str,
 ) -> Vec<Command> {
+    let (turn, tools) = (answer.turn, answer.doubts.tools);
     let checks = || {
         turn.finished_tool_calls
             .iter()
             .filter(|call| call.name.starts_with(CHECK))
     };
-    let tools = limits.of_route(&turn.model, None).tools;
+
     let was_told = |objection: &&Objection| {
-        // a model without tools is asked to mend it together with the verdict
-        let with_verdict = tools == Tools::None && matches!(objection, Objection::Failing(_));
+        // a capable model has read the verdict, and one without tools was asked to mend it there
+        let with_verdict = tools != Tools::Few && matches!(objection, Objection::Failing(_));
         with_verdict || checks().any(|call| call.name == objection.check())
     };
-    let may_ask = turn.model_calls < limits.model_calls_max
+    let may_ask = turn.model_calls < crate::turn_limits::model_calls_max(turn, limits)
         && turn.tool_calls < limits.tool_calls_max
         && checks().count() < ASKED_AGAIN_MAX;
     let new = objections.iter().find(|objection| !was_told(objection));
@@ -292,6 +274,10 @@ fn consequences(
             };
             own_call(call_id, objection.check(), names, objection.to_model(tools))
         }
+        (_, Some(Objection::OnlyThought)) => vec![fail(format!(
+            "{named} used all {} output tokens for thinking; a lower --effort needs fewer",
+            answer.doubts.output_tokens_max
+        ))],
         (_, Some(Objection::Empty)) => {
             vec![fail(format!("{named} returned an empty answer twice"))]
         }
@@ -330,11 +316,21 @@ fn fail(message: String) -> Command {
     }
 }
 
-fn cut_off(limits: &Config, model: &str) -> String {
-    format!(
-        "\n(The answer stops here: it reached its limit of {} tokens. `aiex ask --continue \"go on\"` asks for the rest.)",
-        limits.of_route(model, None).output_tokens_max
-    )
+fn stop_remark(answer: &Answer<'_>) -> Option<String> {
+    let why = match answer.stop {
+        StopReason::MaxTokens => format!(
+            "it reached its limit of {} tokens",
+            answer.doubts.output_tokens_max
+        ),
+        StopReason::Other => "the provider ended it for a reason of its own".to_owned(),
+        StopReason::EndTurn
+        | StopReason::ToolUse
+        | StopReason::StopSequence
+        | StopReason::Refusal => return None,
+    };
+    Some(format!(
+        "\n(The answer stops here: {why}. `aiex ask --continue \"go on\"` asks for the rest.)"
+    ))
 }
 
 fn listed(names: &[String]) -> String {

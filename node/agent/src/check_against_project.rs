@@ -2,8 +2,9 @@
 //!
 //! What becomes of the names is said in [`crate::answer_checks`].
 
-use crate::calls_in_text::{self, AnswerFiles, ChangedFiles};
+use crate::config::Tools;
 use crate::offline_engine::IndexedSources;
+use crate::small_model::{ChangedFiles, SmallModel};
 use aiex_analysis::unfounded;
 use aiex_context::{ProjectIndex, WorkspaceStore};
 use aiex_llm::{ModelRequest, OFFLINE, Reply};
@@ -13,10 +14,11 @@ use std::sync::Arc;
 /// What an answer is read with: what was asked, of whom, about which project.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Reading {
-    task: Task,
-    tools: Vec<String>,
+    pub(crate) task: Task,
+    pub(crate) tools: Vec<String>,
     workspace_id: String,
-    changed: ChangedFiles,
+    pub(crate) changed: ChangedFiles,
+    output_tokens_max: u32,
 }
 
 /// What speaks against an answer.
@@ -26,6 +28,9 @@ pub(crate) struct Doubts {
     pub(crate) unfounded: Vec<String>,
     /// Files that stand in it and cannot be written, each with the reason.
     pub(crate) unwritten: Vec<String>,
+    /// What the model had to work with.
+    pub(crate) tools: Tools,
+    pub(crate) output_tokens_max: u32,
 }
 
 impl Reading {
@@ -36,6 +41,7 @@ impl Reading {
             tools: request.tools.iter().map(|tool| tool.name.clone()).collect(),
             workspace_id: request.workspace_id.clone(),
             changed: ChangedFiles::of(turn),
+            output_tokens_max: request.output_tokens_max,
         })
     }
 
@@ -43,36 +49,28 @@ impl Reading {
     pub(crate) fn read(
         self,
         workspaces: &Arc<WorkspaceStore>,
+        tools: Tools,
         mut reply: Reply,
     ) -> (Reply, Doubts) {
-        let mut doubts = Doubts::default();
-        let index = self.index(workspaces);
-        let tools: Vec<&str> = self.tools.iter().map(String::as_str).collect();
-        reply.content = calls_in_text::understood(reply.content, &tools);
-        if let Some(index) = &index {
-            let files = AnswerFiles {
-                task: &self.task,
-                index,
-                changed: &self.changed,
-                has_tools: !tools.is_empty(),
-                is_cut_off: reply.stop == StopReason::MaxTokens,
-            };
-            (reply.content, doubts.unwritten) = files.as_call(reply.content);
-            let may_rename = self
-                .task
-                .to_carry_out()
-                .is_some_and(crate::request_intent::asks_for_change)
-                && !tools.contains(&aiex_tool_calls::Refactor::NAME);
-            if may_rename && doubts.unwritten.is_empty() {
-                calls_in_text::add_renames(&mut reply.content);
-            }
+        let mut doubts = Doubts {
+            tools,
+            output_tokens_max: self.output_tokens_max,
+            ..Doubts::default()
+        };
+        if reply.stop == StopReason::Refusal {
+            reply.content.retain(|block| !is_call(block));
+            return (reply, doubts);
+        }
+        if let Some(small) = SmallModel::of(tools) {
+            doubts.unwritten =
+                small.understand(&self, self.index(workspaces).as_deref(), &mut reply);
         }
         let calls = reply.content.iter().filter(|block| is_call(block)).count();
         if calls > 0 && reply.stop == StopReason::EndTurn {
             reply.stop = StopReason::ToolUse;
         }
         let explains = matches!(self.task, Task::Explain { .. }) && calls == 0;
-        if let Some(index) = index.filter(|_| explains) {
+        if let Some(index) = explains.then(|| self.index(workspaces)).flatten() {
             doubts.unfounded = named(&reply.content, &index);
         }
         (reply, doubts)

@@ -1,7 +1,18 @@
 //! The limits of a turn. Each is named in `TurnEnd::LimitReached` when it is met.
 
 use aiex_policy::ApprovalSetting;
+use aiex_session::ModelDescription;
 use serde::{Deserialize, Serialize};
+
+/// For a model of which nothing is known.
+const UNKNOWN_PROMPT_TOKENS: u32 = 120_000;
+const UNKNOWN_OUTPUT_TOKENS: u32 = 16_000;
+/// What is asked for at first of a model that can write more: budgets reserve all of it.
+const USUAL_OUTPUT_TOKENS: u32 = 64_000;
+/// The descriptions of all tools would leave no room in a smaller window.
+const ALL_TOOLS_WINDOW_MIN: u32 = 6_000;
+/// Small models lose their way in a long conversation.
+const SMALL_MODEL_PERCENT: u32 = 40;
 
 /// Limits and defaults of the agent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -15,9 +26,15 @@ pub struct Config {
     pub turn_tokens_max: u64,
     /// Longest working time of one turn ("time"); waiting for a person or an executor does not count.
     pub turn_ms_max: u64,
-    /// Most tokens of one prompt.
+    /// Most dollars of one turn, where its model has a price ("cost").
+    pub turn_usd_max: f64,
+    /// How long a turn waits out a provider's trouble; six times as long on a worker. 0: not at all.
+    pub provider_wait_ms_max: u64,
+    /// The share of the prompt's room at which the conversation is compacted.
+    pub compact_at_percent: u32,
+    /// Most tokens of one prompt; 0: as many as the model takes.
     pub prompt_tokens_max: u32,
-    /// Most tokens of one answer.
+    /// Most tokens of one answer; 0: it follows from the model.
     pub output_tokens_max: u32,
     /// Longest single tool call.
     pub tool_call_ms_max: u64,
@@ -68,31 +85,77 @@ pub enum Tools {
 pub(crate) struct PromptLimits {
     pub(crate) prompt_tokens_max: u32,
     pub(crate) output_tokens_max: u32,
+    /// After an answer that reached the limit above.
+    pub(crate) raised_output_tokens_max: u32,
+    pub(crate) compact_at_percent: u32,
     pub(crate) temperature: Option<f32>,
     pub(crate) tools: Tools,
 }
 
 impl Config {
-    /// Gives the limits of prompts for a route; `named` is the window that the model's server has told.
-    pub(crate) fn of_route(&self, model: &str, named: Option<u32>) -> PromptLimits {
+    /// The tools that a route is set to have.
+    pub(crate) fn tools_of(&self, model: &str) -> Tools {
+        self.of_route(model, None, &[]).tools
+    }
+
+    /// Gives the limits of prompts that fit all `targets` of a route; `named` is the window that a refusal has told.
+    pub(crate) fn of_route(
+        &self,
+        model: &str,
+        named: Option<u32>,
+        targets: &[ModelDescription],
+    ) -> PromptLimits {
         let route = self.route.iter().find(|route| route.model == model);
-        let output = route.and_then(|route| route.output_tokens_max);
         let set = route.and_then(|route| route.context_window);
-        let window = set.into_iter().chain(named).min();
-        // of a small window an answer takes a third at most, unless it is said otherwise
-        let fitting = window.map_or(self.output_tokens_max, |window| {
-            self.output_tokens_max.min(window / 3)
-        });
-        let output_tokens_max = match output {
-            Some(output) if named.is_none_or(|named| output < named / 2) => output,
-            _ => fitting,
+        let told = targets
+            .iter()
+            .filter_map(|it| it.window_tokens)
+            .chain(named)
+            .min();
+        let window = set.into_iter().chain(told).min();
+        let most = |unknown| {
+            targets
+                .iter()
+                .map(|it| it.output_tokens.unwrap_or(unknown))
+                .min()
+                .unwrap_or(unknown)
         };
-        let prompt = window.map(|window| window.saturating_sub(output_tokens_max));
+        let wanted = match self.output_tokens_max {
+            0 => [
+                most(UNKNOWN_OUTPUT_TOKENS).min(USUAL_OUTPUT_TOKENS),
+                most(2 * UNKNOWN_OUTPUT_TOKENS),
+            ],
+            set => [set; 2],
+        };
+        let [output_tokens_max, raised_output_tokens_max] =
+            match route.and_then(|route| route.output_tokens_max) {
+                Some(output) if told.is_none_or(|told| output < told / 2) => [output; 2],
+                // of a small window an answer takes a third at most
+                _ => wanted.map(|tokens| tokens.min(window.unwrap_or(u32::MAX) / 3)),
+            };
+        let is_known = set.is_some()
+            || !targets.is_empty() && targets.iter().all(|it| it.window_tokens.is_some());
+        let prompt = match self.prompt_tokens_max {
+            0 if is_known => u32::MAX,
+            0 => UNKNOWN_PROMPT_TOKENS,
+            set => set,
+        };
+        let tools = match route.map_or(Tools::All, |route| route.tools) {
+            Tools::All if window.is_some_and(|it| it < ALL_TOOLS_WINDOW_MIN) => Tools::Few,
+            set => set,
+        };
         PromptLimits {
-            prompt_tokens_max: prompt.unwrap_or(u32::MAX).min(self.prompt_tokens_max),
+            prompt_tokens_max: prompt
+                .min(window.unwrap_or(u32::MAX).saturating_sub(output_tokens_max)),
             output_tokens_max,
+            raised_output_tokens_max,
+            compact_at_percent: if tools == Tools::All {
+                self.compact_at_percent
+            } else {
+                self.compact_at_percent.min(SMALL_MODEL_PERCENT)
+            },
             temperature: route.and_then(|route| route.temperature),
-            tools: route.map_or(Tools::All, |route| route.tools),
+            tools,
         }
     }
 }
@@ -100,12 +163,15 @@ impl Config {
 impl Default for Config {
     fn default() -> Self {
         Self {
-            model_calls_max: 50,
-            tool_calls_max: 200,
-            turn_tokens_max: 2_000_000,
-            turn_ms_max: 60 * 60 * 1000,
-            prompt_tokens_max: 120_000,
-            output_tokens_max: 16_000,
+            model_calls_max: 500,
+            tool_calls_max: 2_500,
+            turn_tokens_max: 20_000_000,
+            turn_ms_max: 4 * 60 * 60 * 1000,
+            turn_usd_max: 50.0,
+            provider_wait_ms_max: 10 * 60 * 1000,
+            compact_at_percent: 80,
+            prompt_tokens_max: 0,
+            output_tokens_max: 0,
             tool_call_ms_max: 10 * 60 * 1000,
             idle_ms_max: 60 * 1000,
             archive_after_days: 0.0,
@@ -132,19 +198,45 @@ mod tests {
         for (limits, prompt, output) in [
             (route(Some(8_192), None), 5_462, 2_730),
             (route(Some(8_192), Some(1_200)), 6_992, 1_200),
-            (route(Some(1_000_000), None), 120_000, 16_000),
+            (route(Some(1_000_000), None), 984_000, 16_000),
             (route(None, None), 120_000, 16_000),
         ] {
             let config = Config {
                 route: vec![limits],
                 ..Config::default()
             };
-            let limits = config.of_route("small", None);
+            let limits = config.of_route("small", None, &[]);
             assert_eq!(
                 (limits.prompt_tokens_max, limits.output_tokens_max),
                 (prompt, output)
             );
-            assert_eq!(config.of_route("large", None).tools, Tools::All);
+            assert_eq!(config.of_route("large", None, &[]).tools, Tools::All);
+        }
+    }
+
+    #[test]
+    fn limits_follow_the_weakest_target_unless_they_are_set() {
+        let (unknown, default) = (ModelDescription::default(), Config::default());
+        let large = unknown.or_known("claude-opus-5-6");
+        let set = Config {
+            prompt_tokens_max: 50_000,
+            output_tokens_max: 8_000,
+            ..Config::default()
+        };
+        for (config, targets, wanted) in [
+            (&default, [large, large], [936_000, 64_000, 128_000]),
+            (&default, [large, unknown], [120_000, 16_000, 32_000]),
+            (&set, [large, large], [50_000, 8_000, 8_000]),
+        ] {
+            let it = config.of_route("m", None, &targets);
+            assert_eq!(
+                [
+                    it.prompt_tokens_max,
+                    it.output_tokens_max,
+                    it.raised_output_tokens_max
+                ],
+                wanted
+            );
         }
     }
 }

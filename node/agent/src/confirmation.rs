@@ -6,31 +6,45 @@
 use crate::offline_fallback::speaker;
 use crate::turn::call_id;
 use aiex_llm::OFFLINE;
-use aiex_session::{FinishedToolCall, SessionId, ToolCallIntent, Turn, Verdict};
-use aiex_tool_calls::{RunTests, Verify};
+use aiex_session::{FinishedToolCall, SessionId, ToolCallIntent, Turn, Verdict, VerdictStep};
+use aiex_tool_calls::{RunCommand, RunTests, Verify};
 use serde_json::json;
 use std::collections::BTreeSet;
 
 const TOOL: &str = Verify::NAME;
 const SOURCES: [&str; 4] = [".ex", ".exs", ".heex", ".eex"];
 
-/// The call that a turn needs before it ends. None while the last change fails: that decides its end.
+/// The call that a turn needs before it ends. None while nothing has run since the last change failed.
 pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> {
-    let open = unconfirmed(&turn.finished_tool_calls)?;
+    let must_pass = turn.task.ask_options().map_or(&[][..], |it| &it.must_pass);
+    let open = unconfirmed(&turn.finished_tool_calls)
+        .filter(|it| !it.is_empty() || !must_pass.is_empty())?;
+    let mut arguments = json!({ "paths": open, "confirm": true });
+    if !must_pass.is_empty() {
+        arguments["must_pass"] = must_pass.into();
+    }
     (speaker(turn) != OFFLINE).then(|| ToolCallIntent {
         call_id: call_id(TOOL, session, turn.number, turn.model_calls, 0),
         tool_use_id: None,
         name: TOOL.to_owned(),
-        arguments: json!({ "paths": open, "confirm": true }).to_string(),
+        arguments: arguments.to_string(),
     })
 }
 
 fn unconfirmed(calls: &[FinishedToolCall]) -> Option<BTreeSet<&String>> {
-    let last = calls
-        .iter()
-        .rfind(|call| verdict(call).is_some() || !call.changed_paths.is_empty())?;
-    if verdict(last).is_some_and(|it| !holds(it)) {
-        return None;
+    let decides = |call: &FinishedToolCall| {
+        verdict(call).is_some() || !call.changed_paths.is_empty() || is_confirmation(call)
+    };
+    if let Some(at) = calls.iter().rposition(decides) {
+        // a command may have removed the cause, as a migration does
+        let has_run_since = calls[at + 1..]
+            .iter()
+            .any(|it| [RunCommand::NAME, RunTests::NAME].contains(&&*it.name) && it.status == "ok");
+        if !has_run_since
+            && (is_confirmation(&calls[at]) || verdict(&calls[at]).is_some_and(|it| !holds(it)))
+        {
+            return None;
+        }
     }
     let mut open: BTreeSet<&String> = BTreeSet::new();
     for call in calls {
@@ -46,14 +60,40 @@ fn unconfirmed(calls: &[FinishedToolCall]) -> Option<BTreeSet<&String>> {
             None => open.extend(changed.filter(|path| SOURCES.iter().any(|it| path.ends_with(it)))),
         }
     }
-    let is_over = calls.last().is_some_and(is_confirmation);
-    (!open.is_empty() && !is_over).then_some(open)
+    Some(open)
 }
 
-/// True when the turn was about to end, and its last check found no fault for the model to repair.
+/// True when the turn was about to end, and its last check found no failure that is news to the model.
 pub(crate) fn is_given(turn: &Turn) -> bool {
-    let last = turn.finished_tool_calls.last();
-    last.is_some_and(|call| is_confirmation(call) && verdict(call).is_none_or(Verdict::passed))
+    let Some((last, earlier)) = turn.finished_tool_calls.split_last() else {
+        return false;
+    };
+    let mut failed = verdict(last)
+        .into_iter()
+        .flat_map(|it| &it.steps)
+        .filter(|it| it.status == "failed");
+    is_confirmation(last) && failed.all(|step| was_seen(step, earlier))
+}
+
+/// True when the step failed so the last time that it ran, and no source has changed since.
+fn was_seen(step: &VerdictStep, earlier: &[FinishedToolCall]) -> bool {
+    let names = |step: &VerdictStep| {
+        BTreeSet::from_iter(step.tests.iter().flat_map(|it| it.counted().cloned()))
+    };
+    for call in earlier.iter().rev() {
+        let mut steps = verdict(call).into_iter().flat_map(|it| &it.steps);
+        if let Some(then) = steps.find(|it| it.name == step.name && it.status != "skipped") {
+            return then.status == "failed" && names(step).is_subset(&names(then));
+        }
+        if call
+            .changed_paths
+            .iter()
+            .any(|path| SOURCES.iter().any(|it| path.ends_with(it)))
+        {
+            break;
+        }
+    }
+    false
 }
 
 /// The verdict on a change; that of `run_tests` only says why tests could not run.

@@ -1,21 +1,24 @@
 //! Calls that the agent answers by itself: no executor is asked, and no person.
 //!
-//! A tool that does not exist, arguments that cannot be read and a question whose answer stands above are the model's to
-//! mend. It is told, and whoever asks for nothing else several times in a row has its turn ended: every try is paid for.
+//! A tool that does not exist and arguments that cannot be read are the model's to mend. It is told, and whoever asks for
+//! nothing else several times in a row has its turn ended: every try is paid for. A repeated call runs, until it is a loop.
 
 use crate::prompt::may_use;
 use aiex_session::{
     ContentBlock, ErrorCode, ExternalTool, FinishedToolCall, Message, Role, StopReason,
     ToolCallIntent, Turn, TurnEnd,
 };
-use aiex_tool_calls::{Effect, effect_of};
+use aiex_tool_calls::{Effect, ReadFile, ReadOutput, effect_of};
 
 /// What such an answer begins with; no executor's does.
 const NOT_DONE: &str = "Not carried out: ";
 /// Replies in a row that came to nothing; one more ends the turn.
 const FRUITLESS_REPLIES_MAX: usize = 2;
-/// A call that gave the same answer so often is not carried out again.
-const SAME_ANSWERS_MAX: usize = 2;
+/// So many equal answers to one call are a loop; of a command, which may hunt a flaky test, it takes more.
+const SAME_ANSWERS_MAX: usize = 10;
+const SAME_RUNS_MAX: usize = 30;
+/// They are looked for among the last so many calls.
+const LOOP_CALLS_MAX: usize = 60;
 
 /// A call as a model asked for it: id, tool, arguments.
 pub(crate) type RequestedCall<'a> = (&'a str, &'a str, &'a str);
@@ -71,7 +74,7 @@ pub(crate) fn given_up(turn: &Turn, messages: &[Message], sorted: &Sorted) -> Op
     Some(TurnEnd::Failed {
         code: ErrorCode::ProviderFailed,
         message: format!(
-            "`{}` keeps repeating the same tool call: {}",
+            "`{}` keeps making tool calls that cannot run: {}",
             turn.model,
             why.unwrap_or_default()
         ),
@@ -106,37 +109,35 @@ fn judged(turn: &Turn, name: &str, arguments: &str) -> Result<String, String> {
         }
         format!("{error}\nhint: {}", error.hint())
     })?;
-    if same_answers(turn, name, &meant) >= SAME_ANSWERS_MAX {
-        return Err(format!(
-            "you have this already. The same `{name}` gave the same answer before, and nothing changed since.\n\
-             hint: use the answer above, ask for something else, or finish"
-        ));
+    Ok((name == ReadFile::NAME)
+        .then(|| ReadFile::taking_images(&meant))
+        .flatten()
+        .unwrap_or(meant))
+}
+
+/// True when the last call has given the same answer again and again, and no change came in between that could explain it.
+pub(crate) fn is_in_loop(calls: &[FinishedToolCall]) -> bool {
+    let Some(last) = calls.last().filter(|it| it.name != ReadOutput::NAME) else {
+        return false;
+    };
+    let recent = calls
+        .iter()
+        .rev()
+        .take(LOOP_CALLS_MAX)
+        .take_while(|it| it.changed_paths.is_empty() || !last.changed_paths.is_empty());
+    let same = recent.filter(|it| {
+        (&it.name, &it.arguments, &it.status) == (&last.name, &last.arguments, &last.status)
+    });
+    if matches!(effect_of(&last.name), Some(Effect::Execute | Effect::Check)) {
+        // times and seeds differ though nothing else does
+        let plain = |call: &FinishedToolCall| {
+            call.output
+                .shown()
+                .replace(|it: char| it.is_ascii_digit(), "")
+        };
+        return same.filter(|it| plain(it) == plain(last)).count() >= SAME_RUNS_MAX;
     }
-    Ok(meant)
-}
-
-/// How often in a row this very call gave the same answer, with no file changed in between.
-fn same_answers(turn: &Turn, name: &str, arguments: &str) -> usize {
-    let since_change = turn.finished_tool_calls.iter().rev();
-    let mut same = since_change
-        .take_while(|call| call.changed_paths.is_empty())
-        .filter(|call| call.name == name && call.arguments == arguments)
-        .filter(|call| !is_own(call.output.text()));
-    let Some(last) = same.next() else {
-        return 0;
-    };
-    1 + same.take_while(|call| is_same(call, last)).count()
-}
-
-/// Commands tell times and seeds, which differ though nothing else does.
-fn is_same(one: &FinishedToolCall, other: &FinishedToolCall) -> bool {
-    let runs = matches!(effect_of(&one.name), Some(Effect::Execute | Effect::Check));
-    let plain = |call: &FinishedToolCall| -> Option<String> {
-        let letters = call.output.text()?.chars();
-        Some(letters.filter(|letter| !letter.is_ascii_digit()).collect())
-    };
-    let alike = one.output.hash() == other.output.hash() || (runs && plain(one) == plain(other));
-    one.status == other.status && alike
+    same.filter(|it| it.output == last.output).count() >= SAME_ANSWERS_MAX
 }
 
 fn is_own(output: Option<&str>) -> bool {

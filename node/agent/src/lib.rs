@@ -6,7 +6,7 @@
 mod agent;
 mod answer_checks;
 mod attachment;
-mod calls_in_text;
+
 mod check_against_project;
 mod client_frames;
 mod clock;
@@ -18,24 +18,26 @@ mod invalid_or_repeated_calls;
 mod learned_context_windows;
 mod learned_token_ratios;
 mod metrics;
+mod names_in_text;
 mod offline_engine;
 mod offline_fallback;
 mod policy_enforcer;
 mod prompt;
 mod prompt_context;
 mod prompt_facts;
+mod prompt_notes;
 mod proposed_tests;
-mod request_intent;
 mod session_actor;
 mod session_copies;
 mod session_forks;
 mod session_memory;
 mod session_operations;
 mod session_reads;
-mod single_function;
+mod small_model;
 mod tasks;
 mod tool_outcome;
 mod turn;
+mod turn_limits;
 mod turn_logging;
 mod undo;
 

@@ -2,24 +2,32 @@
 //!
 //! Deterministic in the session's state and the workspace: a repeated call sends the same bytes.
 
+mod failures;
+
 use crate::agent::Dependencies;
-use crate::calls_in_text::as_written;
 use crate::config::Tools;
 use crate::learned_token_ratios::TokenRatio;
 use crate::offline_fallback;
 use crate::prompt_context::{LookUp, Seen, ShownWith, take_standing};
+use crate::prompt_notes;
 use crate::proposed_tests::{self, Proposed};
 use crate::session_actor::ModelFailure;
 use crate::session_memory::SessionMemory;
+use crate::small_model::SmallModel;
 use aiex_context::{
     AssembleInput, Assembled, Budget, Earlier, ProjectIndex, Rules, Tokenizer, assemble,
 };
 use aiex_llm::{ModelRequest, OFFLINE, Payer, ToolSpec};
 use aiex_session::{
-    Compaction, CompactionStrategy, ErrorCode, ExternalTool, KeptConversation, Message, Shown,
-    State, Task,
+    Compaction, CompactionStrategy, ExternalTool, KeptConversation, Message, Shown, State,
+    StopReason, Task,
 };
+use failures::context_failure;
+pub(crate) use failures::{refused, template_failure};
 use std::sync::Arc;
+
+/// A larger window is no reason to attach more.
+const LOOKED_UP_FOR_TOKENS_MAX: u32 = 120_000;
 
 /// A request ready to be sent, with what is recorded about it.
 pub(crate) struct PreparedCall {
@@ -70,6 +78,8 @@ pub(crate) struct PromptInput {
     pub(crate) shown: ShownWith,
     /// True until the first call of the turn is recorded: what its request is shown with is looked up then.
     pub(crate) is_first: bool,
+    /// The last answer reached its output limit.
+    pub(crate) was_cut_off: bool,
     pub(crate) external_tools: Vec<ExternalTool>,
 }
 
@@ -112,6 +122,7 @@ impl PromptInput {
             payer: state.access.driver(&state.owner).to_owned(),
             shown: conversation.shown,
             is_first: turn.model_calls == 0,
+            was_cut_off: turn.last_stop == Some(StopReason::MaxTokens),
             external_tools: state.external_tools.clone(),
         })
     }
@@ -134,16 +145,30 @@ pub(crate) fn prepare(
         compacted,
     } = assembled(dependencies, &call)?;
     let prompt_tokens = u64::from(assembled.total_tokens);
-    let messages = match limits.tools {
-        Tools::None => as_written(assembled.messages),
-        Tools::All | Tools::Few => assembled.messages,
+    let mut messages = assembled.messages;
+    if let Some(small) = SmallModel::of(limits.tools) {
+        messages = small.transcript(messages);
+    } else {
+        prompt_notes::mark_repeats(&mut messages);
+        if assembled.is_full {
+            prompt_notes::ask_for_notes(&mut messages, limits.prompt_tokens_max);
+        }
+    }
+    let spare = if call.was_cut_off {
+        limits
+            .prompt_tokens_max
+            .saturating_sub(assembled.total_tokens)
+    } else {
+        0
     };
     let request = ModelRequest {
         model: call.model,
         system: assembled.system,
         messages,
         tools,
-        output_tokens_max: limits.output_tokens_max,
+        output_tokens_max: limits
+            .raised_output_tokens_max
+            .min(limits.output_tokens_max.saturating_add(spare)),
         temperature: limits.temperature,
         call_id: call.call_id,
         task: call.task,
@@ -186,7 +211,8 @@ pub(crate) fn assembled(
             index: index.as_deref(),
             call,
             tokenizer: frame.tokenizer,
-            prompt_tokens: frame.counted_max,
+            prompt_tokens: frame.counted_max.min(LOOKED_UP_FOR_TOKENS_MAX),
+            now_unix_ms: dependencies.clock.now_unix_ms(),
             route_tokens_max: frame.tokens_max,
             seen: Seen::since(begins, &call.messages, &call.shown),
             tools: dependencies.limits_of(&call.model).tools,
@@ -278,6 +304,7 @@ struct PromptFrame {
     /// In the model's tokens, and in ours.
     tokens_max: u32,
     counted_max: u32,
+    compact_at_percent: u32,
 }
 
 impl PromptFrame {
@@ -298,6 +325,7 @@ impl PromptFrame {
                 .collect(),
             ratio,
             tokens_max: limits.prompt_tokens_max,
+            compact_at_percent: limits.compact_at_percent,
             counted_max: ratio.counted_max(limits.prompt_tokens_max),
         })
     }
@@ -333,6 +361,7 @@ impl PromptFrame {
             shown: &shown,
             budget: Budget {
                 total_tokens: self.counted_max,
+                compact_at_percent: self.compact_at_percent,
             },
         };
         run(self.tokenizer, &input)
@@ -386,7 +415,7 @@ fn for_offline(dependencies: &Dependencies, call: PromptInput) -> PreparedCall {
         system: String::new(),
         messages: call.messages,
         tools: Vec::new(),
-        output_tokens_max: dependencies.config.output_tokens_max,
+        output_tokens_max: dependencies.limits_of(OFFLINE).output_tokens_max,
         temperature: None,
         call_id: call.call_id,
         task: call.task,
@@ -436,43 +465,4 @@ fn digest(request: &ModelRequest) -> String {
             .update(&[0]);
     }
     hasher.finalize().to_hex().to_string()
-}
-
-pub(crate) fn template_failure(error: aiex_llm::Error) -> ModelFailure {
-    ModelFailure {
-        code: ErrorCode::Internal,
-        message: error.message,
-        hint: error.hint,
-        retryable: false,
-    }
-}
-
-pub(crate) fn refused(message: String, hint: String) -> ModelFailure {
-    ModelFailure {
-        code: ErrorCode::InvalidArgument,
-        message,
-        hint,
-        retryable: false,
-    }
-}
-
-fn context_failure(error: aiex_context::Error) -> ModelFailure {
-    use aiex_context::Error as E;
-    let code = match &error {
-        E::UnknownWorkspace { .. } => ErrorCode::NotFound,
-        E::BudgetTooSmall { .. }
-        | E::ContentTooLarge { .. }
-        | E::TooManyFiles { .. }
-        | E::Full { .. } => ErrorCode::LimitReached,
-        E::ContentMissing { .. } | E::HashMismatch | E::PathRefused { .. } | E::NoPrompt { .. } => {
-            ErrorCode::InvalidArgument
-        }
-        E::Tokenizer | E::File { .. } | E::Indexing { .. } => ErrorCode::Internal,
-    };
-    ModelFailure {
-        code,
-        message: error.to_string(),
-        hint: error.hint().to_owned(),
-        retryable: false,
-    }
 }

@@ -10,12 +10,13 @@ mod seen_files;
 use crate::config::Tools;
 use crate::prompt::{PromptInput, refused, template_failure};
 use crate::prompt_facts::{self, Facts};
-use crate::request_intent::asks_for_change;
+
 use crate::session_actor::ModelFailure;
-use crate::single_function;
+use crate::small_model::SmallModel;
 use aiex_context::{FileView, Hit, ProjectIndex, ProjectRules, Tokenizer, fitted_rules};
 use aiex_llm::{PromptContext, Templates};
-use aiex_session::{Content, RULES_SHORTENED, Shown, Task};
+use aiex_session::{Content, RULES_SHORTENED, Shown};
+pub(crate) use relevant_files::add_tests;
 pub(crate) use seen_files::Seen;
 use std::collections::BTreeMap;
 
@@ -24,6 +25,7 @@ pub(crate) type ShownWith = BTreeMap<usize, Vec<Shown>>;
 
 const SYSTEM: &str = aiex_session::STANDING_KINDS[0];
 const RULES: &str = aiex_session::STANDING_KINDS[1];
+const SITUATION_CHARS_MAX: usize = 2_000;
 /// Pieces of code that are looked for, and files that are shown.
 const HITS_MAX: usize = 24;
 const FILES_MAX: usize = 10;
@@ -35,8 +37,6 @@ const SHARE: u32 = 20;
 const FILE_TOKENS_MIN: u32 = 40;
 /// Of a longer file the parts are shown that were found.
 const WHOLE_TOKENS_MAX: u32 = 4_000;
-
-pub(crate) const HOW_TO_CHANGE: &str = "To change files, write each one whole into your answer: `<file path=\"…\">`, its new text, `</file>`. Leave out files that do not change, and explain nothing. To rename a function or a module, keep its old name in your files and add the line `RENAME Module.function/arity TO name` or `RENAME Module TO Name`; Aiex then renames it everywhere.";
 
 /// What stands before the conversation, the same in all prompts until a new beginning.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -78,6 +78,7 @@ pub(crate) struct LookUp<'a> {
     pub(crate) route_tokens_max: u32,
     pub(crate) seen: Seen,
     pub(crate) tools: Tools,
+    pub(crate) now_unix_ms: i64,
 }
 
 impl LookUp<'_> {
@@ -103,41 +104,73 @@ impl LookUp<'_> {
         let (system, brief) = self.rendered(&facts)?;
         let mut shown = Vec::new();
         shown.extend(self.instructions(system));
+        let small = SmallModel::of(self.tools);
+        shown.extend(self.situation());
         if let Some(index) = self.index {
             shown.extend(self.rules(index));
-            if self.tools == Tools::None
-                && let Some(function) = single_function::excerpt(&self.call.task, index)
-            {
+            if let Some(function) = small.and_then(|it| it.only_excerpt(&self.call.task, index)) {
                 shown.push(function);
                 return Ok(shown);
             }
             shown.extend(self.paths(index));
             shown.extend(facts.examples);
             shown.extend(self.files(index, &question));
+            shown.extend(self.folder_rules(index, &shown));
             shown.extend(self.changes(index));
         }
         if !brief.is_empty() && !self.seen.has_text(&brief) {
             shown.push(item("task", "template", "what is known of the task", brief));
         }
-        shown.extend(self.how_to_change());
+        shown.extend(small.and_then(|it| it.how_to_change(&self.call.task)));
         Ok(shown)
     }
 
-    /// Small models forget what the system prompt says of changes; they do what stands beside the request.
-    fn how_to_change(&self) -> Option<Shown> {
-        let wanted = match &self.call.task {
-            Task::Ask { text, options } => !options.plan && asks_for_change(text),
-            Task::CreateModule { dry_run, .. } => !dry_run,
-            _ => false,
-        };
-        (wanted && self.tools != Tools::All).then(|| {
-            item(
-                "task",
-                "template",
-                "a small model is told here",
-                HOW_TO_CHANGE.to_owned(),
-            )
-        })
+    /// It stands with the request, as the system prompt must not change from day to day.
+    fn situation(&self) -> Option<Shown> {
+        let options = self
+            .call
+            .task
+            .ask_options()
+            .filter(|_| self.tools == Tools::All)?;
+        let today = jiff::Timestamp::from_millisecond(self.now_unix_ms)
+            .ok()?
+            .strftime("%Y-%m-%d");
+        let mut text = format!(
+            "Today is {today} (UTC). {:.SITUATION_CHARS_MAX$}",
+            options.situation
+        );
+        for command in &options.must_pass {
+            text +=
+                &format!("\nWhen you have answered, Aiex runs this, and it must pass: {command}");
+        }
+        Some(item(
+            "task",
+            "situation",
+            "always",
+            text.trim_end().to_owned(),
+        ))
+    }
+
+    /// The rules of the directories that shown files are in.
+    fn folder_rules(&self, index: &ProjectIndex, shown: &[Shown]) -> Vec<Shown> {
+        let files = || shown.iter().filter(|it| it.kind == seen_files::FILE);
+        let rules = index.rules_below().into_iter().filter_map(|path| {
+            let folder = &path[..=path.rfind('/')?];
+            files().find(|it| it.source.starts_with(folder))?;
+            let rules = fitted_rules(
+                self.tokenizer,
+                index.source(&path)?.trim(),
+                self.prompt_tokens / 4,
+            );
+            let text = format!("Rules for the files in {folder} ({path}):\n{rules}");
+            let is_new =
+                !self.seen.has_text(&text) && !files().any(|it| it.source == path && it.is_whole());
+            is_new.then(|| Shown {
+                version: index.version(&path).unwrap_or_default(),
+                ..item("task", &path, "rules of a directory", text)
+            })
+        });
+        rules.take(FILES_MAX).collect()
     }
 
     /// The words that all tasks share, and those of this one.
@@ -233,7 +266,11 @@ impl LookUp<'_> {
             .paths()
             .filter(|path| !relevant_files::is_configuration(path))
             .collect();
-        let mut text = "The project's files:\n".to_owned();
+        let mut text = match self.tools {
+            Tools::All => "The project's files, without configuration and assets:\n",
+            Tools::Few | Tools::None => "The project's files:\n",
+        }
+        .to_owned();
         let mut room = self.prompt_tokens / SHARE;
         let mut listed = 0;
         for path in paths.iter().take(PATHS_MAX) {
@@ -262,11 +299,15 @@ impl LookUp<'_> {
 
     /// Files that matter to the request and that the model has not seen as they are now.
     fn files(&self, index: &ProjectIndex, question: &str) -> Vec<Shown> {
-        let (hits, copies) = near_copies::split(index, question, index.search(question, HITS_MAX));
+        let (small, mut hits) = (SmallModel::of(self.tools), index.search(question, HITS_MAX));
+        // a capable model does better with its own search than with a guess
+        hits.retain(|hit| small.is_some() || index.is_strong_match(question, hit));
+        let (hits, copies) = near_copies::split(index, question, hits);
         let mut wanted = relevant_files::paths(index, question, &hits);
-        if self.tools == Tools::None {
-            // such a model cannot look them up
-            wanted.extend(relevant_files::neighbours(index, question, &wanted));
+        match small {
+            Some(small) => small.add_files(index, question, &mut wanted),
+            None if self.call.task.ask_options().is_some() => add_tests(index, &mut wanted),
+            None => {}
         }
         let mut room = self.prompt_tokens / 4;
         let mut files: Vec<Shown> = Vec::new();
@@ -343,6 +384,9 @@ impl LookUp<'_> {
                 ("parts", parts, tokens)
             }
         };
+        if !is_whole && !hits.iter().any(|hit| hit.path == *path) {
+            return None;
+        }
         let reason = format!("{reason}; {form}");
         let version = view.version.clone();
         (tokens <= room).then(|| {

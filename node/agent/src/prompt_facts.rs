@@ -1,9 +1,9 @@
 //! What a model's prompt stands on: the explanation of what a task is about, facts of the project, and modules that show
 //! how it writes such things.
 
+use crate::names_in_text::functions_in;
 use crate::offline_engine::{EngineRefusal, IndexedSources, module_of, resolve};
 use crate::prompt_context::item;
-use crate::single_function::functions_in;
 use aiex_analysis::module_gen::{self, ModuleKind, ModuleRequest, ProjectConventions};
 use aiex_analysis::{ChunkKind, Target, explain, read_mix_file, render_markdown};
 use aiex_context::{ProjectIndex, Tokenizer};

@@ -8,7 +8,10 @@ mod append_events;
 mod background;
 mod clients;
 mod compactions;
+mod joined_edits;
+mod messages;
 mod model_calls;
+mod model_retries;
 mod model_tasks;
 mod notes;
 mod questions;
@@ -19,23 +22,23 @@ mod tool_calls;
 mod working_time;
 
 use crate::agent::Dependencies;
-use crate::check_against_project::Doubts;
-use crate::client_frames::{AttachmentId, ExecutorInfo, Incoming, Prompt};
+
+use crate::client_frames::{AttachmentId, Incoming, Prompt};
 use crate::error::Error;
-use crate::frame_queue::FrameSender;
+
 use crate::metrics::{self, Counted};
-use crate::prompt::PreparedCall;
+
 use crate::session_memory::{SessionMemory, Unsaved};
 use aiex_context::Earlier;
-use aiex_llm::{Reply, StreamEvent};
 use aiex_policy::Ruling;
 use aiex_session::{
-    Actor, Command, ErrorCode, OwnerEpoch, Participant, Seq, SessionChange, SessionId, SessionRole,
-    State, Task, TurnEnd,
+    Actor, Command, OwnerEpoch, Participant, SessionChange, SessionId, SessionRole, State, Task,
+    TurnEnd,
 };
 pub(crate) use background::BackgroundMessage;
 pub use clients::ATTACHMENTS_PER_SESSION_MAX;
 use clients::Client;
+pub(crate) use messages::{ActorMessage, ModelFailure};
 use model_calls::ModelCall;
 pub(crate) use notes::NewNote;
 pub use notes::{Note, NoteAdded};
@@ -43,7 +46,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 pub(crate) use steps::told;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tool_calls::Dispatched;
@@ -54,70 +57,6 @@ use working_time::WorkingTime;
 pub(crate) const MAILBOX_MAX: usize = 256;
 /// How often limits by the clock are looked at while nothing arrives.
 const TICK: Duration = Duration::from_secs(2);
-
-/// What an actor is told.
-pub(crate) enum ActorMessage {
-    Attach {
-        attachment: AttachmentId,
-        person: Participant,
-        executor: Option<ExecutorInfo>,
-        frames: FrameSender,
-        /// Answered with the head at the moment of attaching.
-        reply: oneshot::Sender<Result<Seq, Error>>,
-    },
-    Detach {
-        attachment: AttachmentId,
-    },
-    FromClient {
-        attachment: AttachmentId,
-        person: Participant,
-        incoming: Incoming,
-        /// The call the frame came with; a turn it starts belongs to the caller's trace.
-        caller: Span,
-    },
-    Archive {
-        actor: Actor,
-        reply: oneshot::Sender<Result<(), Error>>,
-    },
-    Note(NewNote),
-    Background(Box<BackgroundMessage>),
-    Change {
-        person: Participant,
-        change: SessionChange,
-        reply: oneshot::Sender<Result<Seq, Error>>,
-    },
-    ModelPrepared {
-        call_id: String,
-        prepared: Result<Box<PreparedCall>, ModelFailure>,
-    },
-    ModelSpoke {
-        call_id: String,
-        event: StreamEvent,
-    },
-    /// The whole answer, and what speaks against it.
-    ModelReplied {
-        call_id: String,
-        reply: Reply,
-        doubts: Doubts,
-    },
-    /// The prompt did not fit, and a smaller one may.
-    PromptTooLong {
-        call_id: String,
-    },
-    ModelFailed {
-        call_id: String,
-        failure: ModelFailure,
-    },
-}
-
-/// A model call that came to nothing, in the contract's terms.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ModelFailure {
-    pub(crate) code: ErrorCode,
-    pub(crate) message: String,
-    pub(crate) hint: String,
-    pub(crate) retryable: bool,
-}
 
 /// The place an actor works in: what it stands on, its own mailbox, and what ends it.
 pub(crate) struct ActorParts {
@@ -311,6 +250,10 @@ impl SessionActor {
                 reply,
                 doubts,
             } => self.model_replied(&call_id, reply, &doubts).await,
+            ActorMessage::ModelRetries { call_id, why } => {
+                self.model_retries(&call_id, &why);
+                Ok(())
+            }
             ActorMessage::PromptTooLong { call_id } => {
                 self.ask_again(&call_id);
                 Ok(())

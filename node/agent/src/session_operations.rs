@@ -140,6 +140,7 @@ fn context_call(
     };
     let mut with_request = shown.get(&turn_begins).into_iter().flatten();
     PromptInput {
+        was_cut_off: false,
         is_first: with_request.all(|item| STANDING_KINDS.contains(&&*item.kind)),
         call_id: String::new(),
         model: if wanted.model.is_empty() {

@@ -3,19 +3,20 @@
 //! Nothing here waits, calls or remembers. A node that takes a session over replays its events and asks the
 //! same question; the answer is the same, so the work goes on where it stood (ADR 0003).
 
-use crate::answer_checks::ends_with_verdict;
 use crate::config::Config;
 use crate::confirmation;
 use crate::invalid_or_repeated_calls::{self, RequestedCall};
 use crate::offline_fallback::speaker;
 use crate::proposed_tests;
+use crate::small_model::SmallModel;
+use crate::turn_limits;
 use crate::undo::UndoPlan;
 use aiex_llm::OFFLINE;
 use aiex_session::{
     ContentBlock, ErrorCode, FinishedToolCall, OpenToolCall, Role, SessionId, State, Task,
     ToolCallIntent, Turn, TurnEnd, TurnNumber,
 };
-use aiex_tool_calls::{RunSubtask, needs_approval};
+use aiex_tool_calls::{CallGroup, RunSubtask, leading_group, needs_approval};
 
 /// What to do next.
 #[derive(Debug, Clone, PartialEq)]
@@ -30,6 +31,8 @@ pub(crate) enum Step {
     },
     /// Record these intents.
     IntendTools(Vec<ToolCallIntent>),
+    /// Record these neighbouring edits as one change, or else the first of them.
+    IntendEdits(Vec<ToolCallIntent>),
     /// Record calls that nobody need carry out, with what the model is told.
     AnswerTools(Vec<(ToolCallIntent, String)>),
     /// A person said no: record that the open calls are over, and the turn with them.
@@ -70,8 +73,7 @@ pub(crate) fn next_step(
     {
         return Some(Step::EndDenied { denied });
     }
-    if let Some(limit) = limit_reached(turn, limits, worked_ms) {
-        let limit = limit.to_owned();
+    if let Some(limit) = turn_limits::reached(turn, session, limits, worked_ms) {
         return Some(Step::Finish(TurnEnd::LimitReached { limit }));
     }
     if !turn.open_tool_calls.is_empty() {
@@ -84,7 +86,12 @@ pub(crate) fn next_step(
         let call_id = open.call_id.clone();
         return Some(Step::RepeatModelCall { call_id });
     }
-    Some(step_of_conversation(state, turn, session, limits))
+    Some(match step_of_conversation(state, turn, session, limits) {
+        call @ Step::CallModel { .. } => {
+            turn_limits::before_model_call(turn, session, limits, worked_ms).unwrap_or(call)
+        }
+        other => other,
+    })
 }
 
 /// One that had started, so a person said no in it; the policy denies before that.
@@ -116,17 +123,16 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
         .is_some_and(|message| message.role == Role::Assistant);
     // calls that may not run are answered so by the next call of the model
     let is_answered = answered && asked.is_empty() && !awaits_judgement(state, turn);
-    if is_answered || ends_with_verdict(turn, limits) || confirmation::is_given(turn) {
+    if is_answered
+        || SmallModel::of(limits.tools_of(&turn.model)).is_some_and(|it| it.ends_with_verdict(turn))
+        || confirmation::is_given(turn)
+    {
         return match confirmation::wanted(turn, session) {
             Some(call) => Step::IntendTools(vec![call]),
             None => Step::Finish(TurnEnd::Completed),
         };
     }
-    if turn.model_calls >= limits.model_calls_max {
-        return Step::Finish(TurnEnd::LimitReached {
-            limit: "model_calls".to_owned(),
-        });
-    }
+
     Step::CallModel {
         call_id: call_id("model", session, turn.number, turn.model_calls, 0),
     }
@@ -145,13 +151,16 @@ fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>]) -> Ste
         });
         return Step::IntendTools(intents.collect());
     }
-    let sorted = invalid_or_repeated_calls::sorted(turn, &state.external_tools, asked);
+    let mut sorted = invalid_or_repeated_calls::sorted(turn, &state.external_tools, asked);
     if let Some(end) = invalid_or_repeated_calls::given_up(turn, messages, &sorted) {
         return Step::Finish(end);
     }
-    match sorted.answered.is_empty() {
-        true => Step::IntendTools(sorted.to_run),
-        false => Step::AnswerTools(sorted.answered),
+    if !sorted.answered.is_empty() {
+        return Step::AnswerTools(sorted.answered);
+    }
+    match leading_group(sorted.to_run.iter().map(|it| (&*it.name, &*it.arguments))) {
+        CallGroup::SideBySide(calls) => Step::IntendTools(sorted.to_run.drain(..calls).collect()),
+        CallGroup::Edits(calls) => Step::IntendEdits(sorted.to_run.drain(..calls).collect()),
     }
 }
 
@@ -176,19 +185,6 @@ fn await_tools(open: &[OpenToolCall]) -> Step {
         list.push(call.call_id.clone());
     }
     Step::AwaitTools { dispatch, ask }
-}
-
-fn limit_reached(turn: &Turn, limits: &Config, worked_ms: u64) -> Option<&'static str> {
-    let usage = turn.usage;
-    // every call reads the whole conversation again, most of it from the provider's cache
-    let uncached = usage.input_tokens.saturating_sub(usage.cache_read_tokens);
-    if uncached.saturating_add(usage.output_tokens) > limits.turn_tokens_max {
-        Some("tokens")
-    } else if worked_ms > limits.turn_ms_max {
-        Some("time")
-    } else {
-        None
-    }
 }
 
 /// Undo asks no model: one call puts the files back, its outcome ends the turn.

@@ -46,6 +46,8 @@ pub(crate) struct Inner {
     /// Taken by whoever reports.
     pub(crate) told: Mutex<Option<mpsc::Receiver<Pause>>>,
     book: Mutex<(i64, Arc<Book>)>,
+    /// Of this node's settings, for targets that the cluster has no price for.
+    list_prices: std::sync::OnceLock<Vec<(String, Price)>>,
 }
 
 /// How a budget stands.
@@ -84,6 +86,7 @@ impl Budgets {
             pauses,
             told: Mutex::new(Some(told)),
             book: Mutex::new((i64::MIN, Arc::default())),
+            list_prices: Default::default(),
         };
         Ok(Self {
             inner: Arc::new(inner),
@@ -173,7 +176,51 @@ impl Budgets {
     /// # Errors
     /// [`Error::Cluster`].
     pub async fn prices(&self) -> Result<Vec<(String, Vec<DatedPrice>)>, Error> {
-        price_book::prices(&self.inner.cluster).await
+        let mut prices = price_book::prices(&self.inner.cluster).await?;
+        for (target, price) in self.list_prices() {
+            if prices.iter().all(|(priced, _)| priced != target) {
+                prices.push((
+                    target.clone(),
+                    vec![DatedPrice {
+                        version: 0,
+                        since_unix_ms: 0,
+                        price: price.clone(),
+                    }],
+                ));
+            }
+        }
+        Ok(prices)
+    }
+
+    /// Takes the built-in prices for the providers that ask for them. The first settings stay.
+    pub fn use_list_prices(&self, config: &aiex_llm::Config) {
+        let rates = |[input, cache_read, cache_write, output]: [u64; 4]| crate::Rates {
+            input,
+            cache_read,
+            cache_write,
+            cache_write_long: None,
+            output,
+        };
+        let prices = config.list_priced().map(|(target, model)| {
+            let long_context = model
+                .long_context
+                .iter()
+                .map(|(above, it)| (*above, rates(*it)))
+                .collect();
+            (
+                target.to_owned(),
+                Price {
+                    rates: rates(model.rates),
+                    long_context,
+                    ..Price::default()
+                },
+            )
+        });
+        self.inner.list_prices.get_or_init(|| prices.collect());
+    }
+
+    fn list_prices(&self) -> &[(String, Price)] {
+        self.inner.list_prices.get().map_or(&[], Vec::as_slice)
     }
 
     /// Returns the name that a budget has or would get: an email address is in lower case, unless a budget has this very
@@ -262,7 +309,7 @@ impl Budgets {
         if (read_at..read_at.saturating_add(BELIEVED_MS)).contains(&now) {
             return book;
         }
-        match Book::here(&self.inner.cluster).await {
+        match Book::here(&self.inner.cluster, self.list_prices()).await {
             Ok(book) => {
                 let book = Arc::new(book);
                 *known() = (now, Arc::clone(&book));

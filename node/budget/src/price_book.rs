@@ -20,7 +20,7 @@ const TRIES: usize = 8;
 /// A price, and from when on it counts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DatedPrice {
-    /// Counts from 1 for each model.
+    /// Counts from 1 for each model; 0 is the built-in price.
     pub version: u64,
     /// Milliseconds since 1970.
     pub since_unix_ms: i64,
@@ -40,14 +40,21 @@ pub(crate) struct Book {
 
 impl Book {
     /// Reads it as this node has it.
-    pub(crate) async fn here(cluster: &Handle) -> Result<Self, Error> {
+    pub(crate) async fn here(
+        cluster: &Handle,
+        list_prices: &[(String, Price)],
+    ) -> Result<Self, Error> {
         let prices = cluster.registry_list_local(PRICES).await?;
         let teams = Memberships::local(cluster).await?;
         let priced_only = cluster.registry_list_local(PRICED_ONLY).await?;
         let price =
             |entry: &RegistryEntry| Some((text(&entry.key), Arc::new(history(entry).pop()?.price)));
         Ok(Self {
-            prices: prices.iter().filter_map(price).collect(),
+            prices: list_prices
+                .iter()
+                .map(|(target, it)| (target.clone(), Arc::new(it.clone())))
+                .chain(prices.iter().filter_map(price))
+                .collect(),
             teams,
             priced_only: priced_only.iter().map(|entry| text(&entry.key)).collect(),
         })

@@ -23,6 +23,8 @@ const RULES_SHARE: u32 = 10;
 pub struct Budget {
     /// Everything: system, tools, messages. The answer's tokens are not in it.
     pub total_tokens: u32,
+    /// The share of its room at which the conversation is compacted.
+    pub compact_at_percent: u32,
 }
 
 /// The project's own rules for agents.
@@ -123,7 +125,14 @@ pub fn assemble(tokenizer: Tokenizer, input: &AssembleInput<'_>) -> Result<Assem
     }
     let (system, mut items) = prefix(tokenizer, input);
     let (full, bare) = messages_of(input.transcript, input.shown);
-    let history = History::new(tokenizer, &full, &bare, input.earlier, input.turn_begins);
+    let history = History::new(
+        tokenizer,
+        &full,
+        &bare,
+        input.earlier,
+        input.turn_begins,
+        input.budget.compact_at_percent,
+    );
     let fixed: u32 = items.iter().map(|item| item.tokens).sum();
     let fitting = history.fit(tokenizer, input.budget.total_tokens.saturating_sub(fixed));
     let fitting = fitting.map_err(|needed| Error::BudgetTooSmall {
@@ -198,7 +207,14 @@ fn measured<T>(
     let (_, items) = prefix(tokenizer, input);
     let (full, bare) = messages_of(input.transcript, input.shown);
     let fixed: u32 = items.iter().map(|item| item.tokens).sum();
-    let history = History::new(tokenizer, &full, &bare, input.earlier, input.turn_begins);
+    let history = History::new(
+        tokenizer,
+        &full,
+        &bare,
+        input.earlier,
+        input.turn_begins,
+        input.budget.compact_at_percent,
+    );
     look(
         &history,
         input.budget.total_tokens.saturating_sub(fixed),

@@ -29,6 +29,18 @@ impl ProjectIndex {
         self.file(path).map(|file| hex::encode(file.hash))
     }
 
+    /// True when a hit has a word of the question in its name, or half of them in its text; four always do.
+    #[must_use]
+    pub fn is_strong_match(&self, question: &str, hit: &Hit) -> bool {
+        let asked: HashSet<Term> = terms(question).into_iter().collect();
+        let shared = |text: &str| HashSet::from_iter(terms(text)).intersection(&asked).count();
+        let source = self.source(&hit.path).unwrap_or_default();
+        let text = source
+            .get(hit.span.start_byte as usize..hit.span.end_byte as usize)
+            .unwrap_or_default();
+        shared(&hit.title) > 0 || shared(text) * 2 >= asked.len().min(8)
+    }
+
     /// Gives a file with its parts that hits of a search lie in; `None` when its text is gone or none.
     pub fn file_view(&self, question: &str, path: &str, hits: &[Hit]) -> Option<FileView> {
         let whole = self.source(path)?;
@@ -58,7 +70,11 @@ struct Lines<'t> {
 impl<'t> Lines<'t> {
     /// Shows what holds a file together: its modules' first lines and the last `end`.
     fn new(text: &'t str) -> Self {
-        let opens = |line: &str| line.trim_start().starts_with("defmodule ");
+        let mut is_in_heredoc = false;
+        let mut opens = |line: &str| {
+            is_in_heredoc ^= line.contains("\"\"\"") || line.contains("'''");
+            !is_in_heredoc && line.trim_start().starts_with("defmodule ")
+        };
         let mut lines: Vec<(&str, bool)> = text.lines().map(|line| (line, opens(line))).collect();
         if let Some((_, shown)) = lines.iter_mut().rfind(|(line, _)| !line.trim().is_empty()) {
             *shown = true;
@@ -92,16 +108,21 @@ impl<'t> Lines<'t> {
 
     fn shown(&self) -> String {
         let (mut shown, mut gap) = (String::new(), 0);
-        for (line, is_shown) in &self.lines {
+        for (number, (line, is_shown)) in (1_usize..).zip(&self.lines) {
             if !is_shown {
                 gap += 1;
                 continue;
             }
-            push_gap(&mut shown, &mut gap);
+            match std::mem::take(&mut gap) {
+                0 => {}
+                1 if self.lines[number - 2].0.is_empty() => shown.push('\n'),
+                gap => shown.push_str(&format!(
+                    "  # … {gap} lines left out … line {number} follows\n"
+                )),
+            }
             shown.push_str(line);
             shown.push('\n');
         }
-        push_gap(&mut shown, &mut gap);
         shown
     }
 }
@@ -121,14 +142,6 @@ fn telling(text: &str, pieces: &[std::ops::Range<usize>], question: &[Term]) -> 
         fits
     };
     std::iter::once(0).chain(ranked).filter(fits).collect()
-}
-
-/// A gap of one line costs as much as the line.
-fn push_gap(shown: &mut String, lines: &mut usize) {
-    if *lines > 0 {
-        shown.push_str(&format!("  # … {lines} lines left out …\n"));
-        *lines = 0;
-    }
 }
 
 #[cfg(test)]
@@ -154,7 +167,7 @@ mod tests {
         for part in ["  def c, do: 3", "  def a, do: 1"] {
             lines.show(&span(text, part), &[]);
         }
-        let shown = "defmodule A do\n  # … 2 lines left out …\n  def a, do: 1\n  # … 3 lines left out …\n  def c, do: 3\nend\n";
+        let shown = "defmodule A do\n  # … 2 lines left out … line 4 follows\n  def a, do: 1\n  # … 3 lines left out … line 8 follows\n  def c, do: 3\nend\n";
         assert_eq!(lines.shown(), shown);
     }
 

@@ -5,50 +5,23 @@
 //! compaction, so a longer conversation repeats what a shorter one decided, also where none can be recorded.
 //! A summary does not depend on the newest step, so it can be written one prompt ahead.
 
+mod shares;
+
 use crate::compaction_summary::Earlier;
 use crate::tokens::{BLOCK_TOKENS, MESSAGE_TOKENS, Tokenizer, message_tokens};
 use aiex_session::{Compaction, CompactionStrategy, ContentBlock, Message, Role};
+use shares::{LEDGER, NEWEST, full_at, may_wait, share};
 use std::ops::Range;
 
 /// Stands where there is no room for more.
 const LEFT_OUT: &str = "[Some earlier messages of this session are left out here.]";
 const CUT: &str = "\n[… cut here to save room; ask the tool again for the whole …]\n";
 
-/// When the conversation since the last new beginning is long enough for the next, and what it keeps as it is. Early and deep
-/// is cheapest: every later prompt is shorter, and old readings of files are not true any more.
-const FULL: Share = Share {
-    percent: 40,
-    tokens_min: 20_000,
-    percent_max: 70,
-};
-const NEWEST: Share = Share {
-    percent: 15,
-    tokens_min: 8_000,
-    percent_max: 35,
-};
-/// Up to this share of the room a compaction waits for the next prompt, and is prepared meanwhile.
-const MAY_WAIT: u32 = 55;
-/// The most that the ledger may take of the room, in percent.
-const LEDGER: u32 = 20;
 /// The files that a request was shown with stay with it below this share.
 const REQUEST: u32 = 15;
 
 const OUTPUT_SHORT_TOKENS: u32 = 256;
 const OUTPUT_TIGHT_TOKENS: u32 = 48;
-
-/// A share of the room, in percent. Small windows are used further, or a model would forget a file before it changes it.
-struct Share {
-    percent: u32,
-    tokens_min: u32,
-    percent_max: u32,
-}
-
-impl Share {
-    fn of(&self, room: u32) -> u32 {
-        let wanted = share(room, self.percent).max(self.tokens_min);
-        wanted.min(share(room, self.percent_max))
-    }
-}
 
 /// A message that stays, perhaps with less in it.
 #[derive(Debug, Clone, PartialEq)]
@@ -105,6 +78,7 @@ pub(crate) struct History<'a> {
     tokens: Vec<u32>,
     prompt: usize,
     steps: Vec<Range<usize>>,
+    compact_at_percent: u32,
 }
 
 impl<'a> History<'a> {
@@ -115,6 +89,7 @@ impl<'a> History<'a> {
         bare: &'a [Message],
         earlier: &'a Earlier,
         prompt: usize,
+        compact_at_percent: u32,
     ) -> Self {
         let tokens = full
             .iter()
@@ -126,6 +101,7 @@ impl<'a> History<'a> {
             tokens: tokens.collect(),
             prompt,
             steps: steps(full),
+            compact_at_percent,
         }
     }
 
@@ -250,7 +226,12 @@ impl<'a> History<'a> {
             .request
             .map(|it| self.request(tokenizer, it, room));
         let (mut first, mut cost) = (beginning.from, request.map_or(0, |it| it.tokens));
-        let mut full = cost.saturating_add(FULL.of(room.saturating_sub(cost)));
+        let (percent, mut has_ledger) = (
+            self.compact_at_percent,
+            self.earlier.summary_tokens_max.is_some(),
+        );
+        let mut full =
+            cost.saturating_add(full_at(percent, has_ledger).of(room.saturating_sub(cost)));
         for at in beginning.from..self.steps.len() {
             cost = cost.saturating_add(self.step_tokens(at));
             if cost <= full || at == first {
@@ -268,7 +249,7 @@ impl<'a> History<'a> {
             first = newest;
             let from = self.steps[first].start;
             // the first prompt that holds it
-            let earliest = at + usize::from(cost <= share(room, MAY_WAIT));
+            let earliest = at + usize::from(cost <= share(room, may_wait(percent, has_ledger)));
             let applied = (earliest..self.steps.len()).find(|step| self.ends_prompt(*step));
             let request = match applied {
                 Some(step) => self.request_at(step),
@@ -285,9 +266,9 @@ impl<'a> History<'a> {
             if applied.is_none() {
                 return (beginning, Some(next));
             }
-            beginning = next;
+            (beginning, has_ledger) = (next, true);
             cost = kept.saturating_add(next.request.map_or(0, |_| asked));
-            full = asked.saturating_add(FULL.of(beside));
+            full = asked.saturating_add(full_at(percent, has_ledger).of(beside));
         }
         (beginning, None)
     }
@@ -425,10 +406,6 @@ impl<'a> History<'a> {
         }
         kept
     }
-}
-
-fn share(room: u32, percent: u32) -> u32 {
-    room / 100 * percent + room % 100 * percent / 100
 }
 
 /// A message of the person, not the results of tools.

@@ -33,7 +33,7 @@ impl ProjectIndex {
         let lists = [
             (
                 "rules of directories",
-                "Before you change a file, read the rules of its directory",
+                "Directories with rules of their own, which come with the first file that you read there",
                 self.rules_below(),
             ),
             (
@@ -88,7 +88,9 @@ impl ProjectIndex {
         read.collect()
     }
 
-    fn rules_below(&self) -> Vec<String> {
+    /// The paths of the rules of directories below the top.
+    #[must_use]
+    pub fn rules_below(&self) -> Vec<String> {
         let [first, second] = RULE_FILE_NAMES;
         let counts = |path: &&str| {
             path.rsplit_once('/').is_some_and(|(directory, name)| {

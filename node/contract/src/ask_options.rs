@@ -3,6 +3,7 @@
 use crate::event::Content;
 use serde::{Deserialize, Serialize};
 
+const MUST_PASS_MAX: usize = 16;
 /// Images of one request.
 pub const IMAGES_MAX: usize = 8;
 /// Bytes of all images of one request, in base64.
@@ -27,6 +28,43 @@ pub struct AskOptions {
     /// The session that this request is a subtask of.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subtask_of: Option<String>,
+    /// A node before 0.4.0 drops this field and those below.
+    #[serde(skip_serializing_if = "TurnLimits::is_empty")]
+    pub limits: TurnLimits,
+    /// Shell commands that have to succeed when the turn ends.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub must_pass: Vec<String>,
+    /// What only the working tree knows, for the prompt: the branch, the Elixir, the grants.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub situation: String,
+}
+
+/// Limits of one turn. Those of the node hold as well.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TurnLimits {
+    pub model_calls: Option<u32>,
+    pub minutes: Option<u32>,
+    pub micro_usd: Option<u64>,
+}
+
+impl TurnLimits {
+    /// True when it sets none.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// The media type and the base64 of a tool's output that is an image, written as a data URL.
+#[must_use]
+pub fn image_of(output: &str) -> Option<(&str, &str)> {
+    let (media_type, data) = output.strip_prefix("data:")?.split_once(";base64,")?;
+    (IMAGE_TYPES.contains(&media_type) && data.bytes().all(is_base64)).then_some((media_type, data))
+}
+
+fn is_base64(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"+/=".contains(&byte)
 }
 
 /// An image of a request.
@@ -45,6 +83,8 @@ impl AskOptions {
         Self {
             plan: self.plan,
             effort: self.effort.clone(),
+            limits: self.limits,
+            must_pass: self.must_pass.clone(),
             ..Self::default()
         }
     }
@@ -55,9 +95,15 @@ impl AskOptions {
             let known = EFFORTS.join(", ");
             return Some(format!("the effort {effort:.40?} is not one of {known}"));
         }
+        if self.must_pass.len() > MUST_PASS_MAX
+            || self.must_pass.iter().any(|it| it.trim().is_empty())
+        {
+            return Some(format!(
+                "a request can have at most {MUST_PASS_MAX} commands that must pass, and no empty one"
+            ));
+        }
         let mut bytes = 0;
         for image in &self.images {
-            let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte);
             let data = image.data.text().unwrap_or_default();
             if !IMAGE_TYPES.contains(&&*image.media_type)
                 || data.is_empty()

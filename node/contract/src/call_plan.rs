@@ -37,6 +37,9 @@ pub enum PlannedEffect {
         /// A port of its sandbox that appears on this machine's loopback.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         port: Option<u16>,
+        /// The sandbox lets it change nothing in the project and reach no service, so it needs no question.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        read_only: bool,
     },
     Commit(PlannedCommit),
     /// Its arguments say all that is known.

@@ -104,6 +104,14 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// False when the change has nothing that a step could look at, as that of a README.
+    #[must_use]
+    pub fn applies(&self) -> bool {
+        self.steps
+            .iter()
+            .any(|it| it.status != "skipped" || it.obstacle.is_some())
+    }
+
     /// True when no step failed; skipped steps are not failures, but they are visible.
     pub fn passed(&self) -> bool {
         self.steps.iter().all(|step| step.status != "failed")
@@ -127,6 +135,9 @@ pub struct VerdictStep {
     /// Set on a skipped step that should have run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<Obstacle>,
+    /// Of the tests step, when a test fails or was repaired.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tests: Option<Box<crate::TestStandings>>,
 }
 
 /// What keeps a check from running. It is no fault of the change.
@@ -186,7 +197,7 @@ pub enum TurnEnd {
     Cancelled {
         reason: String,
     },
-    /// A named limit: "model_calls", "tool_calls", "tokens", "time".
+    /// A named limit: "model_calls", "tool_calls", "tokens", "time", "cost", "repeated_calls".
     LimitReached {
         limit: String,
     },

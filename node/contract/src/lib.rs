@@ -13,20 +13,24 @@ mod event;
 mod event_size;
 mod event_type_versions;
 mod ids;
+mod known_models;
 mod mentions;
 mod message;
+mod own_calls;
 mod refactoring;
 mod restrictions;
 mod rule_files;
 mod session_access;
 mod session_change;
 mod task;
+mod test_standings;
 mod tool_outcome;
 mod unknown_events;
 mod writers;
 
 pub use ask_options::{
-    AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX,
+    AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX, TurnLimits,
+    image_of,
 };
 pub use call_plan::{
     CallPlan, OWN_ANSWERS_TERM, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedCommit,
@@ -41,8 +45,12 @@ pub use event::{
 };
 pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
 pub use ids::{Seq, SessionId, TurnNumber};
+pub use known_models::{KNOWN_MODELS, KnownModel, ModelDescription};
 pub use mentions::{MENTIONS_MAX, mentioned};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
+pub use own_calls::{
+    JOINED_EDIT, JOINED_EDITS_TERM, NOT_APPLIED, NOTICE, RETRYING, is_bookkeeping,
+};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
 pub use restrictions::{
     GRANTS_TERM, GrantRule, PathRule, RESTRICTIONS_TERM, Restrictions, path_matches,
@@ -55,5 +63,6 @@ pub use rule_files::{
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};
+pub use test_standings::TestStandings;
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, UNCHECKED};
 pub use writers::{BY_COMMAND_ALONE, DURING_COMMAND, IGNORED_KEPT, NO_COPY_KEPT, Writers};

@@ -36,6 +36,8 @@ pub(crate) struct BlockOrder {
     seed: String,
     /// The ids of the calls so far.
     ids: HashSet<String>,
+    /// See [`crate::StreamReader::keeping_own_fields`].
+    pub(crate) keeps_own_fields: bool,
 }
 
 impl BlockOrder {

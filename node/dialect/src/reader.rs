@@ -46,6 +46,13 @@ impl StreamReader {
         }
     }
 
+    /// Also gives as blocks what other dialects have no place for: the phase of a message, and why an answer was refused.
+    #[must_use]
+    pub const fn keeping_own_fields(mut self) -> Self {
+        self.blocks.keeps_own_fields = true;
+        self
+    }
+
     /// Takes bytes; events are pushed to `out`, also those read before an error.
     ///
     /// # Errors

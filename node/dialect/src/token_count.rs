@@ -31,13 +31,18 @@ struct Model {
 }
 
 impl Dialect {
-    /// Where a provider tells what a model says at most. None where no request has to name a limit.
+    /// Where a provider describes a model in answer to a GET.
     #[must_use]
     pub fn model_url(self, base_url: &str, model: &str) -> Option<String> {
         match self {
             Self::Anthropic if !is_vertex(base_url) => {
                 Some(anthropic::url(base_url, &format!("models/{model}")))
             }
+            Self::Gemini if !is_vertex(base_url) => Some(
+                self.url(base_url, model, false)
+                    .strip_suffix(":generateContent")?
+                    .to_owned(),
+            ),
             _ => None,
         }
     }

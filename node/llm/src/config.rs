@@ -218,6 +218,20 @@ pub(crate) fn split_target(target: &str) -> Option<(&str, &str)> {
 }
 
 impl Config {
+    /// The targets that have built-in prices.
+    pub fn list_priced(&self) -> impl Iterator<Item = (&str, &'static aiex_session::KnownModel)> {
+        self.route
+            .iter()
+            .flat_map(|it| &it.targets)
+            .filter_map(|target| {
+                let (provider, model) = split_target(target)?;
+                self.provider
+                    .iter()
+                    .find(|it| it.name == provider && it.list_prices)?;
+                Some((target.as_str(), aiex_session::KnownModel::named(model)?))
+            })
+    }
+
     /// Checks everything that needs no secret and no network.
     ///
     /// # Errors

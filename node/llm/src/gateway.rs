@@ -8,6 +8,7 @@ mod attempt;
 mod billing;
 mod call_kind;
 mod call_meters;
+mod for_turns;
 mod key_files;
 mod redaction;
 mod target;

@@ -4,6 +4,7 @@
 
 mod body;
 mod connect_errors;
+mod descriptions;
 mod embeddings_and_counts;
 mod headers;
 mod model_quirks;
@@ -143,10 +144,16 @@ impl HttpProvider {
         let without_tools = (self.lacks_tools(&attempt.model) && !request.tools.is_empty())
             .then(|| tools_as_text::written(request));
         let request = without_tools.as_ref().unwrap_or(request);
-        let request = translate::request(&attempt.model, request, &self.options)?;
+        let mut fitted = translate::request(&attempt.model, request, &self.options)?;
+        translate::fit_to_target::fit(
+            &mut fitted,
+            attempt.dialect,
+            self.described(&attempt.model),
+            request,
+        );
         let body = attempt
             .dialect
-            .write_request(&request, self.quirks(&attempt.model));
+            .write_request(&fitted, self.quirks(&attempt.model));
         let body = attempt.amended(Bytes::from(body.map_err(translate::error)?));
         if body.len() > REQUEST_BYTES_MAX {
             let message = format!("the request is larger than {REQUEST_BYTES_MAX} bytes");
@@ -219,6 +226,14 @@ impl Provider for HttpProvider {
 
     fn uses_key(&self, name: &str) -> bool {
         self.headers.secrets().any(|key| key.is_kept_as(name))
+    }
+
+    fn description(&self, model: &str) -> aiex_session::ModelDescription {
+        self.described(model)
+    }
+
+    fn describe(&self, model: &str) -> BoxFuture<'static, ()> {
+        descriptions::learn(self.clone(), model.to_owned()).boxed()
     }
 
     fn speaks(&self, model: &str, dialect: Dialect) -> bool {
@@ -401,7 +416,7 @@ struct Streaming {
 impl Streaming {
     fn new(attempt: Attempt, body: Body) -> Self {
         Self {
-            reader: StreamReader::new(attempt.dialect, &attempt.call_id),
+            reader: StreamReader::new(attempt.dialect, &attempt.call_id).keeping_own_fields(),
             attempt,
             body,
             assembly: Assembly::default(),

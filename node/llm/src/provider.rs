@@ -5,6 +5,7 @@ use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::{Error, ErrorKind};
 use crate::request::ModelRequest;
 use crate::stream::{Reply, ReplyStream};
+use aiex_session::ModelDescription;
 use futures_util::FutureExt;
 use futures_util::future::{self, BoxFuture};
 
@@ -31,6 +32,16 @@ pub trait Provider: Send + Sync + 'static {
     /// True when a request in this dialect may reach the model with all its fields.
     fn speaks(&self, _model: &str, _: aiex_dialect::Dialect) -> bool {
         true
+    }
+
+    /// What is known of a model by now.
+    fn description(&self, _model: &str) -> ModelDescription {
+        ModelDescription::default()
+    }
+
+    /// Asks what a model takes, unless that is known.
+    fn describe(&self, _model: &str) -> BoxFuture<'static, ()> {
+        future::ready(()).boxed()
     }
 
     /// Starts one call. `model` is the provider's own model id. No retry in here.

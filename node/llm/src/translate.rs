@@ -3,6 +3,7 @@
 //! A session keeps no note of which provider wrote a signature, so it is treated as a client of the
 //! Anthropic dialect: signatures of others are wrapped with their home and go nowhere else.
 
+pub(crate) mod fit_to_target;
 pub(crate) mod tools_as_text;
 
 use crate::config::ProviderConfig;
@@ -55,7 +56,9 @@ pub(crate) fn request(
         tools.push(Tool::Function(Function {
             name: spec.name.clone(),
             description: Some(spec.description.clone()),
-            schema: Some(Json::parse(&spec.input_schema.to_string()).map_err(error)?),
+            schema: Some(
+                Json::parse(&fit_to_target::flat_schema(&spec.input_schema)).map_err(error)?,
+            ),
             strict: None,
         }));
     }

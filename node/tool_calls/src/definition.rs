@@ -9,7 +9,16 @@ use crate::{Error, FileRequest, Result};
 pub(crate) const ARGUMENTS_BYTES_MAX: usize = 16 << 20;
 
 /// Arguments that executors of earlier releases refuse; whoever asks leaves out what the executor does not name.
-pub const TERMS: [&str; 4] = ["claim", "put_back", "elsewhere", "confirm"];
+pub const TERMS: [&str; 8] = [
+    "claim",
+    "put_back",
+    "elsewhere",
+    "confirm",
+    "context",
+    "images",
+    "read_only",
+    "wait_ms",
+];
 
 /// What a tool may do to the world.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

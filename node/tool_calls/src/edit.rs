@@ -60,6 +60,9 @@ impl fmt::Display for Grade {
 pub struct Replacement {
     pub old: String,
     pub new: String,
+    /// Every exact match is replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all: bool,
 }
 
 /// One line of a hunk.
@@ -151,16 +154,16 @@ fn place_all<'a>(
         ));
     }
     let source = Source::new(text);
-    wanted
-        .enumerate()
-        .map(|(index, wanted)| {
-            let splice = match wanted {
-                EditItem::Pair(pair) => locate::pair(&source, pair),
-                EditItem::Hunk(hunk) => locate::hunk(&source, hunk),
-            };
-            splice.map_err(|problem| problem.into_error(&source, index, count))
-        })
-        .collect()
+    let mut splices = Vec::new();
+    for (index, wanted) in wanted.enumerate() {
+        let placed = match wanted {
+            EditItem::Pair(pair) if pair.all => locate::every_match(&source, pair),
+            EditItem::Pair(pair) => locate::pair(&source, pair).map(|it| vec![it]),
+            EditItem::Hunk(hunk) => locate::hunk(&source, hunk).map(|it| vec![it]),
+        };
+        splices.extend(placed.map_err(|problem| problem.into_error(&source, index, count))?);
+    }
+    Ok(splices)
 }
 
 fn splice_all(text: &str, mut splices: Vec<Splice>) -> Result<String, Error> {

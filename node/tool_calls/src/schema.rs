@@ -27,6 +27,7 @@ pub(crate) fn edits() -> Value {
             "properties": {
                 "old": {"type": "string", "description": "Present text; must stand in one place only"},
                 "new": {"type": "string", "description": "Text to put there"},
+                "all": {"type": "boolean", "description": "Replaces every exact match"},
             },
         },
         "description": "All are placed in the file as it was before the call",

@@ -37,6 +37,14 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
         long_session(&mut start("long-session").await?, report)
             .await
             .context("a long session")?;
+        let large =
+            format!("{settings}[[agent.route]]\nmodel = \"{QUICK}\"\ncontext_window = 1500000\n");
+        large_prompts(
+            &mut Aiex::configured(&bench.binaries, &bench.folder("large-prompts")?, &large).await?,
+            report,
+        )
+        .await
+        .context("large prompts")?;
         many_sessions::lists(&mut start("lists").await?, report)
             .await
             .context("lists")?;
@@ -83,6 +91,37 @@ async fn steps(aiex: &mut Aiex, report: &mut Report) -> anyhow::Result<()> {
     }
     let each = costs.map(|sum| sum / (SESSIONS * STEPS_MEASURED) as u32);
     report.add(ratio("step 300 against step 20", each, 1.2));
+    Ok(())
+}
+
+/// Steps at 50,000 tokens of context and at ten times that.
+async fn large_prompts(aiex: &mut Aiex, report: &mut Report) -> anyhow::Result<()> {
+    let client = aiex.any().await?;
+    let mut worker = Worker::attach(&client, create_session(&client).await?, 0).await?;
+    worker.begin(QUICK, Work::Reads(450), FILE_BYTES);
+    let (mut costs, mut mebibytes) = ([Duration::ZERO; 2], [0.0; 2]);
+    for (size, tokens) in [50_000, 500_000].into_iter().enumerate() {
+        while worker.prompt_tokens < tokens {
+            worker.steps(1).await?;
+        }
+        costs[size] = cost(aiex, worker.steps(8)).await? / 8;
+        mebibytes[size] = aiex.members().peak_mib()?;
+    }
+    report.add(ratio(
+        "a step at 500,000 tokens against 50,000",
+        costs,
+        10.0,
+    ));
+    let memory = Line::new(
+        AREA,
+        "most memory of a node at 500,000 tokens against 50,000",
+        mebibytes[1] / mebibytes[0],
+        "×",
+    );
+    report.add(memory.goal(Goal::at_most(10.0)).note(format!(
+        "{:.0} MiB against {:.0}",
+        mebibytes[1], mebibytes[0]
+    )));
     Ok(())
 }
 

@@ -51,7 +51,7 @@ defmodule Aiex.Console do
 
   defp ask(question) do
     say(question["preview"])
-    words(IO.gets("Allow #{question["name"]}? [y]es, [a]ll of this command, [N]o: "))
+    words(IO.gets("Allow #{question["name"]}? [y]es, [a]ll of this turn, [N]o: "))
   end
 
   defp say(text) do

@@ -21,6 +21,7 @@ enum CallStep {
     Fail(String),
     Offer(String),
     Ask(Box<CallQuestion>),
+    Allow(Box<CallQuestion>),
 }
 
 impl Calls {
@@ -56,6 +57,10 @@ impl Calls {
                 let call_id = call.call_id;
                 self.actions
                     .push(CallAction::Offer(PlanOffer { call_id, plan_json }));
+            }
+            CallStep::Allow(question) => {
+                let decision = self.approver.allow_read_only(&question)?;
+                self.carry_out(decision);
             }
             CallStep::Ask(question) => match self.approver.at_once(&question)? {
                 Some(decision) => self.carry_out(decision),
@@ -175,7 +180,20 @@ impl Calls {
         question.plan = Some(prepared.effect.clone());
         question.digest.clone_from(digest);
         question.changes = prepared.changes();
+        if self.needs_no_question(&question) {
+            return CallStep::Allow(question);
+        }
         CallStep::Ask(question)
+    }
+
+    fn needs_no_question(&self, own: &CallQuestion) -> bool {
+        matches!(
+            own.plan,
+            Some(PlannedEffect::Command {
+                read_only: true,
+                ..
+            })
+        ) && !self.guarded.contains(&own.call.call_id)
     }
 
     /// For an approved call that the ledger here does not know.

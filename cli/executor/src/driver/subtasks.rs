@@ -96,7 +96,9 @@ impl<F: Frontend> Driver<F> {
             &child.config,
             self.config.tree.as_ref(),
         );
-        prompt.into_iter().for_each(|prompt| child.prompt(prompt));
+        if let Some(prompt) = prompt {
+            child.prompt(prompt).await;
+        }
         let ended = child.drive().await;
         let stop = child.close(ended).await?;
         let (progress, instead) = (child.progress.clone(), child.calls.instead.take());
@@ -142,7 +144,7 @@ impl<F: Frontend> Driver<F> {
             ));
         };
         let host = ToolHost::start(self.host.location.clone())?;
-        let (model, options) = self.progress.asked.clone();
+        let (model, options) = self.progress.for_subtask();
         let subtask_of = Some(self.config.session_id.clone());
         let task = Task::Ask {
             text,

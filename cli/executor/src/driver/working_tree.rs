@@ -13,6 +13,29 @@ pub(super) fn follow_session(host: &ToolHost, config: &Config) -> Result<(), Err
     followed.map_err(|error| Error::refused(ErrorCode::Internal, error.to_string(), error.hint()))
 }
 
+/// Tells the tools what they need to know of the followed turn.
+pub(super) fn note_turn(
+    host: &ToolHost,
+    config: &Config,
+    event: &Event,
+    is_live: bool,
+) -> Result<(), Error> {
+    let tools = &host.executor;
+    match event {
+        Event::TurnStarted { turn, task, .. } => tools
+            .begin_turn(&config.session_id, *turn, task)
+            .map_err(|error| {
+                Error::refused(ErrorCode::Internal, error.to_string(), error.hint())
+            })?,
+        Event::TurnSteered { text, .. } => tools.note_request(text),
+        Event::ToolCallFinished { changes, .. } if !is_live => changes
+            .iter()
+            .for_each(|it| tools.note_earlier_change(&it.path)),
+        _ => {}
+    }
+    Ok(())
+}
+
 /// A file in an earlier prompt may have been read again since.
 pub(super) fn note_prompt(host: &ToolHost, event: &Event, is_live: bool) {
     if let Event::ModelCallIntended { shown, .. } = event {

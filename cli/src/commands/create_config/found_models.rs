@@ -1,5 +1,6 @@
 //! Models that this machine can use without more settings: by well-known variables, and at a running Ollama.
 
+use aiex_contract::KNOWN_MODELS;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
@@ -8,6 +9,9 @@ use std::time::Duration;
 
 const OLLAMA_LIMIT: Duration = Duration::from_secs(1);
 const OLLAMA_BYTES_MAX: u64 = 1 << 20;
+const OLLAMA_MODELS_MAX: usize = 8;
+/// Models with fewer billions of parameters get few tools, and the aids for small models.
+const SMALL_BILLIONS: f64 = 10.0;
 
 /// A provider as its own SDK finds it.
 struct KnownProvider {
@@ -16,7 +20,6 @@ struct KnownProvider {
     key_variables: &'static [&'static str],
     url_variable: &'static str,
     base_url: &'static str,
-    model: &'static str,
 }
 
 const KNOWN: [KnownProvider; 3] = [
@@ -26,7 +29,6 @@ const KNOWN: [KnownProvider; 3] = [
         key_variables: &["ANTHROPIC_API_KEY"],
         url_variable: "ANTHROPIC_BASE_URL",
         base_url: "https://api.anthropic.com",
-        model: "claude-opus-5-6",
     },
     KnownProvider {
         name: "openai",
@@ -34,7 +36,6 @@ const KNOWN: [KnownProvider; 3] = [
         key_variables: &["OPENAI_API_KEY"],
         url_variable: "OPENAI_BASE_URL",
         base_url: "https://api.openai.com/v1",
-        model: "gpt-6.1-sol",
     },
     KnownProvider {
         name: "gemini",
@@ -42,7 +43,6 @@ const KNOWN: [KnownProvider; 3] = [
         key_variables: &["GEMINI_API_KEY", "GOOGLE_API_KEY"],
         url_variable: "GOOGLE_GEMINI_BASE_URL",
         base_url: "https://generativelanguage.googleapis.com",
-        model: "gemini-3.8-flash",
     },
 ];
 
@@ -53,6 +53,7 @@ pub(super) struct FoundModel {
     pub(super) key_variable: Option<&'static str>,
     pub(super) base_url: String,
     pub(super) model: String,
+    is_small: bool,
 }
 
 /// The one to be the default comes first.
@@ -71,7 +72,8 @@ pub(super) fn find(variables: &BTreeMap<String, String>) -> Vec<FoundModel> {
         let other_url = variable(known.url_variable);
         // every server that resembles OpenAI has chat completions
         let is_compatible = known.name == "openai" && other_url.is_some();
-        Some(FoundModel {
+        let models = KNOWN_MODELS.iter().filter(|it| it.provider == known.name);
+        Some(models.map(move |model| FoundModel {
             provider: known.name,
             dialect: if is_compatible {
                 "openai"
@@ -80,37 +82,59 @@ pub(super) fn find(variables: &BTreeMap<String, String>) -> Vec<FoundModel> {
             },
             key_variable: Some(key_variable),
             base_url: other_url.unwrap_or(known.base_url).to_owned(),
-            model: known.model.to_owned(),
-        })
+            model: model.name.to_owned(),
+            is_small: false,
+        }))
     });
     by_key
+        .flatten()
         .chain(ollama(variable("OLLAMA_HOST").unwrap_or("127.0.0.1")))
         .collect()
 }
 
-impl FoundModel {
-    /// Its provider and its route, as TOML.
-    pub(super) fn tables(&self) -> String {
-        // a JSON string is a TOML string
-        let text = |it: &str| Value::from(it).to_string();
-        let (provider, dialect) = (self.provider, self.dialect);
-        let key = self.key_variable.map(|it| format!("key = \"env:{it}\"\n"));
-        let route = self.model.replace(
+/// Their providers and routes, as TOML.
+pub(super) fn tables(found: &[FoundModel]) -> String {
+    // a JSON string is a TOML string
+    let text = |it: &str| Value::from(it).to_string();
+    let mut tables = String::new();
+    for (at, it) in found.iter().enumerate() {
+        let FoundModel {
+            provider,
+            dialect,
+            model,
+            ..
+        } = it;
+        if found[..at]
+            .iter()
+            .all(|earlier| earlier.provider != *provider)
+        {
+            tables += &format!(
+                "\n[[llm.provider]]\nname = \"{provider}\"\ndialect = \"{dialect}\"\nbase_url = {}\n",
+                text(&it.base_url)
+            );
+            tables.extend(
+                it.key_variable
+                    .map(|it| format!("key = \"env:{it}\"\nlist_prices = true\n")),
+            );
+        }
+        let route = model.replace(
             |it: char| !it.is_ascii_alphanumeric() && !".-_".contains(it),
             "-",
         );
-        format!(
-            "\n[[llm.provider]]\nname = \"{provider}\"\ndialect = \"{dialect}\"\nbase_url = {}\n{}\n\
-             [[llm.route]]\nmodel = \"{route}\"\ntargets = [{}]\n",
-            text(&self.base_url),
-            key.unwrap_or_default(),
-            text(&format!("{provider}/{}", self.model)),
-        )
+        tables += &format!(
+            "\n[[llm.route]]\nmodel = \"{route}\"\ntargets = [{}]\n",
+            text(&format!("{provider}/{model}"))
+        );
+        tables.extend(
+            it.is_small
+                .then(|| format!("\n[[agent.route]]\nmodel = \"{route}\"\ntools = \"few\"\n")),
+        );
     }
+    tables
 }
 
-/// The newest model of the server at `host` that is not for embeddings.
-fn ollama(host: &str) -> Option<FoundModel> {
+/// The newest chat models of the server at `host`.
+fn ollama(host: &str) -> Vec<FoundModel> {
     let host = host
         .trim_start_matches("http://")
         .trim_end_matches('/')
@@ -123,30 +147,63 @@ fn ollama(host: &str) -> Option<FoundModel> {
     } else {
         format!("{host}:11434")
     };
+    let tags = ask_ollama(&host, "GET /api/tags", "").unwrap_or_default();
+    let models = tags["models"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|tag| {
+            let name = tag["name"].as_str()?;
+            let shown = ask_ollama(
+                &host,
+                "POST /api/show",
+                &serde_json::json!({"model": name}).to_string(),
+            )
+            .unwrap_or_default();
+            let chats = shown["capabilities"]
+                .as_array()
+                .map_or(!name.contains("embed"), |it| {
+                    it.contains(&"completion".into())
+                });
+            let size = tag["details"]["parameter_size"]
+                .as_str()
+                .unwrap_or_default();
+            chats.then(|| FoundModel {
+                provider: "ollama",
+                dialect: "ollama",
+                key_variable: None,
+                base_url: format!("http://{host}"),
+                model: name.to_owned(),
+                is_small: size.ends_with('M')
+                    || size
+                        .trim_end_matches('B')
+                        .parse()
+                        .is_ok_and(|it: f64| it < SMALL_BILLIONS),
+            })
+        });
+    models.take(OLLAMA_MODELS_MAX).collect()
+}
+
+fn ask_ollama(host: &str, request: &str, body: &str) -> Option<Value> {
     let mut addresses = host.to_socket_addrs().ok()?;
     let mut server = addresses.find_map(|it| TcpStream::connect_timeout(&it, OLLAMA_LIMIT).ok())?;
     server.set_read_timeout(Some(OLLAMA_LIMIT)).ok()?;
     // HTTP/1.0 has no chunks
     server
-        .write_all(format!("GET /api/tags HTTP/1.0\r\nHost: {host}\r\n\r\n").as_bytes())
+        .write_all(
+            format!(
+                "{request} HTTP/1.0\r\nHost: {host}\r\nContent-Length: {}\r\n\r\n{body}",
+                body.len()
+            )
+            .as_bytes(),
+        )
         .ok()?;
     let mut answer = String::new();
     server
         .take(OLLAMA_BYTES_MAX)
         .read_to_string(&mut answer)
         .ok()?;
-    let tags: Value = serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()?;
-    let mut names = tags["models"]
-        .as_array()?
-        .iter()
-        .filter_map(|it| it["name"].as_str());
-    Some(FoundModel {
-        provider: "ollama",
-        dialect: "ollama",
-        key_variable: None,
-        base_url: format!("http://{host}"),
-        model: names.find(|it| !it.contains("embed"))?.to_owned(),
-    })
+    serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()
 }
 
 #[cfg(test)]
@@ -176,7 +233,7 @@ mod tests {
                 .into(),
         );
         server.join().unwrap();
-        let tables = Vec::from_iter(found.iter().map(FoundModel::tables));
+        let tables = Vec::from_iter(found.chunks(1).map(tables));
         assert_eq!(tables.len(), 2);
         assert!(tables[0].contains("env:GOOGLE_API_KEY") && !tables[0].contains("hidden"));
         assert!(tables[1].contains("model = \"qwen3-8b\"\ntargets = [\"ollama/qwen3:8b\"]"));

@@ -78,6 +78,7 @@ impl UpdateWriter {
                 &format!("{}-thought", self.answer.0),
                 text,
             ),
+            ("delta", _) if text.starts_with(aiex_contract::RETRYING) => self.remark(text),
             ("answer_restarted", _) => self.restart(),
             ("question", _) => self.ask(line),
             ("approval", _) => self.state("running"),
@@ -152,7 +153,12 @@ impl UpdateWriter {
                     .map(|change| self.diff(&change.shown()))
                     .collect();
                 content.push(verbatim(&verdict.map_or_else(
-                    || output.shown(),
+                    || {
+                        output
+                            .text()
+                            .and_then(aiex_contract::image_of)
+                            .map_or_else(|| output.shown(), |it| it.0.to_owned())
+                    },
                     |verdict| ladder(&verdict, Theme::default()),
                 )));
                 let status = if status == "ok" {

@@ -110,7 +110,9 @@ impl Executor {
             files,
             summary: match &plan.refactoring {
                 Some(refactoring) => refactoring.summary.clone(),
-                None => plan.files.iter().map(summarise).collect(),
+                None => {
+                    plan.not_applied.clone() + &String::from_iter(plan.files.iter().map(summarise))
+                }
             },
             put_back: None,
         })

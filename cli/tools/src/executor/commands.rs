@@ -17,7 +17,9 @@ mod mix_in_scripts;
 mod online;
 mod project_copy;
 mod read_git;
+mod read_only;
 mod sandbox_job_builder;
+mod situation;
 mod tests_run;
 mod verification;
 mod warm_up;
@@ -50,6 +52,7 @@ pub(super) use project_copy::Copy;
 use sandbox_job_builder::Start;
 pub(super) use verification::TurnMemory;
 
+const NO_HISTORY: &str = "the policy hides files, so commands cannot see .git; use read_git";
 /// Time a command gets unless the call says otherwise.
 const COMMAND_DEFAULT: Duration = Duration::from_secs(120);
 /// Most words in `argv`, and bytes in them together.
@@ -79,6 +82,10 @@ impl Executor {
             trail.refused("execute", &line, &error);
             return Ok(OutcomeBuilder::error(&error, trail));
         }
+        if self.runs_read_only(wanted) {
+            return Ok(check(|trail| self.run_read_only(wanted, trail)));
+        }
+        self.memory().verified = Default::default();
         let repeatable = is_repeatable(wanted);
         self.ledger.intend(key, &Intent::Command { repeatable })?;
         if wanted.background {
@@ -95,11 +102,20 @@ impl Executor {
         }
         let watch = WriteWatch::start(&self.config.project_root).ok();
         let before = Sources::take(self.workspace.project());
+        let tree = (wanted.argv == ["mix", "test"] && wanted.env.is_empty())
+            .then(|| self.tree_signature());
         let finished = self.run_checked(wanted, watch.as_ref(), &mut trail);
+        self.memory().verified.suite = tree
+            .flatten()
+            .filter(|_| finished.as_ref().is_ok_and(has_passed_tests));
         let mut effects = before.compare(self.workspace.project());
         let writers = watch.and_then(WriteWatch::finish);
         self.memory().note(&effects.changes);
         effects.attribute(writers.as_ref());
+        self.note_session_changes(&effects.changes);
+        if let Some(record) = self.session_record().filter(|_| !effects.are_all_known()) {
+            record.note_gap();
+        }
         for change in effects.own_changes() {
             self.note_command_change(change);
         }
@@ -175,6 +191,7 @@ impl Executor {
         let mut job = self.project_job(&start)?;
         let misses_history = self.settle_history(&mut job, &parts, &mixfile);
         job.services.extend(self.background.ports());
+        self.lend_scratch(&mut job);
         job.write_watch = watch.map(WriteWatch::socket);
         let exchange = Exchange::new(self.sandbox().place())?;
         if is_task {
@@ -193,7 +210,7 @@ impl Executor {
             false => self.run_online(&wanted.argv, job, trail),
         }?;
         if misses_history {
-            finished.remark("the policy hides files, so commands cannot see .git; use read_git");
+            finished.remark(NO_HISTORY);
         }
         let blocked = ((is_task || starts_mix) && !finished.succeeded())
             .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));
@@ -286,6 +303,19 @@ impl Executor {
         }
     }
 
+    /// A container does not see the state directory.
+    fn lend_scratch(&self, job: &mut Job) {
+        if let Some(record) = self
+            .session_record()
+            .filter(|_| self.sandbox().tier() != Tier::Container)
+        {
+            job.env
+                .push(("SCRATCH".to_owned(), record.scratch().display().to_string()));
+            job.mounts
+                .push(Mount::same(record.scratch(), Access::Write));
+        }
+    }
+
     /// Empty without one.
     fn top_mixfile(&self) -> String {
         let file = self
@@ -299,6 +329,11 @@ impl Executor {
     fn tier_note(&self) -> String {
         format!("sandbox: {}", self.sandbox().tier().name())
     }
+}
+
+/// Mix also succeeds when there is no test to run.
+fn has_passed_tests(run: &Finished) -> bool {
+    run.succeeded() && run.stdout.contains("\nFinished in ") && !run.stdout.contains("\n0 ")
 }
 
 pub(super) fn is_repeatable(wanted: &RunCommand) -> bool {

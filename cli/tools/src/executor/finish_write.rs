@@ -34,6 +34,10 @@ impl Executor {
             return Ok(OutcomeBuilder::ok(format!("{UNCHANGED}\n"), trail));
         }
         self.memory().note(&changes);
+        // what proves itself breaks nothing, and may rename tests
+        if !terms.put_back {
+            self.note_session_changes(&changes);
+        }
         let verdict = (!terms.unverified).then(|| self.climb(&changes, terms, &mut trail));
         let reason = match &verdict {
             _ if self.cancellation.is_wanted() => Some("it was cancelled".to_owned()),
@@ -146,7 +150,7 @@ fn answer(
     verdict: Option<Verdict>,
     trail: AccessLog,
 ) -> ToolOutcome {
-    if let Some(verdict) = &verdict {
+    if let Some(verdict) = verdict.as_ref().filter(|it| it.applies()) {
         output.push_str(&verification_plan::describe(verdict));
     }
     OutcomeBuilder::with(ToolStatus::Ok, output, trail, changes, verdict)

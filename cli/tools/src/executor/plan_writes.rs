@@ -32,6 +32,8 @@ pub(super) struct PlannedFile {
 pub(super) struct WritePlan {
     pub(super) files: Vec<PlannedFile>,
     pub(super) verify: bool,
+    /// A line for each of its joined edits that failed.
+    pub(super) not_applied: String,
     pub(super) refactoring: Option<RefactoringNotes>,
 }
 
@@ -46,6 +48,9 @@ impl Executor {
     pub(super) fn plan(&self, tool: Tool, trail: &mut AccessLog) -> Result<WritePlan> {
         let verify = !tool.terms().unverified;
         let (wishes, refactoring) = match tool {
+            Tool::EditFiles(joined) if !joined.calls.is_empty() => {
+                return self.plan_joined(joined.calls, verify, trail);
+            }
             Tool::Refactor(wanted) => {
                 let PlannedRefactoring {
                     files,
@@ -56,6 +61,67 @@ impl Executor {
             }
             tool => (tool.into_file_requests()?, None),
         };
+        Ok(WritePlan {
+            files: self.plan_files(wishes, &[], trail)?,
+            verify,
+            not_applied: String::new(),
+            refactoring,
+        })
+    }
+
+    /// As if they were made one by one: each sees those before it, and one that fails leaves the others.
+    fn plan_joined(
+        &self,
+        calls: Vec<Tool>,
+        verify: bool,
+        trail: &mut AccessLog,
+    ) -> Result<WritePlan> {
+        let (mut files, mut not_applied, all) =
+            (Vec::<PlannedFile>::new(), String::new(), calls.len());
+        for (number, call) in (1..).zip(calls) {
+            let planned = call
+                .into_file_requests()
+                .map_err(Error::from)
+                .and_then(|wishes| self.plan_files(wishes, &files, trail));
+            let planned = planned.inspect_err(|error| {
+                not_applied += &format!(
+                    "{}edit call {number} of {all}: {error}\nhint: {}\n",
+                    aiex_contract::NOT_APPLIED,
+                    error.hint()
+                );
+            });
+            for file in planned.unwrap_or_default() {
+                match files.iter_mut().find(|it| it.path == file.path) {
+                    Some(earlier) => {
+                        earlier.after = file.after;
+                        earlier.grades.extend(file.grades);
+                    }
+                    None => files.push(file),
+                }
+            }
+        }
+        if files.is_empty() {
+            return Err(aiex_tool_calls::Error::Edit {
+                message: not_applied.trim_end().to_owned(),
+                hint: "no file was changed",
+            }
+            .into());
+        }
+        Ok(WritePlan {
+            files,
+            verify,
+            not_applied,
+            refactoring: None,
+        })
+    }
+
+    /// `earlier` counts as written.
+    fn plan_files(
+        &self,
+        wishes: Vec<FileRequest>,
+        earlier: &[PlannedFile],
+        trail: &mut AccessLog,
+    ) -> Result<Vec<PlannedFile>> {
         let mut seen = BTreeSet::new();
         let mut files = Vec::new();
         for wish in wishes {
@@ -65,7 +131,7 @@ impl Executor {
                 "write"
             };
             let planned = self
-                .plan_file(&wish)
+                .plan_file(&wish, earlier)
                 .inspect_err(|error| trail.refused(operation, &wish.path, error))?;
             if !seen.insert(planned.path.clone()) {
                 return Err(
@@ -79,17 +145,16 @@ impl Executor {
             );
             files.push(planned);
         }
-        Ok(WritePlan {
-            files,
-            verify,
-            refactoring,
-        })
+        Ok(files)
     }
 
-    fn plan_file(&self, wish: &FileRequest) -> Result<PlannedFile> {
+    fn plan_file(&self, wish: &FileRequest, earlier: &[PlannedFile]) -> Result<PlannedFile> {
         let mut place = self.workspace.place(&wish.path)?;
         let present = |place: &ResolvedPath<'_>| {
             place.check_writable()?;
+            if let Some(file) = earlier.iter().find(|it| it.path == place.shown) {
+                return Ok(file.after.clone());
+            }
             let file = place.root.read_text_if_any(&place.path)?;
             Ok::<_, Error>(file.map(|file| file.content))
         };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use aiex_contract::{PlannedChange, PlannedEffect, Restrictions};
-use aiex_tool_calls::{RunCommand, Tool, content_hash, edit::unified_diff};
+use aiex_tool_calls::{Tool, content_hash, edit::unified_diff};
 
 use super::{
     Executor,
@@ -29,6 +29,7 @@ pub struct PreparedCall {
     pub is_repeatable: bool,
     files: Vec<PlannedFile>,
     refactoring: Option<RefactoringNotes>,
+    not_applied: String,
     trail: AccessLog,
 }
 
@@ -52,7 +53,10 @@ impl PreparedCall {
             after: change.after,
             grades: Vec::new(),
         };
-        Self::of_files(changes.into_iter().map(file).collect(), self.trail.clone())
+        Self {
+            not_applied: self.not_applied.clone(),
+            ..Self::of_files(changes.into_iter().map(file).collect(), self.trail.clone())
+        }
     }
 
     fn of_files(files: Vec<PlannedFile>, trail: AccessLog) -> Self {
@@ -65,6 +69,7 @@ impl PreparedCall {
             is_repeatable: true,
             files,
             refactoring: None,
+            not_applied: String::new(),
             trail,
         }
     }
@@ -151,6 +156,7 @@ impl Executor {
             files: prepared.files.clone(),
             verify: !tool.terms().unverified,
             refactoring: prepared.refactoring.clone(),
+            not_applied: prepared.not_applied.clone(),
         })
     }
 
@@ -167,6 +173,7 @@ impl Executor {
                 let plan = self.write_plan(tool, trail)?;
                 return Ok(PreparedCall {
                     refactoring: plan.refactoring,
+                    not_applied: plan.not_applied,
                     ..PreparedCall::of_files(plan.files, std::mem::take(trail))
                 });
             }
@@ -174,23 +181,16 @@ impl Executor {
                 self.check_command(&wanted)
                     .and_then(|()| self.check_sandbox())
                     .inspect_err(|error| trail.refused("execute", &wanted.argv.join(" "), error))?;
-                let is_repeatable = is_repeatable(&wanted);
-                let RunCommand {
-                    argv,
-                    env,
-                    background,
-                    port,
-                    ..
-                } = wanted;
-                (
-                    PlannedEffect::Command {
-                        argv,
-                        env,
-                        background,
-                        port,
-                    },
-                    is_repeatable,
-                )
+                let (is_repeatable, read_only) =
+                    (is_repeatable(&wanted), self.runs_read_only(&wanted));
+                let effect = PlannedEffect::Command {
+                    argv: wanted.argv,
+                    env: wanted.env,
+                    background: wanted.background,
+                    port: wanted.port,
+                    read_only,
+                };
+                (effect, is_repeatable)
             }
             Tool::Commit(wanted) => (PlannedEffect::Commit(self.plan_commit(&wanted)?), false),
             Tool::FetchPage(wanted) => {
@@ -216,6 +216,7 @@ impl Executor {
             is_repeatable,
             files: Vec::new(),
             refactoring: None,
+            not_applied: String::new(),
             trail: AccessLog::default(),
         })
     }

@@ -12,6 +12,7 @@ use crate::{
     confined_directory::TextFile,
     digest::short,
     error::{Error, Result},
+    images,
     output_sanitizing::floor_boundary,
     search::{SkipReason, TextSearch, glob, glob_matches, matcher},
     text_stream::TextStream,
@@ -24,6 +25,7 @@ const LIST_MAX: usize = 5_000;
 /// Matching lines shown unless the call says otherwise, and at most.
 const MATCHES_DEFAULT: usize = 100;
 const MATCHES_MAX: usize = 1_000;
+const CONTEXT_LINES_MAX: usize = 50;
 /// Room kept in an answer for the lines around the text.
 const HEADER_BYTES: usize = 4_400;
 
@@ -54,6 +56,32 @@ pub(super) fn read(look: impl FnOnce(&mut AccessLog) -> Result<String>) -> ToolO
 }
 
 impl Executor {
+    /// The output is a data URL, and longer than any text may be.
+    pub(super) fn read_image(&self, path: &str) -> ToolOutcome {
+        let mut url = None;
+        let outcome = read(|trail| {
+            let opened = self
+                .workspace
+                .place(path)
+                .and_then(|place| Ok((place.root.open_file(&place.path)?, place.shown)));
+            let (file, shown) = opened.inspect_err(|error| trail.refused("read", path, error))?;
+            let mut bytes = Vec::new();
+            std::fs::File::from(file)
+                .take(images::IMAGE_FILE_BYTES_MAX as u64 + 1)
+                .read_to_end(&mut bytes)
+                .map_err(|error| Error::io(format!("reading {shown}"), error))?;
+            trail.allowed("read", &shown, bytes.len() as u64);
+            let (media_type, data) = images::fitted(bytes)
+                .map_err(|why| ReadFile::unusable(format!("`{shown}` {why}")))?;
+            url = Some(format!("data:{media_type};base64,{data}"));
+            Ok(String::new())
+        });
+        ToolOutcome {
+            output: url.unwrap_or(outcome.output),
+            ..outcome
+        }
+    }
+
     pub(super) fn read_file(&self, wanted: &ReadFile, trail: &mut AccessLog) -> Result<String> {
         let read = |path: &str| {
             let place = self.workspace.place(path)?;
@@ -144,7 +172,7 @@ impl Executor {
             .limit
             .unwrap_or(MATCHES_DEFAULT)
             .clamp(1, MATCHES_MAX);
-        let mut search = TextSearch::new(matcher, limit);
+        let mut search = TextSearch::new(matcher, limit, wanted.context.min(CONTEXT_LINES_MAX));
         let start = directory(wanted.path.as_deref());
         let searched = self.workspace.place(start).and_then(|place| {
             if matches!(place.root.kind(&place.path), Ok(FileType::RegularFile)) {

@@ -40,7 +40,17 @@ impl Executor {
     /// # Errors
     /// When the state directory cannot be written.
     pub fn follow_session(&self, id: &str, began_unix_ms: i64) -> Result<()> {
-        let all = self.config.state_dir.join("seen-by");
+        let directory = self.session_directory("seen-by", id)?;
+        self.session.get_or_init(|| FollowedSession {
+            directory,
+            began_unix_ms,
+        });
+        Ok(())
+    }
+
+    /// Makes a session's directory of one kind, and removes those of sessions that are long over.
+    pub(super) fn session_directory(&self, kind: &str, id: &str) -> Result<PathBuf> {
+        let all = self.config.state_dir.join(kind);
         for entry in fs::read_dir(&all).into_iter().flatten().flatten() {
             if entry
                 .metadata()
@@ -51,12 +61,7 @@ impl Executor {
             }
         }
         let directory = named_in(&all, id);
-        create_private(&directory)?;
-        self.session.get_or_init(|| FollowedSession {
-            directory,
-            began_unix_ms,
-        });
-        Ok(())
+        create_private(&directory).map(|()| directory)
     }
 
     /// Notes a file that a prompt showed. A part of it does not replace a version that is known.
@@ -64,6 +69,7 @@ impl Executor {
         let Ok(place) = self.workspace.place(path) else {
             return;
         };
+        self.memory().shown_rules.insert(place.shown.clone());
         if is_whole || self.seen(&place.shown).is_none() {
             match place.root.read_text(&place.path) {
                 Ok(file) if file.hash == hash => self.see(&place.shown, &file.content),
@@ -169,7 +175,7 @@ pub(super) fn check_seen(path: &str, base: Option<&str>) -> Result<()> {
     }
 }
 
-fn named_in(directory: &Path, name: &str) -> PathBuf {
+pub(super) fn named_in(directory: &Path, name: &str) -> PathBuf {
     directory.join(&parts_hash(&[name])[..32])
 }
 

@@ -61,11 +61,16 @@ defmodule Aiex.Compile do
 
     options = Aiex.StaleSources.mark() ++ purge ++ @lenient
 
+    # a VM that stays has the protocols of its last build loaded
+    Code.put_compiler_option(:ignore_already_consolidated, true)
+
     case Aiex.StaleSources.keeping_deleted(fn -> Mix.Task.run("compile", options) end) do
       {_status, diagnostics} = result when is_list(diagnostics) -> result
       # of an alias
       _other -> Mix.Task.rerun("compile.elixir", @lenient)
     end
+  after
+    Code.put_compiler_option(:ignore_already_consolidated, false)
   end
 
   # That of other environments is compiled, and not run. A change of it replaces the VM.

@@ -18,7 +18,7 @@ pub(crate) struct TalliedTest {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Tally(Vec<TalliedTest>);
+pub(crate) struct Tally(pub(crate) Vec<TalliedTest>);
 
 impl Tally {
     pub(crate) fn read(lines: &str) -> Self {
@@ -30,15 +30,12 @@ impl Tally {
     }
 
     pub(crate) fn failures(&self) -> Vec<TalliedTest> {
-        let failed = self
-            .0
-            .iter()
-            .filter(|it| it.state == "failed" || it.state == "invalid");
+        let failed = self.0.iter().filter(|it| it.has_failed());
         failed.cloned().collect()
     }
 
     pub(crate) fn passed(&self) -> usize {
-        self.0.iter().filter(|it| it.state == "passed").count()
+        self.0.iter().filter(|it| it.has_passed()).count()
     }
 
     /// `1 doctest, 2 tests, 0 failures`, of those that ran.
@@ -61,6 +58,44 @@ impl Tally {
 }
 
 impl TalliedTest {
+    pub(crate) fn has_failed(&self) -> bool {
+        self.state == "failed" || self.state == "invalid"
+    }
+
+    pub(crate) fn has_passed(&self) -> bool {
+        self.state == "passed"
+    }
+
+    /// As [`aiex_contract::TestStandings`] has it.
+    pub(crate) fn label(&self) -> String {
+        format!("{}: {}", self.file.as_deref().unwrap_or("?"), self.name)
+    }
+
+    /// Doctests are numbered through their module, so a new one renames those after it.
+    pub(crate) fn is_same_test(&self, other: &Self) -> bool {
+        let title = |it: &Self| {
+            it.name
+                .rsplit_once(" (")
+                .filter(|_| it.kind() == "doctest")
+                .map_or(&*it.name, |it| it.0)
+                .to_owned()
+        };
+        self.file == other.file && title(self) == title(other)
+    }
+
+    /// The same test, with the same exception or at the same assertion.
+    pub(crate) fn fails_like(&self, other: &Self) -> bool {
+        self.is_same_test(other) && self.cause() == other.cause()
+    }
+
+    fn cause(&self) -> Option<&str> {
+        let mut lines = self.message.as_deref()?.lines().map(str::trim);
+        lines.find_map(|line| {
+            line.strip_prefix("code:")
+                .or_else(|| line.strip_prefix("** (")?.split([')', ' ']).next())
+        })
+    }
+
     fn kind(&self) -> &str {
         self.name.split(' ').next().unwrap_or_default()
     }
@@ -81,9 +116,18 @@ impl TalliedTest {
 
 /// The failures that have no counterpart among the old ones, one for one.
 pub(crate) fn new_failures(old: &[TalliedTest], now: &[TalliedTest]) -> Vec<TalliedTest> {
+    unmatched(old, now, TalliedTest::is_like)
+}
+
+/// The same by another likeness.
+pub(crate) fn unmatched(
+    old: &[TalliedTest],
+    now: &[TalliedTest],
+    is_like: fn(&TalliedTest, &TalliedTest) -> bool,
+) -> Vec<TalliedTest> {
     let mut old = old.to_vec();
     let mut is_new = |test: &&TalliedTest| {
-        let known = old.iter().position(|it| it.is_like(test));
+        let known = old.iter().position(|it| is_like(it, test));
         known.map(|at| old.swap_remove(at)).is_none()
     };
     now.iter().filter(|it| is_new(it)).cloned().collect()

@@ -48,8 +48,11 @@ fn what_a_test_leaves_behind_is_gone_for_the_next_verdict_on_every_elixir() {
     Agent.start(fn -> :ets.new(:left, [:named_table]) end, name: Left)
     Code.eval_string("defmodule LeftModule, do: nil")"#;
     project.put("test/demo_test.exs", &test_file("Demo", body));
-    assert!(!passed(add(&project, "def one, do: 1")).warm);
-    assert!(passed(add(&project, "def two, do: 2")).warm);
+    let printable = "defstruct []\n  defimpl(String.Chars, do: def(to_string(_), do: \"\"))";
+    assert!(!passed(add(&project, printable)).warm);
+    let second = add(&project, "def two, do: 2");
+    assert!(!second.output.contains("consolidated"), "{second:?}");
+    assert!(passed(second).warm);
     let confirm = json!({"paths": ["lib/demo.ex"], "confirm": true});
     assert!(!passed(project.run("verify", confirm)).warm);
 }

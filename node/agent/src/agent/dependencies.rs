@@ -1,7 +1,7 @@
 //! What the agent stands on, and what follows from that for every session.
 
 use crate::clock::Clock;
-use crate::config::{Config, PromptLimits};
+use crate::config::{Config, PromptLimits, Tools};
 use crate::error::Error;
 use crate::learned_context_windows::Windows;
 use crate::learned_token_ratios::TokenRatios;
@@ -59,7 +59,27 @@ impl Dependencies {
 
     /// What a prompt for the route may have, as far as is known by now.
     pub(crate) fn limits_of(&self, model: &str) -> PromptLimits {
-        self.config.of_route(model, self.windows.of(model))
+        self.config.of_route(
+            model,
+            self.windows.of(model),
+            &self.gateway.descriptions(model),
+        )
+    }
+
+    /// A model whose server takes no tools writes its calls as text, whatever its route says.
+    pub(crate) fn usable_tools(&self, model: &str) -> Tools {
+        match self.limits_of(model).tools {
+            Tools::All
+                if self
+                    .gateway
+                    .descriptions(model)
+                    .iter()
+                    .all(|it| it.tools == Some(false)) =>
+            {
+                Tools::Few
+            }
+            set => set,
+        }
     }
 
     /// Lets logs and traces name the shard of a session.

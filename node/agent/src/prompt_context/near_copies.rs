@@ -1,6 +1,6 @@
 //! Of functions that a search found and that are near copies of each other, a prompt shows one and names the others.
 
-use crate::request_intent::mentions;
+use crate::names_in_text::mentions;
 use aiex_analysis::similarity::FunctionVector;
 use aiex_context::{Hit, ProjectIndex};
 

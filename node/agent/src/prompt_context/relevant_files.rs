@@ -1,8 +1,8 @@
 //! Which files matter to a request: those it names, those that a search finds, and the tests of both when tests are meant.
 
+use crate::names_in_text::is_file;
 use crate::prompt::PromptInput;
-use crate::request_intent::{asks_for_change, is_file, mentions, removals};
-use aiex_analysis::ChunkKind;
+
 use aiex_context::{Hit, ProjectIndex};
 use aiex_session::{ContentBlock, Task};
 
@@ -109,61 +109,22 @@ pub(super) fn paths(index: &ProjectIndex, question: &str, hits: &[Hit]) -> Vec<(
             push(&hit.path, format!("search rank {}", rank + 1));
         }
     }
-    if asks_for_change(question) {
-        for (path, _) in paths.clone() {
-            let test = path
-                .strip_prefix("lib/")
-                .and_then(|path| path.strip_suffix(".ex"));
-            let test = test.map(|path| format!("test/{path}_test.exs"));
-            let test = test.filter(|test| index.version(test).is_some());
-            let is_new = |test: &String| !paths.iter().any(|(known, _)| known == test);
-            if let Some(test) = test.filter(is_new) {
-                paths.push((test, format!("tests {path}")));
-            }
-        }
-    }
     paths
 }
 
-/// The files that these ones call, for a change; for a question, or a function that is to go, the files that call them.
-pub(super) fn neighbours(
-    index: &ProjectIndex,
-    question: &str,
-    shown: &[(String, String)],
-) -> Vec<(String, String)> {
-    let graph = index.graph();
-    let is_change = asks_for_change(question);
-    let removals = removals(question);
-    let mut neighbours: Vec<(String, String)> = Vec::new();
-    let sources = shown
-        .iter()
-        .filter(|(path, _)| !path.ends_with("_test.exs"));
-    for (path, _) in sources {
-        let chunks = graph.file(path).into_iter().flat_map(|file| &file.chunks);
-        for chunk in chunks {
-            let goes = matches!(chunk.kind, ChunkKind::Function { .. })
-                && mentions(&removals, &chunk.name);
-            let near: Vec<(&str, String)> = if is_change && !goes {
-                let called = graph.callees(&chunk.id).into_iter();
-                let file = called.filter_map(|edge| graph.module(edge.to_module));
-                file.map(|(_, file)| (file.path.as_str(), format!("called by {path}")))
-                    .collect()
-            } else {
-                let callers = graph.callers_of_chunk(&chunk.id).into_iter();
-                callers
-                    .map(|edge| (edge.path, format!("calls {path}")))
-                    .collect()
-            };
-            for (near, reason) in near {
-                let is_known =
-                    |known: &[(String, String)]| known.iter().any(|(path, _)| path == near);
-                if !is_known(shown) && !is_known(&neighbours) {
-                    neighbours.push((near.to_owned(), reason));
-                }
-            }
+/// Adds the test file of each source file that has one.
+pub(crate) fn add_tests(index: &ProjectIndex, paths: &mut Vec<(String, String)>) {
+    for (path, _) in paths.clone() {
+        let test = path
+            .strip_prefix("lib/")
+            .and_then(|path| path.strip_suffix(".ex"));
+        let test = test.map(|path| format!("test/{path}_test.exs"));
+        let test = test.filter(|test| index.version(test).is_some());
+        let is_new = |test: &String| !paths.iter().any(|(known, _)| known == test);
+        if let Some(test) = test.filter(is_new) {
+            paths.push((test, format!("tests {path}")));
         }
     }
-    neighbours
 }
 
 /// Files that set a project up; they match many words and answer few questions.

@@ -204,7 +204,14 @@ impl SessionActor {
             let dependencies = Arc::clone(&self.dependencies);
             let turn = self.state.turn.as_ref();
             let reading = turn.and_then(|turn| Reading::of(&prepared.request, turn));
-            model_tasks::model_call(&self.tracker, task, dependencies, prepared.request, reading);
+            model_tasks::model_call(
+                &self.tracker,
+                task,
+                dependencies,
+                prepared.request,
+                reading,
+                self.retries_of_call(),
+            );
         }
     }
 
@@ -244,6 +251,27 @@ impl SessionActor {
         };
         let turn = self.state.turn.as_ref().map_or(0, |turn| turn.number);
         self.broadcast(&Outgoing::Delta { turn, kind, text });
+    }
+
+    pub(super) fn model_retries(&mut self, call_id: &str, why: &str) {
+        let Some(call) = self
+            .model_call
+            .as_mut()
+            .filter(|call| call.call_id == call_id)
+        else {
+            return;
+        };
+        (call.said, call.said_more) = Default::default();
+        let (turn, text) = (
+            self.state.turns,
+            format!("{}{why}", aiex_contract::RETRYING),
+        );
+        self.broadcast(&Outgoing::Delta {
+            turn,
+            kind: DeltaKind::Progress,
+            text,
+        });
+        self.broadcast(&Outgoing::AnswerRestarted { turn });
     }
 
     /// Records an answer, with what speaks against it and what comes of that.
@@ -307,7 +335,7 @@ impl SessionActor {
         }
     }
 
-    /// The gateway has retried already: the failure ends the turn, in the same append, unless the offline engine goes on.
+    /// The call was retried already: the failure ends the turn, in the same append, unless the offline engine goes on.
     pub(super) async fn model_failed(
         &mut self,
         call_id: &str,

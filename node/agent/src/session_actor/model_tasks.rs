@@ -1,5 +1,6 @@
 //! What a model call does beside its actor: assembling the prompt and reading the answer.
 
+use super::model_retries::ModelRetries;
 use crate::agent::Dependencies;
 use crate::check_against_project::{Doubts, Reading};
 use crate::prompt::{PromptInput, prepare};
@@ -39,7 +40,10 @@ pub(super) fn model_preparation(
 ) {
     let span = tracing::info_span!(parent: &task.turn, "model_prompt", call = %task.call_id);
     tasks::spawn(tracker, span, async move {
-        let work = tokio::task::spawn_blocking(move || prepare(&dependencies, call));
+        let work = async {
+            dependencies.gateway.describe(&call.model).await;
+            tokio::task::spawn_blocking(move || prepare(&dependencies, call)).await
+        };
         let prepared = tokio::select! {
             () = task.cancel.cancelled() => return,
             prepared = work => prepared,
@@ -60,16 +64,11 @@ pub(super) fn model_call(
     dependencies: Arc<Dependencies>,
     request: ModelRequest,
     reading: Option<Reading>,
+    retries: ModelRetries,
 ) {
     let span = tracing::info_span!(parent: &task.turn, "model_call", call = %task.call_id, model = %request.model);
     tasks::spawn(tracker, span, async move {
-        let work = read_answer(
-            &dependencies,
-            request,
-            reading,
-            &task.call_id,
-            &task.mailbox,
-        );
+        let work = read_answer(&dependencies, request, reading, retries, &task);
         // without a word from here the turn would wait for ever
         let work = AssertUnwindSafe(work).catch_unwind();
         let outcome = tokio::select! {
@@ -95,49 +94,66 @@ fn defect(reason: &str) -> ModelFailure {
 
 async fn read_answer(
     dependencies: &Arc<Dependencies>,
-    request: ModelRequest,
+    mut request: ModelRequest,
     reading: Option<Reading>,
-    call_id: &str,
-    mailbox: &mpsc::Sender<ActorMessage>,
+    mut retries: ModelRetries,
+    task: &ModelTask,
 ) -> Result<(), ModelFailure> {
-    let model = request.model.clone();
     let asked = request.prompt_tokens + u64::from(request.output_tokens_max);
-    let mut stream = match dependencies.gateway.call(request).await {
-        Ok(stream) => stream,
-        Err(error) if fits_when_smaller(dependencies, &model, asked, &error) => {
-            let call_id = call_id.to_owned();
-            let _ = mailbox.send(ActorMessage::PromptTooLong { call_id }).await;
-            return Ok(());
-        }
-        Err(error) => return Err(model_failure(error)),
-    };
-    let mut deltas = JoinedDeltas::default();
-    while let Some(event) = deltas.next(&mut stream).await {
-        let call_id = call_id.to_owned();
-        let message = match event.map_err(model_failure)? {
-            StreamEvent::Finished(reply) => {
-                let (reply, doubts) = read_through(reading, dependencies, reply).await;
-                let message = ActorMessage::ModelReplied {
+    let message = loop {
+        let call_id = task.call_id.clone();
+        let error = match attempt(dependencies, request.clone(), task).await {
+            Ok(reply) => {
+                let (reply, doubts) =
+                    read_through(reading, &request.model, dependencies, reply).await;
+                break ActorMessage::ModelReplied {
                     call_id,
                     reply,
                     doubts,
                 };
-                // an actor that is gone has left the turn to another node
-                let _ = mailbox.send(message).await;
-                return Ok(());
             }
-            event => ActorMessage::ModelSpoke { call_id, event },
+            Err(error) => error,
         };
-        if mailbox.send(message).await.is_err() {
-            return Ok(());
+        if fits_when_smaller(dependencies, &request.model, asked, &error) {
+            break ActorMessage::PromptTooLong { call_id };
+        }
+        let (wait, why) = retries
+            .after(&error, &dependencies.gateway, &mut request)
+            .ok_or_else(|| model_failure(error))?;
+        let _ = task
+            .mailbox
+            .send(ActorMessage::ModelRetries { call_id, why })
+            .await;
+        tokio::time::sleep(wait).await;
+    };
+    // an actor that is gone has cancelled this task, and left the turn to another node
+    let _ = task.mailbox.send(message).await;
+    Ok(())
+}
+
+async fn attempt(
+    dependencies: &Dependencies,
+    request: ModelRequest,
+    task: &ModelTask,
+) -> Result<Reply, aiex_llm::Error> {
+    let (mut stream, mut deltas) = (
+        dependencies.gateway.call(request).await?,
+        JoinedDeltas::default(),
+    );
+    while let Some(event) = deltas.next(&mut stream).await {
+        match event? {
+            StreamEvent::Finished(reply) => return Ok(reply),
+            event => drop(
+                task.mailbox
+                    .send(ActorMessage::ModelSpoke {
+                        call_id: task.call_id.clone(),
+                        event,
+                    })
+                    .await,
+            ),
         }
     }
-    Err(ModelFailure {
-        code: ErrorCode::ProviderFailed,
-        message: "the model's answer ended prematurely".to_owned(),
-        hint: "try again".to_owned(),
-        retryable: true,
-    })
+    Err(aiex_llm::Error::new(ErrorKind::Cut, "the model's answer ended prematurely").billed())
 }
 
 /// Joins the deltas of an answer. The first goes out at once, and so does one after a pause.
@@ -209,6 +225,7 @@ fn fits_when_smaller(
 /// Reads an answer against the project, off the async workers: what it means, and what it makes up.
 async fn read_through(
     reading: Option<Reading>,
+    model: &str,
     dependencies: &Arc<Dependencies>,
     reply: Reply,
 ) -> (Reply, Doubts) {
@@ -216,7 +233,8 @@ async fn read_through(
         return (reply, Doubts::default());
     };
     let (workspaces, as_it_came) = (Arc::clone(&dependencies.workspaces), reply.clone());
-    let work = tokio::task::spawn_blocking(move || reading.read(&workspaces, reply));
+    let tools = dependencies.usable_tools(model);
+    let work = tokio::task::spawn_blocking(move || reading.read(&workspaces, tools, reply));
     work.await.unwrap_or_else(|error| {
         tracing::warn!(%error, "internal error: the check of the model's answer panicked; the answer is used unchecked");
         (as_it_came, Doubts::default())

@@ -161,6 +161,7 @@ impl SessionActor {
     }
 }
 
+#[allow(clippy::large_enum_variant, reason = "most notes are new")]
 enum Judged {
     New(Event),
     /// An earlier try left it there.

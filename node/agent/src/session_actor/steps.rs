@@ -13,7 +13,7 @@ use aiex_session::{
 };
 
 /// Steps taken without waiting; more means the decision goes in circles.
-const STEPS_IN_A_ROW_MAX: usize = 64;
+const STEPS_IN_A_ROW_MAX: usize = 4_096;
 
 impl SessionActor {
     /// Takes steps until one has to wait for the model, an executor or a person.
@@ -123,6 +123,10 @@ impl SessionActor {
                 .await?;
                 Ok(true)
             }
+            Step::IntendEdits(calls) => self
+                .together(|actor, staged| actor.stage_edits(staged, calls))
+                .await
+                .map(|()| true),
             Step::AnswerTools(answered) => {
                 let calls = answered.iter().map(|(call, _)| call.clone()).collect();
                 let told = answered

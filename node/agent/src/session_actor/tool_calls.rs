@@ -82,6 +82,10 @@ impl SessionActor {
         if !terms.iter().any(|term| term == GRANTS_TERM) {
             restrictions.ungranted.clear();
         }
+        // an MCP tool may have arguments of the same names
+        if aiex_tool_calls::effect_of(&call.name).is_none() {
+            return (call.arguments.clone(), restrictions);
+        }
         (without_unknown_terms(&call.arguments, terms), restrictions)
     }
 

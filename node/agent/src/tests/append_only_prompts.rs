@@ -154,7 +154,7 @@ async fn files_are_shown_whole_with_the_task_last_and_without_configuration() {
         .filter(|item| item.0 == "code")
         .map(|item| item.1)
         .collect();
-    assert_eq!(sources[0], "project", "{items:?}");
+    assert_eq!(sources[..2], ["situation", "project"], "{items:?}");
     for path in ["lib/shop/cart.ex", "test/shop/cart_test.exs"] {
         assert!(sources.contains(&path), "no {path}: {items:?}");
     }

@@ -8,7 +8,9 @@ const MINUTE_MS: i64 = 60_000;
 fn calling(tools: &[&'static str]) -> World {
     let call = |(at, tool)| vec![Line::Calls(tool, format!(r#"{{"path":"{at}"}}"#))];
     let calls = tools.iter().copied().enumerate().map(call);
-    World::new(calls.chain([vec![says("done")]]).collect())
+    let mut world = World::new(calls.chain([vec![says("done")]]).collect());
+    world.config.turn_ms_max = 3_600_000;
+    world
 }
 
 #[tokio::test(start_paused = true)]

@@ -227,3 +227,30 @@ async fn an_answer_above_a_mebibyte_is_kept() {
     assert!(aiex_contract::text_of(&messages[1].content).starts_with(&answer));
     agent.shutdown().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_prompt_before_a_compaction_asks_for_notes() {
+    let reads = |at| vec![Line::Calls("read_file", format!(r#"{{"path":"{at}"}}"#))];
+    let mut world = World::assembling((0..24).map(reads).chain([vec![says("Done.")]]).collect());
+    world.config.prompt_tokens_max = 64_000;
+    let (agent, _) = world.node_with_session().await;
+    let mut client = at_the_end(&world, &agent).await;
+    client.ask("r1").await;
+    for number in 0..24 {
+        let (call_id, _) = client.tool_call().await;
+        client
+            .result(&call_id, outcome(&format!("word {number} ").repeat(1_500)))
+            .await;
+    }
+    let prompts = world.model.prompts();
+    let prompts = Vec::from_iter(prompts.iter().map(|it| format!("{it:?}")));
+    let compacted = prompts
+        .windows(2)
+        .position(|it| it[1].len() < it[0].len())
+        .unwrap();
+    assert_eq!(
+        prompts.iter().position(|it| it.contains("<notes>")),
+        Some(compacted)
+    );
+    agent.shutdown().await;
+}

@@ -1,5 +1,7 @@
 //! Models that misbehave: each is told once or stopped soon, and nothing passes for done that was not.
 
+mod capable;
+
 use super::harness::{Line, World, end_of, says};
 use crate::{Incoming, Outgoing, Prompt};
 use aiex_contract::{FileChange, ToolOutcome, ToolStatus, Verdict, VerdictStep};
@@ -42,8 +44,7 @@ impl Story {
 }
 
 async fn ask(text: &str, scripts: Vec<Vec<Line>>) -> Story {
-    let text = text.to_owned();
-    turn(Task::ask(text), "", scripts).await
+    ask_with(crate::Tools::Few, text, scripts).await
 }
 
 /// Has a turn done with an executor that writes what it is told; code with `broken` in it does not compile.
@@ -52,13 +53,22 @@ async fn turn(task: Task, model: &str, scripts: Vec<Vec<Line>>) -> Story {
 }
 
 async fn ask_without_tools(text: &str, answers: &[&str]) -> Story {
-    let mut world = World::assembling(answers.iter().map(|it| vec![says(it)]).collect());
+    ask_with(
+        crate::Tools::None,
+        text,
+        answers.iter().map(|it| vec![says(it)]).collect(),
+    )
+    .await
+}
+
+async fn ask_with(tools: crate::Tools, text: &str, scripts: Vec<Vec<Line>>) -> Story {
+    let mut world = World::assembling(scripts);
     world.config.route = vec![crate::RouteLimits {
         model: "scripted".to_owned(),
         context_window: None,
         output_tokens_max: None,
         temperature: None,
-        tools: crate::Tools::None,
+        tools,
     }];
     let text = text.to_owned();
     turn_in(world, Task::ask(text), "").await
@@ -129,6 +139,7 @@ fn outcome(name: &str, arguments: &str) -> String {
         .is_some_and(|text| text.contains("broken"));
     let step = VerdictStep {
         obstacle: None,
+        tests: None,
         name: "compile".to_owned(),
         status: if broken { "failed" } else { "passed" }.to_owned(),
         detail: String::new(),
@@ -208,14 +219,6 @@ async fn a_call_that_was_cut_off_is_told_to_the_model_and_nobody_is_asked() {
         "{}",
         story.told
     );
-}
-
-#[tokio::test(start_paused = true)]
-async fn one_call_for_ever_ends_after_five() {
-    let read = Line::Calls("read_file", r#"{"path":"lib/cart.ex"}"#.to_owned());
-    let story = ask("why?", vec![vec![read]]).await;
-    story.fails_with("you have this already");
-    assert_eq!((story.asked, story.run.len()), (5, 2));
 }
 
 #[tokio::test(start_paused = true)]

@@ -310,7 +310,7 @@ fn tokens_from_the_cache_do_not_count() {
     let mut state = given(vec![ask()]);
     let mut ends_with = |cache_read_tokens| {
         let usage = &mut state.turn.as_mut().unwrap().usage;
-        (usage.input_tokens, usage.cache_read_tokens) = (2_500_000, cache_read_tokens);
+        (usage.input_tokens, usage.cache_read_tokens) = (20_500_000, cache_read_tokens);
         let step = next_step(&state, session(), None, &Config::default(), 0);
         matches!(step, Some(Step::Finish(_)))
     };

@@ -196,6 +196,7 @@ pub(super) fn plan(pending: &PendingCall) -> Markup {
             env,
             background,
             port,
+            ..
         }) => part(
             html! { "Run" @if *background { " in the background" } @if let Some(port) = port { ", opening port " (port) } },
             block(&joined_words(argv, env, "\n│ "), false),

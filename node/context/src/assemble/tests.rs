@@ -76,7 +76,10 @@ fn input<'a>(
         transcript,
         turn_begins,
         shown: &NOTHING,
-        budget: Budget { total_tokens },
+        budget: Budget {
+            total_tokens,
+            compact_at_percent: 40,
+        },
     }
 }
 

@@ -60,6 +60,7 @@ struct WireDelta {
     thinking: Option<String>,
     signature: Option<String>,
     partial_json: Option<String>,
+    stop_details: serde_json::Value,
     stop_reason: Option<String>,
     stop_sequence: Option<String>,
 }
@@ -105,6 +106,16 @@ impl ReadReply for Reader {
             "content_block_stop" => self.close(wire.index, blocks)?,
             "message_delta" => {
                 let delta = wire.delta.unwrap_or_default();
+                if let Some(why) = delta.stop_details["explanation"]
+                    .as_str()
+                    .filter(|_| blocks.keeps_own_fields)
+                {
+                    let number = blocks.begin(Block::Refusal {
+                        text: String::new(),
+                    })?;
+                    blocks.add(number, &format!("\n[{why}]"))?;
+                    blocks.end(number);
+                }
                 self.set_stop(delta.stop_reason, delta.stop_sequence);
                 self.usage.update(wire.usage.unwrap_or_default());
             }

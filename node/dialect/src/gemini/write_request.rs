@@ -40,9 +40,24 @@ pub(super) fn write(request: &Request) -> Result<Vec<u8>, Error> {
             Role::Assistant => "model",
             _ => "user",
         };
-        out.open().put("role", role);
-        put_parts(&names, &turn, &mut out)?;
-        out.close();
+        // text behind a result is refused, so results are a content of their own
+        let is_result =
+            |piece: &CacheableBlock<'_>| matches!(piece.block, Block::ToolResult { .. });
+        let parts = turn
+            .blocks
+            .chunk_by(|one, next| is_result(one) == is_result(next));
+        for blocks in parts.filter(|blocks| !blocks.iter().all(|it| is_silent(it.block))) {
+            out.open().put("role", role);
+            put_parts(
+                &names,
+                &Turn {
+                    role: turn.role,
+                    blocks: blocks.to_vec(),
+                },
+                &mut out,
+            )?;
+            out.close();
+        }
     }
     out.close_list();
     put_tools(&request.tools, &mut out)?;

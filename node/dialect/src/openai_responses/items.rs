@@ -11,6 +11,8 @@ use crate::signature::Signature;
 use crate::tool_arguments::is_object;
 
 const SELF: Dialect = Dialect::OpenaiResponses;
+/// Begins a seal that holds the `phase` of the message before it.
+pub(super) const PHASE: &str = "phase:";
 /// Longest id of a call.
 const ID_BYTES_MAX: usize = 64;
 

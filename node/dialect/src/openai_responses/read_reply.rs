@@ -1,6 +1,6 @@
 //! Response events, and whole responses, as an answer.
 
-use super::items::reasoning_text;
+use super::items::{PHASE, reasoning_text};
 use crate::deinterleave_blocks::BlockOrder;
 use crate::dialect::Dialect;
 use crate::error::Error;
@@ -224,6 +224,18 @@ fn refuse_failed(response: &str) -> Result<(), Error> {
     Err(Error::Refused(Box::new(refusal)))
 }
 
+/// As a seal behind the text, so that it goes back to this dialect alone.
+fn keep_phase(item: &str, blocks: &mut BlockOrder) -> Result<(), Error> {
+    let phase = blocks
+        .keeps_own_fields
+        .then(|| serde_json::from_str::<String>(value_at(item, &["phase"])?).ok());
+    phase.flatten().map_or(Ok(()), |phase| {
+        blocks.whole(Block::RedactedThinking {
+            data: Signature::new(SELF, format!("{PHASE}{phase}")),
+        })
+    })
+}
+
 const fn refusal() -> Block {
     Block::Refusal {
         text: String::new(),
@@ -305,6 +317,7 @@ impl Reader {
                         .unwrap_or_default();
                     let number = self.add(place, new, &said, blocks)?;
                     blocks.end(number);
+                    keep_phase(item, blocks)?;
                 }
             }
             "reasoning" => {

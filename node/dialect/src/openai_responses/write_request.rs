@@ -1,6 +1,6 @@
 //! A request as a responses body.
 
-use super::items::{put_call, sealed_item};
+use super::items::{PHASE, put_call, sealed_item};
 use crate::dialect::Dialect;
 use crate::droppable_fields::{put_extra, refuse, refuse_penalties};
 use crate::error::Error;
@@ -211,11 +211,20 @@ fn put_part(block: &Block, piece: &CacheableBlock<'_>, out: &mut JsonText) -> Re
 }
 
 fn put_assistant(turn: &Turn<'_>, out: &mut JsonText) -> Result<(), Error> {
-    for piece in &turn.blocks {
+    for (at, piece) in turn.blocks.iter().enumerate() {
         match piece.block {
             Block::Text { text } if text.is_empty() => {}
             Block::Text { .. } | Block::Refusal { .. } => {
                 out.open().put("type", "message").put("role", "assistant");
+                if let Some(Block::RedactedThinking { data }) =
+                    turn.blocks.get(at + 1).map(|it| it.block)
+                {
+                    out.put_some(
+                        "phase",
+                        data.for_provider(SELF)
+                            .and_then(|it| it.strip_prefix(PHASE)),
+                    );
+                }
                 out.key("content").open_list();
                 super::items::put_part(piece.block, out);
                 out.close_list().close();

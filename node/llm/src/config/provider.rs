@@ -40,6 +40,9 @@ pub struct ProviderConfig {
     /// Claude: mark the stable prefix for the provider's prompt cache.
     #[serde(default = "yes")]
     pub prompt_cache: bool,
+    /// Its models have the built-in prices, unless the cluster has others.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub list_prices: bool,
     /// Tokens the model may think, at most half of the request's output limit.
     #[serde(default)]
     pub thinking_tokens: Option<u32>,
@@ -74,6 +77,7 @@ impl ProviderConfig {
             stream: true,
             prompt_cache: true,
             redact: true,
+            list_prices: false,
             thinking_tokens: None,
             reasoning_effort: None,
             echo_reasoning: false,

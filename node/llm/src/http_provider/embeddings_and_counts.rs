@@ -13,7 +13,7 @@ use reqwest::RequestBuilder;
 
 const JSON: &str = "application/json";
 /// Longest wait for what a model says at most.
-const PATIENCE_MS: u64 = 5_000;
+pub(super) const PATIENCE_MS: u64 = 5_000;
 
 /// Asks for vectors, once.
 pub(super) fn embed(
@@ -93,7 +93,7 @@ pub(super) async fn learn_output_limit(provider: &HttpProvider, model: &str, cal
     provider.note_output_limit(model, tokens);
 }
 
-async fn whole(
+pub(super) async fn whole(
     attempt: &Attempt,
     request: RequestBuilder,
     patience_ms: u64,

@@ -20,10 +20,12 @@ pub(super) struct Learned {
     without_tools: Mutex<HashSet<String>>,
     /// What a model says at most; none where its provider does not tell.
     output_tokens: Mutex<HashMap<String, Option<u64>>>,
+    /// As the provider told them.
+    pub(super) descriptions: Mutex<HashMap<String, aiex_session::ModelDescription>>,
 }
 
 /// Both are whole between any two calls, so a panic elsewhere does not spoil them.
-fn lock<T>(known: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(known: &Mutex<T>) -> MutexGuard<'_, T> {
     known.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

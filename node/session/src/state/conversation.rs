@@ -57,6 +57,32 @@ impl State {
             .conversation(&self.messages, &self.shown, self.turn_begins())
     }
 
+    /// Takes the message that a provider refused to answer out of later prompts, which it would refuse as well.
+    pub(super) fn leave_out_refused(&mut self) {
+        const LEFT_OUT: &str = "[Left out: the provider refused to answer this.]";
+        let note = || ContentBlock::Text {
+            text: LEFT_OUT.to_owned(),
+        };
+        if let Some(shown) = self.shown.get_mut(&self.messages.len().saturating_sub(1)) {
+            shown.retain(|it| STANDING_KINDS.contains(&&*it.kind));
+        }
+        for block in self
+            .messages
+            .last_mut()
+            .into_iter()
+            .flat_map(|it| &mut it.content)
+        {
+            match block {
+                ContentBlock::ToolResult { output, .. } => LEFT_OUT.clone_into(output),
+                other => *other = note(),
+            }
+        }
+        self.messages.push(Message {
+            role: Role::Assistant,
+            content: vec![note()],
+        });
+    }
+
     pub(super) fn compact(&mut self, kept_messages: u32) {
         // the request before the newest messages is among those that stay
         if kept_messages as usize > self.messages.len().saturating_sub(self.kept.from) {

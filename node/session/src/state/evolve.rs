@@ -237,7 +237,11 @@ impl State {
             turn.usage = turn.usage.plus(*usage);
             turn.last_stop = Some(*stop);
         }
-        if !content.is_empty() {
+        let calls = |block: &ContentBlock| matches!(block, ContentBlock::ToolUse { .. });
+        // a node before 0.4.0 ran the calls of a refused reply
+        if *stop == aiex_contract::StopReason::Refusal && !content.iter().any(calls) {
+            self.leave_out_refused();
+        } else if !content.is_empty() {
             self.messages.push(Message {
                 role: Role::Assistant,
                 content: content.clone(),
@@ -331,6 +335,17 @@ impl State {
             return;
         };
         let call = open.remove(at);
+        let image = aiex_contract::image_of(&text)
+            .filter(|_| call.name == "read_file")
+            .map(|(media_type, data)| ContentBlock::Image {
+                media_type: media_type.to_owned(),
+                data: data.to_owned(),
+            });
+        let text = if image.is_some() {
+            "The image follows.".to_owned()
+        } else {
+            text
+        };
         turn.finished_tool_calls.push(FinishedToolCall {
             call_id: call.call_id,
             name: call.name,
@@ -341,6 +356,9 @@ impl State {
             verdict: verdict.clone(),
         });
         self.push_result(call.tool_use_id, text, is_error, failed_step);
+        if let Some(results) = self.messages.last_mut() {
+            results.content.extend(image);
+        }
     }
 
     /// Adds a result; results that answer one reply share one user message.
@@ -357,12 +375,12 @@ impl State {
             output,
             is_error,
         };
-        let only_results = |m: &Message| {
+        let has_results = |m: &Message| {
             let is_result = |b: &ContentBlock| matches!(b, ContentBlock::ToolResult { .. });
-            m.role == Role::User && m.content.iter().all(is_result)
+            m.role == Role::User && m.content.iter().any(is_result)
         };
         match self.messages.last_mut() {
-            Some(last) if only_results(last) => last.content.push(block),
+            Some(last) if has_results(last) => last.content.push(block),
             _ => self.messages.push(Message {
                 role: Role::User,
                 content: vec![block],

@@ -349,6 +349,7 @@ fn tool_events() -> Vec<(&'static str, Event)> {
     };
     let step = |name: &str, status: &str| VerdictStep {
         obstacle: None,
+        tests: None,
         name: text(name),
         status: text(status),
         detail: text(""),

@@ -56,6 +56,26 @@ pub(super) fn pair(source: &Source<'_>, pair: &Replacement) -> Result<Splice, Pr
     )
 }
 
+/// Places a pair at each exact match. Without one it is placed as any other.
+pub(super) fn every_match(
+    source: &Source<'_>,
+    wanted: &Replacement,
+) -> Result<Vec<Splice>, Problem> {
+    let old = source.with_ending(&wanted.old);
+    if old.is_empty() || !source.text.contains(&*old) {
+        return pair(source, wanted).map(|it| vec![it]);
+    }
+    let splice = |(start, _)| {
+        let range = start..start + old.len();
+        Splice {
+            text: adopted(source, range.clone(), &wanted.new),
+            range,
+            grade: Grade::Exact,
+        }
+    };
+    Ok(source.text.match_indices(&*old).map(splice).collect())
+}
+
 /// Places a hunk of a patch.
 pub(super) fn hunk(source: &Source<'_>, hunk: &Hunk) -> Result<Splice, Problem> {
     if hunk

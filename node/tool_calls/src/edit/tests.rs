@@ -6,6 +6,7 @@ const COUNTER: &str = "defmodule Counter do\n  def up(n) do\n    n + 1\n  end\n\
 
 fn pair(old: &str, new: &str) -> Change {
     Change::Replace(vec![Replacement {
+        all: false,
         old: old.into(),
         new: new.into(),
     }])
@@ -120,10 +121,12 @@ fn refuses_empty_blank_equal_and_overlapping() {
     assert!(refused("a\n\nb\n", &pair("  \n", "x\n")).contains("no context lines"));
     let two = Change::Replace(vec![
         Replacement {
+            all: false,
             old: "n + 1\n  end".into(),
             new: "x".into(),
         },
         Replacement {
+            all: false,
             old: "1\n  end\n\n  def down".into(),
             new: "y".into(),
         },
@@ -135,10 +138,12 @@ fn refuses_empty_blank_equal_and_overlapping() {
 fn several_edits_are_placed_in_the_old_text() {
     let two = Change::Replace(vec![
         Replacement {
+            all: false,
             old: "n - 1".into(),
             new: "n + 1".into(),
         },
         Replacement {
+            all: false,
             old: "n + 1".into(),
             new: "n + 2".into(),
         },
@@ -342,4 +347,18 @@ fn what_is_written_gets_the_line_ends_of_its_file() {
     }
     assert!(refused(windows, &pair("b\n", "b\n")).contains("changes nothing"));
     assert_eq!(with_ends_of(windows, "x\r\ny\n"), "x\r\ny\r\n");
+}
+
+#[test]
+fn all_replaces_every_match_and_keeps_line_ends() {
+    let all = Change::Replace(vec![Replacement {
+        old: "a\n".into(),
+        new: "aa\nb\n".into(),
+        all: true,
+    }]);
+    assert_eq!(
+        apply(&"a\r\n".repeat(30), &all).unwrap().content,
+        "aa\r\nb\r\n".repeat(30)
+    );
+    assert!(apply("c\n", &all).is_err());
 }

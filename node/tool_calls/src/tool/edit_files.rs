@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::{
-    Access, ByteRanges, Effect, FileRequest, NewText, PLAN_FILES_MAX, Result, Terms,
+    Access, ByteRanges, Effect, FileRequest, NewText, PLAN_FILES_MAX, Result, Terms, Tool,
     definition::Definition,
     edit::{Change, FileEdit, FileEditKind, Replacement, parse_patch},
     file_request::{patch_accesses, write_access},
@@ -25,6 +25,34 @@ pub struct EditFiles {
     claim: Vec<String>,
     #[serde(default)]
     put_back: bool,
+    /// In the place of both: the neighbouring edits of a reply, each made on the result of the one before.
+    #[serde(default, deserialize_with = "plain_edits")]
+    pub calls: Vec<Tool>,
+}
+
+impl EditFiles {
+    /// The arguments of the one call that stands for these, which are names and arguments.
+    pub fn joining<'c>(calls: impl Iterator<Item = (&'c str, &'c str)>) -> String {
+        let call = |(name, arguments)| {
+            json!([
+                name,
+                serde_json::from_str::<Value>(arguments).unwrap_or_default()
+            ])
+        };
+        json!({"calls": Value::from_iter(calls.map(call))}).to_string()
+    }
+}
+
+fn plain_edits<'de, D: serde::Deserializer<'de>>(
+    given: D,
+) -> std::result::Result<Vec<Tool>, D::Error> {
+    let read = |(name, arguments): (String, Value)| {
+        let tool = Tool::parse(&name, &arguments.to_string())
+            .ok()
+            .filter(Tool::is_plain_edit);
+        tool.ok_or_else(|| serde::de::Error::custom("`calls` takes only plain edits"))
+    };
+    Vec::deserialize(given)?.into_iter().map(read).collect()
 }
 
 #[derive(Debug, Deserialize)]
@@ -78,17 +106,34 @@ impl Definition for EditFiles {
     fn accesses(&self) -> Vec<Access> {
         let files = self.files.iter().flatten();
         let named = files.map(|file| write_access(&file.path, file.delete));
-        named.chain(patch_accesses(self.patch.as_deref())).collect()
+        named
+            .chain(patch_accesses(self.patch.as_deref()))
+            .chain(self.calls.iter().flat_map(Tool::accesses))
+            .collect()
     }
 
     fn subject(&self) -> String {
         let files = self.files.iter().flatten();
-        Vec::from_iter(files.map(|file| file.path.as_str())).join(" ")
+        let mut paths = Vec::from_iter(
+            files
+                .map(|file| file.path.clone())
+                .chain(self.calls.iter().map(Tool::subject)),
+        );
+        paths.dedup();
+        paths.join(" ")
+    }
+
+    fn check(&self) -> Result<()> {
+        if !self.calls.is_empty() && (self.files.is_some() || self.patch.is_some()) {
+            return Err(Self::refusal("give either `files` or `patch`"));
+        }
+        Ok(())
     }
 
     fn terms(&self) -> Terms {
         Terms {
-            unverified: self.verify == Some(false),
+            unverified: self.verify == Some(false)
+                || !self.calls.is_empty() && self.calls.iter().all(|it| it.terms().unverified),
             claim: self.claim.clone(),
             put_back: self.put_back,
             ..Terms::default()

@@ -16,12 +16,27 @@ pub struct ReadFile {
     pub path: String,
     pub start_line: Option<usize>,
     pub end_line: Option<usize>,
+    /// Set by the agent: an image may be answered as a data URL.
+    #[serde(default)]
+    pub images: bool,
+}
+
+impl ReadFile {
+    /// The arguments with `images`, if they name one.
+    #[must_use]
+    pub fn taking_images(arguments: &str) -> Option<String> {
+        let path = Self::read(arguments).ok()?.path;
+        let is_image = [".png", ".jpg", ".jpeg", ".gif", ".webp"]
+            .iter()
+            .any(|it| path.to_lowercase().ends_with(it));
+        is_image.then(|| json!({"path": path, "images": true}).to_string())
+    }
 }
 
 impl Definition for ReadFile {
     const TOOL: &str = "read_file";
     const EFFECT: Effect = Effect::Read;
-    const DESCRIPTION: &str = "Reads a text file. The first line of the answer names the lines shown and the file's hash; the text follows unchanged.";
+    const DESCRIPTION: &str = "Reads a text file, or shows an image. The first line of the answer names the lines shown and the file's hash; the text follows unchanged.";
     const HINT: &str = r#"send one JSON object, like {"path": "lib/app.ex"}"#;
 
     fn schema() -> Value {

@@ -12,6 +12,8 @@ pub struct ReadOutput {
     pub id: Option<u32>,
     #[serde(default)]
     pub stop: bool,
+    #[serde(default)]
+    pub wait_ms: u64,
 }
 
 impl Definition for ReadOutput {
@@ -24,7 +26,7 @@ impl Definition for ReadOutput {
     fn schema() -> Value {
         object(
             &[],
-            json!({"id": {"type": "integer"}, "stop": {"type": "boolean"}}),
+            json!({"id": {"type": "integer"}, "stop": {"type": "boolean"}, "wait_ms": {"type": "integer", "description": "Waits up to this long for the command to end"}}),
         )
     }
 

@@ -25,6 +25,10 @@ const HARMLESS_VARIABLES: [&str; 7] = [
     "LC_ALL",
 ];
 
+/// Programs that have no use for a writable project.
+const READERS: [&str; 9] = [
+    "cat", "diff", "grep", "head", "ls", "pwd", "rg", "tail", "wc",
+];
 /// Lower ports cannot be opened without privileges.
 const PORT_MIN: u16 = 1024;
 
@@ -42,6 +46,9 @@ pub struct RunCommand {
     /// Where a background command listens; it appears on this machine's loopback.
     #[serde(default)]
     pub port: Option<u16>,
+    /// See [`Self::only_reads`].
+    #[serde(default)]
+    pub read_only: bool,
 }
 
 impl RunCommand {
@@ -56,6 +63,7 @@ impl RunCommand {
             env: BTreeMap::new(),
             background: false,
             port: None,
+            read_only: false,
         }
     }
 
@@ -69,6 +77,18 @@ impl RunCommand {
             .chain(settings)
             .chain(self.argv.clone())
             .collect()
+    }
+
+    /// True when it can do with a read-only project and no service. It is the sandbox that holds it to that.
+    #[must_use]
+    pub fn only_reads(&self) -> bool {
+        let commands = crate::plain_commands(&self.argv).unwrap_or_else(|| vec![self.argv.clone()]);
+        let reads = |words: &Vec<String>| {
+            words
+                .first()
+                .is_some_and(|it| READERS.contains(&it.as_str()))
+        };
+        !self.background && (self.read_only || commands.iter().all(reads))
     }
 
     /// The variables that [`Self::words`] does not set.
@@ -92,7 +112,7 @@ fn is_harmless(variable: &str) -> bool {
 impl Definition for RunCommand {
     const TOOL: &str = "run_command";
     const EFFECT: Effect = Effect::Execute;
-    const DESCRIPTION: &str = "Runs a program in the project, in a sandbox: no network, and .git is read-only. For a pipe or a script use [\"sh\", \"-c\", SCRIPT].";
+    const DESCRIPTION: &str = "Runs a program in the project, in a sandbox: no network, and .git is read-only. For a pipe or a script use [\"sh\", \"-c\", SCRIPT]. Files in $SCRATCH last for the session; /tmp does not.";
     const HINT: &str = r#"send one JSON object, like {"argv": ["sh", "-c", "mix test | tail"]}"#;
 
     fn schema() -> Value {
@@ -102,6 +122,7 @@ impl Definition for RunCommand {
                 "argv": {"type": "array", "items": {"type": "string"}, "minItems": 1},
                 "timeout_ms": {"type": "integer", "minimum": 1},
                 "env": {"type": "object", "additionalProperties": {"type": "string"}},
+                "read_only": {"type": "boolean", "description": "Needs no approval: the project is read-only, no database is reached, and MIX_ENV is test"},
                 "background": {"type": "boolean", "description": "Keeps running, like `mix phx.server`"},
                 "port": {"type": "integer", "description": "Its port, for the person's browser and your commands"},
             }),

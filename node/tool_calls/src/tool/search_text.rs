@@ -19,6 +19,8 @@ pub struct SearchText {
     pub limit: Option<usize>,
     #[serde(default)]
     pub fixed: bool,
+    #[serde(default)]
+    pub context: usize,
 }
 
 impl Definition for SearchText {
@@ -33,10 +35,11 @@ impl Definition for SearchText {
             &["pattern"],
             json!({
                 "pattern": {"type": "string", "description": "Regular expression, or literal text with `fixed`"},
-                "path": {"type": "string", "description": "Directory to search; the project root unless given"},
+                "path": {"type": "string", "description": "Directory or file to search; the project root unless given"},
                 "glob": {"type": "string", "description": "Like lib/**/*.ex; without a slash it matches file names anywhere"},
                 "limit": {"type": "integer", "minimum": 1},
                 "fixed": {"type": "boolean"},
+                "context": {"type": "integer", "description": "Lines before and after each match, up to 50"},
             }),
         )
     }
@@ -47,7 +50,10 @@ impl Definition for SearchText {
     }
 
     fn subject(&self) -> String {
-        self.path.as_ref().unwrap_or(&self.pattern).clone()
+        self.path.as_ref().map_or_else(
+            || self.pattern.clone(),
+            |path| format!("{} in {path}", self.pattern),
+        )
     }
 
     fn simple_form() -> Option<SimpleForm> {

@@ -14,7 +14,7 @@ fn the_announced_tools_stay_byte_for_byte() {
     assert_eq!(
         [hash(specs()), hash(few_specs())],
         [
-            "57f70ea368441c0473fe207c63dc1166cb1ada0c7cb4f3b92c56d2bc3b6eec64",
+            "666c5b41a1d7f04100807c9530ca7891445ce46f0528106680877920859d107a",
             "293d47f149bda8e0575d33b3610a7b9022ea3731b25611ce726863d3284629ed"
         ]
     );

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::{Access, Effect, Terms, definition::Definition, schema::object};
+use crate::{Access, Effect, RunCommand, Terms, definition::Definition, schema::object};
 
 /// The files whose tests are wanted.
 #[derive(Debug, Deserialize)]
@@ -13,6 +13,17 @@ pub struct Verify {
     /// See [`Terms::confirm`].
     #[serde(default)]
     pub confirm: bool,
+    /// Shell commands that are further steps.
+    #[serde(default)]
+    pub must_pass: Vec<String>,
+}
+
+impl Verify {
+    fn commands(&self) -> impl Iterator<Item = RunCommand> {
+        self.must_pass
+            .iter()
+            .map(|it| RunCommand::of_words(["sh", "-c", it].map(str::to_owned).into()))
+    }
 }
 
 impl Definition for Verify {
@@ -29,7 +40,14 @@ impl Definition for Verify {
     }
 
     fn accesses(&self) -> Vec<Access> {
-        vec![Access::Command("mix test".to_owned())]
+        let own = Access::Command("mix test".to_owned());
+        std::iter::once(own)
+            .chain(self.commands().flat_map(|it| it.accesses()))
+            .collect()
+    }
+
+    fn check(&self) -> crate::Result<()> {
+        self.commands().try_for_each(|it| it.check())
     }
 
     fn subject(&self) -> String {

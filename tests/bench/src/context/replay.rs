@@ -162,6 +162,7 @@ impl Replay {
             turn_begins: self.turn_begins,
             shown: &self.shown,
             budget: Budget {
+                compact_at_percent: 40,
                 total_tokens: self.room,
             },
         };

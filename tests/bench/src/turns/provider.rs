@@ -31,8 +31,7 @@ pub(super) fn start() -> anyhow::Result<String> {
              [[llm.route]]\nmodel = \"{name}\"\ntargets = [\"{name}/m\"]\n"
         )
     };
-    let limits =
-        "[agent]\nmodel_calls_max = 500\ntool_calls_max = 500\nturn_tokens_max = 1000000000\n";
+    let limits = "[agent]\ncompact_at_percent = 40\nturn_tokens_max = 1000000000\n";
     Ok([
         limits.to_owned(),
         route(super::worker::QUICK),

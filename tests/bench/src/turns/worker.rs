@@ -28,6 +28,8 @@ pub(super) struct Worker {
     output_bytes: usize,
     /// The longest time in which nothing of a turn arrived.
     pub(super) longest_pause: Duration,
+    /// Of the last model call.
+    pub(super) prompt_tokens: u64,
 }
 
 impl Worker {
@@ -44,6 +46,7 @@ impl Worker {
             reads_left: 0,
             output_bytes: 0,
             longest_pause: Duration::ZERO,
+            prompt_tokens: 0,
         })
     }
 
@@ -111,6 +114,9 @@ impl Worker {
                     reason: String::new(),
                 }),
                 StreamItem::Event(event) => match event_of(&event) {
+                    Some(Event::ModelCallIntended { prompt_tokens, .. }) => {
+                        self.prompt_tokens = prompt_tokens
+                    }
                     Some(Event::ToolCallFinished { .. }) => {
                         self.reads_left = self.reads_left.saturating_sub(1);
                         return Ok(true);

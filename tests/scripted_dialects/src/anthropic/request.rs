@@ -128,6 +128,16 @@ fn check_tools(body: &Value) -> Result<(), Refusal> {
             Some(name) => names::check_anthropic(name, &at)?,
             None => return Err(Refusal::bad(at, "Field required")),
         }
+        // redhat-et/ripwire#48
+        if ["oneOf", "allOf", "anyOf"]
+            .iter()
+            .any(|it| tool["input_schema"].get(it).is_some())
+        {
+            return Err(Refusal::bad(
+                format!("tools.{index}.custom.input_schema"),
+                "input_schema does not support oneOf, allOf, or anyOf at the top level",
+            ));
+        }
         if tool["input_schema"]["type"] != "object" {
             let param = format!("tools.{index}.custom.input_schema.type");
             return Err(Refusal::bad(param, "Input should be 'object'"));

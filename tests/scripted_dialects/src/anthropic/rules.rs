@@ -134,6 +134,19 @@ pub(super) fn check_source(block: &Value, at: &str) -> Result<(), Refusal> {
         let message = "Input should be 'image/jpeg', 'image/png', 'image/gif' or 'image/webp'";
         return Err(Refusal::bad(format!("{at}.base64.media_type"), message));
     }
+    let head = base64::Engine::decode(
+        &base64::prelude::BASE64_STANDARD,
+        data.get(..32).unwrap_or_default(),
+    )
+    .unwrap_or_default();
+    if let [.., b'I', b'H', b'D', b'R', a, b, c, d, e, f, g, h] = head[..]
+        && u32::from_be_bytes([a, b, c, d].max([e, f, g, h])) > 8_000
+    {
+        return Err(Refusal::bad(
+            format!("{at}.base64.data"),
+            "At least one of the image dimensions exceed max allowed size: 8000 pixels",
+        ));
+    }
     match IMAGES.iter().find(|(_, start)| data.starts_with(start)) {
         Some((kind, _)) if *kind != given => {
             let message = format!(

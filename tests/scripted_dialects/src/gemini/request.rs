@@ -64,6 +64,22 @@ pub(crate) fn read(body: &Value, uri: &Uri) -> Result<Asked, Refusal> {
     if !calls.is_empty() {
         return Err(Refusal::new(400, PAIRS));
     }
+    // Vertex, from 3.6 on (deepnoodle-ai/dive#287)
+    let has_result = |content: &Value| {
+        parts(content)
+            .iter()
+            .any(|it| field(it, "functionResponse").is_object())
+    };
+    if model.starts_with("gemini-3.8")
+        && contents
+            .last()
+            .is_some_and(|it| is_question(it) && has_result(it))
+    {
+        return Err(Refusal::new(
+            400,
+            "Requests ending with a model turn are not supported.",
+        ));
+    }
     Ok(asked)
 }
 

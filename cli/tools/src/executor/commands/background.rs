@@ -65,6 +65,7 @@ impl Executor {
         self.settle_history(&mut job, &wanted.parts(), &mixfile);
         job.env.push(("MIX_ENV".to_owned(), environment));
         job.env.extend(wanted.harmless_variables());
+        self.lend_scratch(&mut job);
         job.services.retain(|it| Some(*it) != wanted.port);
         let process = self
             .sandbox()

@@ -7,10 +7,13 @@ mod affected_tests;
 mod broken_project;
 mod closed_sources;
 mod compile;
+mod existing_tests;
 mod failed_tests;
 mod format;
 mod own_checks;
+mod red_tests;
 mod turn_memory;
+mod verified_bytes;
 
 use std::cell::LazyCell;
 
@@ -40,7 +43,9 @@ impl Executor {
         wanted: &Verify,
         trail: &mut AccessLog,
     ) -> Result<(ToolStatus, String, Option<Verdict>)> {
-        if wanted.paths.is_empty() || wanted.paths.len() > PLAN_FILES_MAX {
+        if wanted.paths.is_empty() && wanted.must_pass.is_empty()
+            || wanted.paths.len() > PLAN_FILES_MAX
+        {
             return Err(Verify::unusable(format!("give 1 to {PLAN_FILES_MAX} `paths`")).into());
         }
         let terms = Terms {
@@ -70,12 +75,27 @@ impl Executor {
             });
         }
         // a confirmation belongs to changes that were agreed to
-        let verdict = if terms.confirm && self.may_write.load(std::sync::atomic::Ordering::Relaxed)
+        let is_agreed = terms.confirm && self.may_write.load(std::sync::atomic::Ordering::Relaxed);
+        let mut verdict = if files.is_empty() {
+            Verdict::default()
+        } else if let Some(known) = self
+            .known_verdict(&files)
+            .filter(|it| !(terms.confirm && it.warm))
         {
+            known
+        } else if is_agreed {
             self.climb(&files, &terms, trail)
         } else {
             self.in_copy(|executor| executor.climb(&files, &terms, trail))?
         };
+        if verdict.passed() {
+            verdict.steps.extend(
+                wanted
+                    .must_pass
+                    .iter()
+                    .map(|it| self.required_step(it, trail)),
+            );
+        }
         let status = if verdict.passed() {
             ToolStatus::Ok
         } else {
@@ -115,6 +135,7 @@ impl Executor {
             skip_rest(&mut verdict.steps, "the source does not parse");
             return verdict;
         }
+        let tree = self.tree_signature();
         let (mut verdict, blocked) = self.with_offers(|| {
             let mut verdict = verdict.clone();
             let blocked = self
@@ -132,6 +153,7 @@ impl Executor {
         if verdict.passed() && verdict.obstacle().is_none() && !verdict.warm && !terms.put_back {
             verdict.steps.extend(self.own_checks(trail));
         }
+        self.keep_verdict(tree, &changes, &verdict);
         verdict
     }
 

@@ -43,7 +43,7 @@ fn a_call_runs_as_it_is_meant() {
 /// Answers every call as the step says, and gives how often the model was asked until the turn ended.
 fn asked_until_the_end(call: impl Fn(String) -> ContentBlock) -> (u32, TurnEnd) {
     let mut turn = vec![ask()];
-    for number in 0.. {
+    for number in 0..20 {
         let id = format!("t{number}");
         turn.extend([intend(number), reply(number, vec![call(id.clone())])]);
         match then(&given(turn.clone())) {
@@ -63,18 +63,12 @@ fn asked_until_the_end(call: impl Fn(String) -> ContentBlock) -> (u32, TurnEnd) 
             other => panic!("{other:?}"),
         }
     }
-    unreachable!()
+    panic!("the turn does not end")
 }
 
 #[test]
 fn a_model_that_goes_in_circles_is_told_and_then_stopped() {
     for (tool, arguments, calls_max, says) in [
-        (
-            "read_file",
-            r#"{"path":"lib/a.ex"}"#,
-            5,
-            "you have this already",
-        ),
         ("delete_file", "{}", 3, "there is no tool `delete_file`"),
         (
             "read_file",

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use aiex_contract::TestStandings;
+
 use super::{
     super::{
         super::Executor,
@@ -11,11 +13,14 @@ use super::{
     Taken,
     affected_projects::{AffectedProject, Build},
     compile::{COMPILE_LIMIT, Pass},
+    red_tests,
 };
 use crate::{
+    VerdictStep,
     access_log::AccessLog,
     clock::Stopwatch,
     error::Result,
+    output_sanitizing::clip,
     path::WorkspacePath,
     project_vm::{Verb, VmStatus},
     verification_plan::{
@@ -25,11 +30,13 @@ use crate::{
         selection::{TestSelection, select},
         step,
         tally::{Tally, counted},
+        telling_line,
         test_text::TestText,
     },
     walk::{WalkFilter, walk},
 };
 
+const DETAIL_BYTES_MAX: usize = 40 << 10;
 /// Time for all tests of one change.
 const TESTS_LIMIT: Duration = Duration::from_secs(180);
 /// Test files of one project that run first, together.
@@ -59,13 +66,19 @@ impl Executor {
         pass: &Pass<'_>,
         trail: &mut AccessLog,
     ) -> Taken {
-        let stopwatch = Stopwatch::start();
-        let (mut summaries, mut remarks) = (Vec::new(), Vec::new());
-        for member in builds.iter().flat_map(|build| &build.members) {
-            let place = match member.project.as_str() {
-                "" => String::new(),
-                project => format!("{project}: "),
-            };
+        let (stopwatch, mut so_far) = (Stopwatch::start(), RoundsSoFar::default());
+        let members = || builds.iter().flat_map(|build| &build.members);
+        if members().all(|it| self.owner(&it.project) == WorkspacePath::root())
+            && self.has_suite_passed()
+        {
+            return Ok(step(
+                "tests",
+                "passed",
+                "the whole suite has passed on these files",
+                0,
+            ));
+        }
+        for member in members() {
             let selection = self.select_tests(member, pass, trail)?;
             let (first, more) = selection
                 .files
@@ -82,51 +95,125 @@ impl Executor {
                     pass,
                     stopwatch,
                 };
-                if number > 0 && !pass.is_warm() {
-                    self.end_warm_vms();
+                if let Some(failed) = self.take_round(&round, number == 0, &mut so_far, trail)? {
+                    return Ok(failed);
                 }
-                let answer = self.run_files(&round, files, None, trail)?;
-                let (tally, ran) = (tally(&answer), counted(files.len(), "file"));
-                if answer.finished.timed_out && tally.failures().is_empty() {
-                    let late = Blocked::out_of_time("the tests", stopwatch.elapsed().as_secs());
-                    if number == 0 {
-                        return Err(late);
-                    }
-                    let finished = counted(tally.passed(), "test");
-                    remarks.push(format!(
-                        "{place}only {finished} ran from another {ran}: {}",
-                        late.obstacle.cause
-                    ));
-                    continue;
-                }
-                let RoundEnd::Holds(remark) = self.judge_round(&round, &answer, trail)? else {
-                    let told = format!(
-                        "{place}{}",
-                        failure(&tally, &ran, &answer.finished.combined())
-                    );
-                    return Ok(step("tests", "failed", told, stopwatch.elapsed_ms()));
-                };
-                let summary = format!("{place}{} in {ran}", tally.summary());
-                match (tally.passed(), &remark) {
-                    (0, None) => remarks.push(summary),
-                    (0, Some(_)) => {}
-                    _ => summaries.push(summary),
-                }
-                remarks.extend(remark.map(|remark| format!("{place}{remark}")));
             }
         }
+        let RoundsSoFar {
+            summaries,
+            mut remarks,
+            tests,
+        } = so_far;
+        remarks.extend(red_tests::names(&tests));
         let (status, mut told) = match (summaries.is_empty(), remarks.is_empty()) {
             (false, _) => ("passed", vec![summaries.join("; ")]),
             (true, false) => ("skipped", Vec::new()),
             (true, true) => ("skipped", vec!["there is no test file to run".to_owned()]),
         };
         told.extend(remarks);
-        Ok(step(
-            "tests",
-            status,
-            told.join("\n"),
-            stopwatch.elapsed_ms(),
-        ))
+        Ok(concluded(status, &told, tests, stopwatch))
+    }
+
+    /// Gives the step if it fails here.
+    fn take_round(
+        &self,
+        round: &Round<'_>,
+        is_first: bool,
+        so_far: &mut RoundsSoFar,
+        trail: &mut AccessLog,
+    ) -> std::result::Result<Option<VerdictStep>, Blocked> {
+        let place = match round.member.project.as_str() {
+            "" => String::new(),
+            project => format!("{project}: "),
+        };
+        if !is_first && !round.pass.is_warm() {
+            self.end_warm_vms();
+        }
+        let (files, answer) = self.run_loadable(round, &mut so_far.tests, trail)?;
+        let round = &Round {
+            files: &files,
+            ..*round
+        };
+        let (tally, ran) = (tally(&answer), counted(round.files.len(), "file"));
+        let RoundsSoFar {
+            summaries,
+            remarks,
+            tests,
+        } = so_far;
+        if answer.finished.timed_out && tally.failures().is_empty() {
+            let late = Blocked::out_of_time("the tests", round.stopwatch.elapsed().as_secs());
+            if is_first {
+                return Err(late);
+            }
+            remarks.push(format!(
+                "{place}only {} ran from another {ran}: {}",
+                counted(tally.passed(), "test"),
+                late.obstacle.cause
+            ));
+            return Ok(None);
+        }
+        let end = self.judge_round(round, &answer, tests, trail)?;
+        // a failure in a warm VM is tried again, and that of a refactoring is put back
+        if !(round.pass.terms.put_back || round.pass.is_warm() && matches!(end, RoundEnd::Fails)) {
+            let repaired = self.note_run(&round.member.project, &tally, tests);
+            tests.repaired.extend(repaired);
+        }
+        let RoundEnd::Holds(remark) = end else {
+            let summary = if tally.failures().is_empty() {
+                "the run failed".to_owned()
+            } else {
+                tally.summary()
+            };
+            let mut told = vec![format!("{place}{summary} in {ran}:")];
+            told.extend(red_tests::names(tests));
+            told.push(red_tests::details(
+                &tally,
+                tests,
+                &answer.finished.combined(),
+            ));
+            return Ok(Some(concluded(
+                "failed",
+                &told,
+                std::mem::take(tests),
+                round.stopwatch,
+            )));
+        };
+        let summary = format!("{place}{} in {ran}", tally.summary());
+        match (tally.passed(), &remark) {
+            (0, None) => remarks.push(summary),
+            (0, Some(_)) => {}
+            _ => summaries.push(summary),
+        }
+        remarks.extend(remark.map(|remark| format!("{place}{remark}")));
+        Ok(None)
+    }
+
+    /// ExUnit runs nothing if one file does not compile. Leaves out those that did not before the session either.
+    fn run_loadable(
+        &self,
+        round: &Round<'_>,
+        tests: &mut TestStandings,
+        trail: &mut AccessLog,
+    ) -> Result<(Vec<String>, MixAnswer)> {
+        let mut files = round.files.to_vec();
+        loop {
+            let answer = self.run_files(round, &files, None, trail)?;
+            let output = answer.finished.combined();
+            let broken = files.iter().position(|it| {
+                files.len() > 1
+                    && answer.status != VmStatus::Ok
+                    && self.has_old_compile_error(round, it, &output, trail)
+            });
+            let Some(broken) = broken else {
+                return Ok((files, answer));
+            };
+            tests.failing_before.push(format!(
+                "{}: does not compile ({})",
+                files.remove(broken),
+                telling_line(&output).unwrap_or_default()
+            ));
+        }
     }
 
     pub(super) fn run_files(
@@ -202,7 +289,23 @@ impl Executor {
         // no module is compiled from it
         changed.extend(member.is_umbrella_changed.then_some("mix.exs"));
         let named: Vec<&str> = member.modules.iter().map(String::as_str).collect();
-        Ok(select(&changed, &named, &references, &texts))
+        let mut selection = select(&changed, &named, &references, &texts);
+        // what the session broke or the request names runs whatever the change is
+        let red = self
+            .session_record()
+            .map(|it| it.red_tests())
+            .unwrap_or_default();
+        let is_due = |file: &WorkspacePath| {
+            self.is_named_in_request(file) || red.get(file.as_str()).is_some_and(|it| it.counts)
+        };
+        let due = Vec::from_iter(
+            texts
+                .into_keys()
+                .filter(|it| !pass.terms.put_back && is_due(&project.child(it))),
+        );
+        selection.files.retain(|it| !due.contains(it));
+        selection.files.splice(..0, due);
+        Ok(selection)
     }
 }
 
@@ -210,17 +313,40 @@ pub(super) fn tally(answer: &MixAnswer) -> Tally {
     Tally::read(&answer.text("tests").unwrap_or_default())
 }
 
-/// From the first failed test on: warnings and logs come before it, and a step's detail is short.
-fn failure(tally: &Tally, files: &str, output: &str) -> String {
-    let summary = if tally.failures().is_empty() {
-        "the run failed".to_owned()
-    } else {
-        tally.summary()
-    };
-    let begins = ["\n  1) ", "\n  0) "]
-        .iter()
-        .filter_map(|it| output.find(it))
-        .min();
-    let output = output[begins.unwrap_or(0)..].trim_matches('\n');
-    format!("{summary} in {files}:\n{output}")
+/// The names of tests are not cut as other details are.
+fn concluded(
+    status: &str,
+    lines: &[String],
+    mut tests: TestStandings,
+    stopwatch: Stopwatch,
+) -> VerdictStep {
+    let TestStandings {
+        newly_failing,
+        new_and_failing,
+        must_pass,
+        failing_before,
+        repaired,
+    } = &mut tests;
+    for names in [
+        newly_failing,
+        new_and_failing,
+        must_pass,
+        failing_before,
+        repaired,
+    ] {
+        names.truncate(red_tests::NAMES_MAX);
+    }
+    VerdictStep {
+        detail: clip(lines.join("\n"), DETAIL_BYTES_MAX),
+        tests: (tests != TestStandings::default()).then(|| tests.into()),
+        ..step("tests", status, "", stopwatch.elapsed_ms())
+    }
+}
+
+/// What the rounds of one step have come to.
+#[derive(Default)]
+struct RoundsSoFar {
+    summaries: Vec<String>,
+    remarks: Vec<String>,
+    tests: TestStandings,
 }

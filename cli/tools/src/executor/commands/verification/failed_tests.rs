@@ -2,11 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use aiex_contract::TestStandings;
+
 use super::{
     super::{super::Executor, mix::MixAnswer},
     affected_tests::{Round, RoundEnd, tally},
+    red_tests::labels,
 };
 use crate::{
+    FileChange,
     access_log::AccessLog,
     path::WorkspacePath,
     project_vm::VmStatus,
@@ -14,7 +18,7 @@ use crate::{
         is_same_failure, is_source_error,
         obstacles::{self, Blocked},
         selection::is_test,
-        tally::{TalliedTest, counted, new_failures},
+        tally::{TalliedTest, Tally, counted, new_failures, unmatched},
         telling_line,
     },
 };
@@ -25,30 +29,28 @@ const ABORTED: &str = "Test suite aborted after successful execution due to warn
 type Judged = Result<RoundEnd, Blocked>;
 
 impl Executor {
+    /// Sorts the failures into `tests`.
     pub(super) fn judge_round(
         &self,
         round: &Round<'_>,
         answer: &MixAnswer,
+        tests: &mut TestStandings,
         trail: &mut AccessLog,
     ) -> Judged {
         let output = answer.finished.combined();
         if answer.status == VmStatus::Ok && !output.contains(ABORTED) {
             return Ok(RoundEnd::Holds(None));
         }
-        let (ran, project) = (tally(answer), &round.member.project);
+        let ran = tally(answer);
         let failures = ran.failures();
-        let known = self
-            .memory()
-            .old_failures
-            .get(project)
-            .cloned()
-            .unwrap_or_default();
-        let is_asked_for = |test: &TalliedTest| round.is_own_work() && round.is_nearest(test);
         let are_all_old = answer.status == VmStatus::TestsFailed
-            && !failures.iter().any(is_asked_for)
-            && new_failures(&known, &failures).is_empty();
+            && !failures.iter().any(|it| self.must_pass(round, it))
+            && self
+                .known_before(round, &failures)
+                .is_some_and(|before| self.new_since(round, &before, &failures).is_empty());
         if are_all_old {
-            return Ok(RoundEnd::Holds(Some(as_before(&failures))));
+            tests.failing_before.extend(labels(&failures));
+            return Ok(RoundEnd::Holds(None));
         }
         if round.pass.is_warm() {
             return Ok(RoundEnd::Fails);
@@ -65,36 +67,149 @@ impl Executor {
         let blocked = blocked.filter(|it| {
             it.is_certain || ran.passed() == 0 || !it.offers.is_empty() || is_told(it)
         });
-        let is_explained = |test: &&TalliedTest| {
+        self.judge_failures(round, &ran, blocked, tests, trail)
+    }
+
+    fn judge_failures(
+        &self,
+        round: &Round<'_>,
+        ran: &Tally,
+        blocked: Option<Blocked>,
+        tests: &mut TestStandings,
+        trail: &mut AccessLog,
+    ) -> Judged {
+        let is_explained = |test: &TalliedTest| {
             let message = test.message.as_deref().unwrap_or_default();
             blocked
                 .as_ref()
                 .is_some_and(|it| it.is_certain && it.is_told_by(message))
         };
-        let open: Vec<TalliedTest> = failures
+        let failures = ran.failures();
+        let (required, open): (Vec<_>, Vec<_>) = failures
             .iter()
             .filter(|it| !is_explained(it))
             .cloned()
-            .collect();
-        if blocked.is_none() && open.iter().any(is_asked_for) {
-            return Ok(RoundEnd::Fails);
+            .partition(|it| blocked.is_none() && self.must_pass(round, it));
+        let before = self
+            .known_before(round, &open)
+            .or_else(|| Some(tally(&self.run_before(round, &files_of(&open), trail)?)));
+        // its files were there, and no test of them ran
+        let is_unknown = before.as_ref().is_some_and(|it| it.0.is_empty());
+        let before = before.unwrap_or_default();
+        let blocked = blocked.or_else(|| mostly_crashed(&failures, ran.passed()));
+        if blocked.is_none() {
+            self.keep_before(round, &before, &open);
         }
-        let before = self.run_before(round, &files_of(&open), trail);
-        let old = before
+        let new = self.new_since(round, &before, &open);
+        tests
+            .failing_before
+            .extend(labels(open.iter().filter(|it| !new.contains(it))));
+        let end = if !required.is_empty()
+            || round.is_own_work() && new.iter().any(|it| round.is_nearest(it))
+        {
+            RoundEnd::Fails
+        } else if new.is_empty() {
+            blocked.map_or(Ok(RoundEnd::Holds(None)), Err)?
+        } else {
+            self.judge_new(round, &new, trail)?
+        };
+        if matches!(end, RoundEnd::Fails) {
+            let (known, added): (Vec<_>, Vec<_>) = new.iter().partition(|test| {
+                round.pass.terms.put_back || before.0.iter().any(|it| it.is_same_test(test))
+            });
+            (tests.newly_failing, tests.new_and_failing, tests.must_pass) =
+                (labels(known), labels(added), labels(&required));
+            if is_unknown {
+                tests.must_pass.append(&mut tests.new_and_failing);
+            }
+        }
+        Ok(end)
+    }
+
+    /// Where it is not known what the session has changed, that is each of the nearest tests.
+    fn must_pass(&self, round: &Round<'_>, test: &TalliedTest) -> bool {
+        let is_named = test
+            .file
             .as_ref()
-            .map(|it| tally(it).failures())
-            .unwrap_or_default();
-        let new = new_failures(&old, &open);
-        if !new.is_empty() {
-            return self.judge_new(round, &new, trail);
+            .is_some_and(|it| self.is_named_in_request(&round.member.project.child(it)));
+        is_named && !round.pass.terms.put_back
+            || round.is_own_work()
+                && round.is_nearest(test)
+                && !self.session_record().is_some_and(|it| it.is_whole())
+    }
+
+    /// All tests of the files of these in the project as it was, if they have run there.
+    fn known_before(&self, round: &Round<'_>, tests: &[TalliedTest]) -> Option<Tally> {
+        let memory = self.memory();
+        let files: Option<Vec<_>> = files_of(tests)
+            .iter()
+            .map(|it| memory.tests_before.get(&round.key(it)).cloned())
+            .collect();
+        Some(Tally(files?.concat()))
+    }
+
+    fn keep_before(&self, round: &Round<'_>, before: &Tally, tests: &[TalliedTest]) {
+        for file in files_of(tests) {
+            let of_file = Vec::from_iter(
+                before
+                    .0
+                    .iter()
+                    .filter(|it| it.file.as_ref() == Some(&file))
+                    .cloned(),
+            );
+            if !of_file.is_empty() {
+                self.memory().tests_before.insert(round.key(&file), of_file);
+            }
         }
-        if let Some(blocked) = blocked.or_else(|| mostly_crashed(&failures, ran.passed())) {
-            return Err(blocked);
+    }
+
+    fn new_since(
+        &self,
+        round: &Round<'_>,
+        before: &Tally,
+        failures: &[TalliedTest],
+    ) -> Vec<TalliedTest> {
+        if round.pass.terms.put_back || self.session_record().is_none() {
+            return new_failures(&before.failures(), failures);
         }
-        self.memory()
-            .old_failures
-            .insert(project.clone(), [new_failures(&old, &known), old].concat());
-        Ok(RoundEnd::Holds(Some(as_before(&failures))))
+        unmatched(&before.failures(), failures, TalliedTest::fails_like)
+    }
+
+    /// What is undone to get the project as it was; of two texts for a file the later one counts.
+    fn to_undo(&self, round: &Round<'_>) -> Vec<FileChange> {
+        let of_turn = self.memory().since_start(round.pass.changes);
+        match self.session_record().filter(|_| !round.pass.terms.put_back) {
+            Some(record) if record.is_whole() => self.session_originals(&record),
+            Some(record) => [of_turn, self.session_originals(&record)].concat(),
+            None => of_turn,
+        }
+    }
+
+    /// Only of a file that the session has not changed and the request does not name.
+    pub(super) fn has_old_compile_error(
+        &self,
+        round: &Round<'_>,
+        file: &str,
+        output: &str,
+        trail: &mut AccessLog,
+    ) -> bool {
+        let (path, heading) = (
+            round.member.project.child(file),
+            format!("== Compilation error in file {file} =="),
+        );
+        output.contains(&heading)
+            && !self.is_named_in_request(&path)
+            && self.session_record().is_some_and(|it| it.is_whole())
+            && !self
+                .to_undo(round)
+                .iter()
+                .any(|it| it.path == path.as_str())
+            && self
+                .run_before(round, &[file.to_owned()], trail)
+                .is_some_and(|it| {
+                    let before = it.finished.combined();
+                    before.contains(&heading) && is_same_failure(&before, output)
+                })
     }
 
     /// A run in which no test failed, and that failed all the same.
@@ -154,7 +269,7 @@ impl Executor {
         trail: &mut AccessLog,
     ) -> Option<MixAnswer> {
         let project = &round.member.project;
-        let changes = self.memory().since_start(round.pass.changes);
+        let changes = self.to_undo(round);
         let copy = (!files.is_empty()).then(|| self.copy_before(&changes).ok())??;
         let gone = round
             .pass
@@ -172,7 +287,11 @@ impl Executor {
 }
 
 impl Round<'_> {
-    /// An edit of this project by a model or a person, who wants its nearest tests to pass whatever they did before.
+    fn key(&self, file: &str) -> (bool, WorkspacePath) {
+        (self.pass.terms.put_back, self.member.project.child(file))
+    }
+
+    /// An edit of this project by a model or a person, and no refactoring.
     fn is_own_work(&self) -> bool {
         self.member.is_changed && !self.pass.terms.put_back
     }
@@ -200,10 +319,4 @@ fn mostly_crashed(failures: &[TalliedTest], passed: usize) -> Option<Blocked> {
 fn files_of(tests: &[TalliedTest]) -> Vec<String> {
     let files: BTreeSet<String> = tests.iter().filter_map(|test| test.file.clone()).collect();
     files.into_iter().collect()
-}
-
-fn as_before(failures: &[TalliedTest]) -> String {
-    let first = failures.first().map_or("", |test| &test.name);
-    let number = counted(failures.len(), "failure");
-    format!("not counted: {number} of tests that fail without the change too ({first})")
 }

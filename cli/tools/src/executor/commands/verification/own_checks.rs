@@ -56,6 +56,21 @@ impl Executor {
         steps.collect()
     }
 
+    /// The step of a command that the request names. Needs no grant.
+    pub(super) fn required_step(&self, script: &str, trail: &mut AccessLog) -> VerdictStep {
+        // without a change, nothing has been built yet
+        let built = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)
+            .and_then(|_build| self.follow_build(&WorkspacePath::root(), "test"));
+        if let Err(error) = built {
+            trail.refused("execute", script, &error);
+        }
+        let mut step = self.check_step(script, script, trail);
+        if let Some(obstacle) = &mut step.obstacle {
+            "correct --must-pass, or run the command yourself".clone_into(&mut obstacle.remedy);
+        }
+        step
+    }
+
     fn check_step(&self, name: &str, script: &str, trail: &mut AccessLog) -> VerdictStep {
         let unchecked = |cause: String, remedy: &str| {
             let (cause, remedy) = (format!("{name}: {cause}"), remedy.to_owned());

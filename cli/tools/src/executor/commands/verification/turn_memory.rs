@@ -5,7 +5,7 @@ use std::{
     sync::{MutexGuard, PoisonError},
 };
 
-use super::super::super::Executor;
+use super::super::super::{Executor, session_record::SessionRecord};
 use crate::{FileChange, path::WorkspacePath, verification_plan::tally::TalliedTest};
 
 /// Bytes of original texts; files past that count as having been what they were before their last change.
@@ -16,8 +16,15 @@ pub(in crate::executor) struct TurnMemory {
     /// Every changed file as it was before its first change.
     originals: BTreeMap<String, Option<String>>,
     originals_bytes: usize,
-    /// Tests that fail in the project as it was.
-    pub(super) old_failures: BTreeMap<WorkspacePath, Vec<TalliedTest>>,
+    /// The tests of the project as it was: by whether that is before a refactoring, and the path of their file.
+    pub(super) tests_before: BTreeMap<(bool, WorkspacePath), Vec<TalliedTest>>,
+    pub(in crate::executor) session: Option<SessionRecord>,
+    pub(in crate::executor) is_free_request: bool,
+    /// Test files as the request names them.
+    pub(in crate::executor) named_tests: BTreeSet<String>,
+    /// Files that the model was given; rules among them are not given again.
+    pub(in crate::executor) shown_rules: BTreeSet<String>,
+    pub(in crate::executor) verified: super::verified_bytes::VerifiedBytes,
     /// Projects whose formatter does not load in the `test` environment.
     pub(super) formats_in_dev: BTreeSet<WorkspacePath>,
 }

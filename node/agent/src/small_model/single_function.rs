@@ -1,8 +1,9 @@
 //! A request to change one named function, for a model without tools: it writes that function alone, because small models
 //! garble what they only copy.
 
+use crate::names_in_text::{functions_in, is_file, plain};
 use crate::prompt_context::item;
-use crate::request_intent::{asks_for_change, is_file, orders, removals};
+use crate::small_model::request_intent::{asks_for_change, orders, removals};
 use aiex_analysis::{Chunk, Target, syntax_errors};
 use aiex_context::ProjectIndex;
 use aiex_session::{Shown, Task};
@@ -40,16 +41,6 @@ fn named(task: &Task) -> Option<&str> {
     let mut functions = functions_in(text);
     let first = functions.next()?;
     (is_change && !is_wider && functions.all(|it| it == first)).then_some(first)
-}
-
-/// The words of a text that look like `total/1` or `Shop.Cart.total/1`.
-pub(crate) fn functions_in(text: &str) -> impl Iterator<Item = &str> {
-    text.split_whitespace().map(plain).filter(|word| {
-        word.starts_with(char::is_alphabetic)
-            && word
-                .split_once('/')
-                .is_some_and(|(_, arity)| arity.parse::<u8>().is_ok())
-    })
 }
 
 /// The [`named`] function with its path, if the project has it in a file with one module.
@@ -107,10 +98,6 @@ fn as_block(line: &str) -> String {
         Some((head, body)) if line.starts_with("def") => format!("{head} do\n  {body}\nend"),
         _ => line.to_owned(),
     }
-}
-
-fn plain(word: &str) -> &str {
-    word.trim_matches(|it: char| !it.is_alphanumeric())
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! The text that a file gets when a model writes it into its answer: whole, with a garbled line, or only in part.
 
 use super::garbled_lines::without_broken_change;
-use crate::request_intent::{mentions, removals};
+use crate::names_in_text::mentions;
+use crate::small_model::request_intent::removals;
 use aiex_analysis::{FunctionKind, SyntaxError, merge_definitions, syntax_errors};
 
 /// What stands where a model leaves code out.

@@ -1,8 +1,9 @@
 //! Whole files that a model writes into its answer, each fenced below its path, where a change was asked for.
 
 use super::resulting_file_text::{Rewrite, definitions, is_elixir};
-use crate::request_intent::{asks_for_change, functions_to_add, is_file};
-use crate::single_function;
+use crate::names_in_text::is_file;
+use crate::small_model::request_intent::{asks_for_change, functions_to_add};
+use crate::small_model::single_function;
 use aiex_context::ProjectIndex;
 use aiex_session::{ContentBlock, Task, Turn};
 use aiex_tool_calls::{EditFiles, WriteFile};

@@ -1,5 +1,6 @@
 //! What a person's words ask for, as far as it can be held against what was done: a change, and files by name.
 
+use crate::names_in_text::is_file;
 use aiex_session::Turn;
 
 /// Verbs that ask for a change where they stand at the beginning of a sentence, or after `please` or `and`.
@@ -42,9 +43,6 @@ const POINTING: [&str; 9] = [
 ];
 /// Words between one of those and its file.
 const BETWEEN: [&str; 4] = ["file", "in", "of", "the"];
-const EXTENSIONS: [&str; 12] = [
-    "ex", "exs", "heex", "eex", "leex", "md", "json", "yml", "yaml", "toml", "css", "js",
-];
 
 /// True for words that want something changed, not told.
 pub(crate) fn asks_for_change(text: &str) -> bool {
@@ -87,15 +85,6 @@ pub(crate) fn removals(text: &str) -> String {
         "delete", "drop", "inline", "move", "remove", "rename", "replace",
     ];
     orders(text, &VERBS).concat().join(" ")
-}
-
-/// Whether a text has a name as a whole, not as a part of a longer one.
-pub(crate) fn mentions(text: &str, name: &str) -> bool {
-    let continues = |c: char| c.is_alphanumeric() || "_?!".contains(c);
-    !name.is_empty()
-        && text.match_indices(name).any(|(at, _)| {
-            !text[..at].ends_with(continues) && !text[at + name.len()..].starts_with(continues)
-        })
 }
 
 /// The functions that a request wants to have: `count` of "Add a function count/1".
@@ -156,15 +145,6 @@ fn named_files(text: &str) -> Vec<String> {
             || (is_pointed_at && BETWEEN.contains(&word.as_str()));
     }
     files
-}
-
-pub(crate) fn is_file(path: &str) -> bool {
-    let name = path.rsplit('/').next().unwrap_or_default();
-    let is_letter = |letter: char| letter.is_alphanumeric() || "_-./".contains(letter);
-    path.chars().all(is_letter)
-        && name
-            .rsplit_once('.')
-            .is_some_and(|(stem, extension)| !stem.is_empty() && EXTENSIONS.contains(&extension))
 }
 
 #[cfg(test)]

@@ -1,0 +1,114 @@
+//! Keeps track of a session's failing tests, and tells of them: all names first, then the details.
+
+use std::path::Path;
+
+use aiex_contract::TestStandings;
+
+use super::super::super::Executor;
+use crate::{
+    output_sanitizing::clip,
+    path::WorkspacePath,
+    verification_plan::tally::{TalliedTest, Tally},
+};
+
+/// Names in one list; more are counted.
+pub(super) const NAMES_MAX: usize = 150;
+const DETAILS_BYTES_MAX: usize = 8_000;
+
+impl Executor {
+    /// True for a test file that the request names, by its path or the end of that.
+    pub(super) fn is_named_in_request(&self, file: &WorkspacePath) -> bool {
+        let file = self.config.project_root.join(file.as_str());
+        self.memory()
+            .named_tests
+            .iter()
+            .any(|it| file.ends_with(Path::new(it)))
+    }
+
+    /// Notes a run, whose `counted` failures failed a verdict. Gives the tests that were seen failing and pass now.
+    pub(super) fn note_run(
+        &self,
+        project: &WorkspacePath,
+        ran: &Tally,
+        counted: &TestStandings,
+    ) -> Vec<String> {
+        let Some(record) = self.session_record() else {
+            return Vec::new();
+        };
+        let (mut red, mut repaired) = (record.red_tests(), Vec::new());
+        let counted = std::collections::BTreeSet::from_iter(counted.counted());
+        for test in ran.0.iter().filter(|it| it.has_passed() || it.has_failed()) {
+            let file = red
+                .entry(
+                    project
+                        .child(test.file.as_deref().unwrap_or_default())
+                        .to_string(),
+                )
+                .or_default();
+            let was_red = file.names.extract_if(.., |it| *it == test.name).count() > 0;
+            if test.has_failed() {
+                file.names.push(test.name.clone());
+                file.counts |= counted.contains(&test.label());
+            } else if was_red {
+                repaired.push(test.label());
+            }
+        }
+        red.retain(|_, file| !file.names.is_empty());
+        record.keep_red_tests(&red);
+        repaired
+    }
+}
+
+pub(super) fn labels<'t>(tests: impl IntoIterator<Item = &'t TalliedTest>) -> Vec<String> {
+    let mut labels = Vec::from_iter(tests.into_iter().map(TalliedTest::label));
+    labels.sort();
+    labels
+}
+
+/// Nothing for no names.
+pub(super) fn listed(heading: &str, names: &[String]) -> Option<String> {
+    let more = (names.len() > NAMES_MAX).then(|| format!("and {} more", names.len() - NAMES_MAX));
+    let lines = names
+        .iter()
+        .take(NAMES_MAX)
+        .chain(&more)
+        .map(|it| format!("\n  {it}"));
+    (!names.is_empty()).then(|| format!("{heading} ({}):{}", names.len(), String::from_iter(lines)))
+}
+
+pub(super) fn names(tests: &TestStandings) -> impl Iterator<Item = String> {
+    [
+        ("newly failing", &tests.newly_failing),
+        ("new and failing", &tests.new_and_failing),
+        ("failing, and must pass", &tests.must_pass),
+        ("repaired", &tests.repaired),
+        (
+            "not counted, as they fail without the change too",
+            &tests.failing_before,
+        ),
+    ]
+    .into_iter()
+    .filter_map(|(heading, names)| listed(heading, names))
+}
+
+/// Of the failures that count. Warnings and logs come before the first one.
+pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> String {
+    let failures = ran.failures();
+    let text = if tests.failing_before.is_empty() || failures.is_empty() {
+        let begins = ["\n  1) ", "\n  0) "]
+            .iter()
+            .filter_map(|it| output.find(it))
+            .min();
+        output[begins.unwrap_or(0)..].trim_matches('\n').to_owned()
+    } else {
+        let counted = tests.counted().take(NAMES_MAX).filter_map(|label| {
+            failures
+                .iter()
+                .find(|it| it.label() == *label)?
+                .message
+                .as_deref()
+        });
+        Vec::from_iter(counted).join("\n")
+    };
+    clip(text, DETAILS_BYTES_MAX)
+}
