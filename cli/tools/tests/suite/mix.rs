@@ -370,7 +370,7 @@ fn test_files_that_do_not_compile_or_end_say_so() {
     );
     let outcome = Project::bare().run(
         "run_tests",
-        json!({"path": "test/x_test.exs", "content": ""}),
+        json!({"path": "test/x_test.exs", "content": writes}),
     );
     assert!(outcome.output.contains("no mix.exs"), "{}", outcome.output);
 }
