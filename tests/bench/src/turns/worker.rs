@@ -115,7 +115,7 @@ impl Worker {
                 }),
                 StreamItem::Event(event) => match event_of(&event) {
                     Some(Event::ModelCallIntended { prompt_tokens, .. }) => {
-                        self.prompt_tokens = prompt_tokens
+                        self.prompt_tokens = prompt_tokens;
                     }
                     Some(Event::ToolCallFinished { .. }) => {
                         self.reads_left = self.reads_left.saturating_sub(1);
