@@ -37,6 +37,7 @@ mod time_travel;
 mod tmux;
 mod tutorial;
 mod two_people;
+mod verify_changes;
 mod ways_to_work;
 mod without_questions;
 mod working_day;

@@ -227,7 +227,7 @@ pub(crate) enum Command {
     },
     /// Log out on this machine
     Logout,
-    /// Verify an audit log
+    /// Verify changes, or an audit log
     Verify(VerifyWhat),
     /// Prove that a record is in the audit log
     Prove(ProveWhat),
@@ -403,6 +403,9 @@ pub(crate) struct ChangeOptions {
     /// Keep a change that cannot be compiled or tested on this machine, and exit 0
     #[arg(long)]
     pub(crate) allow_unchecked: bool,
+    /// Only refactorings have the option.
+    #[arg(skip)]
+    pub(crate) keep_failed: bool,
     /// See [`WayOfWork::accept_edits`].
     #[arg(skip)]
     pub(crate) accepts_edits: bool,

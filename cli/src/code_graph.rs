@@ -1,6 +1,10 @@
 //! Builds the code graph on this machine, with all its processors.
 
-use aiex_analysis::{CodeGraph, analyze_file};
+use crate::error::Error;
+use crate::invocation::{Invocation, Workplace};
+use aiex_analysis::{ChunkKind, CodeGraph, FunctionKind, FunctionName, TracedCalls, analyze_file};
+use aiex_executor::{compiler_facts, source_hashes::FILE_BYTES_MAX, tool_host};
+use aiex_tools::BuildFacts;
 use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::sync::Arc;
@@ -13,6 +17,69 @@ pub(crate) fn graph_of(texts: &BTreeMap<String, String>) -> CodeGraph {
         Arc::new(analyze_file(path, text))
     });
     CodeGraph::build(&files)
+}
+
+/// What the builds and test maps of this checkout tell of its sources.
+pub(crate) fn build_facts(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    texts: &BTreeMap<String, String>,
+) -> Result<BuildFacts, Error> {
+    Ok(
+        tool_host::open(invocation.tools_place(workplace, &invocation.settings(None)?))?
+            .build_facts(texts),
+    )
+}
+
+/// Keeps the compiler's facts, which go to the cluster with the sources. Those of a trace stay for unchanged files.
+pub(crate) fn remember_compiler_facts(
+    invocation: &Invocation,
+    workplace: &Workplace,
+) -> Result<TracedCalls, Error> {
+    let texts = workplace.elixir_sources()?;
+    let built = build_facts(invocation, workplace, &texts)?;
+    let saved = std::fs::read(workplace.state.traced_calls_file()).unwrap_or_default();
+    let mut files: TracedCalls = serde_json::from_slice(&saved).unwrap_or_default();
+    files.retain(|path, it| {
+        texts
+            .get(path)
+            .is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == it.hash)
+    });
+    if built.modules.is_empty() {
+        return Ok(files);
+    }
+    let mut graph = graph_of(&texts);
+    for (path, mut file) in compiler_facts::add(&mut graph, &texts, &built) {
+        // BEAM files show neither macros nor a module's body
+        let is_macro = |(module, name, arity): &FunctionName| {
+            graph.function(module, name, *arity).is_some_and(|it| matches!(it.kind, ChunkKind::Function { function } if !matches!(function, FunctionKind::Def | FunctionKind::Defp | FunctionKind::Defdelegate)))
+        };
+        let traced = files.remove(&path).unwrap_or_default().calls.into_iter();
+        file.calls.extend(
+            traced.filter(|it| it.through.is_none() && (it.from.is_none() || is_macro(&it.to))),
+        );
+        files.insert(path, file);
+    }
+    let mut sizes = Vec::from_iter(files.iter().map(|it| {
+        (
+            serde_json::to_vec(&it).map_or(0, |json| json.len() as u64),
+            it.0.clone(),
+        )
+    }));
+    sizes.sort();
+    // the largest ones count as not compiled, which answers say
+    let mut total = 2;
+    for (size, path) in sizes {
+        total += size;
+        if total > FILE_BYTES_MAX {
+            files.remove(&path);
+        }
+    }
+    let json = serde_json::to_vec(&files).map_err(|error| Error::internal(error.to_string()))?;
+    if json != saved {
+        workplace.state.remember_traced_calls(&json)?;
+    }
+    Ok(files)
 }
 
 pub(crate) fn processors() -> usize {

@@ -106,6 +106,7 @@ mod unknown_names;
 mod update_session;
 mod update_tests;
 mod verify_audit;
+pub(crate) mod verify_changes;
 mod version;
 mod watch_session;
 
@@ -171,7 +172,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Analyze(AnalyzeWhat::Code(args)) => analyze_code::run(invocation, &args),
         Command::Analyze(AnalyzeWhat::Tests(args)) => analyze_tests::run(invocation, &args),
         Command::Refactor(args) => match args.what {
-            RefactorWhat::Code(code) => refactor_code::run(invocation, code.how),
+            RefactorWhat::Code(code) => refactor_code::run(invocation, code.how, code.keep_failed),
         },
         Command::Create(what) => {
             let names = unknown_names::named_by(&what);
@@ -227,6 +228,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
             id_token_stdin,
         } => login::login(invocation, device, id_token_stdin),
         Command::Logout => login::logout(invocation),
+        Command::Verify(VerifyWhat::Changes(args)) => verify_changes::run(invocation, &args),
         Command::Verify(VerifyWhat::Audit(args)) => verify_audit::run(invocation, &args),
         Command::Prove(ProveWhat::Audit { directory, record }) => {
             verify_audit::prove(invocation, &directory, record)

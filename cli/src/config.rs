@@ -53,6 +53,9 @@ pub(crate) struct Settings {
     /// Tests use the person's own test database.
     #[serde(skip_serializing)]
     pub(crate) share_test_database: bool,
+    /// How long the tests of one verdict may run.
+    #[serde(skip_serializing)]
+    pub(crate) tests_ms_max: Option<std::num::NonZeroU64>,
     /// As `--allow-unchecked` for every command.
     #[serde(skip_serializing)]
     pub(crate) allow_unchecked: bool,
@@ -292,6 +295,7 @@ fn explain(error: &figment::Error, file: &Path) -> Error {
                     | "pass_variables"
                     | "command_prefix"
                     | "share_test_database"
+                    | "tests_ms_max"
                     | "allow_unchecked"
             );
             let hint = if forbidden {

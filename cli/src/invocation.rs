@@ -101,6 +101,7 @@ impl Invocation {
             declined: own.declined.into_iter().collect(),
             allow_unchecked: settings.allow_unchecked,
             share_test_database: settings.share_test_database,
+            tests_ms_max: settings.tests_ms_max.map(u64::from),
             proposed_checks: workplace.settings.checks.clone(),
             background: self.background.clone(),
             ..ExecutorLocation::new(workplace.project.root.clone(), workplace.state.clone())
@@ -349,11 +350,10 @@ impl Workplace {
 
     /// The texts of the Elixir files among them.
     pub(crate) fn elixir_sources(&self) -> Result<BTreeMap<String, String>, Error> {
-        let paths = self.source_paths()?.into_iter().filter(|path| {
-            [".ex", ".exs", ".heex"]
-                .iter()
-                .any(|end| path.ends_with(end))
-        });
+        let paths = self
+            .source_paths()?
+            .into_iter()
+            .filter(|path| aiex_analysis::is_analysed(path));
         let text = |path: &str| {
             String::from_utf8(source_hashes::read(&self.project.root.join(path)).ok()?).ok()
         };

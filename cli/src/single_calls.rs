@@ -111,10 +111,15 @@ pub(crate) async fn with_offers<T>(
     invocation: &Invocation,
     mut answered: tokio::sync::oneshot::Receiver<T>,
 ) -> Result<T, Error> {
+    let mut progress = host.progress.clone();
     loop {
         tokio::select! {
             answer = &mut answered => return Ok(answer.map_err(|_| thread_ended())?),
             Some(HostEvent::Offer(offer)) = host.next() => ask(offer, invocation).await?,
+            Ok(()) = progress.changed() => {
+                let line = progress.borrow().clone();
+                invocation.output.progress(&line);
+            }
         }
     }
 }

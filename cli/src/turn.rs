@@ -330,6 +330,7 @@ fn prepare<'a>(
     // The executor probes the sandbox on its own thread while the node is found.
     let tools = ToolHost::start(ExecutorLocation {
         allow_unchecked,
+        keep_failed: change.keep_failed,
         awaits_yes: change.dry_run || !change.yes,
         warms_up: is_conversation && limits.refusal(EditFile::NAME).is_none(),
         ..invocation.working_tree(&workplace, &settings)

@@ -3,64 +3,68 @@
 mod documentation;
 mod refactoring;
 
+use crate::compiler_facts;
 use aiex_analysis::refactor::target_at;
 use aiex_analysis::{Chunk, ChunkKind, CodeGraph, FileAnalysis, Target, analyze_file};
 use aiex_contract::ClosedFiles;
-use aiex_mcp::code_tools;
 use aiex_tool_calls::{CodeQuery, DocsTarget, QueryCode, Refactor};
-use aiex_tools::{CodeAnalysis, PlannedRefactoring, SourceTexts};
+use aiex_tools::{BuildFacts, CodeAnalysis, PlannedRefactoring, SourceTexts};
 use serde_json::json;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-const ANALYSED: [&str; 3] = [".ex", ".exs", ".heex"];
-const ONLY_WRITTEN: &str =
-    "[calls through a variable, `apply` or a library's macro are not detected]";
+const ONLY_WRITTEN: &str = "[calls through a variable or `apply` are not detected]";
 
 /// The last analysis of each file, with the hash of its text.
 #[derive(Default)]
 pub(crate) struct ElixirAnalysis(Mutex<HashMap<String, (blake3::Hash, Arc<FileAnalysis>)>>);
 
 impl CodeAnalysis for ElixirAnalysis {
-    fn query(&self, wanted: &QueryCode, sources: &SourceTexts) -> Result<String, String> {
-        let (graph, named) = (self.graph(sources), wanted.target.trim());
-        let ask = |tool, arguments| {
-            code_tools::answer(tool, &arguments, &graph, sources, &ClosedFiles::default())
-        };
-        let target = || {
-            let found = target_at(&graph, sources, named).map_or_else(|| graph.resolve(named), Ok);
-            found.map_err(|unresolved| unresolved.to_string())
-        };
+    fn query(
+        &self,
+        wanted: &QueryCode,
+        sources: &SourceTexts,
+        built: &BuildFacts,
+    ) -> Result<String, String> {
+        let (mut graph, named) = (self.graph(sources), wanted.target.trim());
+        let target = target_at(&graph, sources, named)
+            .map_or_else(|| graph.resolve(named), Ok)
+            .map_err(|it| it.to_string());
         let is_module = named.starts_with(char::is_uppercase)
             && !sources.contains_key(named)
             && !named.ends_with(".md");
-        if !is_module && wanted.query != CodeQuery::Findings && target().is_err() {
+        if !is_module && wanted.query != CodeQuery::Findings && target.is_err() {
             return Err(format!(
                 "`{named}` is not a module, function, or .ex, .exs or .heex file of the project"
             ));
         }
         let about = json!({"target": named});
-        match wanted.query {
-            CodeQuery::Outline => outline(&graph, &target()?),
-            CodeQuery::Explain => ask("explain_code", about),
-            CodeQuery::Callers => Ok(format!(
-                "{}\n{ONLY_WRITTEN}",
-                ask("find_references", about)?
-            )),
-            CodeQuery::Tests => {
-                let tests = ask("affected_tests", about)?;
-                Ok(format!(
-                    "{tests}\n[tests that reach this code through a request or a process are not detected]"
-                ))
-            }
+        let (tool, arguments) = match wanted.query {
+            CodeQuery::Outline => return outline(&graph, &target?),
+            CodeQuery::Explain => ("explain_code", about),
+            CodeQuery::Callers => ("find_references", about),
+            CodeQuery::Tests => ("affected_tests", about),
             CodeQuery::Findings => {
-                let file = target().ok().and_then(|it| file_of(&graph, &it));
-                ask(
+                let file = target.ok().and_then(|it| file_of(&graph, &it));
+                (
                     "list_findings",
                     json!({"path": file.map_or(named, |it| &it.path)}),
                 )
             }
-        }
+        };
+        let answer = compiler_facts::answer(
+            tool,
+            &arguments,
+            &mut graph,
+            sources,
+            &ClosedFiles::default(),
+            built,
+        )?;
+        Ok(if wanted.query == CodeQuery::Callers {
+            format!("{answer}\n{ONLY_WRITTEN}")
+        } else {
+            answer
+        })
     }
 
     fn refactor(
@@ -89,7 +93,7 @@ impl ElixirAnalysis {
         let mut files = Vec::new();
         for (path, text) in sources
             .iter()
-            .filter(|(path, _)| ANALYSED.iter().any(|it| path.ends_with(it)))
+            .filter(|(path, _)| aiex_analysis::is_analysed(path))
         {
             let hash = blake3::hash(text.as_bytes());
             let kept = known.remove(path).filter(|(then, _)| *then == hash);
@@ -157,7 +161,11 @@ mod tests {
         )]);
         let ask = |query, target: &str, sources: &SourceTexts| {
             let target = target.to_owned();
-            analysis.query(&QueryCode { query, target }, sources)
+            analysis.query(
+                &QueryCode { query, target },
+                sources,
+                &BuildFacts::default(),
+            )
         };
         let outline = ask(CodeQuery::Outline, "Shop.A", &sources).unwrap();
         assert!(

@@ -6,6 +6,7 @@ mod approver;
 mod calls;
 mod clock;
 mod code_analysis;
+pub mod compiler_facts;
 mod declare_files;
 mod driver;
 mod error;

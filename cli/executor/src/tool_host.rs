@@ -219,9 +219,10 @@ impl ToolHost {
     pub fn verify(
         &self,
         changes: Vec<aiex_tools::FileChange>,
+        requested: aiex_tools::Requested,
     ) -> Result<oneshot::Receiver<aiex_tools::Result<aiex_tools::Verdict>>, Error> {
         let (answer, answered) = oneshot::channel();
-        self.ask(HostRequest::Verify(changes, answer))
+        self.ask(HostRequest::Verify(changes, requested, answer))
             .map(|()| answered)
     }
 

@@ -204,7 +204,9 @@ impl Progress {
                     .is_some_and(|call| call.name == RunTests::NAME)
                 {
                     self.unrun_tests = verdict.and_then(|it| it.obstacle().cloned());
-                } else if verdict.is_some() {
+                } else if verdict.as_ref().is_some_and(|it| {
+                    it.applies() || self.report.verdict.as_ref().is_none_or(|last| !last.warm)
+                }) {
                     self.report.verdict = verdict;
                 }
             }
@@ -301,7 +303,7 @@ impl Progress {
                 Some(obstacle)
             }
             Some(TurnEnd::Completed) if !self.denied && !self.allows_unchecked => {
-                let obstacle = self.report.verdict.as_ref()?.obstacle()?;
+                let obstacle = self.report.verdict.as_ref()?.unfinished()?;
                 let otherwise = if self.report.changed_files.is_empty() {
                     "with --allow-unchecked the change is made without a check"
                 } else {

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 const HEADINGS: [(&str, &str); 8] = [
     (
         "Work on code",
-        "chat ask explain analyze refactor create update review run",
+        "chat ask explain analyze refactor create update review verify run",
     ),
     ("Work in the background", "send take publish"),
     ("Undo and checkpoints", "undo rewind restore compare tag"),
@@ -19,7 +19,7 @@ const HEADINGS: [(&str, &str); 8] = [
     ("Teamwork", "attach share steer cancel request approve deny"),
     (
         "Administration",
-        "set remove revoke rotate drain decommission release verify prove report",
+        "set remove revoke rotate drain decommission release prove report",
     ),
     (
         "This machine",

@@ -30,6 +30,9 @@ pub(crate) enum RefactorWhat {
 pub(crate) struct RefactorCode {
     #[command(subcommand)]
     pub(crate) how: RefactorHow,
+    /// Keep the change when it does not pass verification, to finish it by hand
+    #[arg(long, global = true)]
+    pub(crate) keep_failed: bool,
 }
 
 /// The refactoring that was named, with its arguments.

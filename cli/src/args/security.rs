@@ -34,6 +34,7 @@ pub(crate) struct ListAudit {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VerifyWhat {
+    Changes(crate::commands::verify_changes::VerifyChanges),
     Audit(VerifyAudit),
 }
 

@@ -2,7 +2,7 @@
 
 use super::analyze_code::Sources;
 use crate::args::ExplainCode;
-use crate::code_graph::graph_of;
+use crate::code_graph::{graph_of, remember_compiler_facts};
 use crate::code_target;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -10,7 +10,7 @@ use crate::invocation::Invocation;
 use crate::project::Project;
 use crate::turn::{self, Order};
 use aiex_analysis::refactor::target_at;
-use aiex_analysis::{Explanation, explain};
+use aiex_analysis::{Explanation, TracedCalls, explain};
 use aiex_contract::Task;
 use serde::Serialize;
 use std::path::Path;
@@ -23,8 +23,13 @@ pub(super) fn run(invocation: &Invocation, args: ExplainCode) -> Result<Exit, Er
     } else {
         code_target::resolve(&args.target, cwd, &project.root)?
     };
+    let compiled = if project.has_mix() {
+        remember_compiler_facts(invocation, &invocation.workplace()?)?
+    } else {
+        TracedCalls::new()
+    };
     if invocation.output.json && !invocation.output.text {
-        tell_facts(invocation, &project.root, &target)?;
+        tell_facts(invocation, &project.root, &target, &compiled)?;
     }
     let order = Order {
         task: Task::Explain { target },
@@ -44,11 +49,17 @@ struct Facts {
 }
 
 /// Says what the code shows as data, before the turn puts it into words. Of an unknown target the turn speaks.
-fn tell_facts(invocation: &Invocation, root: &Path, target: &str) -> Result<(), Error> {
+fn tell_facts(
+    invocation: &Invocation,
+    root: &Path,
+    target: &str,
+    compiled: &TracedCalls,
+) -> Result<(), Error> {
     let sources = Sources::read(Path::new("."), root)?;
-    let graph = graph_of(&sources.files);
+    let mut graph = graph_of(&sources.files);
+    graph.add_compiled(compiled.iter());
     let found = target_at(&graph, &sources.files, target);
-    let Some(target) = found.or_else(|| graph.resolve(target).ok()) else {
+    let Some(target) = found.or_else(|| graph.resolve_any(target).ok()) else {
         return Ok(());
     };
     invocation.output.line(&Facts {

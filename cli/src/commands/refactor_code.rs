@@ -10,10 +10,14 @@ use crate::turn::{self, Order};
 use aiex_analysis::refactor::unfit_name;
 use aiex_contract::{Operation, Refactoring, Task};
 
-pub(super) fn run(invocation: &Invocation, how: RefactorHow) -> Result<Exit, Error> {
+pub(super) fn run(
+    invocation: &Invocation,
+    how: RefactorHow,
+    keep_failed: bool,
+) -> Result<Exit, Error> {
     use RefactorArguments as With;
     let (mut mentions, mut model) = (false, None);
-    let (target, name, change) = match how.arguments {
+    let (target, name, mut change) = match how.arguments {
         With::Place(args) => (place(invocation, &args.place)?, String::new(), args.change),
         With::PlaceAndName(args) => (place(invocation, &args.place)?, args.name, args.change),
         With::Target(args) => (
@@ -52,6 +56,7 @@ pub(super) fn run(invocation: &Invocation, how: RefactorHow) -> Result<Exit, Err
     if how.refactoring.description().operands.reach_callers() {
         warn_of_dependents(invocation)?;
     }
+    change.keep_failed = keep_failed;
     let dry_run = change.dry_run;
     let task = match how.refactoring {
         // the task that released programs read in `--json` and in exports

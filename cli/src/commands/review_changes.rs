@@ -15,7 +15,7 @@ use crate::turn::check_project;
 use aiex_contract::Event;
 use aiex_executor::tool_host;
 use aiex_proto::code::ErrorCode;
-use aiex_tools::FileChange;
+use aiex_tools::{Baseline, FileChange, Requested};
 use report::ChangesReport;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -53,6 +53,15 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewChanges) -> Result<Exit,
                 &workplace,
                 &reviewed.changes,
                 &present,
+                Requested {
+                    baseline: if args.is_of_session() {
+                        Baseline::Unknown
+                    } else {
+                        Baseline::Commit
+                    },
+                    other_paths: reviewed.not_text.clone(),
+                    ..Requested::default()
+                },
                 &mut report,
             )?;
         }

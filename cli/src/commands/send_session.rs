@@ -180,6 +180,10 @@ async fn send(
         }
         request.checkout = Some(own.checkout.clone());
         request.dependencies = dependencies::send(link, root, &held.restrictions).await?;
+        // a map names the functions of all files
+        if held.restrictions.unreadable.is_empty() && workplace.settings.exclude.is_empty() {
+            aiex_worker::test_maps::send(link, &workplace.state.tools_dir()).await?;
+        }
         link.upload(&store, None, tree).await?;
         drop(store);
         (request.tree, request.workspace_id) = (

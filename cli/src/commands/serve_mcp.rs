@@ -186,8 +186,16 @@ fn answer(invocation: &Invocation, name: &str, arguments: &Value) -> Result<Exit
             let (mut sources, closed) = (workplace.elixir_sources()?, closed()?);
             let rules = &permission.restrictions.unreadable;
             sources.retain(|path, _| !rules.iter().any(|rule| rule.covers(path)));
-            code_tools::answer(name, arguments, &graph_of(&sources), &sources, &closed)
-                .map_err(wrong)?
+            let built = crate::code_graph::build_facts(invocation, &workplace, &sources)?;
+            aiex_executor::compiler_facts::answer(
+                name,
+                arguments,
+                &mut graph_of(&sources),
+                &sources,
+                &closed,
+                &built,
+            )
+            .map_err(wrong)?
         }
     };
     invocation.output.result(&text).map(|()| Exit::Done)

@@ -214,7 +214,7 @@ fn verify(
         invocation.output.note(&format!("not verified: {reason}"));
         return Ok(None);
     }
-    let verdict = verdict(invocation, workplace, &texts)?;
+    let verdict = verdict(invocation, workplace, &texts, Default::default())?;
     invocation
         .output
         .note(&ladder(&verdict, invocation.output.side_theme));

@@ -22,9 +22,6 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
         let mut said = detail.lines();
         match step.status.as_str() {
             status if status != "skipped" || step.tests.is_some() => {
-                if step.status == "passed" && step.name == "tests" {
-                    said.next(); // how many passed
-                }
                 let names = step.tests.as_ref().map_or(0, |it| it.counted().count() + 1);
                 let shown = said.by_ref().take(DETAIL_LINES_SHOWN + names);
                 lines.extend(shown.map(|line| format!("    {line}")));

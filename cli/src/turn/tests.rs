@@ -217,6 +217,7 @@ fn a_turn_left_by_another_terminal_is_finished_here() {
         recent.received,
         ChangeOptions {
             allow_unchecked: false,
+            keep_failed: false,
             dry_run: false,
             yes: true,
             accepts_edits: false,

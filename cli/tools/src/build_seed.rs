@@ -148,8 +148,13 @@ impl BuildSeed {
     }
 }
 
-/// Of the files that the compilers read. What a dependency writes into its own folder is left out.
 fn source_signature(dependency: &Path) -> String {
+    // a worker's seed is used at other paths
+    signature_below(dependency, source_files(dependency))
+}
+
+/// The files that the compilers read. What a dependency writes into its own folder is left out.
+pub(crate) fn source_files(dependency: &Path) -> Vec<PathBuf> {
     let is_source = |path: &PathBuf| match path.extension().and_then(|it| it.to_str()) {
         Some("ex" | "hrl" | "xrl" | "yrl") => true,
         Some("erl") => !["xrl", "yrl"]
@@ -172,13 +177,8 @@ fn source_signature(dependency: &Path) -> String {
     }
     files.retain(is_source);
     files.sort();
-    // a worker's seed is used at other paths
-    signature_below(
-        dependency,
-        files
-            .into_iter()
-            .chain(VERSION_FILES.map(|it| dependency.join(it))),
-    )
+    files.extend(VERSION_FILES.map(|it| dependency.join(it)));
+    files
 }
 
 /// Changes when one of the files does.

@@ -1,11 +1,20 @@
 //! The seam to the code graph: this crate brings none, the caller lends one.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use aiex_tool_calls::{DocsTarget, FileRequest, QueryCode, Refactor};
+use aiex_verification::{beam::CompiledModule, test_map::TestMap};
 
 /// Texts by their paths in the project.
 pub type SourceTexts = BTreeMap<String, String>;
+
+/// What earlier builds and test runs tell of the sources.
+#[derive(Debug, Default)]
+pub struct BuildFacts {
+    /// By the path of their source, which has not changed since it was compiled.
+    pub modules: BTreeMap<String, Vec<Arc<CompiledModule>>>,
+    pub test_maps: Vec<TestMap>,
+}
 
 /// What a refactoring comes to.
 #[derive(Debug)]
@@ -17,13 +26,18 @@ pub struct PlannedRefactoring {
     pub summary: String,
 }
 
-/// Answers from source text alone; it must not run the project's code. Errors are words for the model.
+/// Answers from what it is given; it must not run the project's code. Errors are words for the model.
 pub trait CodeAnalysis: Send + Sync {
     /// Answers a question about the project.
     ///
     /// # Errors
     /// When the target is not there.
-    fn query(&self, wanted: &QueryCode, sources: &SourceTexts) -> Result<String, String>;
+    fn query(
+        &self,
+        wanted: &QueryCode,
+        sources: &SourceTexts,
+        built: &BuildFacts,
+    ) -> Result<String, String>;
 
     /// Plans a refactoring of the project.
     ///

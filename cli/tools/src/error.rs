@@ -240,3 +240,9 @@ impl Error {
 
 /// Short for results of this crate.
 pub type Result<T> = std::result::Result<T, Error>;
+
+impl From<Error> for aiex_verification::obstacles::Blocked {
+    fn from(error: Error) -> Self {
+        Self::new(error.to_string(), error.hint())
+    }
+}

@@ -32,23 +32,22 @@ use std::{
 use aiex_tool_calls::{Tool, ToolSpec, specs};
 
 use crate::{
-    BackgroundCommands, Cancellation, CodeAnalysis, Grant, ToolCall, ToolOutcome,
+    BackgroundCommands, Cancellation, CodeAnalysis, Grant, SyntaxCheck, ToolCall, ToolOutcome,
     access_log::AccessLog,
     allowed_roots::Workspace,
+    compiled_modules::ReadFiles,
     content_store::Contents,
     error::{Error, Result},
     file_rules::FileRules,
     ledger::{CallKey, CallRecord, Intent, Ledger},
     lock::Lock,
-    output_sanitizing::bounded,
     path::WorkspacePath,
     policy::Policy,
     sandbox::{Finished, Job, Sandbox, SandboxSite, Tier},
-    syntax_check_trait::SyntaxCheck,
     toolchain::Toolchain,
-    verification_plan::warnings::CompilerWarning,
 };
-pub use commands::CheckupLine;
+use aiex_verification::{output_sanitizing::bounded, warnings::CompilerWarning};
+pub use commands::{Baseline, CheckupLine, Requested};
 use commands::{Copy, ProjectVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
 pub use prepared_call::{PreparedCall, planned_changes};
@@ -116,6 +115,8 @@ pub struct Executor {
     /// Warnings for which the last change of a project was refused, while they last.
     refused: Arc<Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>>,
     memory: Arc<Mutex<TurnMemory>>,
+    read_files: Arc<Mutex<ReadFiles>>,
+    requested: Arc<Requested>,
     /// By Mix environment.
     vms: Arc<Mutex<BTreeMap<String, ProjectVm>>>,
     warms_up: bool,
@@ -169,6 +170,8 @@ impl Executor {
             tunnel: None,
             background: BackgroundCommands::default(),
             memory: Arc::default(),
+            read_files: Arc::default(),
+            requested: Arc::default(),
             vms: Arc::default(),
             warms_up: false,
             may_write: Arc::new(true.into()),
@@ -416,6 +419,12 @@ impl Executor {
             texts.clear();
         }
         texts
+    }
+
+    fn read_files(&self) -> MutexGuard<'_, ReadFiles> {
+        self.read_files
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn call_lock(&self, key: &CallKey) -> PathBuf {

@@ -23,6 +23,8 @@ pub struct Policy {
     pub sandbox: Option<Tier>,
     /// Longest any one command may run; the built-in limit when absent.
     pub command_ms_max: Option<u64>,
+    /// Longest that the tests of one verdict may run; as long as a command when absent.
+    pub tests_ms_max: Option<u64>,
     /// What one command may use.
     pub limits: CommandLimits,
     /// What project code gets of this machine, unless the restrictions of a call forbid it.
@@ -33,6 +35,8 @@ pub struct Policy {
     pub proposed_checks: Vec<String>,
     /// A change that was to prove itself stays when it could not be checked.
     pub allow_unchecked: bool,
+    /// It also stays when it fails.
+    pub keep_failed: bool,
     /// Tests use the person's own test database, not one beside it.
     pub share_test_database: bool,
     /// Names a background worker. Its test databases start empty, whatever another one has left.
@@ -58,6 +62,13 @@ impl Policy {
             Grant::Prefix(words) => Some(words.as_slice()),
             Grant::Service(_) | Grant::Variable(_) | Grant::Check(_) => None,
         })
+    }
+
+    pub(crate) fn tests_limit(&self) -> Duration {
+        self.tests_ms_max.map_or_else(
+            || self.command_limit(None, Self::COMMAND_MAX),
+            Duration::from_millis,
+        )
     }
 
     /// The limit for a command that asked for `requested_ms`, or for nothing.

@@ -10,10 +10,10 @@ use grep_searcher::{Searcher, SearcherBuilder, Sink, SinkContext, SinkMatch};
 use crate::{
     confined_directory::{Root, TEXT_BYTES_MAX},
     error::{Error, Result},
-    output_sanitizing::floor_boundary,
     path::WorkspacePath,
     text_stream::TextStream,
 };
+use aiex_verification::output_sanitizing::floor_boundary;
 
 /// Longest part of a matching line that is shown, in characters.
 const LINE_CHARS_MAX: usize = 300;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use aiex_tool_calls::{RunStatus, TestReport, TestResult, TestRun};
 use serde::Deserialize;
 
-use crate::output_sanitizing::{clip, floor_boundary, without_controls};
+use aiex_verification::output_sanitizing::{clip, floor_boundary, without_controls};
 
-/// The ExUnit formatter that a run loads beside the project, `test_report/result_lines.exs`.
+/// The ExUnit formatter that a run loads beside the project, `project_vm/result_lines.exs`.
 pub(crate) const FORMATTER_MODULE: &str = "Aiex.ResultLines";
 /// Tests in one report; more make it incomplete, and it says so.
 pub(crate) const TESTS_MAX: usize = 400;

@@ -10,6 +10,7 @@ mod leftovers;
 mod link;
 mod seeds;
 mod tasks;
+pub mod test_maps;
 mod turns;
 mod warm_build;
 mod worker;

@@ -5,7 +5,7 @@
 use crate::dependencies::{self, Signatures};
 use crate::seeds::seed_name;
 use crate::worker::WorkerRun;
-use crate::{archive, file_times};
+use crate::{archive, file_times, test_maps};
 use aiex_checkpoints::ObjectId;
 use aiex_contract::{ErrorCode, ToolCall, ToolStatus};
 use aiex_executor::{Error, request_id};
@@ -68,6 +68,7 @@ impl WorkerRun {
                     .await?);
         self.store()?.export(tree, &self.trees.root)?;
         file_times::restore(&self.trees.root, &seed.join(TIMES)).map_err(failed)?;
+        test_maps::receive(&self.link, top).await?;
         for part in [BUILD, HOME] {
             move_in(&seed, part, &top.join(part)).map_err(failed)?;
         }
@@ -235,7 +236,7 @@ impl WorkerRun {
 }
 
 /// Moves an unpacked directory to its place, unless a link leads to either.
-fn move_in(unpacked: &Path, path: &str, to: &Path) -> io::Result<()> {
+pub(crate) fn move_in(unpacked: &Path, path: &str, to: &Path) -> io::Result<()> {
     let from = unpacked.join(path);
     if !from.canonicalize().is_ok_and(|real| real == from)
         || to.exists()

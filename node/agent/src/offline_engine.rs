@@ -202,7 +202,7 @@ fn roll_back_if_failed(
             true,
             format!("Nothing was changed: {reason}\nEvery file is as it was.\n"),
         ),
-        (Some(PutBack::Failed(reason)), _) => (
+        (Some(PutBack::Failed(PutBack::UNWANTED)), _) => (false, "The change did not pass verification, and was kept.\nFinish it by hand and run `aiex verify changes`, or revert it with `aiex undo`.\n".to_owned()),(Some(PutBack::Failed(reason)), _) => (
             false,
             format!(
                 "The change failed verification, and its files could not be restored automatically: {reason}\nRun `aiex undo` to restore them.\n"

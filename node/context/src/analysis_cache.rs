@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Raised when the stored form changes.
-const FORMAT_VERSION: u32 = 7;
+const FORMAT_VERSION: u32 = 8;
 const KEY_CONTEXT: &str = "aiex 2026 file analysis key v1";
 /// The largest stored analysis; above it a file is simply analysed again.
 const STORED_BYTES_MAX: u64 = 64 << 20;

@@ -75,13 +75,12 @@ impl ProjectIndex {
             Some(earlier) => CodeGraph::build_after(&earlier.graph, &analyses),
             None => CodeGraph::build(&analyses),
         };
-        for (path, of_file) in &traced {
-            // A trace says nothing about a text that is another one now.
-            let file = files.iter().find(|file| file.path == *path);
-            if file.is_some_and(|file| hex::encode(file.hash) == of_file.hash) {
-                graph.trace(path, &of_file.calls);
-            }
-        }
+        // A trace says nothing about a text that is another one now.
+        graph.add_compiled(traced.iter().filter(|(path, of_file)| {
+            files
+                .binary_search_by(|file| file.path.cmp(path))
+                .is_ok_and(|at| hex::encode(files[at].hash) == of_file.hash)
+        }));
         Self {
             workspace_id: workspace_id.to_owned(),
             files,

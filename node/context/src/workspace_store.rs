@@ -301,7 +301,7 @@ fn guarded<T>(work: impl FnOnce() -> T) -> Option<T> {
 }
 
 fn is_elixir(path: &str) -> bool {
-    [".ex", ".exs", ".heex"]
+    [".ex", ".exs", ".heex", ".eex", ".leex"]
         .iter()
         .any(|ending| path.ends_with(ending))
 }

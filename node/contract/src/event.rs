@@ -98,7 +98,7 @@ impl FileChange {
 pub struct Verdict {
     /// In order: "parse", "format", "compile", "tests", then the project's own checks, each named by its command.
     pub steps: Vec<VerdictStep>,
-    /// Given by a VM that had run the project before. A turn that ends with such a verdict has it confirmed by a new one.
+    /// Given by a VM that had run the project before, or without some tests. The turn then ends with a check in a new VM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub warm: bool,
 }
@@ -135,7 +135,7 @@ pub struct VerdictStep {
     /// Set on a skipped step that should have run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<Obstacle>,
-    /// Of the tests step, when a test fails or was repaired.
+    /// Of the tests step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tests: Option<Box<crate::TestStandings>>,
 }

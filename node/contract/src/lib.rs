@@ -63,6 +63,6 @@ pub use rule_files::{
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};
-pub use test_standings::TestStandings;
+pub use test_standings::{TestFiles, TestStandings};
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, UNCHECKED};
 pub use writers::{BY_COMMAND_ALONE, DURING_COMMAND, IGNORED_KEPT, NO_COPY_KEPT, Writers};

@@ -16,6 +16,42 @@ pub struct TestStandings {
     pub failing_before: Vec<String>,
     /// They were seen failing, and pass now.
     pub repaired: Vec<String>,
+    /// Changed functions that no passing test file runs, each as `Module.name/arity`.
+    pub untested: Vec<String>,
+    pub files: TestFiles,
+}
+
+/// Numbers of test files. After a failure they do not add up: the rest did not run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TestFiles {
+    pub total: usize,
+    pub ran: usize,
+    /// They passed earlier, and nothing that they use has changed.
+    pub unaffected: usize,
+    /// Left for the last verdict of the turn.
+    pub deferred: usize,
+}
+
+impl crate::Verdict {
+    /// Why a turn that ends with this verdict is not checked: its obstacle, or tests that were left for a later one.
+    pub fn unfinished(&self) -> Option<crate::Obstacle> {
+        let files = self
+            .steps
+            .iter()
+            .flat_map(|it| &it.tests)
+            .map(|it| it.files)
+            .find(|it| it.deferred > 0 && self.passed());
+        self.obstacle().cloned().or_else(|| {
+            files.map(|it| crate::Obstacle {
+                cause: format!(
+                    "{} of {} test files were left for the turn's last check, which did not run",
+                    it.deferred, it.total
+                ),
+                remedy: "run: aiex verify changes".to_owned(),
+            })
+        })
+    }
 }
 
 impl TestStandings {

@@ -53,6 +53,9 @@ pub enum PutBack<'o> {
 }
 
 impl<'o> PutBack<'o> {
+    /// The reason when the person asked to keep a change that fails.
+    pub const UNWANTED: &'static str = "--keep-failed was given";
+
     /// `None` when nothing was to be put back, or when the executor does not know how.
     pub fn read(output: &'o str) -> Option<Self> {
         let first = output.lines().next()?;

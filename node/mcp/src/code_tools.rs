@@ -2,10 +2,13 @@
 
 use crate::{OfferedTool, ToolReply};
 use aiex_analysis::refactor::target_at;
-use aiex_analysis::{Chunk, CodeGraph, SourceText, Target, explain, findings, render_markdown};
+use aiex_analysis::{
+    Chunk, ChunkKind, CodeGraph, SourceText, Target, explain, findings, render_markdown,
+};
 use aiex_contract::ClosedFiles;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 /// Answered by whoever has the search index.
 pub const SEARCH: &str = "search_code";
@@ -125,7 +128,7 @@ fn from_graph(
         );
     }
     let named = text(arguments, "target")?;
-    let target = target_at(graph, sources, named).map_or_else(|| graph.resolve(named), Ok);
+    let target = target_at(graph, sources, named).map_or_else(|| graph.resolve_any(named), Ok);
     let target = target.map_err(|unresolved| unresolved.to_string())?;
     let functions = functions(graph, &target).into_iter();
     let places: BTreeSet<(&str, u32, String)> = match name {
@@ -143,6 +146,7 @@ fn from_graph(
                     ),
                 )
             })
+            .chain(indirect_references(graph, &target))
             .collect(),
         _ => functions
             .flat_map(|it| graph.tests_reaching(&it.module, &it.name, it.arity.1))
@@ -177,12 +181,73 @@ fn findings_below(path: &str, graph: &CodeGraph, sources: &dyn SourceText) -> To
     let found = findings::of_project(graph, sources)
         .into_iter()
         .filter(|it| is_below(&it.path));
-    Ok(listed(found.map(|it| {
+    let (copies, others): (Vec<_>, Vec<_>) = found.partition(|it| it.rule == "similar_function");
+    Ok(listed(others.into_iter().chain(copies).map(|it| {
         format!(
             "{}:{} {}: {}\n  fix: {}",
             it.path, it.line, it.rule, it.message, it.fix
         )
     })))
+}
+
+fn indirect_references<'g>(graph: &'g CodeGraph, target: &Target) -> Vec<(&'g str, u32, String)> {
+    let (modules, only) = scope(graph, target);
+    let calls = modules.iter().flat_map(|module| {
+        graph
+            .indirect_calls(module)
+            .into_iter()
+            .map(move |it| (module, it))
+    });
+    calls
+        .filter(|(module, it)| {
+            only.as_ref()
+                .map_or(it.from_module != *module, |(name, arities)| {
+                    it.name == name && arities.contains(&it.arity)
+                })
+        })
+        .map(|(module, it)| {
+            let (from, to) = (it.from_module, format!("{module}.{}/{}", it.name, it.arity));
+            (
+                it.path,
+                it.line,
+                it.through.map_or_else(
+                    || format!("{from} calls {to}"),
+                    |way| format!("{from} can reach {to} through {way}"),
+                ),
+            )
+        })
+        .collect()
+}
+
+/// The modules that a target stands for, and the name and arities if it is one function.
+pub fn scope(
+    graph: &CodeGraph,
+    target: &Target,
+) -> (BTreeSet<String>, Option<(String, RangeInclusive<u8>)>) {
+    match (target, functions(graph, target).first()) {
+        (Target::Function { .. } | Target::Line { .. }, Some(it))
+            if matches!(it.kind, ChunkKind::Function { .. }) =>
+        {
+            (
+                [it.module.clone()].into(),
+                Some((it.name.clone(), it.arity.0..=it.arity.1)),
+            )
+        }
+        // generated ones do not say which arities belong together
+        (Target::Function { module, name, .. }, _) => {
+            ([module.clone()].into(), Some((name.clone(), 0..=u8::MAX)))
+        }
+        (Target::Module { name }, _) => ([name.clone()].into(), None),
+        (Target::File { path } | Target::Line { path, .. }, _) => (
+            graph
+                .file(path)
+                .into_iter()
+                .flat_map(|it| &it.chunks)
+                .map(|it| it.module.clone())
+                .collect(),
+            None,
+        ),
+    }
 }
 
 fn functions<'g>(graph: &'g CodeGraph, target: &Target) -> Vec<&'g Chunk> {

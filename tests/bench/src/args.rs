@@ -55,6 +55,9 @@ pub(crate) struct Args {
     /// Modules of `--only recorded`; each gets its tests in half a minute
     #[arg(long, value_name = "COUNT", default_value_t = 4, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub(crate) modules: u8,
+    /// Mutants of each project in `--only mutants`
+    #[arg(long, value_name = "COUNT", default_value_t = 100)]
+    pub(crate) mutants: u16,
     /// Decides which refactorings, modules and sessions are drawn
     #[arg(long, value_name = "NUMBER", default_value_t = 1)]
     pub(crate) seed: u64,
@@ -182,8 +185,12 @@ pub(crate) enum Measurement {
     Refactorings,
     /// Refactorings of random programs, judged by what the programs do before and after; needs Elixir only
     Behaviour,
-    /// The verdict on an edit of each --project, beside `mix compile && mix test FILE`; none is measured without one
+    /// Test selection and verdicts in each --project, beside `mix test`; none is measured without one
     Verdict,
+    /// Verdicts on random mutants of each --project, with plain `mix test` as the judge
+    Mutants,
+    /// The callers that the code graph knows in each --project, beside those of OTP's xref
+    Xref,
     /// What `explain` says of each --project, checked by the compiler; none is checked without one
     Facts,
     /// Prompts of long synthetic sessions: their cost and what they still know
@@ -220,6 +227,8 @@ impl fmt::Display for Measurement {
             Self::Refactorings => "refactorings",
             Self::Behaviour => "behaviour",
             Self::Verdict => "verdict",
+            Self::Mutants => "mutants",
+            Self::Xref => "xref",
             Self::Facts => "facts",
             Self::Context => "context",
             Self::Agent => "agent",

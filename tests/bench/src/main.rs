@@ -63,6 +63,7 @@ struct Bench {
     refactorings: usize,
     /// How many modules are drawn whose tests then run elsewhere.
     modules: usize,
+    mutants: usize,
     seed: u64,
     /// Who answers the tasks of `agent`.
     model: Option<agent::Model>,
@@ -98,6 +99,7 @@ fn main() -> anyhow::Result<ExitCode> {
         refactorings: args.refactorings as usize,
         modules: args.modules.into(),
         seed: args.seed,
+        mutants: args.mutants.into(),
         model: args.model(),
         results: args.results_folder()?,
         systems: args.systems(),
@@ -157,6 +159,8 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Refactorings => refactorings::measure(bench, report),
         Measurement::Behaviour => behaviour::measure(bench, report),
         Measurement::Verdict => verdict::measure(bench, report),
+        Measurement::Mutants => verdict::mutants::measure(bench, report),
+        Measurement::Xref => verdict::xref::measure(bench, report),
         Measurement::Facts => explained_facts::measure(bench, report),
         Measurement::Context => context::measure(bench, report),
         Measurement::Agent => agent::measure(bench, report),

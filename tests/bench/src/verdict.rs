@@ -1,203 +1,180 @@
-//! The verdict on an edit, in turns beside the developer's own `mix compile && mix test FILE` after a like edit.
+//! What verdicts cost in a project, beside the developer's own `mix test`. Needs an idle machine.
+
+mod checkout;
+pub(crate) mod mutants;
+pub(crate) mod xref;
 
 use crate::Bench;
 use crate::distribution::median;
 use crate::report::{Goal, Line, Report};
-use aiex_tools::{Config, Executor, Grant, Policy, ToolCall};
+use aiex_analysis::{ChunkKind, analyze_file};
+use aiex_verification::{inputs::Input, mirrored_test};
 use anyhow::{Context, Result, ensure};
-use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::sync::mpsc;
+use checkout::Checkout;
+use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use std::time::Instant;
 
 const AREA: &str = "verdict";
-/// Warm verdicts in a round, each beside a run by hand.
-const WARM_EDITS: usize = 3;
 
-/// Seconds of one kind of verdict, each with those of the run by hand before it.
-type Pairs = Vec<(f64, f64)>;
+/// A handwritten function that tests run.
+struct Subject {
+    name: String,
+    path: String,
+    /// Where a statement can be put into it, if its file has a test file of its own.
+    body: Option<usize>,
+    /// Of the suite's recorded time, in the files that run it.
+    share: f64,
+}
 
 pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
     for project in &bench.projects {
-        let name = project.canonicalize()?;
-        let name = name.file_name().unwrap_or_default().to_string_lossy();
-        // always the same path, which names its test database
-        let copy = bench.results.join(format!("verdict-{name}"));
-        let _none_yet = fs::remove_dir_all(&copy);
-        run(Command::new("cp").arg("-aT").args([project, &copy]))?;
-        let measured = Subject::of(&copy).and_then(|mut it| Ok((it.rounds(bench, &name)?, it)));
-        fs::remove_dir_all(&copy)?;
-        let ([first, warm, confirmed], subject) = measured?;
-        for (kind, pairs, goal) in [
-            ("first, from the developer's build", first, 3.0),
-            ("warm", warm, 0.2),
-            ("confirmed by a new VM", confirmed, 0.9),
-        ] {
-            let of =
-                |figure: fn(&(f64, f64)) -> f64| median(&Vec::from_iter(pairs.iter().map(figure)));
-            let note = format!(
-                "{:.2} s beside {:.2} s; medians of {} edits of {}",
-                of(|it| it.0),
-                of(|it| it.1),
-                pairs.len(),
-                subject.source
-            );
-            let line = Line::new(AREA, format!("{name}: {kind}"), of(|it| it.0 / it.1), "×");
-            report.add(line.goal(Goal::at_most(goal)).note(note));
-        }
-    }
-    Ok(())
-}
-
-/// A module with a test file of its own.
-struct Subject {
-    project: PathBuf,
-    source: String,
-    test: String,
-    text: String,
-    edits: usize,
-}
-
-impl Subject {
-    /// The one that the fewest files name: its verdict runs about the tests that the developer would.
-    fn of(project: &Path) -> Result<Self> {
-        let files = ["lib", "test"].map(|top| ignore::Walk::new(project.join(top)));
-        let read = |entry: ignore::DirEntry| {
-            let path = entry.path().strip_prefix(project).ok()?.to_str()?;
-            Some((path.to_owned(), fs::read_to_string(entry.path()).ok()?))
-        };
-        let texts: Vec<_> = files
-            .into_iter()
-            .flatten()
-            .flatten()
-            .filter_map(read)
-            .collect();
-        let candidates = texts.iter().filter_map(|(source, text)| {
-            let stem = source.strip_prefix("lib/")?.strip_suffix(".ex")?;
-            let test = format!("test/{stem}_test.exs");
-            let module = text.strip_prefix("defmodule ")?.split(' ').next()?;
-            let last = module.rsplit('.').next()?;
-            let users = texts.iter().filter(|it| it.1.contains(last)).count();
-            let fits = project.join(&test).is_file() && text.ends_with("\nend\n");
-            fits.then_some((users, source, test, text))
-        });
-        let (_, source, test, text) = candidates
-            .min()
-            .context("no file lib/NAME.ex has a test/NAME_test.exs")?;
-        Ok(Self {
-            project: project.to_owned(),
-            source: source.clone(),
-            test,
-            text: text.clone(),
-            edits: 0,
-        })
-    }
-
-    /// Each round is a turn of somebody who has not used Aiex in the project before.
-    fn rounds(&mut self, bench: &Bench, name: &str) -> Result<[Pairs; 3]> {
-        self.by_hand()?;
-        let (offered, grants) = mpsc::channel();
-        let asking = self.executor(&bench.folder(&format!("{name}-grants"))?, Vec::new())?;
-        let asking = asking.offering_grants(move |it| Some(offered.send(it.to_vec()).is_ok()));
-        asking.checkup();
-        let grants: Vec<Grant> = grants.try_iter().flatten().collect();
-        let [mut first, mut warm, mut confirmed] = [(); 3].map(|()| Pairs::new());
-        for round in 0..bench.rounds.max(1) {
-            let state = bench.folder(&format!("{name}-{round}"))?;
-            let executor = self.executor(&state, grants.clone())?;
-            first.push(self.pair(&executor, false, false)?);
-            for _ in 0..WARM_EDITS {
-                warm.push(self.pair(&executor, false, true)?);
-            }
-            confirmed.push(self.pair(&executor, true, false)?);
-        }
-        Ok([first, warm, confirmed])
-    }
-
-    fn executor(&self, state: &Path, grants: Vec<Grant>) -> Result<Executor> {
-        let variables: BTreeMap<String, String> = std::env::vars().collect();
-        Ok(Executor::new(Config {
-            project_root: self.project.clone(),
-            state_dir: state.to_owned(),
-            policy: Policy {
-                grants,
-                ..Policy::default()
-            },
-            syntax: None,
-            search_path: variables.get("PATH").cloned().unwrap_or_default(),
-            variables,
-        })?)
-    }
-
-    /// The module with one more function. Its size is another each time, so that Mix sees the change.
-    fn next_text(&mut self) -> String {
-        self.edits += 1;
-        let body = self.text.strip_suffix("end\n").unwrap_or_default();
-        let value = "x".repeat(self.edits % 40 + 1);
-        format!("{body}\n  @doc false\n  def measured, do: :{value}\nend\n")
-    }
-
-    fn by_hand(&mut self) -> Result<f64> {
-        fs::write(self.project.join(&self.source), self.next_text())?;
-        let begun = Instant::now();
-        for words in [&["compile"][..], &["test", &self.test]] {
-            let mut mix = Command::new("mix");
-            run(mix
-                .args(words)
-                .current_dir(&self.project)
-                .env("MIX_ENV", "test"))?;
-        }
-        Ok(begun.elapsed().as_secs_f64())
-    }
-
-    /// The whole call of the tool: format, write, compile, choose the tests and run them.
-    fn pair(
-        &mut self,
-        executor: &Executor,
-        is_confirmed: bool,
-        is_warm: bool,
-    ) -> Result<(f64, f64)> {
-        let by_hand = self.by_hand()?;
-        let file = json!({"path": self.source, "content": self.next_text()});
-        let call = |name: &str, arguments: Value| {
-            executor.run(&ToolCall {
-                call_id: format!("{name}-{}", self.edits),
-                name: name.to_owned(),
-                arguments: arguments.to_string(),
-            })
-        };
-        call("read_file", json!({"path": self.source}));
-        let begun = Instant::now();
-        let outcome = call(
-            "edit_files",
-            json!({"files": [file], "put_back": is_confirmed}),
+        let checkout = Checkout::of(bench, project)?;
+        let line =
+            |what: &str, value| Line::new(AREA, format!("{}: {what}", checkout.name), value, "×");
+        // neither timed run creates a database or a build
+        checkout.passes(&["test", "--stale"])?;
+        checkout.record()?;
+        let (plain, recorded) = (
+            timed(|| checkout.passes(&["test"]).map(drop))?,
+            timed(|| checkout.record())?,
         );
-        let seconds = begun.elapsed().as_secs_f64();
-        let holds = outcome.verdict.as_ref().is_some_and(|verdict| {
-            let tests = verdict.steps.last();
-            verdict.warm == is_warm && tests.is_some_and(|it| it.status == "passed")
-        });
+        report.add(
+            line("recording, processor time", recorded.1 / plain.1)
+                .goal(Goal::at_most(1.15))
+                .note(format!(
+                    "{:.1} s beside {:.1} s; on the clock {:.1} s beside {:.1} s",
+                    recorded.1, plain.1, recorded.0, plain.0
+                )),
+        );
+        let mut subjects = subjects(&checkout)?;
+        let shares = Vec::from_iter(subjects.iter().map(|it| it.share));
+        report.add(
+            line("tests of one function, median", median(&shares))
+                .goal(Goal::at_most(0.1))
+                .note(format!("of the suite's time; {} functions", shares.len())),
+        );
+        report.add(
+            line(
+                "tests of one function, mean",
+                shares.iter().sum::<f64>() / shares.len() as f64,
+            )
+            .goal(Goal::at_most(0.2)),
+        );
+        subjects.retain(|it| it.body.is_some());
+        let drawn =
+            subjects.choose_multiple(&mut StdRng::seed_from_u64(bench.seed), bench.rounds.max(1));
+        let rounds: Vec<_> = drawn
+            .map(|it| Ok((&it.name, round(&checkout, it)?)))
+            .collect::<Result<_>>()?;
         ensure!(
-            holds,
-            "not the verdict that was to be timed: {}",
-            outcome.output
+            !rounds.is_empty(),
+            "no file lib/NAME.ex has a test/NAME_test.exs"
         );
-        Ok((seconds, by_hand))
+        let of = |figure: &dyn Fn(&[f64; 4]) -> f64| {
+            median(&Vec::from_iter(rounds.iter().map(|it| figure(&it.1))))
+        };
+        for (at, what) in [
+            (1, "warm verdict"),
+            (2, "turn of three edits with its last check"),
+            (3, "one mix test --stale"),
+        ] {
+            let line = line(what, of(&|it| it[at] / it[0])).note(format!(
+                "{:.1} s beside {:.1} s for mix test FILE; medians of {} random functions",
+                of(&|it| it[at]),
+                of(&|it| it[0]),
+                rounds.len()
+            ));
+            report.add(if at == 1 {
+                line.goal(Goal::at_most(0.5))
+            } else {
+                line
+            });
+        }
+        report.attach(AREA, serde_json::json!(rounds));
     }
+    Ok(())
 }
 
-fn run(command: &mut Command) -> Result<()> {
-    let ran = command
-        .output()
-        .with_context(|| format!("start {command:?}"))?;
-    let said = [ran.stdout, ran.stderr].concat();
+/// Seconds on the clock, and of all processors: the database works, too.
+fn timed(work: impl FnOnce() -> Result<()>) -> Result<(f64, f64)> {
+    let busy = || {
+        anyhow::Ok(
+            std::fs::read_to_string("/proc/stat")?
+                .split_whitespace()
+                .skip(1)
+                .take(3)
+                .flat_map(str::parse::<f64>)
+                .sum::<f64>()
+                / 100.0,
+        )
+    };
+    let (begun, before) = (Instant::now(), busy()?);
+    work()?;
+    Ok((begun.elapsed().as_secs_f64(), busy()? - before))
+}
+
+fn subjects(checkout: &Checkout) -> Result<Vec<Subject>> {
+    let map = checkout
+        .executor()?
+        .test_maps()
+        .pop()
+        .context("nothing was recorded; that needs OTP 27 or later")?;
+    let suite: u64 = map.users(|_| true).values().flatten().sum();
+    let mut subjects = Vec::new();
+    for (path, text) in checkout
+        .sources
+        .iter()
+        .filter(|it| it.0.ends_with(".ex") && it.0.contains("lib/"))
+    {
+        let has_test = mirrored_test(path).is_some_and(|it| checkout.sources.contains_key(&it));
+        for chunk in analyze_file(path, text)
+            .chunks
+            .iter()
+            .filter(|it| matches!(it.kind, ChunkKind::Function { .. }))
+        {
+            let inputs = [
+                Input::Function(chunk.module.clone(), chunk.name.clone(), chunk.arity.1),
+                Input::Module(chunk.module.clone()),
+            ];
+            let cost: u64 = map.users(|it| inputs.contains(it)).values().flatten().sum();
+            let body = chunk.spans.first().filter(|_| has_test).and_then(|span| {
+                let code = &text[span.start_byte as usize..span.end_byte as usize];
+                let head = code
+                    .lines()
+                    .find(|it| it.trim_start().starts_with("def") && it.ends_with(" do"))?;
+                Some(span.start_byte as usize + code.find(head)? + head.len())
+            });
+            subjects.extend((cost > 0).then(|| Subject {
+                name: format!("{}.{}/{}", chunk.module, chunk.name, chunk.arity.1),
+                path: path.clone(),
+                body,
+                share: cost as f64 / suite as f64,
+            }));
+        }
+    }
+    Ok(subjects)
+}
+
+/// Seconds of `mix test FILE`, of a warm verdict, of a turn and of `mix test --stale`, after like edits.
+fn round(checkout: &Checkout, subject: &Subject) -> Result<[f64; 4]> {
+    let path = &subject.path;
+    let (head, rest) = checkout.sources[path].split_at(subject.body.unwrap_or(0));
+    let edited = |number: u8| format!("{head}\n    _ = {number}{rest}");
+    checkout.write(path, &edited(4))?;
+    let by_hand = checkout.passes(&["test", &mirrored_test(path).unwrap_or_default()])?;
+    let verdicts = checkout.turn(path, &[1, 2, 3].map(edited))?;
     ensure!(
-        ran.status.success(),
-        "{command:?}: {}",
-        String::from_utf8_lossy(&said)
+        verdicts
+            .iter()
+            .all(|it| it.0.passed() && it.0.obstacle().is_none()),
+        "{verdicts:?}"
     );
-    Ok(())
+    // the last edit stays, so that the next round pays for its own alone
+    let stale = checkout.passes(&["test", "--stale"])?;
+    Ok([
+        by_hand,
+        f64::midpoint(verdicts[1].1, verdicts[2].1),
+        verdicts.iter().map(|it| it.1).sum(),
+        stale,
+    ])
 }

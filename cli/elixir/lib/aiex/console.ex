@@ -16,6 +16,8 @@ defmodule Aiex.Console do
 
     fn
       %{"type" => "question"} = question -> ask(question)
+      %{"type" => "verdict", "text" => text} -> say(text)
+      %{"type" => "verdict"} = verdict -> IO.puts(Aiex.JSON.encode!(verdict))
       %{"type" => "warning", "text" => text} -> say("warning: " <> text)
       %{"type" => "note", "text" => text} -> unless quiet, do: say(text)
       %{"type" => "progress", "text" => text} -> unless quiet, do: progress(text)

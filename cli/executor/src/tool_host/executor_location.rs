@@ -30,6 +30,8 @@ pub struct ExecutorLocation {
     pub state: ProjectState,
     pub allow_unchecked: bool,
     pub share_test_database: bool,
+    pub keep_failed: bool,
+    pub tests_ms_max: Option<u64>,
     /// See [`Policy::worker`].
     pub worker: Option<String>,
     /// Starts the project's VM ahead of the first change.
@@ -60,6 +62,8 @@ impl ExecutorLocation {
             declined: Vec::new(),
             allow_unchecked: false,
             share_test_database: false,
+            keep_failed: false,
+            tests_ms_max: None,
             worker: None,
             warms_up: false,
             awaits_yes: false,
@@ -139,6 +143,8 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             allow_unchecked: place.allow_unchecked,
             share_test_database: place.share_test_database,
             worker: place.worker,
+            keep_failed: place.keep_failed,
+            tests_ms_max: place.tests_ms_max,
             proposed_checks: place.proposed_checks,
             ..Policy::default()
         },

@@ -21,6 +21,7 @@ pub(crate) enum HostRequest {
     /// The verdict on changes that are in the tree already.
     Verify(
         Vec<FileChange>,
+        aiex_tools::Requested,
         oneshot::Sender<aiex_tools::Result<Verdict>>,
     ),
 }
@@ -63,8 +64,8 @@ impl Workbench {
             HostRequest::Recall(call, answer) => drop(answer.send(executor.recall(&call))),
             HostRequest::LeftUnverified(answer) => drop(answer.send(executor.left_unverified())),
             HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
-            HostRequest::Verify(changes, answer) => {
-                drop(answer.send(executor.verify_changes(&changes)));
+            HostRequest::Verify(changes, requested, answer) => {
+                drop(answer.send(executor.verify_changes(&changes, requested)));
             }
             HostRequest::Prepare(call, _) if executor.has_started(&call) => {
                 return Some(HostEvent::Prepared(call.call_id, Preparation::Started));

@@ -7,7 +7,7 @@ use aiex_project_files::walker;
 use aiex_proto::code::ErrorCode;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
+
 use std::fs;
 use std::path::Path;
 
@@ -20,8 +20,7 @@ const BYTES_MAX: u64 = 1 << 30;
 #[derive(Debug, Default)]
 pub(in crate::commands) struct Sources {
     pub(in crate::commands) files: BTreeMap<String, String>,
-    /// Texts of `.eex` templates: not analysed, but they name functions.
-    templates: Vec<String>,
+
     /// Elixir files left out, each with its reason.
     pub(super) skipped: Vec<Skipped>,
     /// True when one file was named.
@@ -72,7 +71,7 @@ impl Sources {
         let files = BTreeMap::from([(shown(path), text)]);
         Ok(Self {
             files,
-            templates: Vec::new(),
+
             skipped: Vec::new(),
             is_single: true,
             application: None,
@@ -85,30 +84,21 @@ impl Sources {
         // An unreadable directory inside is no reason to refuse the rest.
         for entry in walker(place).build().flatten() {
             let file = entry.path();
-            let is_one_of = |kinds: &[&str]| {
-                let extension = file.extension().and_then(OsStr::to_str);
-                extension.is_some_and(|extension| kinds.contains(&extension))
-            };
-            let is_template = is_one_of(&["eex", "leex"]);
-            let is_elixir = is_one_of(&["ex", "exs", "heex"]);
+
             let is_file = entry.file_type().is_some_and(|kind| kind.is_file());
-            if !is_file || !(is_elixir || is_template) {
+            if !is_file || !aiex_analysis::is_analysed(&file.to_string_lossy()) {
                 continue;
             }
             let name = shown(&path.join(file.strip_prefix(place).unwrap_or(file)));
             match text_of(file) {
-                Ok(text) if is_template => {
-                    size_bytes += text.len() as u64;
-                    sources.templates.push(text);
-                }
                 Ok(text) => {
                     size_bytes += text.len() as u64;
                     sources.files.insert(name, text);
                 }
-                Err(_) if is_template => {}
+
                 Err(reason) => sources.skipped.push(Skipped { path: name, reason }),
             }
-            if sources.files.len() + sources.templates.len() > FILES_MAX || size_bytes > BYTES_MAX {
+            if sources.files.len() > FILES_MAX || size_bytes > BYTES_MAX {
                 return Err(Error::refused(
                     ErrorCode::LimitReached,
                     format!(
@@ -145,10 +135,6 @@ fn application_around(place: &Path) -> Option<String> {
 impl SourceText for Sources {
     fn text(&self, path: &str) -> Option<Cow<'_, str>> {
         self.files.text(path)
-    }
-
-    fn templates(&self) -> Vec<&str> {
-        self.templates.iter().map(String::as_str).collect()
     }
 }
 

@@ -13,6 +13,8 @@ const MODULES_SHOWN: usize = 40;
 /// Findings that are listed; the most severe come first.
 const FINDINGS_SHOWN: usize = 100;
 
+/// Near copies among them, which come last: a grown project has dozens.
+const COPIES_SHOWN: usize = 5;
 /// Columns of the modules.
 const HEADINGS: [&str; 8] = [
     "MODULE",
@@ -126,6 +128,9 @@ fn findings(findings: &[Finding], theme: Theme) -> String {
             .cmp(&a.severity)
             .then_with(|| (&a.path, a.line).cmp(&(&b.path, b.line)))
     });
+    let mut copies = Vec::from_iter(order.extract_if(.., |it| it.rule == "similar_function"));
+    let more_copies = copies.split_off(copies.len().min(COPIES_SHOWN)).len();
+    order.extend(copies);
     let mut lines: Vec<String> = order
         .iter()
         .take(FINDINGS_SHOWN)
@@ -137,6 +142,11 @@ fn findings(findings: &[Finding], theme: Theme) -> String {
             order.len() - FINDINGS_SHOWN
         )));
     }
+    lines.extend((more_copies > 0).then(|| {
+        theme.faint(&format!(
+            "… {more_copies} more near copies; --json lists all"
+        ))
+    }));
     lines.join("\n")
 }
 

@@ -89,7 +89,14 @@ fn unwritten(
         let calls: Vec<TracedCall> = graph.trace(path, calls).into_iter().cloned().collect();
         if !calls.is_empty() {
             let hash = blake3::hash(text.as_bytes()).to_hex().to_string();
-            traced.insert(path.clone(), TracedFile { hash, calls });
+            traced.insert(
+                path.clone(),
+                TracedFile {
+                    hash,
+                    calls,
+                    generated: None,
+                },
+            );
         }
     }
     traced

@@ -1,19 +1,20 @@
 //! The part of a review that runs the project's code: the verdict, and which changed lines the affected tests run.
 
 use super::report::ChangesReport;
-use crate::code_graph::graph_of;
+use crate::code_graph::{build_facts, graph_of};
 use crate::commands::test_measurement::measure;
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use crate::runtime::to_end;
 use crate::single_calls::with_offers;
-use aiex_analysis::CodeGraph;
 use aiex_analysis::measurement::{Coverage, MeasurementRequest, application, test_files};
+use aiex_analysis::{CodeGraph, Target};
 use aiex_contract::Verdict;
+use aiex_executor::compiler_facts::recorded_tests;
 use aiex_executor::tool_host::ToolHost;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::Verify;
-use aiex_tools::FileChange;
+use aiex_tools::{BuildFacts, FileChange, Requested};
 use similar::{ChangeTag, TextDiff};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +23,7 @@ pub(super) fn run(
     workplace: &Workplace,
     changes: &[FileChange],
     present: &BTreeMap<String, String>,
+    requested: Requested,
     report: &mut ChangesReport,
 ) -> Result<(), Error> {
     if let Some(reason) = workplace.limits().refusal(Verify::NAME) {
@@ -31,7 +33,7 @@ pub(super) fn run(
             "review without tests: --no-tests",
         ));
     }
-    let verdict = verdict(invocation, workplace, changes)?;
+    let verdict = verdict(invocation, workplace, changes, requested)?;
     let can_measure = verdict.passed() && verdict.obstacle().is_none();
     report.verdict = Some(verdict);
     if !can_measure {
@@ -58,10 +60,11 @@ pub(super) fn run(
         }
     }
     let graph = graph_of(present);
+    let built = build_facts(invocation, workplace, present)?;
     let runs = Vec::from_iter(
         by_application
             .values()
-            .filter_map(|it| request(&graph, present, it, changes)),
+            .filter_map(|it| request(&graph, present, it, changes, &built)),
     );
     if runs.is_empty() {
         return Ok(());
@@ -109,6 +112,7 @@ pub(crate) fn verdict(
     invocation: &Invocation,
     workplace: &Workplace,
     changes: &[FileChange],
+    requested: Requested,
 ) -> Result<Verdict, Error> {
     invocation
         .output
@@ -116,7 +120,7 @@ pub(crate) fn verdict(
     let starting = ToolHost::start(invocation.tools_place(workplace, &invocation.settings(None)?))?;
     to_end(async {
         let mut host = starting.ready().await?;
-        let answered = host.verify(changes.to_vec())?;
+        let answered = host.verify(changes.to_vec(), requested)?;
         let verdict = invocation
             .interrupt
             .or(with_offers(&mut host, invocation, answered))
@@ -127,12 +131,13 @@ pub(crate) fn verdict(
     })
 }
 
-/// With the tests that reach the files, and those that were changed.
+/// With the tests that ran the changed functions, those without a record that reach the files, and those that were changed.
 fn request(
     graph: &CodeGraph,
     texts: &BTreeMap<String, String>,
     files: &[&FileChange],
     all: &[FileChange],
+    built: &BuildFacts,
 ) -> Option<MeasurementRequest> {
     let paths = Vec::from_iter(files.iter().map(|it| it.path.as_str()));
     let mut wanted = MeasurementRequest::of_files(graph, texts, &paths, 0)?;
@@ -142,6 +147,31 @@ fn request(
         .flat_map(|file| &file.modules);
     let mut affected =
         BTreeSet::from_iter(modules.flat_map(|module| test_files(graph, &module.name)));
+    let mut recorded: BTreeMap<&str, bool> = BTreeMap::new();
+    for change in files {
+        let lines = added_lines(change)
+            .into_iter()
+            .filter_map(|line| Some((&graph.chunk_at(&change.path, line)?.id, line)));
+        for line in BTreeMap::from_iter(lines).into_values() {
+            for (test, has_run) in recorded_tests(
+                graph,
+                &Target::Line {
+                    path: change.path.clone(),
+                    line,
+                },
+                built,
+            ) {
+                *recorded.entry(test).or_default() |= has_run;
+            }
+        }
+    }
+    affected.retain(|it| !recorded.contains_key(it.as_str()));
+    affected.extend(
+        recorded
+            .into_iter()
+            .filter(|it| it.1)
+            .map(|it| it.0.to_owned()),
+    );
     affected.extend(all.iter().map(|it| it.path.clone()));
     wanted.files.retain(|path| affected.contains(path));
     Some(wanted)

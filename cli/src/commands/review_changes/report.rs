@@ -4,7 +4,7 @@ use super::Reviewed;
 use crate::code_graph::graph_of;
 use crate::exit_code::Exit;
 use aiex_analysis::findings::{self, Finding, Severity};
-use aiex_analysis::{Chunk, ChunkKind, CodeGraph};
+use aiex_analysis::{Chunk, ChunkKind, CodeGraph, is_analysed};
 use aiex_contract::Verdict;
 use aiex_tool_calls::edit::unified_diff;
 use aiex_tools::FileChange;
@@ -189,10 +189,4 @@ fn changed_functions(path: &str, graphs: &[CodeGraph; 2]) -> Vec<ChangedFunction
         })
     });
     changed.collect()
-}
-
-fn is_analysed(path: &str) -> bool {
-    [".ex", ".exs", ".heex"]
-        .iter()
-        .any(|end| path.ends_with(end))
 }

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Code, and the texts that may name it.
-const SOURCES: [&str; 6] = [".ex", ".exs", ".heex", ".eex", ".md", ".livemd"];
+const SOURCES: [&str; 7] = [".leex", ".ex", ".exs", ".heex", ".eex", ".md", ".livemd"];
 /// Directories of a dependency that define none of its modules.
 const NO_MODULES: &[&str] = &[".git", "_build", "node_modules", "assets", "priv", "guides"];
 /// Unreadable sources that an answer names.
@@ -32,7 +32,9 @@ impl Executor {
     pub(super) fn query_code(&self, wanted: &QueryCode, trail: &mut AccessLog) -> Result<String> {
         let sources = self.read_sources(trail)?;
         sources.check_open(&wanted.target)?;
-        let answer = self.analysis()?.query(wanted, &sources.texts);
+        let answer =
+            self.analysis()?
+                .query(wanted, &sources.texts, &self.build_facts(&sources.texts));
         let answer = answer.map_err(|said| sources.refusal(said))?;
         Ok(sources.noted(answer))
     }

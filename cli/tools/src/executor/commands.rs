@@ -1,6 +1,7 @@
 //! The tools that run programs: `run_command` here, the others in a file each.
 
 mod background;
+mod build_facts;
 mod builds;
 mod changed_files;
 mod checkup;
@@ -39,11 +40,12 @@ use crate::{
     error::{Error, Result},
     ledger::{CallKey, Intent},
     lock::Lock,
+    mixfile,
     path::WorkspacePath,
     sandbox::{Access, Finished, Job, Mount, ServerProcess, Tier, WriteWatch},
-    verification_plan::{mixfile, obstacles},
 };
 use aiex_graph::mix_file::read_mix_file;
+use aiex_verification::obstacles;
 use changed_files::Sources;
 pub use checkup::CheckupLine;
 use exchange::Exchange;
@@ -51,6 +53,7 @@ pub(super) use mix::ProjectVm;
 pub(super) use project_copy::Copy;
 use sandbox_job_builder::Start;
 pub(super) use verification::TurnMemory;
+pub use verification::{Baseline, Requested};
 
 const NO_HISTORY: &str = "the policy hides files, so commands cannot see .git; use read_git";
 /// Time a command gets unless the call says otherwise.

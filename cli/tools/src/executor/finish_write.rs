@@ -11,8 +11,8 @@ use crate::{
     error::Result,
     ledger::{CallKey, IntendedFile, Intent},
     lock::Lock,
-    verification_plan::{self, failure},
 };
+use aiex_verification::failure;
 
 impl Executor {
     /// Verifies what was written and makes the answer.
@@ -48,6 +48,15 @@ impl Executor {
             None => None,
         };
         if let Some(reason) = reason.filter(|_| terms.put_back) {
+            if self.config.policy.keep_failed && !self.cancellation.is_wanted() {
+                self.note_session_changes(&changes);
+                return Ok(answer(
+                    PutBack::Failed(PutBack::UNWANTED).line() + &output,
+                    changes,
+                    verdict,
+                    trail,
+                ));
+            }
             return match self.take_back(key, intent, &reason) {
                 Ok(backwards) => {
                     self.written(&backwards, &mut trail);
@@ -151,7 +160,7 @@ fn answer(
     trail: AccessLog,
 ) -> ToolOutcome {
     if let Some(verdict) = verdict.as_ref().filter(|it| it.applies()) {
-        output.push_str(&verification_plan::describe(verdict));
+        output.push_str(&aiex_verification::describe(verdict));
     }
     OutcomeBuilder::with(ToolStatus::Ok, output, trail, changes, verdict)
 }
@@ -160,7 +169,7 @@ fn answer(
 fn put_back(reason: &str, verdict: Option<Verdict>, trail: AccessLog) -> ToolOutcome {
     let told = verdict
         .as_ref()
-        .map(verification_plan::describe)
+        .map(aiex_verification::describe)
         .unwrap_or_default();
     let output = PutBack::Done(reason).line() + &told;
     OutcomeBuilder::with(ToolStatus::Failed, output, trail, Vec::new(), verdict)

@@ -5,9 +5,8 @@ use std::{collections::BTreeSet, path::Path};
 use aiex_contract::RULE_FILE_NAMES;
 
 use super::Executor;
-use crate::{
-    ToolOutcome, ToolStatus, access_log::AccessLog, output_sanitizing::clip, path::WorkspacePath,
-};
+use crate::{ToolOutcome, ToolStatus, access_log::AccessLog, path::WorkspacePath};
+use aiex_verification::output_sanitizing::clip;
 
 const RULES_BYTES_MAX: usize = 12 << 10;
 /// Further ones come with a later call.

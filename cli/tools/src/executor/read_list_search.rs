@@ -13,11 +13,11 @@ use crate::{
     digest::short,
     error::{Error, Result},
     images,
-    output_sanitizing::floor_boundary,
     search::{SkipReason, TextSearch, glob, glob_matches, matcher},
     text_stream::TextStream,
     walk::{WalkFilter, walk},
 };
+use aiex_verification::output_sanitizing::floor_boundary;
 
 /// Entries listed unless the call says otherwise, and at most.
 const LIST_DEFAULT: usize = 500;

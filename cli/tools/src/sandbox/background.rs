@@ -21,7 +21,8 @@ use super::{
     services::is_listening,
     watchdog::Watchdog,
 };
-use crate::{Cancellation, Error, Result, output_sanitizing::without_controls};
+use crate::{Cancellation, Error, Result};
+use aiex_verification::output_sanitizing::without_controls;
 
 /// Bytes kept of what was printed since the last reading.
 const UNREAD_BYTES_MAX: usize = 32 << 10;

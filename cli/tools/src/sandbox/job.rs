@@ -2,7 +2,8 @@
 
 use std::{os::fd::OwnedFd, path::PathBuf, sync::Arc, time::Duration};
 
-use crate::{FileAccess, output_sanitizing::without_controls};
+use crate::FileAccess;
+use aiex_verification::output_sanitizing::without_controls;
 
 /// What a command may do with what it is lent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

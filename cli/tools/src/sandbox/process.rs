@@ -32,8 +32,8 @@ use crate::{
     cancellation::Cancellation,
     clock::Stopwatch,
     error::{Error, Result},
-    output_sanitizing::without_controls,
 };
+use aiex_verification::output_sanitizing::without_controls;
 
 /// Open files of one process.
 const OPEN_FILES_MAX: u64 = 4096;

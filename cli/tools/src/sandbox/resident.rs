@@ -23,7 +23,8 @@ use super::{
     services::Services,
     watchdog::Watchdog,
 };
-use crate::{Cancellation, Error, Result, clock::Stopwatch, output_sanitizing::without_controls};
+use crate::{Cancellation, Error, Result, clock::Stopwatch};
+use aiex_verification::output_sanitizing::without_controls;
 
 /// Time between two looks at a command that waits for a request.
 const IDLE_PAUSE: Duration = Duration::from_secs(1);

@@ -16,4 +16,5 @@ mod project;
 mod random_edits;
 mod resident_vm;
 mod sandbox;
+mod test_map;
 mod verification;

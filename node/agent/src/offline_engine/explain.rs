@@ -18,7 +18,7 @@ pub(crate) fn resolve(index: &ProjectIndex, target: &str) -> Result<Target, Engi
     if let Some(found) = target_at(index.graph(), &IndexedSources(index), target) {
         return Ok(found);
     }
-    index.graph().resolve(target).map_err(|unresolved| {
+    index.graph().resolve_any(target).map_err(|unresolved| {
         let hint = "name a file (lib/shop/cart.ex), a module (Shop.Cart) or a function (Shop.Cart.total/1)";
         not_found(index, unresolved.to_string(), hint)
     })

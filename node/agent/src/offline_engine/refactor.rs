@@ -88,6 +88,10 @@ pub(super) fn run(
     if let Some(rollback) = roll_back_if_failed(&edited, &originals(&plan, &sources), replay)? {
         return match without_read_variables(request, &plan, &edited) {
             Some(rest) if rollback.is_complete => run(index, &rest, dry_run, replay),
+            _ if !rollback.is_complete => Ok(format!("{}\n{}", rollback.answer, describe(&plan))),
+            _ if edited.failed_rung().is_some() => {
+                Ok(rollback.answer + "To keep it and finish it by hand, add --keep-failed.\n")
+            }
             _ => Ok(rollback.answer),
         };
     }

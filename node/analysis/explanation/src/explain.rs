@@ -5,6 +5,7 @@
 mod callers_and_effects;
 mod doc_summary;
 mod function;
+mod generated;
 mod incoming_references;
 mod markdown;
 mod module;
@@ -78,7 +79,8 @@ pub fn explain(graph: &CodeGraph, sources: &dyn SourceText, target: &Target) -> 
             arity,
         } => graph
             .function(module, name, *arity)
-            .and_then(|chunk| reader.function(chunk, *arity)),
+            .and_then(|chunk| reader.function(chunk, *arity))
+            .or_else(|| generated::function(&reader, module, name, *arity)),
     };
     found.unwrap_or_else(|| Explanation {
         subject: format!("{target:?}"),
@@ -98,6 +100,8 @@ impl Reader<'_> {
     fn module(&self, info: &ModuleInfo, file: &FileAnalysis) -> Explanation {
         let mut sections = self.damage(file);
         sections.extend(module::sections(self, info, file));
+        sections.extend(generated::sections(self, info, file));
+        sections.extend(generated::not_seen(self, info, file));
         Explanation {
             subject: info.name.clone(),
             headline: module::headline(self, info, file),
@@ -110,6 +114,11 @@ impl Reader<'_> {
         let (_, file) = self.graph.chunk(&chunk.id)?;
         let mut sections = self.damage(file);
         sections.extend(function::sections(self, chunk, file, arity));
+        sections.extend(
+            self.graph
+                .module(&chunk.module)
+                .and_then(|(info, file)| generated::not_seen(self, info, file)),
+        );
         Some(Explanation {
             subject: format!("{}.{}/{arity}", chunk.module, chunk.name),
             headline: function::headline(chunk, arity),

@@ -4,6 +4,7 @@
 
 mod changed_definitions;
 mod compiler_trace;
+mod generated;
 mod incremental;
 mod memory;
 mod name_index;
@@ -16,6 +17,7 @@ mod use_expansion;
 pub use compiler_trace::{
     FunctionName, TRACED_CALLS_PATH, TracedCall, TracedCalls, TracedFile, read_trace,
 };
+pub use generated::{GeneratedFunction, IndirectCall};
 pub use resolution::admits;
 pub use similar_names::suggestion;
 pub use target::{Target, Unresolved};
@@ -111,6 +113,7 @@ pub struct CodeGraph {
     /// The number of each file's first chunk, if all chunks are counted through.
     first_chunks: Arc<Vec<usize>>,
     implied: Vec<Call>,
+    compiled: generated::CompilerFacts,
     links: Vec<CompactEdge>,
     /// Where the links of each file begin; behind those of all files stand the ones of protocols, then traced ones.
     first_links: Vec<u32>,

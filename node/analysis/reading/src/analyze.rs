@@ -28,7 +28,7 @@ use aiex_syntax as syntax;
 use aiex_syntax::chunk::ParserUsed;
 use aiex_syntax::{MAX_PARSED_BYTES, SyntaxTree};
 
-/// Analyses any text as Elixir, or as a template when the path ends in `.heex`; never fails. What does not parse is read by
+/// Analyses any text as Elixir, or as a template when the path is that of one; never fails. What does not parse is read by
 /// its indentation instead.
 ///
 /// The result says which parser was used, for the file and for each chunk. Offsets are 32 bit: of a text above 4 GiB only the size is kept.

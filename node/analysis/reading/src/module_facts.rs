@@ -52,7 +52,14 @@ impl FileAnalysis {
 
 /// Whether a path is that of a template: `show.html.heex`.
 pub(crate) fn is_template_path(path: &str) -> bool {
-    path.ends_with(".heex")
+    [".heex", ".eex", ".leex"]
+        .iter()
+        .any(|it| path.ends_with(it))
+}
+
+/// Whether the code graph reads a file: Elixir, or a template.
+pub fn is_analysed(path: &str) -> bool {
+    path.ends_with(".ex") || path.ends_with(".exs") || is_template_path(path)
 }
 
 /// How a module came to be.

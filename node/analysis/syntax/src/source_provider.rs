@@ -8,11 +8,6 @@ pub trait SourceText {
     /// Returns the current text; `None` when there is none.
     fn text(&self, path: &str) -> Option<Cow<'_, str>>;
 
-    /// Returns the texts of files that the graph does not know and that may name functions: `.eex` templates.
-    fn templates(&self) -> Vec<&str> {
-        Vec::new()
-    }
-
     /// Returns the paths of the Markdown files, in order.
     fn documents(&self) -> Vec<String> {
         Vec::new()

@@ -7,7 +7,7 @@ mod node;
 mod string;
 mod unterminated_string;
 
-pub use heex::{Tag, read_template};
+pub use heex::{Tag, read_template, read_template_file};
 pub use heex_attributes::{TagAttribute, read_attributes};
 pub use kinds::{Kinds, kinds};
 pub use node::{

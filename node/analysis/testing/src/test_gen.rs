@@ -5,10 +5,12 @@
 //! ([`crate::measurement`]) tells which of them prove something ([`judge`]). Values that were recorded are tried again
 //! after a change ([`recorded`], [`trial`], [`compare`], [`updates`]). Nothing is run here.
 
+mod boundaries;
 mod candidate_arguments;
 mod discovered_calls;
 mod effects;
 mod existing_calls;
+mod first_calls;
 mod fixture_functions;
 mod imported_file;
 mod new_doctests;
@@ -193,8 +195,10 @@ pub struct Searched {
     pub known: Vec<Vec<String>>,
     /// Calls to begin with.
     pub rows: Vec<Vec<String>>,
-    /// How many of the first rows are made by the project or shown in its documentation.
+    /// How many of the first rows come from the project: its calls, documentation, clause heads and comparisons.
     pub called: usize,
+    /// How many of the first rows are tried as tests even if they run no new line.
+    pub telling: usize,
     /// Values for each argument.
     pub columns: Vec<Vec<String>>,
 }

@@ -198,6 +198,7 @@ fn recorded_values_of_any_shape_are_formatted() {
         let arguments: Vec<String> = (0..random.below(3)).map(|_| random.literal(1)).collect();
         let id = format!("f{at}/0 call 1");
         proposal.searched.push(Searched {
+            telling: 0,
             function: format!("f{at}/0"),
             parameters: vec!["first".into(), "second".into()],
             known: Vec::new(),

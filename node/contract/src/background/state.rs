@@ -109,7 +109,7 @@ impl SentWork {
                 if let Some(verdict) = verdict {
                     let failed = verdict.steps.iter().find(|it| it.status == "failed");
                     let unchecked = verdict
-                        .obstacle()
+                        .unfinished()
                         .map(|it| format!("the last change could not be checked: {}", it.cause));
                     self.unverified = failed
                         .map(|it| format!("the last verification failed at the step {}", it.name))

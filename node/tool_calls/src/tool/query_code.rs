@@ -69,6 +69,8 @@ impl Definition for QueryCode {
 /// The file of a target like `lib/a.ex:12`; `None` for a module or a function.
 pub(super) fn path_of(target: &str) -> Option<String> {
     let path = target.split(':').next()?;
-    let is_file = [".ex", ".exs", ".heex"].iter().any(|it| path.ends_with(it));
+    let is_file = [".ex", ".exs", ".heex", ".eex", ".leex"]
+        .iter()
+        .any(|it| path.ends_with(it));
     is_file.then(|| normal(path))
 }

@@ -5,17 +5,12 @@ use std::{collections::BTreeSet, path::Path, time::Duration};
 use aiex_contract::Obstacle;
 
 use super::{super::Executor, mix::MixRequest, sandbox_job_builder::Start};
-use crate::{
-    Grant,
-    access_log::AccessLog,
-    lock::Lock,
-    path::WorkspacePath,
+use crate::{Grant, access_log::AccessLog, lock::Lock, path::WorkspacePath};
+use aiex_verification::{
+    obstacles::{self, Blocked},
     project_vm::{Verb, VmStatus},
-    verification_plan::{
-        obstacles::{self, Blocked},
-        tally::counted,
-        telling_line,
-    },
+    tally::counted,
+    telling_line,
 };
 
 const LIMIT: Duration = Duration::from_secs(60);

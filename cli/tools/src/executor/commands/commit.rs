@@ -16,9 +16,9 @@ use crate::{
     error::{Error, Result},
     git_query,
     ledger::{CallKey, Intent},
-    output_sanitizing::clip,
     sandbox::{Access, Finished, Job, Mount},
 };
+use aiex_verification::output_sanitizing::clip;
 
 const SCRIPT: &str = include_str!("commit.sh");
 const DIFF_BYTES_MAX: usize = 1 << 20;

@@ -13,9 +13,9 @@ use crate::{
     confined_directory::Root,
     error::{Error, Result},
     path::WorkspacePath,
-    project_vm::{BOOT, SCRIPT},
     sandbox::{Access, Job, Mount},
 };
+use aiex_verification::project_vm::{BOOT, SCRIPT};
 
 const PREFIX: &str = "exchange-";
 const NEEDS_FILE: &str = "needs";

@@ -69,7 +69,7 @@ impl Executor {
         let body = exchange.text("page").unwrap_or_default();
         let text = as_text(&finished.stdout, body).map_err(failed)?;
         Ok(from_line(
-            &crate::output_sanitizing::without_controls(&text),
+            &aiex_verification::output_sanitizing::without_controls(&text),
             wanted.start_line.unwrap_or(1),
         ))
     }

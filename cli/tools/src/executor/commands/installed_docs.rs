@@ -12,7 +12,7 @@ use crate::{
     sandbox::{Access, Mount},
 };
 
-const SCRIPT: &str = include_str!("../../project_vm/installed_docs.exs");
+const SCRIPT: &str = aiex_verification::project_vm::INSTALLED_DOCS;
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 const EXIT_NO_MODULE: i32 = 3;
 

@@ -12,10 +12,10 @@ use crate::{
     error::{Error, Result},
     sandbox::{Access, Finished, Job, Mount, Tier, is_listening},
     toolchain::{QUESTION, SearchPath, Toolchain, told},
-    verification_plan::{
-        obstacles::{Blocked, GrantStanding, HostMachine},
-        telling_line,
-    },
+};
+use aiex_verification::{
+    obstacles::{Blocked, GrantStanding, HostMachine},
+    telling_line,
 };
 
 /// A version manager answers within a second; a machine under load gets more.

@@ -20,15 +20,17 @@ use crate::{
     digest::parts_hash,
     error::{Error, Result},
     path::WorkspacePath,
-    project_vm::{REDIRECTION, Verb, VmStatus},
     sandbox::{Finished, Job, ResidentProcess},
     walk::{WalkFilter, walk},
 };
+use aiex_verification::project_vm::{PROGRESS, REDIRECTION, Verb, VmStatus};
 
 /// A VM without a request ends after this.
 const IDLE: Duration = Duration::from_secs(300);
 /// Requests to one VM: atoms are never freed.
 const REQUESTS_MAX: usize = 400;
+/// Of a request in the record of accesses.
+const LINE_BYTES_MAX: usize = 1_000;
 /// What a VM reads anew for each verdict.
 const READ_ANEW: [&str; 2] = ["lib", "test"];
 
@@ -136,10 +138,20 @@ impl Executor {
 
     fn ask_resident(&self, request: &MixRequest<'_>, line: &str) -> Result<MixAnswer> {
         let mut vms = self.vms();
-        let waiting = vms.remove(request.environment);
+        // an umbrella compiles at its root, and each of its applications has its own formatter
+        let only_formats = request.verb == Verb::Format && self.umbrella(request.project).is_some();
+        let slot = format!(
+            "{}{}",
+            request.environment,
+            if only_formats { " format" } else { "" }
+        );
+        let mut waiting = vms.remove(&slot);
+        if let Some(vm) = waiting.as_mut().filter(|_| only_formats) {
+            vm.build = self.build_signature(request);
+        }
         let waiting = waiting.filter(|vm| vm.project == *request.project);
         // these follow the request to compile at once
-        let continues = matches!(request.verb, Verb::References | Verb::Test);
+        let continues = matches!(request.verb, Verb::Layout | Verb::Test | Verb::Batches);
         let mut vm = match waiting {
             Some(vm) if continues => vm,
             waiting => self.current_vm(request, waiting)?,
@@ -153,7 +165,7 @@ impl Executor {
         };
         if answer.status.goes_on() {
             vm.build = self.build_signature(request);
-            vms.insert(request.environment.to_owned(), vm);
+            vms.insert(slot, vm);
         }
         Ok(answer)
     }
@@ -232,8 +244,19 @@ impl Executor {
         request: &MixRequest<'_>,
         line: &str,
     ) -> Result<Option<MixAnswer>> {
-        let limit = self.config.policy.command_limit(None, request.limit);
-        let progress = |said: &str| (self.progress)(&format!("{line}: {said}"));
+        let runs_tests = matches!(request.verb, Verb::Test | Verb::Batches);
+        let limit = if runs_tests {
+            request.limit
+        } else {
+            self.config.policy.command_limit(None, request.limit)
+        };
+        let progress = |said: &str| {
+            if request.verb != Verb::Batches {
+                (self.progress)(&format!("{line}: {said}"));
+            } else if said.starts_with(PROGRESS) {
+                (self.progress)(said);
+            }
+        };
         let before = self.project_masks()?;
         let bytes = request.verb.request(&request.fields);
         let Some(mut reply) = vm
@@ -246,7 +269,10 @@ impl Executor {
         self.sandbox().explain_limits(&mut reply.finished);
         vm.requests += 1;
         let is_warm = vm.has_compiled;
-        vm.has_compiled |= matches!(request.verb, Verb::Compile | Verb::References | Verb::Test);
+        vm.has_compiled |= matches!(
+            request.verb,
+            Verb::Compile | Verb::Layout | Verb::Test | Verb::Batches
+        );
         let status = if reply.finished.broke_rules {
             VmStatus::Failed
         } else {
@@ -274,7 +300,17 @@ impl Executor {
     fn settings_signature(&self, project: &WorkspacePath) -> Result<String> {
         let root = self.workspace.project();
         let mut files = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
-        let anew = READ_ANEW.map(|name| project.child(name));
+        let owner = self.owner(project);
+        let projects = files
+            .iter()
+            .filter_map(WorkspacePath::split_last)
+            .filter(|(place, name)| *name == "mix.exs" && self.owner(place) == owner);
+        let anew = Vec::from_iter(
+            projects
+                .map(|it| it.0)
+                .chain([project.clone()])
+                .flat_map(|it| READ_ANEW.map(|name| it.child(name))),
+        );
         files.retain(|path| !anew.iter().any(|directory| path.is_beneath(directory)));
         let configuration = walk(
             root,
@@ -323,6 +359,12 @@ fn shown_line(request: &MixRequest<'_>) -> String {
     let mut line = format!("mix {}", request.verb.name());
     if request.verb == Verb::Test {
         line = format!("{line} {}", request.fields.join(" "));
+    } else if let (Verb::Batches, [_, _, batches @ ..]) = (request.verb, &request.fields[..]) {
+        line = aiex_verification::output_sanitizing::clip(
+            format!("mix test {}", batches.join(" ").replace('\0', " ")),
+            LINE_BYTES_MAX,
+        )
+        .replace('\n', " ");
     }
     match request.project.as_str() {
         "" => line,

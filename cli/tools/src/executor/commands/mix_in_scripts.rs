@@ -8,10 +8,10 @@ use super::exchange::Exchange;
 use crate::{
     error::{Error, Result},
     path::WorkspacePath,
-    project_vm::BOOT,
     sandbox::{Access, Job, Mount, Tier},
 };
 use aiex_graph::mix_file::read_mix_file;
+use aiex_verification::project_vm::BOOT;
 
 /// The environments that such a command finds built; in the order in which their locks are taken.
 pub(super) const ENVIRONMENTS: [&str; 2] = ["dev", "test"];

@@ -11,16 +11,14 @@ use crate::{
     digest::parts_hash,
     error::{Error, Result},
     git_directory::git_directories,
+    mixfile,
     path::WorkspacePath,
     sandbox::{Access, Job, Mount, Tier},
     toolchain::SearchPath,
-    verification_plan::{
-        mixfile,
-        obstacles::{GrantStanding, HostMachine},
-    },
     walk::{WalkFilter, walk},
 };
 use aiex_graph::mix_file::read_mix_file;
+use aiex_verification::obstacles::{GrantStanding, HostMachine};
 
 /// Not searched for protected entries: build output that commands own.
 const UNSEARCHED: &[&str] = &["_build", "node_modules", ".git"];

@@ -11,15 +11,15 @@ use crate::{
     error::{Error, Result},
     fake_environment::{self, FakeMachine, Variables},
     lock::Lock,
-    output_sanitizing::{clip, without_controls},
     path::WorkspacePath,
     test_report::{FORMATTER_MODULE, RawRun, into_json, joined},
-    verification_plan::{
-        describe, is_source_error,
-        obstacles::{self, Blocked},
-        tally::Tally,
-        unchecked_step,
-    },
+};
+use aiex_verification::{
+    describe, is_source_error,
+    obstacles::{self, Blocked},
+    output_sanitizing::{clip, without_controls},
+    tally::Tally,
+    unchecked_step,
 };
 
 /// Time one run gets unless the call says otherwise; the first one may compile the project.

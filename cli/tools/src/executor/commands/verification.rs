@@ -12,6 +12,8 @@ mod failed_tests;
 mod format;
 mod own_checks;
 mod red_tests;
+mod test_records;
+mod tests_summary;
 mod turn_memory;
 mod verified_bytes;
 
@@ -26,15 +28,39 @@ use crate::{
     error::{Error, Result},
     lock::Lock,
     path::WorkspacePath,
-    verification_plan::{self, is_checked, is_elixir, obstacles::Blocked, skip_rest, stop_at},
     walk::{WalkFilter, walk},
 };
+use aiex_verification::{is_checked, is_elixir, obstacles::Blocked, skip_rest, stop_at};
 pub(super) use compile::COMPILE_LIMIT;
 use compile::Pass;
 pub(in crate::executor) use turn_memory::TurnMemory;
 
 /// A step that was taken, or why it could not be.
 type Taken = std::result::Result<VerdictStep, Blocked>;
+
+/// What a person asks of a verdict outside of a turn.
+#[derive(Debug, Clone, Default)]
+pub struct Requested {
+    pub baseline: Baseline,
+    /// The test map leaves out nothing.
+    pub all_tests: bool,
+    /// Changed files whose texts are not known.
+    pub other_paths: Vec<String>,
+    /// The project's code runs in the tree, and its VM stays for the next verdict.
+    pub in_place: bool,
+}
+
+/// What failing tests are compared with, where there is no session.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Baseline {
+    /// Earlier changes may be missing, so the nearest tests must pass.
+    #[default]
+    Unknown,
+    /// Without the changes, the tree is that of a commit.
+    Commit,
+    /// Every failure counts.
+    None,
+}
 
 impl Executor {
     /// The `verify` tool: the ladder for files as they are.
@@ -101,17 +127,43 @@ impl Executor {
         } else {
             ToolStatus::Failed
         };
-        Ok((status, verification_plan::describe(&verdict), Some(verdict)))
+        Ok((status, aiex_verification::describe(&verdict), Some(verdict)))
     }
 
-    /// Gives the verdict on changes that are in the tree already. The project's code runs in a copy.
+    /// Gives the verdict on changes that are in the tree already.
     ///
     /// # Errors
     /// When the copy cannot be made.
-    pub fn verify_changes(&self, changes: &[FileChange]) -> Result<Verdict> {
-        self.in_copy(|executor| {
-            executor.climb(changes, &Terms::default(), &mut AccessLog::default())
-        })
+    pub fn verify_changes(
+        &self,
+        changes: &[FileChange],
+        mut requested: Requested,
+    ) -> Result<Verdict> {
+        let unread = requested.other_paths.drain(..).map(|path| FileChange {
+            path,
+            before: None,
+            after: None,
+        });
+        requested.other_paths = self
+            .of_the_program(&Vec::from_iter(unread))
+            .into_iter()
+            .map(|it| it.path)
+            .collect();
+        if !requested.other_paths.is_empty() {
+            // they cannot be taken back for a comparison
+            requested.baseline = Baseline::None;
+        }
+        self.memory().tests_before.clear();
+        let asked = Self {
+            requested: requested.into(),
+            ..self.clone()
+        };
+        let climb = |it: &Self| it.climb(changes, &Terms::default(), &mut AccessLog::default());
+        if asked.requested.in_place {
+            Ok(climb(&asked))
+        } else {
+            asked.in_copy(climb)
+        }
     }
 
     /// Takes the steps in order; after a failed parse or compile the later ones make no sense.
@@ -123,14 +175,14 @@ impl Executor {
     ) -> Verdict {
         let mut verdict = Verdict::default();
         let changes = self.of_the_program(changes);
-        if changes.is_empty() {
+        if changes.is_empty() && self.requested.other_paths.is_empty() {
             skip_rest(&mut verdict.steps, "no Elixir source was changed");
             return verdict;
         }
         let syntax = self.config.syntax.as_deref();
         verdict
             .steps
-            .push(verification_plan::parse(&changes, syntax));
+            .push(aiex_verification::parse(&changes, syntax));
         if !verdict.passed() {
             skip_rest(&mut verdict.steps, "the source does not parse");
             return verdict;
@@ -149,6 +201,12 @@ impl Executor {
             None => {}
         }
         self.with_closed_sources(&changes, &mut verdict);
+        // nodes ask for a last check after a warm verdict
+        verdict.warm |= verdict
+            .steps
+            .iter()
+            .flat_map(|it| &it.tests)
+            .any(|it| it.files.deferred > 0);
         // a warm verdict is confirmed when the turn ends, and a refactoring must not fail by what was wrong before it
         if verdict.passed() && verdict.obstacle().is_none() && !verdict.warm && !terms.put_back {
             verdict.steps.extend(self.own_checks(trail));
@@ -169,9 +227,16 @@ impl Executor {
         if terms.put_back || terms.confirm {
             self.end_warm_vms();
         }
-        let (pass, mut first) = (Pass::new(changes, terms), verdict.clone());
+        let (pass, mut first) = (
+            Pass::new(changes, terms, self.file_hashes()),
+            verdict.clone(),
+        );
         let climbed = self.climb_mix(&pass, &mut first.steps, trail);
-        if !pass.is_warm() || (climbed.is_ok() && first.passed()) {
+        if !pass.is_warm()
+            || climbed
+                .as_ref()
+                .map_or_else(|it| it.is_late, |()| first.passed())
+        {
             *verdict = Verdict {
                 warm: pass.is_warm(),
                 ..first
@@ -179,7 +244,15 @@ impl Executor {
             return climbed;
         }
         self.end_vms();
-        let climbed = self.climb_mix(&Pass::new(changes, terms), &mut verdict.steps, trail);
+        let mut pass = Pass::new(changes, terms, self.file_hashes());
+        pass.failed_warm = first
+            .steps
+            .iter()
+            .flat_map(|it| &it.tests)
+            .flat_map(|it| it.counted())
+            .cloned()
+            .collect();
+        let climbed = self.climb_mix(&pass, &mut verdict.steps, trail);
         // new warnings are old ones by now
         for (again, first) in verdict.steps.iter_mut().zip(first.steps) {
             if again.name == "compile" && again.status == first.status && again.detail.is_empty() {
@@ -195,7 +268,7 @@ impl Executor {
         steps: &mut Vec<VerdictStep>,
         trail: &mut AccessLog,
     ) -> std::result::Result<(), Blocked> {
-        let builds = self.reached(pass.changes)?;
+        let builds = self.reached(pass);
         if let Err(error) = self.toolchain() {
             if !builds.is_empty() {
                 return Err(error.into());
@@ -223,6 +296,7 @@ impl Executor {
     /// The changes that can alter what a project does: by their place, or because a module compiles the file in.
     fn of_the_program(&self, changes: &[FileChange]) -> Vec<FileChange> {
         let embedding = LazyCell::new(|| self.embedding_sources());
+        let maps = LazyCell::new(|| self.test_maps());
         let counts = |change: &&FileChange| {
             let path = WorkspacePath::parse(&change.path).ok();
             let project = path.as_ref().and_then(|path| self.mix_project(path));
@@ -231,6 +305,7 @@ impl Executor {
             };
             let name = path.split_last().map_or("", |(_, name)| name);
             is_checked(path.relative_to(&project))
+                || test_records::is_read(&maps, &change.path)
                 || embedding.iter().any(|text| text.contains(name))
         };
         changes.iter().filter(counts).cloned().collect()

@@ -5,8 +5,9 @@ use std::{sync::Arc, thread};
 use super::{super::Executor, mix::MixRequest, verification::COMPILE_LIMIT};
 use crate::{
     ToolOutcome, access_log::AccessLog, error::Result, lock::Lock, path::WorkspacePath,
-    project_vm::Verb, sandbox::Tier, verification_plan::is_compiled,
+    sandbox::Tier,
 };
+use aiex_verification::{is_compiled, project_vm::Verb};
 
 impl Executor {
     /// After a call that read or wrote a source file, under that call's restrictions; its outcome gets the record.
@@ -30,8 +31,9 @@ impl Executor {
         };
         let work = move || {
             // the verdict meets the same failure, and tells it
-            Lock::wait_unless(&silent.build_lock("test"), &silent.cancellation)
-                .and_then(|_build| silent.prepare_vm(&project, &mut AccessLog::default()))
+            Lock::wait_unless(&silent.build_lock("test"), &silent.cancellation).and_then(|_build| {
+                silent.prepare_vm(&silent.owner(&project), &mut AccessLog::default())
+            })
         };
         if thread::Builder::new()
             .name("warm-up".into())
@@ -57,7 +59,7 @@ impl Executor {
             fields: vec![
                 "whole".to_owned(),
                 String::new(),
-                crate::verification_plan::warnings::LEADS_NOWHERE.join("\n"),
+                aiex_verification::warnings::LEADS_NOWHERE.join("\n"),
             ],
             limit: crate::Policy::COMMAND_MAX,
         };
@@ -65,7 +67,7 @@ impl Executor {
             .under(restrictions)
             .run_mix(&request, None, &mut AccessLog::default())?;
         Ok((
-            answer.status == crate::project_vm::VmStatus::Ok,
+            answer.status == aiex_verification::project_vm::VmStatus::Ok,
             answer.finished.combined(),
         ))
     }

@@ -9,7 +9,7 @@ use crate::{
     sandbox::{Access, Mount},
 };
 
-const SCRIPT: &str = include_str!("../../project_vm/drop_databases.exs");
+const SCRIPT: &str = aiex_verification::project_vm::DROP_DATABASES;
 const TIME_LIMIT: Duration = Duration::from_secs(20);
 
 impl Executor {

@@ -34,7 +34,7 @@ pub(super) fn summary(proposal: &TestProposal, worth: &Worth) -> String {
             "from round-trip and idempotence properties",
         ),
         (Origin::Spec, "from typespecs"),
-        (Origin::Literal, "from calls with literal arguments"),
+        (Origin::Literal, "with arguments from the project's code"),
         (
             Origin::Characterisation,
             "that record what the code does today",

@@ -257,6 +257,9 @@ fn own_callers(reader: &Reader<'_>, chunk: &Chunk) -> Vec<Fact> {
     let mut out = shortened(facts.collect(), "calls");
     out.extend(callers(reader, &chunk.module, &[chunk]));
     out.extend(started_by(reader, chunk));
+    out.extend(super::generated::callers(reader, &chunk.module, |it| {
+        aiex_graph::accepts(chunk, it.name, it.arity)
+    }));
     out
 }
 

@@ -1,6 +1,7 @@
 //! A module, section by section.
 
 use super::callers_and_effects::{callees, callers, effects, plural};
+use super::generated;
 use super::incoming_references::{application, requests, supervisors};
 use super::module_role::{self, one};
 use super::processes_routes_and_types::{process, routes, schema, supervision, types};
@@ -38,6 +39,14 @@ pub(super) fn headline(reader: &Reader<'_>, info: &ModuleInfo, file: &FileAnalys
     };
     let (functions, macros, private) = module_role::counts(reader.graph, &info.name);
     let mut parts = vec![plural(functions, "public function")];
+    let generated: usize = generated::functions(reader, info, file)
+        .values()
+        .map(|it| it.1.len())
+        .sum();
+    if generated > 0 {
+        parts.retain(|_| functions > 0);
+        parts.push(plural(generated, "generated function"));
+    }
     if macros > 0 {
         parts.push(plural(macros, "public macro"));
     }
@@ -105,7 +114,13 @@ pub(super) fn sections(
             "Key private functions",
             helpers(reader, &private, file, &text),
         ),
-        ("Used by", callers(reader, &info.name, &callable)),
+        (
+            "Used by",
+            and(
+                callers(reader, &info.name, &callable),
+                generated::callers(reader, &info.name, |it| it.from_module != info.name),
+            ),
+        ),
         ("Uses", callees(reader, &info.name, &file.path, &all)),
         ("Side effects", effects(reader, &file.path, &all)),
         (

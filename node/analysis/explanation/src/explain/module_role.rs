@@ -6,7 +6,9 @@ use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 
 /// Modules to `use` and what that makes of a module.
-const KNOWN_USES: [(&str, &str); 26] = [
+const KNOWN_USES: [(&str, &str); 28] = [
+    ("Ash.Domain", "Ash domain"),
+    ("Ash.Resource", "Ash resource"),
     ("GenServer", "GenServer"),
     ("Supervisor", "supervisor"),
     ("DynamicSupervisor", "dynamic supervisor"),

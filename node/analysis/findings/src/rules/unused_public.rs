@@ -80,21 +80,19 @@ pub(super) fn unmentioned(graph: &CodeGraph, sources: &dyn SourceText) -> HashSe
             }
         }
     }
-    let templates = sources.templates();
+    let lacks_templates = !graph.files().any(FileAnalysis::is_template);
     for file in graph.files() {
         if wanted.is_empty() {
             break;
         }
         if let Some(text) = sources.text(&file.path) {
-            if templates.is_empty() && has_templates(&text) {
+            if lacks_templates && has_templates(&text) {
                 return HashSet::new();
             }
             strike(&mut wanted, Some(file), &text);
         }
     }
-    for text in templates {
-        strike(&mut wanted, None, text);
-    }
+
     let left = wanted.into_values().flatten();
     left.map(|chunk| chunk.id.clone()).collect()
 }

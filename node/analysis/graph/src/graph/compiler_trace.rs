@@ -24,6 +24,9 @@ pub struct TracedCall {
     /// Name and arity; `None` in a module's body.
     pub from: Option<(String, u8)>,
     pub to: FunctionName,
+    /// How it gets there, if no code calls it directly: `the route GET /cart`, `the behaviour Shop.Bank`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub through: Option<String>,
 }
 
 /// The calls in one file, and the text that was compiled.
@@ -32,6 +35,9 @@ pub struct TracedFile {
     /// BLAKE3 of the text, in hex.
     pub hash: String,
     pub calls: Vec<TracedCall>,
+    /// Its functions without a `def` in the text; `None` when its BEAM files were not read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub generated: Option<Vec<super::GeneratedFunction>>,
 }
 
 /// What a trace says of each file, by path.
@@ -50,6 +56,7 @@ pub fn read_trace(text: &str) -> impl Iterator<Item = (&str, TracedCall)> {
             Err(_) => return None,
         };
         let call = TracedCall {
+            through: None,
             line: line.parse().ok()?,
             from_module: (*from_module).to_owned(),
             from,
@@ -70,11 +77,16 @@ impl CodeGraph {
         let mut added = Vec::new();
         for call in calls {
             let (module, name, arity) = &call.to;
-            let Some(to) = self.function_place(module, name, *arity) else {
+            let Some(to) = self
+                .function_place(module, name, *arity)
+                .filter(|_| call.through.is_none())
+            else {
+                added.extend(self.add_indirect(file, call).then_some(call));
                 continue;
             };
             let from = self.traced_from(file, call);
-            if !self.is_known(from, call, to) {
+            // a default argument makes a function call itself
+            if from != Some(to) && !self.is_known(from, call, to) {
                 self.add_traced(file as u32, from, call, to);
                 added.push(call);
             }
@@ -107,8 +119,10 @@ impl CodeGraph {
         // What `use` calls stands in no chunk.
         let mut arriving = self.linked(&self.incoming, Some(to)).map(|edge| edge.call);
         leaving.any(|link| self.links[*link as usize].to == to)
-            || arriving
-                .any(|known| known.from_chunk.is_empty() && known.from_module == call.from_module)
+            || (call.from.is_none() || from.is_none())
+                && arriving.any(|known| {
+                    known.from_chunk.is_empty() && known.from_module == call.from_module
+                })
     }
 
     fn add_traced(

@@ -93,7 +93,7 @@ fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
     items.next().is_none().then_some(first)
 }
 
-fn split_arity(wanted: &str) -> (&str, Option<u8>) {
+pub(super) fn split_arity(wanted: &str) -> (&str, Option<u8>) {
     match wanted.rsplit_once('/') {
         Some((name, arity)) if !name.is_empty() && !name.ends_with('.') => match arity.parse() {
             Ok(arity) => (name, Some(arity)),
@@ -104,7 +104,7 @@ fn split_arity(wanted: &str) -> (&str, Option<u8>) {
 }
 
 /// `Shop.Cart.total` → module and function; operators are functions too: `Kernel.+`, `Range...`.
-fn split_function(name: &str) -> Option<(&str, &str)> {
+pub(super) fn split_function(name: &str) -> Option<(&str, &str)> {
     if name.starts_with(|first: char| first.is_lowercase()) {
         return name.rsplit_once('.');
     }
@@ -173,7 +173,7 @@ fn function_target(
 }
 
 /// Returns the module of that exact name, else all whose name ends with it.
-fn modules_named<'g>(graph: &'g CodeGraph, wanted: &str) -> Vec<&'g str> {
+pub(super) fn modules_named<'g>(graph: &'g CodeGraph, wanted: &str) -> Vec<&'g str> {
     if let Some((info, _)) = graph.module(wanted) {
         return vec![&info.name];
     }

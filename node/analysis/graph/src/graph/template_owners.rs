@@ -9,6 +9,9 @@ use aiex_syntax::names::underscore;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+/// Ends the name of a template that does not become a function of that name.
+const NOT_CALLABLE: &str = " template";
+
 /// The module behind a template file.
 struct RenderingModule {
     file: usize,
@@ -62,6 +65,27 @@ fn embeddings(files: &[Arc<FileAnalysis>]) -> Vec<Embedding<'_>> {
                 .modules
                 .iter()
                 .position(|info| info.name == chunk.module);
+            let is_from_file =
+                matches!(&chunk.kind, ChunkKind::Data { call } if call == "function_from_file");
+            if let Some(module) = module.filter(|_| is_from_file)
+                && let Some((written, _)) = chunk
+                    .name
+                    .split('"')
+                    .find(|it| it.ends_with("eex"))
+                    .and_then(|it| it.rsplit_once('.'))
+            {
+                let from = if chunk.name.contains("__DIR__") {
+                    folder(&file.path)
+                } else {
+                    "**"
+                };
+                found.push(Embedding {
+                    file: at,
+                    module,
+                    pattern: joined(&[from, written.trim_start_matches("#{__DIR__}")]),
+                    suffix: NOT_CALLABLE,
+                });
+            }
             if let Some(module) = module.filter(|_| is_embedding)
                 && let Some((pattern, options)) = quoted(&chunk.name)
             {
@@ -102,7 +126,7 @@ fn joined(parts: &[&str]) -> String {
 }
 
 fn embedded(embeddings: &[Embedding<'_>], path: &str) -> Option<RenderingModule> {
-    let name = path.strip_suffix(".heex")?;
+    let name = path.rsplit_once('.')?.0;
     let found = embeddings.iter().find(|it| fits(&it.pattern, name))?;
     Some(RenderingModule {
         file: found.file,
@@ -167,18 +191,27 @@ fn of_view(files: &[Arc<FileAnalysis>], by_leaf: &ByLeaf, path: &str) -> Option<
     let (root, below) = path.rsplit_once("/templates/")?;
     let view = format!("{}_view", folder(below));
     let leaf = view.rsplit('/').next()?;
-    let found = by_leaf.get(leaf)?.iter().find(|(file, module)| {
+    let fitting = by_leaf.get(leaf)?.iter().filter(|(file, module)| {
         let file = &files[*file];
         let name = underscore(&file.modules[*module].name);
         let fits = name
             .strip_suffix(&view)
             .is_some_and(|above| above.is_empty() || above.ends_with('/'));
         fits && file.path.starts_with(root)
-    })?;
+    });
+    // `ShopWeb.API.CartView` fits, too, and has its templates in `api/cart`
+    let found = fitting
+        .min_by_key(|(file, module)| files[*file].modules[*module].name.matches('.').count())?;
+    let (file, name) = (&files[found.0], path.rsplit('/').next()?.split('.').next()?);
+    // a view renders it as "show.html", which is not its function `show`
+    let is_taken = file
+        .chunks
+        .iter()
+        .any(|it| it.name == name && matches!(it.kind, ChunkKind::Function { .. }));
     Some(RenderingModule {
         file: found.0,
         module: found.1,
-        suffix: String::new(),
+        suffix: if is_taken { NOT_CALLABLE } else { "" }.to_owned(),
         is_render: false,
     })
 }

@@ -4,6 +4,7 @@
 
 use super::CodeGraph;
 use aiex_reading::module_facts::{Alias, Directive};
+use aiex_syntax::chunk::ChunkKind;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -58,6 +59,11 @@ impl CodeGraph {
             .filter(|chunk| chunk.name == "__using__" || Some(chunk.name.as_str()) == chosen)
             .map(|chunk| chunk.id.as_str())
             .collect();
+        // that of `ExUnit.CaseTemplate`
+        let using = file.chunks.iter().filter(|it| {
+            it.module == module && matches!(&it.kind, ChunkKind::Data { call } if call == "using")
+        });
+        pending.extend(using.map(|it| it.id.as_str()));
         let mut seen = HashSet::new();
         while let Some(id) = pending.pop() {
             if !seen.insert(id) {

@@ -33,6 +33,13 @@ pub(super) fn tokens(text: &str, own_name: &str) -> Vec<CodeToken> {
         let is_named = token != own_name.as_bytes()
             && (matches!(before, b"." | b"@") || rest.starts_with(b"("));
         match token {
+            // icons have the same frame, and differ in one line
+            [b'~', ..] if token.windows(5).any(|it| it == b"<path") => {
+                found.extend(std::iter::repeat_n(
+                    line_of_text(token),
+                    token.split(|it| *it == b'\n').count() * LINE_TOKENS,
+                ));
+            }
             [b'"' | b'\'' | b'~', _, ..] => {
                 let weight = if token.contains(&b'\n') {
                     LINE_TOKENS

@@ -5,7 +5,7 @@ use super::walk_state::{ModuleScope, Walker};
 use crate::module_facts::{Call, CallForm, FileAnalysis};
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::scope::is_template;
-use aiex_syntax::{MAX_PARSED_BYTES, Tag, named_children, parse_tree, read_template, slice};
+use aiex_syntax::{MAX_PARSED_BYTES, Tag, named_children, parse_tree, read_template_file, slice};
 use std::ops::Range;
 use tree_sitter::Node;
 
@@ -52,7 +52,7 @@ impl Walker<'_> {
         let Some(text) = self.text.get(range) else {
             return;
         };
-        let template = read_template(text);
+        let template = read_template_file(self.path, text);
         let (mut seen, mut line) = (0, row + 1);
         for tag in &template.tags {
             line += text[seen..tag.function.start].matches('\n').count() as u32;

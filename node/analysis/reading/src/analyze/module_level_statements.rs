@@ -80,6 +80,9 @@ impl Walker<'_> {
         if node.kind_id() == kinds().call && holds_definitions(node, self.text) {
             return self.container(scope, node, "each");
         }
+        if aiex_syntax::remote_name(node, self.text) == Some(("EEx", "function_from_file")) {
+            return self.data(scope, node, "function_from_file");
+        }
         self.header(scope, node);
     }
 
@@ -127,7 +130,7 @@ impl Walker<'_> {
         let chunk = self.chunks.get(last)?;
         let same = matches!(&chunk.kind, ChunkKind::Data { call } if call == name);
         let adjacent = span(node).start_line <= chunk.spans.last()?.end_line + 1;
-        let stands_alone = matches!(name, "doctest" | "embed_templates");
+        let stands_alone = matches!(name, "doctest" | "embed_templates" | "function_from_file");
         (same && adjacent && scope.run && !stands_alone && do_block(node).is_none()).then_some(last)
     }
 
@@ -192,7 +195,7 @@ impl Walker<'_> {
     pub(super) fn label(&self, node: Node<'_>, name: &str) -> String {
         let arguments = argument_nodes(node);
         // Its pattern and options say which templates belong to the module.
-        if name == "embed_templates" {
+        if matches!(name, "embed_templates" | "function_from_file") {
             let label = format!("{name} {}", without_do(&arguments, self.text));
             return label.chars().take(MAX_WHOLE_LABEL).collect();
         }

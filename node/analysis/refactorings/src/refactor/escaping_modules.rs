@@ -8,6 +8,7 @@ use super::rename_preconditions::chunk_of;
 use super::{Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
+use aiex_reading::module_facts::FileAnalysis;
 use aiex_syntax::chunk::{Chunk, ChunkKind};
 use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{call_name, line, operand, operator, parse_tree};
@@ -41,32 +42,18 @@ fn caller(
     if !is_public || is_called(graph, chunk) {
         return Ok(None);
     }
-    let short = chunk.module.rsplit('.').next().unwrap_or(&chunk.module);
+
     let is_code = |path: &str| !path.ends_with("_test.exs");
     for file in graph
         .files()
         .filter(|it| !it.is_template() && is_code(&it.path))
     {
         let text = text_of(sources, &file.path)?;
-        let tree = text.contains(short).then(|| parse_tree(&text)).flatten();
-        let Some(tree) = tree else { continue };
-        let names = ModuleReferences::of(tree.root_node(), &text, file);
-        let mut used = names.found.iter().filter(|name| {
-            let node = tree
-                .root_node()
-                .named_descendant_for_byte_range(name.start, name.end);
-            name.role == ReferenceKind::Use
-                && name.full == chunk.module
-                && node.is_some_and(|node| is_value(node, &text))
-        });
-        if let Some(name) = used.next() {
-            let node = tree
-                .root_node()
-                .descendant_for_byte_range(name.start, name.end);
+        if let Some(line) = value_line(file, &text, &chunk.module) {
             return Ok(Some(Warning {
                 weight: Weight::Chance,
                 path: file.path.clone(),
-                line: node.map_or(1, line),
+                line,
                 message: format!(
                     "{} is passed as a value here, and the code that receives it may call {}",
                     chunk.module,
@@ -76,6 +63,24 @@ fn caller(
         }
     }
     Ok(None)
+}
+
+/// The first line of a file that has a module as a value.
+pub(super) fn value_line(file: &FileAnalysis, text: &str, module: &str) -> Option<u32> {
+    let tree = text
+        .contains(module.rsplit('.').next()?)
+        .then(|| parse_tree(text))??;
+    let names = ModuleReferences::of(tree.root_node(), text, file);
+    let used = names
+        .found
+        .iter()
+        .filter(|it| it.role == ReferenceKind::Use && it.full == module);
+    used.filter_map(|it| {
+        tree.root_node()
+            .named_descendant_for_byte_range(it.start, it.end)
+    })
+    .find(|it| is_value(*it, text))
+    .map(line)
 }
 
 /// Whether code of the project calls a function; tests also call what is there for others.

@@ -432,7 +432,7 @@ impl Reader<'_> {
             return self.children(node);
         }
         let (text, start) = (slice(*content, self.text), content.start_byte());
-        for range in names_in_template(text) {
+        for range in names_in_template("", text) {
             let (full, through) = self.resolve(text.get(range.clone()).unwrap_or_default());
             let range = (start + range.start, start + range.end);
             self.push_bytes(range, full, ReferenceKind::Use, through);

@@ -9,6 +9,7 @@ mod family_index;
 mod markdown;
 mod route_helpers;
 mod sigils;
+mod test_doubles;
 mod test_titles;
 
 use super::doc_references::mentions;
@@ -27,6 +28,7 @@ use dynamic_calls::{Choice, choice};
 use family_index::FamilyIndex;
 use sigils::SIGIL;
 use std::collections::{BTreeMap, BTreeSet};
+use test_doubles::TestDoubles;
 use test_titles::Titles;
 use tree_sitter::Node;
 
@@ -80,16 +82,25 @@ pub(super) fn rename(
         called_by_convention::refuse_asked(graph, sources, subject)?;
         called_by_convention::refuse_overriding(graph, sources, subject, &index)?;
     }
+    let doubles = TestDoubles::of(
+        graph,
+        sources,
+        family.first().ok_or_else(unknown)?,
+        new_name,
+    )?;
     let mut rename = Rename {
         graph,
+        sources,
         new_name,
         choice: choice(graph, &family, &index),
         index,
         edits: BTreeMap::new(),
         warnings: family
             .iter()
+            .filter(|_| doubles.factory.is_none())
             .filter_map(|subject| called_by_convention::of_libraries(graph, subject))
             .collect(),
+        doubles,
         atoms: Vec::new(),
     };
     for file in graph.files() {
@@ -129,6 +140,8 @@ struct Rename<'a> {
     graph: &'a CodeGraph,
     new_name: &'a str,
     index: FamilyIndex<'a>,
+    sources: &'a dyn SourceText,
+    doubles: TestDoubles<'a>,
     choice: Choice,
     edits: BTreeMap<String, BTreeSet<Splice>>,
     warnings: BTreeSet<Warning>,
@@ -146,7 +159,9 @@ impl Rename<'_> {
             return Ok(());
         };
         let text = text_of(sources, &file.path)?;
-        if !text.contains(&first.name) && !first.name.starts_with(SIGIL) {
+        if !text.contains(self.doubles.factory.map_or(first.name.as_str(), |it| it.0))
+            && !first.name.starts_with(SIGIL)
+        {
             return Ok(());
         }
         let family = self.index.known_to(file, &text);
@@ -161,6 +176,12 @@ impl Rename<'_> {
         let tree = parse_tree(&text).ok_or_else(|| Error::BrokenFile {
             path: file.path.clone(),
         })?;
+        for it in self
+            .doubles
+            .splices(tree.root_node(), &text, file, &self.index)
+        {
+            self.edits.entry(file.path.clone()).or_default().insert(it);
+        }
         for subject in family {
             self.calls(file, &text, Some(tree.root_node()), subject)?;
             for site in sites(tree.root_node(), &text, file, subject) {
@@ -348,40 +369,6 @@ impl Rename<'_> {
                 self.dynamic(file, subject, (start, end), line)?;
             }
         }
-        Ok(())
-    }
-
-    /// A call of a module that is known only at run time.
-    fn dynamic(
-        &mut self,
-        file: &FileAnalysis,
-        subject: &FunctionGroup,
-        (start, end): (usize, usize),
-        line: u32,
-    ) -> Result<(), Error> {
-        // A behaviour calls those who implement it.
-        let declares = self.declares(file, start, subject);
-        let around = enclosing_module(file, start);
-        if declares && around.is_some_and(|module| self.index.has(module)) {
-            self.splice(&file.path, start, end, self.new_name.to_owned());
-            return Ok(());
-        }
-        if self.choice == Choice::Divided && !declares {
-            return Err(Error::RenameRefused {
-                reference: subject.reference(),
-                reason: "a function of this name is called on a module known only at run time, and other modules define it too".to_owned(),
-                place: format!("{}:{line}", file.path),
-            });
-        }
-        let mut message = format!(
-            ".{} is called here on a module or map that is known only at run time",
-            subject.name
-        );
-        if self.choice == Choice::Renamed && !declares {
-            self.splice(&file.path, start, end, self.new_name.to_owned());
-            message.push_str("; the call was renamed, since the function was renamed in all modules of the project");
-        }
-        self.warn(file, line, message);
         Ok(())
     }
 

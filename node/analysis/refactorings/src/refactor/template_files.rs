@@ -44,7 +44,7 @@ impl<'g> TemplateFiles<'g> {
         let modules = file.into_iter().flat_map(|file| &file.modules);
         for template in modules.flat_map(|module| self.of_module(&module.name)) {
             let text = text_of(sources, &template.path)?;
-            for range in names_in_template(&text) {
+            for range in names_in_template(&template.path, &text) {
                 let place = || format!("{}:{}", template.path, position(&text, range.start));
                 let short = text[range.clone()].split('.').next().unwrap_or_default();
                 names.entry(short.to_owned()).or_insert_with(place);

@@ -23,6 +23,7 @@ mod schemas;
 mod splits;
 mod struct_updates;
 mod templates;
+mod test_doubles;
 mod test_titles;
 mod views;
 

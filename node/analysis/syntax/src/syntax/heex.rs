@@ -31,6 +31,15 @@ const UNCLOSED_MAX: u8 = 64;
 
 /// Takes a template apart. Any text has a result; what is no template has neither tags nor code.
 pub fn read_template(text: &str) -> Template {
+    read(text, false)
+}
+
+/// The same for a file. In `.eex` and `.leex` only `<% %>` counts.
+pub fn read_template_file(path: &str, text: &str) -> Template {
+    read(text, path.ends_with(".eex") || path.ends_with(".leex"))
+}
+
+fn read(text: &str, is_eex: bool) -> Template {
     let blank = |byte| if byte == b'\n' { byte } else { b' ' };
     let mut reader = Reader {
         text,
@@ -39,7 +48,11 @@ pub fn read_template(text: &str) -> Template {
         tags: Vec::new(),
         unclosed: 0,
     };
-    while let Some(found) = reader.find(&['<', '{', '\\']) {
+    while is_eex && let Some(found) = reader.rest().find("<%") {
+        reader.at += found;
+        reader.directive();
+    }
+    while !is_eex && let Some(found) = reader.find(&['<', '{', '\\']) {
         reader.at = found;
         match text.as_bytes().get(found) {
             Some(b'{') => reader.braces(),

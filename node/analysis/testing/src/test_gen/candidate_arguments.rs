@@ -25,6 +25,8 @@ pub(super) struct Inputs {
     /// One variable per argument.
     pub(super) names: Vec<String>,
     pub(super) rows: Vec<Vec<Literal>>,
+    /// The clause heads that are all literals.
+    pub(super) heads: Vec<Vec<Literal>>,
     /// Values for each argument; none where nothing is known.
     pub(super) columns: Vec<Vec<Literal>>,
     /// The spec of this arity.
@@ -176,6 +178,17 @@ impl Signature {
         };
         Inputs {
             names,
+            heads: self
+                .clauses
+                .iter()
+                .filter_map(|it| {
+                    given(it, self.arity)
+                        .iter()
+                        .map(|it| it.literal.clone())
+                        .collect::<Option<Vec<_>>>()
+                })
+                .filter(|it| it.len() == arity)
+                .collect(),
             rows,
             columns,
             spec: self.spec,

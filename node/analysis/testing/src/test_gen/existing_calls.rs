@@ -14,7 +14,8 @@ const MAX_FILE: usize = 1024 * 1024;
 
 /// Arguments of one call and whether a test makes it already.
 pub(super) struct FoundCall {
-    pub(super) arguments: Vec<Literal>,
+    /// `None` for one that is no literal.
+    pub(super) arguments: Vec<Option<Literal>>,
     pub(super) in_test: bool,
 }
 
@@ -34,7 +35,7 @@ impl<'a> Finder<'a> {
         }
     }
 
-    /// Gives the calls of a function at an arity whose arguments are all literals.
+    /// Gives the calls of a function at an arity.
     pub(super) fn calls(&mut self, chunk: &Chunk, arity: u8) -> Vec<FoundCall> {
         let mut out = Vec::new();
         for edge in self.graph.callers(&chunk.module, &chunk.name, arity) {
@@ -67,7 +68,7 @@ impl<'a> Finder<'a> {
 }
 
 /// Arguments of the call whose function name begins at a byte, the piped one first.
-fn call_at(root: Node<'_>, text: &str, at: usize) -> Option<Vec<Literal>> {
+fn call_at(root: Node<'_>, text: &str, at: usize) -> Option<Vec<Option<Literal>>> {
     let mut node = root.descendant_for_byte_range(at, at + 1)?;
     while node.kind() != "call" {
         node = node.parent()?;
@@ -79,17 +80,17 @@ fn call_at(root: Node<'_>, text: &str, at: usize) -> Option<Vec<Literal>> {
         && operator(pipe, text) == "|>"
         && right(pipe) == Some(node)
     {
-        let first = from_node(left(pipe)?, text)?;
+        let first = from_node(left(pipe)?, text);
         return Some(
             std::iter::once(first)
-                .chain(arguments(node, text)?)
+                .chain(arguments(node, text))
                 .collect(),
         );
     }
-    arguments(node, text)
+    Some(arguments(node, text))
 }
 
-fn arguments(call: Node<'_>, text: &str) -> Option<Vec<Literal>> {
+fn arguments(call: Node<'_>, text: &str) -> Vec<Option<Literal>> {
     argument_nodes(call)
         .into_iter()
         .map(|argument| {

@@ -1,4 +1,6 @@
 //! Examples for the `@doc` of functions that have none, from the calls and values of the tests that were kept.
+//!
+//! Made-up arguments can kill a mutant, but explain nothing: only those from the project become examples.
 
 use super::update_recorded_values::{code_mark, graph_of_file};
 use super::{Comparison, Origin, ProposedTest, TestBody, TestProposal, Today, render};
@@ -100,7 +102,10 @@ fn examples<'g>(
         wants_examples(chunk).then_some((chunk.spans.first()?.start_line, chunk, shown))
     };
     let mut found: BTreeMap<_, (_, Vec<_>)> = BTreeMap::new();
-    let tests = proposal.tests.iter().filter(|it| kept.contains(&it.id));
+    let tests = proposal
+        .tests
+        .iter()
+        .filter(|it| it.origin == Origin::Literal && kept.contains(&it.id));
     for (line, chunk, shown) in tests.filter_map(example) {
         let (_, examples) = found.entry(line).or_insert((chunk, Vec::new()));
         examples.extend((examples.len() < EXAMPLES_MAX).then_some(shown));

@@ -88,12 +88,13 @@ fn searched(searched: &Searched) -> String {
         rows.collect::<Vec<_>>().join(", ")
     };
     format!(
-        "{{{}, {}, [{}], [{}], [{}]}}",
+        "{{{}, {}, [{}], [{}], [{}], {}}}",
         quote(&searched.function),
         Literal::atom(name),
         table(&searched.known),
         table(&searched.rows),
-        table(&searched.columns)
+        table(&searched.columns),
+        searched.telling
     )
 }
 

@@ -10,8 +10,8 @@ use super::seed_values::Vocabulary;
 use super::testable::{is_process_callback, is_testable};
 use super::update_recorded_values::code_mark;
 use super::{
-    CandidateCall, Expect, MAX_CALLS_PER_FUNCTION, MAX_FUNCTIONS, Origin, ProposedTest, Purpose,
-    RANDOM_INPUTS, Searched, Skipped, TestBody, TestProposal, test_file_header,
+    CandidateCall, Expect, MAX_FUNCTIONS, Origin, ProposedTest, Purpose, RANDOM_INPUTS, Skipped,
+    TestBody, TestProposal, boundaries, first_calls, test_file_header,
 };
 use crate::error::Error;
 use crate::project_types::ProjectTypes;
@@ -142,7 +142,17 @@ impl Proposer<'_> {
         self.relations(chunk, arity, &function, &inputs);
         self.spec(chunk, &function, &inputs);
         let CallSafety::Unstable(reason) = verdict else {
-            self.search(chunk, arity, function, &inputs);
+            let (found, boundaries) = (
+                self.finder.calls(chunk, arity),
+                boundaries::of(self.graph, self.info, chunk, self.text),
+            );
+            self.proposal.searched.push(first_calls::of(
+                &chunk.name,
+                &inputs,
+                &self.vocabulary,
+                &found,
+                &boundaries,
+            ));
             return;
         };
         let has_test = self.proposal.tests.iter().any(|it| it.function == function);
@@ -387,42 +397,6 @@ impl Proposer<'_> {
         self.add_test(id, function, name, Origin::Spec, plan);
     }
 
-    /// What the search for telling calls begins with: calls that the project makes or shows, then made-up ones.
-    fn search(&mut self, chunk: &Chunk, arity: u8, function: String, inputs: &Inputs) {
-        let mut rows = self.vocabulary.calls(&chunk.name, arity);
-        let mut known: Vec<Vec<Literal>> = Vec::new();
-        for found in self.finder.calls(chunk, arity) {
-            let list = if found.in_test { &mut known } else { &mut rows };
-            if !list.contains(&found.arguments) {
-                list.push(found.arguments);
-            }
-        }
-        // What a test shows already is not shown again.
-        rows.retain(|row| !known.contains(row));
-        rows.truncate(MAX_CALLS_PER_FUNCTION);
-        let called = rows.len();
-        for row in &inputs.rows {
-            if !rows.contains(row) && !known.contains(row) {
-                rows.push(row.clone());
-            }
-        }
-        rows.truncate(MAX_CALLS_PER_FUNCTION);
-        known.truncate(MAX_CALLS_PER_FUNCTION);
-        let columns = inputs.columns.iter().zip(&inputs.names);
-        let columns = columns.map(|(column, name)| {
-            let named = self.vocabulary.named(name).cloned();
-            texts(&named.chain(column.iter().cloned()).collect::<Vec<_>>())
-        });
-        self.proposal.searched.push(Searched {
-            function,
-            parameters: inputs.names.clone(),
-            columns: columns.collect(),
-            known: known.iter().map(|row| texts(row)).collect(),
-            rows: rows.iter().map(|row| texts(row)).collect(),
-            called,
-        });
-    }
-
     fn add_row(
         &mut self,
         test: &str,
@@ -489,6 +463,6 @@ fn join(values: &[Literal]) -> String {
     texts(values).join(", ")
 }
 
-fn texts(values: &[Literal]) -> Vec<String> {
+pub(super) fn texts(values: &[Literal]) -> Vec<String> {
     values.iter().map(ToString::to_string).collect()
 }

@@ -26,7 +26,8 @@ defmodule Aiex.Search do
   @value_limit_bytes 2_000
   @number_max 10_000
 
-  # {function, name, calls that tests make already, calls to begin with, values for each argument}
+  # {function, name, calls that tests make already, calls to begin with, values for each argument,
+  # how many of the calls to begin with are told whatever they run}
   def subjects do
     [
 <searches>
@@ -62,7 +63,7 @@ defmodule Aiex.Search do
     end
   end
 
-  defp begin({function, name, known, rows, columns}, state) do
+  defp begin({function, name, known, rows, columns, telling}, state) do
     subject = %{
       function: function,
       name: name,
@@ -75,6 +76,8 @@ defmodule Aiex.Search do
     }
 
     found = Enum.reduce(known, {subject, state}, &try_row(&1, &2, :known))
+    {first, rows} = Enum.split(rows, telling)
+    found = Enum.reduce(first, found, &try_row(&1, &2, :telling))
     Enum.reduce(rows, found, &try_row(&1, &2, :given))
   end
 
@@ -112,6 +115,12 @@ defmodule Aiex.Search do
     cond do
       outcome == :late ->
         {%{subject | late: subject.late + 1}, state}
+
+      origin == :telling and outcome != :useless ->
+        subject = %{subject | ways: MapSet.put(subject.ways, way)}
+        fields = fields(subject, arguments)
+        {subject, state} = if fields, do: keep(subject, state, fields, way), else: {subject, state}
+        learn(subject, state, arguments, way, outcome)
 
       outcome == :useless or not is_first ->
         learn(subject, state, arguments, way)

@@ -1,8 +1,16 @@
-//! The tests step: the test files that a change can have broken, nearest first, as far as the time goes.
+//! The tests step: the test files that have not passed with the present code, the likeliest failure first.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
-use aiex_contract::TestStandings;
+use aiex_verification::{
+    module_names,
+    obstacles::Blocked,
+    project_vm::{Verb, VmStatus},
+    selection::{TestSelection, changed_functions, select},
+    step,
+    tally::{Tally, counted},
+    telling_line,
+};
 
 use super::{
     super::{
@@ -11,45 +19,24 @@ use super::{
         project_copy::Copy,
     },
     Taken,
-    affected_projects::{AffectedProject, Build},
-    compile::{COMPILE_LIMIT, Pass},
-    red_tests,
+    affected_projects::Build,
+    compile::Pass,
+    test_records::Suite,
+    tests_summary::TestsSummary,
 };
 use crate::{
-    VerdictStep,
-    access_log::AccessLog,
-    clock::Stopwatch,
-    error::Result,
-    output_sanitizing::clip,
-    path::WorkspacePath,
-    project_vm::{Verb, VmStatus},
-    verification_plan::{
-        is_elixir,
-        obstacles::Blocked,
-        references::References,
-        selection::{TestSelection, select},
-        step,
-        tally::{Tally, counted},
-        telling_line,
-        test_text::TestText,
-    },
-    walk::{WalkFilter, walk},
+    VerdictStep, access_log::AccessLog, clock::Stopwatch, error::Result, path::WorkspacePath,
 };
 
-const DETAIL_BYTES_MAX: usize = 40 << 10;
-/// Time for all tests of one change.
-const TESTS_LIMIT: Duration = Duration::from_secs(180);
-/// Test files of one project that run first, together.
-const FIRST_FILES_MAX: usize = 20;
+/// Files that run side by side where nothing is recorded.
+const BATCH_FILES_MAX: usize = 20;
 
-/// One run of test files.
+/// One run of test files; their paths are relative to the project.
 pub(super) struct Round<'r> {
-    pub(super) member: &'r AffectedProject,
+    pub(super) project: &'r WorkspacePath,
     pub(super) selection: &'r TestSelection,
     pub(super) files: &'r [String],
     pub(super) pass: &'r Pass<'r>,
-    /// Runs since the step began.
-    stopwatch: Stopwatch,
 }
 
 /// What a run comes to, where it could be judged.
@@ -66,11 +53,8 @@ impl Executor {
         pass: &Pass<'_>,
         trail: &mut AccessLog,
     ) -> Taken {
-        let (stopwatch, mut so_far) = (Stopwatch::start(), RoundsSoFar::default());
-        let members = || builds.iter().flat_map(|build| &build.members);
-        if members().all(|it| self.owner(&it.project) == WorkspacePath::root())
-            && self.has_suite_passed()
-        {
+        let projects = || builds.iter().flat_map(Build::suites);
+        if projects().all(|it| self.owner(it) == WorkspacePath::root()) && self.has_suite_passed() {
             return Ok(step(
                 "tests",
                 "passed",
@@ -78,144 +62,200 @@ impl Executor {
                 0,
             ));
         }
-        for member in members() {
-            let selection = self.select_tests(member, pass, trail)?;
-            let (first, more) = selection
-                .files
-                .split_at(selection.files.len().min(FIRST_FILES_MAX));
-            for (number, files) in [first, more]
-                .into_iter()
-                .filter(|it| !it.is_empty())
-                .enumerate()
+        let mut summary = TestsSummary::new(Stopwatch::start());
+        for project in projects() {
+            let mut suite = self.suite(project, pass, trail)?;
+            let selection = self.select_tests(&suite, pass);
+            summary.begin(project, suite.layout.tests.len(), &selection);
+            if let Some(failed) =
+                self.run_selection(&mut suite, &selection, pass, &mut summary, trail)?
             {
-                let round = Round {
-                    member,
-                    selection: &selection,
-                    files,
-                    pass,
-                    stopwatch,
-                };
-                if let Some(failed) = self.take_round(&round, number == 0, &mut so_far, trail)? {
-                    return Ok(failed);
-                }
+                return Ok(failed);
             }
+            let is_known = suite.layout.can_record && selection.deferred == 0;
+            summary.end(
+                is_known.then(|| {
+                    changed_functions(pass.changes, &suite.now, &suite.map.used(&suite.now))
+                }),
+            );
         }
-        let RoundsSoFar {
-            summaries,
-            mut remarks,
-            tests,
-        } = so_far;
-        remarks.extend(red_tests::names(&tests));
-        let (status, mut told) = match (summaries.is_empty(), remarks.is_empty()) {
-            (false, _) => ("passed", vec![summaries.join("; ")]),
-            (true, false) => ("skipped", Vec::new()),
-            (true, true) => ("skipped", vec!["there is no test file to run".to_owned()]),
-        };
-        told.extend(remarks);
-        Ok(concluded(status, &told, tests, stopwatch))
+        Ok(summary.holds())
     }
 
-    /// Gives the step if it fails here.
-    fn take_round(
+    /// Gives the step if it fails here. After a failure that does not count, the other files run.
+    fn run_selection(
         &self,
-        round: &Round<'_>,
-        is_first: bool,
-        so_far: &mut RoundsSoFar,
+        suite: &mut Suite,
+        selection: &TestSelection,
+        pass: &Pass<'_>,
+        summary: &mut TestsSummary,
         trail: &mut AccessLog,
     ) -> std::result::Result<Option<VerdictStep>, Blocked> {
-        let place = match round.member.project.as_str() {
-            "" => String::new(),
-            project => format!("{project}: "),
-        };
-        if !is_first && !round.pass.is_warm() {
-            self.end_warm_vms();
-        }
-        let (files, answer) = self.run_loadable(round, &mut so_far.tests, trail)?;
-        let round = &Round {
-            files: &files,
-            ..*round
-        };
-        let (tally, ran) = (tally(&answer), counted(round.files.len(), "file"));
-        let RoundsSoFar {
-            summaries,
-            remarks,
-            tests,
-        } = so_far;
-        if answer.finished.timed_out && tally.failures().is_empty() {
-            let late = Blocked::out_of_time("the tests", round.stopwatch.elapsed().as_secs());
-            if is_first {
-                return Err(late);
-            }
-            remarks.push(format!(
-                "{place}only {} ran from another {ran}: {}",
-                counted(tally.passed(), "test"),
-                late.obstacle.cause
-            ));
-            return Ok(None);
-        }
-        let end = self.judge_round(round, &answer, tests, trail)?;
-        // a failure in a warm VM is tried again, and that of a refactoring is put back
-        if !(round.pass.terms.put_back || round.pass.is_warm() && matches!(end, RoundEnd::Fails)) {
-            let repaired = self.note_run(&round.member.project, &tally, tests);
-            tests.repaired.extend(repaired);
-        }
-        let RoundEnd::Holds(remark) = end else {
-            let summary = if tally.failures().is_empty() {
-                "the run failed".to_owned()
-            } else {
-                tally.summary()
+        let project = &suite.project.clone();
+        let paths = selection
+            .files
+            .iter()
+            .flat_map(|it| WorkspacePath::parse(it));
+        let mut left = Vec::from_iter(paths.map(|it| it.relative_to(project).to_owned()));
+        let mut due = selection.due;
+        while !left.is_empty() {
+            let round = Round {
+                project,
+                selection,
+                files: &left,
+                pass,
             };
-            let mut told = vec![format!("{place}{summary} in {ran}:")];
-            told.extend(red_tests::names(tests));
-            told.push(red_tests::details(
-                &tally,
-                tests,
-                &answer.finished.combined(),
-            ));
-            return Ok(Some(concluded(
-                "failed",
-                &told,
-                std::mem::take(tests),
-                round.stopwatch,
-            )));
-        };
-        let summary = format!("{place}{} in {ran}", tally.summary());
-        match (tally.passed(), &remark) {
-            (0, None) => remarks.push(summary),
-            (0, Some(_)) => {}
-            _ => summaries.push(summary),
+            let limit = self
+                .config
+                .policy
+                .tests_limit()
+                .saturating_sub(summary.spent);
+            let (mut done, answer) = self.run_batches(suite, &round, due, limit, trail)?;
+            summary.spent += Duration::from_millis(answer.finished.duration_ms);
+            let (ran, output) = (tally(&answer), answer.finished.combined());
+            summary.add(&ran, done.len());
+            let broken = left.iter().find(|it| {
+                answer.status == VmStatus::Failed
+                    && self.has_old_compile_error(&round, it, &output, trail)
+            });
+            let is_explained =
+                (answer.finished.timed_out || broken.is_some()) && ran.failures().is_empty();
+            let end = if is_explained {
+                RoundEnd::Holds(None)
+            } else {
+                self.judge_round(&round, &answer, &ran, &mut summary.tests, trail)?
+            };
+            // a failure in a warm VM is tried again, and that of a refactoring is put back
+            if !(pass.terms.put_back || pass.is_warm() && matches!(end, RoundEnd::Fails)) {
+                let repaired = self.note_run(project, &ran, &summary.tests);
+                summary.tests.repaired.extend(repaired);
+            }
+            let RoundEnd::Holds(remark) = end else {
+                return Ok(Some(summary.fails(&ran, &output)));
+            };
+            summary.remark(remark);
+            if let Some(file) = broken {
+                let error = &output[output.find("== Compilation error").unwrap_or(0)..];
+                summary.tests.failing_before.push(format!(
+                    "{file}: does not compile ({})",
+                    telling_line(error).unwrap_or_default()
+                ));
+                done.insert(file.clone());
+            }
+            let count = left.len();
+            left.retain(|it| !done.contains(it));
+            if answer.finished.timed_out || left.len() == count {
+                return Err(self.incomplete(selection.files.len(), &left, &answer));
+            }
+            due = left.len();
+            if !left.is_empty() && !pass.is_warm() {
+                self.end_warm_vms();
+            }
         }
-        remarks.extend(remark.map(|remark| format!("{place}{remark}")));
         Ok(None)
     }
 
-    /// ExUnit runs nothing if one file does not compile. Leaves out those that did not before the session either.
-    fn run_loadable(
-        &self,
-        round: &Round<'_>,
-        tests: &mut TestStandings,
-        trail: &mut AccessLog,
-    ) -> Result<(Vec<String>, MixAnswer)> {
-        let mut files = round.files.to_vec();
-        loop {
-            let answer = self.run_files(round, &files, None, trail)?;
-            let output = answer.finished.combined();
-            let broken = files.iter().position(|it| {
-                files.len() > 1
-                    && answer.status != VmStatus::Ok
-                    && self.has_old_compile_error(round, it, &output, trail)
-            });
-            let Some(broken) = broken else {
-                return Ok((files, answer));
-            };
-            tests.failing_before.push(format!(
-                "{}: does not compile ({})",
-                files.remove(broken),
-                telling_line(&output).unwrap_or_default()
-            ));
+    fn incomplete(&self, selected: usize, left: &[String], answer: &MixAnswer) -> Blocked {
+        let finished = format!(
+            "only {} of {} finished",
+            selected - left.len(),
+            counted(selected, "test file")
+        );
+        match left.first().filter(|_| !answer.finished.timed_out) {
+            None => {
+                Blocked::tests_out_of_time(&finished, self.config.policy.tests_limit().as_secs())
+            }
+            Some(file) => Blocked::new(
+                format!("{finished}: mix test ended without running {file}"),
+                "run `mix test` yourself; an alias `test` in mix.exs must pass its arguments on",
+            ),
         }
     }
 
+    /// Also gives the files that ran to their end.
+    fn run_batches(
+        &self,
+        suite: &mut Suite,
+        round: &Round<'_>,
+        due: usize,
+        limit: Duration,
+        trail: &mut AccessLog,
+    ) -> Result<(BTreeSet<String>, MixAnswer)> {
+        let (mode, size) = if suite.layout.can_record {
+            ("record", 1)
+        } else {
+            ("", BATCH_FILES_MAX)
+        };
+        let group = |file: &String| {
+            let path = round.project.child(file);
+            (
+                round.selection.nearest.contains(path.as_str()),
+                self.mix_project(&path),
+            )
+        };
+        let [first, more] =
+            <[_; 2]>::from(round.files.split_at(due.min(round.files.len()))).map(|files| {
+                Vec::from_iter(
+                    files
+                        .chunk_by(|a, b| group(a) == group(b))
+                        .flat_map(|it| it.chunks(size)),
+                )
+            });
+        let mut fields = vec![mode.to_owned(), first.len().to_string()];
+        let batches = [first, more].concat();
+        fields.extend(batches.iter().map(|it| it.join("\0")));
+        let request = MixRequest {
+            project: round.project,
+            environment: "test",
+            verb: Verb::Batches,
+            fields,
+            limit,
+        };
+        let answer = self.run_mix(&request, None, trail)?;
+        let lines = answer.text("batches").unwrap_or_default();
+        if lines.is_empty() && answer.status.goes_on()
+            || answer.status != VmStatus::Ok && self.lacks_test_module(suite, &answer)
+        {
+            // the project's tests run only as a whole
+            self.end_warm_vms();
+            round.pass.runs_whole.set(true);
+            let answer = self.run_files(round, &[], None, trail)?;
+            let has_run = answer.status.goes_on() && !tally(&answer).0.is_empty();
+            return Ok((
+                round.files.iter().filter(|_| has_run).cloned().collect(),
+                answer,
+            ));
+        }
+        if suite.layout.can_record {
+            self.record(suite, round.files, &answer, round.pass.is_warm());
+        }
+        let done = lines
+            .lines()
+            .filter_map(|line| batches.get(line.split(' ').next()?.parse::<usize>().ok()?));
+        Ok((done.copied().flatten().cloned().collect(), answer))
+    }
+
+    /// True when a test file failed for want of a module that another one defines.
+    fn lacks_test_module(&self, suite: &Suite, answer: &MixAnswer) -> bool {
+        let output = answer.finished.combined();
+        let mut modules = suite
+            .layout
+            .tests
+            .iter()
+            .flat_map(|it| module_names(&self.text_or_empty(it)));
+        let signs = [
+            "is not available",
+            "is not loaded",
+            ".__struct__/1 is undefined",
+        ];
+        signs.iter().any(|it| output.contains(it))
+            && modules.any(|it| {
+                output.contains(&format!("module {it} is not "))
+                    || output.contains(&format!(" {it}.__struct__/1 is undefined"))
+            })
+    }
+
+    /// A plain `mix test`, with a time limit of its own.
     pub(super) fn run_files(
         &self,
         round: &Round<'_>,
@@ -223,130 +263,57 @@ impl Executor {
         copy: Option<&Copy>,
         trail: &mut AccessLog,
     ) -> Result<MixAnswer> {
+        let fields = if round.pass.runs_whole.get() {
+            Vec::new()
+        } else {
+            files.to_vec()
+        };
         let request = MixRequest {
-            project: &round.member.project,
+            project: round.project,
             environment: "test",
             verb: Verb::Test,
-            fields: files.to_vec(),
-            limit: TESTS_LIMIT.saturating_sub(round.stopwatch.elapsed()),
+            fields,
+            limit: self.config.policy.tests_limit(),
         };
         self.run_mix(&request, copy, trail)
     }
 
-    fn select_tests(
-        &self,
-        member: &AffectedProject,
-        pass: &Pass<'_>,
-        trail: &mut AccessLog,
-    ) -> std::result::Result<TestSelection, Blocked> {
-        let (root, project) = (self.workspace.project(), &member.project);
-        let request = MixRequest {
-            project,
-            environment: "test",
-            verb: Verb::References,
-            fields: Vec::new(),
-            limit: COMPILE_LIMIT,
-        };
-        let answer = self.run_mix(&request, None, trail)?;
-        // without them nothing is found, and all tests run
-        let lines = answer
-            .text("references")
-            .filter(|_| answer.status == VmStatus::Ok)
-            .unwrap_or_default();
-        let references = References::read(&lines);
-        let mut directories = references.test_directories.clone();
-        directories.extend(directories.is_empty().then_some("test"));
-        let mut texts = BTreeMap::new();
-        for directory in directories.into_iter().flat_map(WorkspacePath::parse) {
-            let found = walk(
-                root,
-                &project.child(directory.as_str()),
-                WalkFilter::Sources,
-            );
-            for path in found.map(|found| found.files).unwrap_or_default() {
-                if is_elixir(path.as_str())
-                    && self
-                        .rules
-                        .check_read(&root.location().join(path.as_str()))
-                        .is_ok()
-                {
-                    let text = root
-                        .read_text(&path)
-                        .map(|file| file.content)
-                        .unwrap_or_default();
-                    texts.insert(path.relative_to(project).to_owned(), TestText::read(&text));
-                }
-            }
-        }
-        let paths = pass
-            .changes
-            .iter()
-            .flat_map(|change| WorkspacePath::parse(&change.path));
-        let paths: Vec<_> = paths
-            .filter(|path| self.mix_project(path).as_ref() == Some(project))
-            .collect();
-        let mut changed: Vec<&str> = paths.iter().map(|path| path.relative_to(project)).collect();
-        // no module is compiled from it
-        changed.extend(member.is_umbrella_changed.then_some("mix.exs"));
-        let named: Vec<&str> = member.modules.iter().map(String::as_str).collect();
-        let mut selection = select(&changed, &named, &references, &texts);
-        // what the session broke or the request names runs whatever the change is
+    fn select_tests(&self, suite: &Suite, pass: &Pass<'_>) -> TestSelection {
+        let mut outdated = suite
+            .map
+            .outdated(&suite.layout.tests, &suite.now, pass.is_warm());
         let red = self
             .session_record()
             .map(|it| it.red_tests())
             .unwrap_or_default();
-        let is_due = |file: &WorkspacePath| {
-            self.is_named_in_request(file) || red.get(file.as_str()).is_some_and(|it| it.counts)
-        };
-        let due = Vec::from_iter(
-            texts
-                .into_keys()
-                .filter(|it| !pass.terms.put_back && is_due(&project.child(it))),
-        );
-        selection.files.retain(|it| !due.contains(it));
-        selection.files.splice(..0, due);
-        Ok(selection)
+        let mut due = BTreeSet::new();
+        for file in &suite.layout.tests {
+            // what the session broke or the request names runs whatever the change is
+            let is_named = self.is_named_in_request(&WorkspacePath::root().child(file));
+            let is_due = self.requested.all_tests
+                || !pass.terms.put_back && (is_named || red.get(file).is_some_and(|it| it.counts));
+            due.extend(is_due.then_some(file.as_str()));
+            if is_due || red.contains_key(file) {
+                outdated.entry(file).or_default();
+            }
+        }
+        let may_defer = self.memory().is_free_request
+            && !pass.terms.confirm
+            && !pass.terms.put_back
+            && self.check_copy.is_none();
+        select(&outdated, pass.changes, &due, may_defer, |it| {
+            self.text_or_empty(it)
+        })
+    }
+
+    pub(super) fn text_or_empty(&self, path: &str) -> String {
+        WorkspacePath::parse(path)
+            .and_then(|it| self.workspace.project().read_text(&it))
+            .map(|it| it.content)
+            .unwrap_or_default()
     }
 }
 
 pub(super) fn tally(answer: &MixAnswer) -> Tally {
     Tally::read(&answer.text("tests").unwrap_or_default())
-}
-
-/// The names of tests are not cut as other details are.
-fn concluded(
-    status: &str,
-    lines: &[String],
-    mut tests: TestStandings,
-    stopwatch: Stopwatch,
-) -> VerdictStep {
-    let TestStandings {
-        newly_failing,
-        new_and_failing,
-        must_pass,
-        failing_before,
-        repaired,
-    } = &mut tests;
-    for names in [
-        newly_failing,
-        new_and_failing,
-        must_pass,
-        failing_before,
-        repaired,
-    ] {
-        names.truncate(red_tests::NAMES_MAX);
-    }
-    VerdictStep {
-        detail: clip(lines.join("\n"), DETAIL_BYTES_MAX),
-        tests: (tests != TestStandings::default()).then(|| tests.into()),
-        ..step("tests", status, "", stopwatch.elapsed_ms())
-    }
-}
-
-/// What the rounds of one step have come to.
-#[derive(Default)]
-struct RoundsSoFar {
-    summaries: Vec<String>,
-    remarks: Vec<String>,
-    tests: TestStandings,
 }

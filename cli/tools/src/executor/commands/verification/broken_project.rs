@@ -4,13 +4,10 @@ use super::{
     super::{super::Executor, project_copy::Copy},
     compile::{Extent, Pass, Stopped, leaves},
 };
-use crate::{
-    access_log::AccessLog,
-    path::WorkspacePath,
-    verification_plan::{
-        is_same_failure, telling_line,
-        warnings::{self, CompilerWarning, new_since},
-    },
+use crate::{access_log::AccessLog, path::WorkspacePath};
+use aiex_verification::{
+    is_same_failure, telling_line,
+    warnings::{self, CompilerWarning, new_since},
 };
 
 /// What the reason begins with for which the compile step is skipped.

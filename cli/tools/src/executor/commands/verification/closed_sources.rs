@@ -10,9 +10,9 @@ use crate::{
     FileChange, Obstacle, Verdict, VerdictStep,
     confined_directory::Root,
     path::WorkspacePath,
-    verification_plan::{is_compiled, mentions, module_names, skip_rest, step, stop_at},
     walk::{WalkFilter, walk},
 };
+use aiex_verification::{is_compiled, mentions, module_names, skip_rest, step, stop_at};
 
 /// Uses of removed code that a verdict lists.
 const USES_MAX: usize = 10;

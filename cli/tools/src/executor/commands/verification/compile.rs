@@ -13,19 +13,17 @@ use super::{
     affected_projects::{AffectedProject, Build},
 };
 use crate::{
-    FileChange, VerdictStep,
-    access_log::AccessLog,
-    clock::Stopwatch,
-    digest::parts_hash,
-    error::Result,
-    path::WorkspacePath,
+    FileChange, VerdictStep, access_log::AccessLog, clock::Stopwatch, digest::parts_hash,
+    error::Result, path::WorkspacePath,
+};
+use aiex_verification::{
+    inputs::FileHashes,
+    is_source_error, mentions, module_names,
+    obstacles::{self, Blocked},
     project_vm::{Verb, VmStatus},
-    verification_plan::{
-        is_source_error, mentions, module_names,
-        obstacles::{self, Blocked},
-        step,
-        warnings::{self, CompilerWarning, new_since},
-    },
+    selection::is_test,
+    step,
+    warnings::{self, CompilerWarning, new_since},
 };
 
 /// Time for all projects of one change.
@@ -49,6 +47,12 @@ pub(super) type StepResult<T> = std::result::Result<T, Stopped>;
 pub(super) struct Pass<'p> {
     pub(super) changes: &'p [FileChange],
     pub(super) terms: &'p Terms,
+    /// As they were before anything was compiled.
+    pub(super) files: FileHashes,
+    /// The project's test files do not run apart from each other.
+    pub(super) runs_whole: Cell<bool>,
+    /// Tests that have just failed in a warm VM: this is their second run.
+    pub(super) failed_warm: Vec<String>,
     /// Calls into other projects, or to what was deleted, are to be checked although their files did not change.
     check_again: Cell<bool>,
     /// Decided by the first VM that compiles.
@@ -57,8 +61,11 @@ pub(super) struct Pass<'p> {
 }
 
 impl<'p> Pass<'p> {
-    pub(super) fn new(changes: &'p [FileChange], terms: &'p Terms) -> Self {
+    pub(super) fn new(changes: &'p [FileChange], terms: &'p Terms, files: FileHashes) -> Self {
         Self {
+            files,
+            runs_whole: Cell::new(false),
+            failed_warm: Vec::new(),
             changes,
             terms,
             check_again: Cell::new(changes.iter().any(|change| change.after.is_none())),
@@ -90,8 +97,8 @@ pub(super) struct Compiled {
     pub(super) against: Vec<CompilerWarning>,
     /// Of files that were left out.
     pub(super) errors: Vec<CompilerWarning>,
-    /// The project takes warnings as errors.
-    is_strict: bool,
+    /// The directories of the projects that take warnings as errors.
+    strict: Vec<PathBuf>,
 }
 
 impl Executor {
@@ -156,6 +163,7 @@ impl Executor {
         {
             return Err(self.unless_as_before(&build.directory, stopped, pass, trail));
         }
+        build.is_whole = false;
         let mut told = Vec::new();
         for member in std::mem::take(&mut build.members) {
             let compiled = self
@@ -228,13 +236,40 @@ impl Executor {
         let read = |name: &str| Some(warnings::read(&answer.text(name)?, &root));
         match read("warnings").filter(|_| answer.status == VmStatus::Ok) {
             Some(warnings) => Ok(Compiled {
-                warnings,
+                warnings: warnings
+                    .into_iter()
+                    .filter(|it| !self.is_about_a_mock(it, pass))
+                    .collect(),
                 against: read("against").unwrap_or_default(),
                 errors: read("errors").unwrap_or_default(),
-                is_strict: answer.text("strict").is_some(),
+                strict: answer
+                    .text("strict")
+                    .unwrap_or_default()
+                    .lines()
+                    .flat_map(|it| PathBuf::from(it).strip_prefix(&root).map(PathBuf::from))
+                    .collect(),
             }),
             None => Err(self.why_not_compiled(&answer)),
         }
+    }
+
+    /// A mock that a test helper defines is missing while the project compiles, so the tests decide about it. Production
+    /// code has its name from the configuration.
+    fn is_about_a_mock(&self, warning: &CompilerWarning, pass: &Pass<'_>) -> bool {
+        let Some(module) = warning.missing_module() else {
+            return false;
+        };
+        let is_of_tests = |path: &str| path.split('/').any(|it| it == "test");
+        let mut helpers = pass
+            .files
+            .keys()
+            .filter(|it| it.ends_with(".exs") && is_of_tests(it) && !is_test(it));
+        let is_written = || {
+            self.text_or_empty(&warning.file)
+                .contains(module.rsplit('.').next().unwrap_or(module))
+        };
+        (is_of_tests(&warning.file) || !is_written())
+            && helpers.any(|it| mentions(&self.text_or_empty(it), module))
     }
 
     pub(super) fn why_not_compiled(&self, answer: &MixAnswer) -> Stopped {
@@ -294,8 +329,14 @@ impl Executor {
             let shown = |it: &CompilerWarning| known.is_some() || it.breaks();
             unknown.into_iter().filter(shown).collect()
         };
+        let is_strict = |it: &CompilerWarning| {
+            compiled
+                .strict
+                .iter()
+                .any(|root| PathBuf::from(&it.file).starts_with(root))
+        };
         let mut refused = new.clone();
-        refused.retain(|it| it.breaks() || compiled.is_strict);
+        refused.retain(|it| it.breaks() || is_strict(it));
         self.keep_warnings(project, &new_since(&refused, &found));
         self.refused_warnings().insert(project.clone(), refused);
         let (breaking, others): (Vec<_>, Vec<_>) =
@@ -306,7 +347,7 @@ impl Executor {
         }
         Ok(match others.len() {
             0 => String::new(),
-            _ if compiled.is_strict => {
+            _ if others.iter().any(is_strict) => {
                 let list = warnings::list(&others);
                 let why = "the project treats warnings as errors, and the change adds:";
                 return Err(Stopped::Failed(format!("{why}\n{list}")));

@@ -17,10 +17,12 @@ use crate::{
     access_log::AccessLog,
     error::{Error, Result},
     lock::Lock,
-    output_sanitizing::clip,
     path::WorkspacePath,
+};
+use aiex_verification::{
+    obstacles,
+    output_sanitizing::clip,
     project_vm::{Verb, VmStatus},
-    verification_plan::obstacles,
 };
 
 /// For all runs of a call: within the time that a node gives it.

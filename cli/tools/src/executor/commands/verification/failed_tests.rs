@@ -6,21 +6,17 @@ use aiex_contract::TestStandings;
 
 use super::{
     super::{super::Executor, mix::MixAnswer},
+    Baseline,
     affected_tests::{Round, RoundEnd, tally},
     red_tests::labels,
 };
-use crate::{
-    FileChange,
-    access_log::AccessLog,
-    path::WorkspacePath,
+use crate::{FileChange, access_log::AccessLog, path::WorkspacePath};
+use aiex_verification::{
+    is_same_failure, is_source_error,
+    obstacles::{self, Blocked},
     project_vm::VmStatus,
-    verification_plan::{
-        is_same_failure, is_source_error,
-        obstacles::{self, Blocked},
-        selection::is_test,
-        tally::{TalliedTest, Tally, counted, new_failures, unmatched},
-        telling_line,
-    },
+    selection::is_test,
+    tally::{TalliedTest, Tally, counted, new_failures, unmatched},
 };
 
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
@@ -34,6 +30,7 @@ impl Executor {
         &self,
         round: &Round<'_>,
         answer: &MixAnswer,
+        ran: &Tally,
         tests: &mut TestStandings,
         trail: &mut AccessLog,
     ) -> Judged {
@@ -41,7 +38,7 @@ impl Executor {
         if answer.status == VmStatus::Ok && !output.contains(ABORTED) {
             return Ok(RoundEnd::Holds(None));
         }
-        let ran = tally(answer);
+
         let failures = ran.failures();
         let are_all_old = answer.status == VmStatus::TestsFailed
             && !failures.iter().any(|it| self.must_pass(round, it))
@@ -53,6 +50,7 @@ impl Executor {
             return Ok(RoundEnd::Holds(None));
         }
         if round.pass.is_warm() {
+            tests.newly_failing = labels(&failures);
             return Ok(RoundEnd::Fails);
         }
         let blocked = obstacles::explain(&answer.needs(), &output, self);
@@ -67,7 +65,7 @@ impl Executor {
         let blocked = blocked.filter(|it| {
             it.is_certain || ran.passed() == 0 || !it.offers.is_empty() || is_told(it)
         });
-        self.judge_failures(round, &ran, blocked, tests, trail)
+        self.judge_failures(round, ran, blocked, tests, trail)
     }
 
     fn judge_failures(
@@ -90,9 +88,13 @@ impl Executor {
             .filter(|it| !is_explained(it))
             .cloned()
             .partition(|it| blocked.is_none() && self.must_pass(round, it));
-        let before = self
-            .known_before(round, &open)
-            .or_else(|| Some(tally(&self.run_before(round, &files_of(&open), trail)?)));
+        let before = match self.known_before(round, &open) {
+            None => self
+                .run_before(round, &files_of(&open), trail)
+                .map(|it| self.whole_tally(&it, &open, "without the change"))
+                .transpose()?,
+            known => known,
+        };
         // its files were there, and no test of them ran
         let is_unknown = before.as_ref().is_some_and(|it| it.0.is_empty());
         let before = before.unwrap_or_default();
@@ -105,7 +107,9 @@ impl Executor {
             .failing_before
             .extend(labels(open.iter().filter(|it| !new.contains(it))));
         let end = if !required.is_empty()
-            || round.is_own_work() && new.iter().any(|it| round.is_nearest(it))
+            || new
+                .iter()
+                .any(|it| round.pass.failed_warm.contains(&it.label()))
         {
             RoundEnd::Fails
         } else if new.is_empty() {
@@ -131,9 +135,11 @@ impl Executor {
         let is_named = test
             .file
             .as_ref()
-            .is_some_and(|it| self.is_named_in_request(&round.member.project.child(it)));
-        is_named && !round.pass.terms.put_back
-            || round.is_own_work()
+            .is_some_and(|it| self.is_named_in_request(&round.project.child(it)));
+        self.requested.baseline == Baseline::None
+            || is_named && !round.pass.terms.put_back
+            || self.requested.baseline == Baseline::Unknown
+                && round.is_own_work()
                 && round.is_nearest(test)
                 && !self.session_record().is_some_and(|it| it.is_whole())
     }
@@ -169,7 +175,9 @@ impl Executor {
         before: &Tally,
         failures: &[TalliedTest],
     ) -> Vec<TalliedTest> {
-        if round.pass.terms.put_back || self.session_record().is_none() {
+        if round.pass.terms.put_back
+            || self.session_record().is_none() && self.requested.baseline != Baseline::Commit
+        {
             return new_failures(&before.failures(), failures);
         }
         unmatched(&before.failures(), failures, TalliedTest::fails_like)
@@ -193,17 +201,22 @@ impl Executor {
         output: &str,
         trail: &mut AccessLog,
     ) -> bool {
-        let (path, heading) = (
-            round.member.project.child(file),
-            format!("== Compilation error in file {file} =="),
-        );
+        let path = round.project.child(file);
+        let inner = self
+            .mix_project(&path)
+            .map_or(file, |it| path.relative_to(&it));
+        let heading = format!("== Compilation error in file {inner} ==");
         output.contains(&heading)
             && !self.is_named_in_request(&path)
-            && self.session_record().is_some_and(|it| it.is_whole())
-            && !self
-                .to_undo(round)
-                .iter()
-                .any(|it| it.path == path.as_str())
+            && self.requested.baseline != Baseline::None
+            && (round.pass.terms.put_back
+                || (self.requested.baseline == Baseline::Commit
+                    || self.session_record().is_some_and(|it| it.is_whole())
+                    || !round.selection.nearest.contains(path.as_str()))
+                    && !self
+                        .to_undo(round)
+                        .iter()
+                        .any(|it| it.path == path.as_str()))
             && self
                 .run_before(round, &[file.to_owned()], trail)
                 .is_some_and(|it| {
@@ -225,19 +238,49 @@ impl Executor {
             Some(blocked) if blocked.is_certain && !is_in_source => return Err(blocked),
             likely => likely,
         };
-        let mut nearest = round.selection.nearest.iter();
-        if is_in_source && round.is_own_work() && nearest.any(|file| output.contains(file)) {
+        let is_told = |file: &&String| {
+            let path = round.project.child(file);
+            self.mix_project(&path)
+                .is_some_and(|it| output.contains(&format!("{}:", path.relative_to(&it))))
+        };
+        let named = Vec::from_iter(round.files.iter().filter(is_told).cloned());
+        let is_nearest = |file: &String| {
+            round
+                .selection
+                .nearest
+                .contains(round.project.child(file).as_str())
+        };
+        if self.requested.baseline == Baseline::None
+            || is_in_source && round.is_own_work() && named.iter().any(is_nearest)
+        {
             return Ok(RoundEnd::Fails);
         }
-        let before = self.run_before(round, round.files, trail);
-        if !before.is_some_and(|it| is_same_failure(&it.finished.combined(), output)) {
+        let before = self.run_before(
+            round,
+            if named.is_empty() {
+                round.files
+            } else {
+                &named
+            },
+            trail,
+        );
+        if before.as_ref().is_some_and(|it| it.finished.timed_out) {
+            return Err(Blocked::tests_out_of_time(
+                "mix test failed, and running it without the change did not finish",
+                self.config.policy.tests_limit().as_secs(),
+            ));
+        }
+        if !before.is_some_and(|it| {
+            let before = it.finished.combined();
+            [&*before, output].iter().all(|it| it.contains(ABORTED))
+                || it.status != VmStatus::Ok && is_same_failure(&before, output)
+        }) {
             return Ok(RoundEnd::Fails);
         }
-        if is_in_source && !round.is_own_work() {
-            let told = telling_line(output).unwrap_or_default();
-            return Ok(RoundEnd::Holds(Some(format!(
-                "these tests are ignored: they fail without the change too ({told})"
-            ))));
+        if output.contains(ABORTED) {
+            return Ok(RoundEnd::Holds(Some(
+                "the test files have warnings, also without the change".to_owned(),
+            )));
         }
         Err(Blocked::unexplained(
             "the tests do not start",
@@ -251,14 +294,43 @@ impl Executor {
         self.end_warm_vms();
         let again = self.run_files(round, &files_of(new), None, trail)?;
         let tally = tally(&again);
-        let gone = new_failures(&tally.failures(), new);
-        if !again.status.goes_on() || tally.passed() == 0 || gone.len() < new.len() {
+        if new_failures(&tally.failures(), new).len() < new.len() {
+            return Ok(RoundEnd::Fails);
+        }
+        self.whole_tally(&again, new, "a second time")?;
+        if !again.status.goes_on()
+            || !new.iter().all(|test| {
+                tally
+                    .0
+                    .iter()
+                    .any(|it| it.has_passed() && it.is_same_test(test))
+            })
+        {
             return Ok(RoundEnd::Fails);
         }
         let (number, name) = (counted(new.len(), "test"), &new[0].name);
         Ok(RoundEnd::Holds(Some(format!(
             "{number} failed once and passed when run again ({name})"
         ))))
+    }
+
+    /// A rerun that did not finish proves nothing.
+    fn whole_tally(
+        &self,
+        rerun: &MixAnswer,
+        failed: &[TalliedTest],
+        how: &str,
+    ) -> Result<Tally, Blocked> {
+        match failed.first().filter(|_| rerun.finished.timed_out) {
+            None => Ok(tally(rerun)),
+            Some(test) => Err(Blocked::tests_out_of_time(
+                &format!(
+                    "{} failed, and running it {how} did not finish",
+                    test.label()
+                ),
+                self.config.policy.tests_limit().as_secs(),
+            )),
+        }
     }
 
     /// Runs the files in the project as it was, under the names that they had; `None` when none of them was there.
@@ -268,7 +340,7 @@ impl Executor {
         files: &[String],
         trail: &mut AccessLog,
     ) -> Option<MixAnswer> {
-        let project = &round.member.project;
+        let project = round.project;
         let changes = self.to_undo(round);
         let copy = (!files.is_empty()).then(|| self.copy_before(&changes).ok())??;
         let gone = round
@@ -288,18 +360,21 @@ impl Executor {
 
 impl Round<'_> {
     fn key(&self, file: &str) -> (bool, WorkspacePath) {
-        (self.pass.terms.put_back, self.member.project.child(file))
+        (self.pass.terms.put_back, self.project.child(file))
     }
 
-    /// An edit of this project by a model or a person, and no refactoring.
+    /// An edit by a model or a person, and no refactoring.
     fn is_own_work(&self) -> bool {
-        self.member.is_changed && !self.pass.terms.put_back
+        !self.pass.terms.put_back
     }
 
     fn is_nearest(&self, test: &TalliedTest) -> bool {
-        test.file
-            .as_ref()
-            .is_none_or(|file| self.selection.nearest.contains(file) || !self.files.contains(file))
+        test.file.as_ref().is_none_or(|file| {
+            self.selection
+                .nearest
+                .contains(self.project.child(file).as_str())
+                || !self.files.contains(file)
+        })
     }
 }
 

@@ -10,15 +10,13 @@ use super::{
     compile::{COMPILE_LIMIT, Pass},
 };
 use crate::{
-    VerdictStep,
-    access_log::AccessLog,
-    clock::Stopwatch,
-    digest::parts_hash,
-    error::Result,
-    lock::Lock,
-    path::WorkspacePath,
+    VerdictStep, access_log::AccessLog, clock::Stopwatch, digest::parts_hash, error::Result,
+    lock::Lock, path::WorkspacePath,
+};
+use aiex_verification::{
+    is_elixir, obstacles,
     project_vm::{Verb, VmStatus},
-    verification_plan::{is_elixir, obstacles, step, telling_line},
+    step, telling_line,
 };
 
 /// What Mix says of a plugin, or of a name in `import_deps`, that the environment does not have.

@@ -9,16 +9,12 @@ use super::super::{
     sandbox_job_builder::Start,
 };
 use crate::{
-    Grant, Obstacle, Policy, VerdictStep,
-    access_log::AccessLog,
-    error::Result,
-    lock::Lock,
-    path::WorkspacePath,
-    sandbox::Finished,
-    verification_plan::{
-        obstacles::{GrantStanding, HostMachine},
-        step, unchecked_step,
-    },
+    Grant, Obstacle, Policy, VerdictStep, access_log::AccessLog, error::Result, lock::Lock,
+    path::WorkspacePath, sandbox::Finished,
+};
+use aiex_verification::{
+    obstacles::{GrantStanding, HostMachine},
+    step, unchecked_step,
 };
 
 /// The shell's exit code for a program that is not there.

@@ -5,10 +5,11 @@ use std::path::Path;
 use aiex_contract::TestStandings;
 
 use super::super::super::Executor;
-use crate::{
+use crate::path::WorkspacePath;
+use aiex_verification::{
     output_sanitizing::clip,
-    path::WorkspacePath,
-    verification_plan::tally::{TalliedTest, Tally},
+    project_vm::PROGRESS,
+    tally::{TalliedTest, Tally},
 };
 
 /// Names in one list; more are counted.
@@ -94,12 +95,22 @@ pub(super) fn names(tests: &TestStandings) -> impl Iterator<Item = String> {
 /// Of the failures that count. Warnings and logs come before the first one.
 pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> String {
     let failures = ran.failures();
-    let text = if tests.failing_before.is_empty() || failures.is_empty() {
+    let is_one_file = failures.iter().all(|it| it.file == failures[0].file);
+    let text = if tests.failing_before.is_empty() && is_one_file && output.contains("\n  1) ")
+        || failures.is_empty()
+        || failures.iter().any(TalliedTest::is_invalid)
+    {
         let begins = ["\n  1) ", "\n  0) "]
             .iter()
             .filter_map(|it| output.find(it))
             .min();
-        output[begins.unwrap_or(0)..].trim_matches('\n').to_owned()
+        let rest = &output[begins.or_else(|| output.rfind(PROGRESS)).unwrap_or(0)..];
+        rest.split("\nFinished in ")
+            .next()
+            .filter(|_| begins.is_some())
+            .unwrap_or(rest)
+            .trim_matches('\n')
+            .to_owned()
     } else {
         let counted = tests.counted().take(NAMES_MAX).filter_map(|label| {
             failures

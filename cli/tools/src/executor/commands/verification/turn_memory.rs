@@ -6,7 +6,8 @@ use std::{
 };
 
 use super::super::super::{Executor, session_record::SessionRecord};
-use crate::{FileChange, path::WorkspacePath, verification_plan::tally::TalliedTest};
+use crate::{FileChange, path::WorkspacePath};
+use aiex_verification::tally::TalliedTest;
 
 /// Bytes of original texts; files past that count as having been what they were before their last change.
 const ORIGINALS_BYTES_MAX: usize = 128 << 20;

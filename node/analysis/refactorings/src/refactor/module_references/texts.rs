@@ -1,11 +1,11 @@
 //! Names of modules in any text, told by their looks.
 
-use aiex_syntax::{parse_tree, read_template, walk};
+use aiex_syntax::{parse_tree, read_template_file, walk};
 use std::ops::Range;
 
 /// The places in a template that name a module, in the order of the text.
-pub(in crate::refactor) fn names_in_template(text: &str) -> Vec<Range<usize>> {
-    let template = read_template(text);
+pub(in crate::refactor) fn names_in_template(path: &str, text: &str) -> Vec<Range<usize>> {
+    let template = read_template_file(path, text);
     let tags = template.tags.into_iter();
     let mut found: Vec<Range<usize>> = tags.filter_map(|tag| tag.module).collect();
     if let Some(tree) = parse_tree(&template.code) {

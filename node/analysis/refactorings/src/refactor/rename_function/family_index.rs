@@ -31,6 +31,14 @@ impl<'a> FamilyIndex<'a> {
         }
     }
 
+    /// The module that declares the callback, if the family is one's.
+    pub(super) fn behaviour(&self) -> Option<&str> {
+        self.family
+            .first()
+            .filter(|_| self.family.len() > 1)
+            .map(|it| it.module.as_str())
+    }
+
     pub(super) fn has(&self, module: &str) -> bool {
         self.by_module.contains_key(module)
     }

@@ -30,7 +30,7 @@ pub(super) fn rewrite(
     };
     let mut splices = Vec::new();
     let mut warnings = Vec::new();
-    let code = names_in_template(&text);
+    let code = names_in_template(&file.path, &text);
     for range in &code {
         let written = text.get(range.clone()).unwrap_or_default();
         let full = resolve_alias(&before, written);

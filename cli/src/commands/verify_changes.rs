@@ -1,0 +1,222 @@
+//! `aiex verify changes`: the verdict on the working tree, without a model or a node.
+
+use crate::error::Error;
+use crate::exit_code::Exit;
+use crate::invocation::Invocation;
+use crate::output::printable;
+use crate::present::{plan::one_line, verification_line::ladder};
+use crate::runtime::to_end;
+use crate::single_calls::with_offers;
+use crate::theme::Theme;
+use aiex_contract::{ErrorCode, Verdict};
+use aiex_executor::tool_host::ToolHost;
+use aiex_tool_calls::Verify;
+use aiex_tools::{Baseline, Requested};
+use serde::Serialize;
+use std::time::{Duration, Instant};
+
+/// The shortest time between two looks at the tree; a large one is looked at less often.
+const WATCH_PAUSE: Duration = Duration::from_millis(150);
+
+/// Compile the changes and run the tests that they affect, without a model
+///
+/// Runs the test files that have not passed with the present code, the likeliest failure first, and stops at the first
+/// file that fails. The first run tests everything and records what each file uses. A test that also fails without the
+/// changes is named and not counted. Exit 6 when the verdict fails, 8 when it could not be checked.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex verify changes                         uncommitted changes, staged or not
+  aiex verify changes --watch                 again whenever a file is saved
+  aiex verify changes --since origin/main     this branch, in a pre-push hook or in CI")]
+pub(crate) struct VerifyChanges {
+    /// All changes since HEAD diverged from this branch or commit
+    #[arg(long, value_name = "REVISION")]
+    since: Option<String>,
+    /// Verify again whenever a file changes, until Ctrl-C
+    #[arg(long)]
+    watch: bool,
+    /// Run every test file, even without changes, and count every failure
+    #[arg(long)]
+    all: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct VerifiedChanges {
+    scope: String,
+    files: Vec<String>,
+    /// `None` when there was nothing to verify.
+    verdict: Option<Verdict>,
+}
+
+pub(super) fn run(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit, Error> {
+    let (workplace, settings) = (invocation.workplace()?, invocation.settings(None)?);
+    if let Some(reason) = workplace.limits().refusal(Verify::NAME) {
+        return Err(Error::refused(
+            ErrorCode::PermissionDenied,
+            reason,
+            "change .aiex.toml, or run mix test yourself",
+        ));
+    }
+    let starting = ToolHost::start(invocation.tools_place(&workplace, &settings))?;
+    to_end(async {
+        let mut host = starting.ready().await?;
+        let exit = invocation
+            .interrupt
+            .or(verify(invocation, &mut host, args))
+            .await;
+        host.cancel();
+        exit.map(|it| {
+            if it == Exit::NotChecked && settings.allow_unchecked {
+                Exit::Done
+            } else {
+                it
+            }
+        })
+    })
+}
+
+async fn verify(
+    invocation: &Invocation,
+    host: &mut ToolHost,
+    args: &VerifyChanges,
+) -> Result<Exit, Error> {
+    let output = &invocation.output;
+    loop {
+        let seen = host.executor.file_hashes();
+        let projects = seen
+            .keys()
+            .filter(|it| args.all && std::path::Path::new(it).ends_with("mix.exs"));
+        // those in fixtures and examples are no part of the suite
+        let projects = projects.filter(|it| *it == "mix.exs" || !seen.contains_key("mix.exs"));
+        let report = once(invocation, host, args, projects.cloned().collect()).await?;
+        output.rest();
+        if args.watch && output.json {
+            // a served request has one result, at its end
+            let mut line = serde_json::json!(report);
+            line["type"] = "verdict".into();
+            if output.text {
+                line["text"] = report.text(output.theme).into();
+            }
+            output.line(&line)?;
+        } else {
+            output.either(&report, |theme| report.text(theme))?;
+        }
+        if !args.watch {
+            return Ok(report.exit());
+        }
+        output.progress("waiting for changes; Ctrl-C stops");
+        let mut began = Instant::now();
+        while host.executor.file_hashes() == seen {
+            tokio::time::sleep(WATCH_PAUSE.max(began.elapsed() * 10)).await;
+            began = Instant::now();
+        }
+    }
+}
+
+async fn once(
+    invocation: &Invocation,
+    host: &mut ToolHost,
+    args: &VerifyChanges,
+    projects: Vec<String>,
+) -> Result<VerifiedChanges, Error> {
+    invocation.output.progress("reading the changes");
+    let (changes, mut other_paths) = match host
+        .executor
+        .changes_since(args.since.as_deref().unwrap_or("HEAD"), |_| true)
+    {
+        Err(aiex_tools::Error::NoRepository) if args.all => Default::default(),
+        found => found.map_err(|error| {
+            let hint = match error {
+                aiex_tools::Error::NoRepository => "without Git, run all tests: --all",
+                aiex_tools::Error::Git { .. } => {
+                    "check the revision; `git branch --all` lists the branches"
+                }
+                _ => error.hint(),
+            };
+            Error::refused(ErrorCode::NotFound, error.to_string(), hint)
+        })?,
+    };
+    let mut report = VerifiedChanges {
+        scope: args.since.as_ref().map_or_else(
+            || "that are not committed".to_owned(),
+            |it| format!("since {it}"),
+        ),
+        files: changes
+            .iter()
+            .map(|it| &it.path)
+            .chain(&other_paths)
+            .cloned()
+            .collect(),
+        verdict: None,
+    };
+    if args.all && projects.is_empty() {
+        return Err(Error::refused(
+            ErrorCode::NotFound,
+            "there is no mix.exs here",
+            "change to a Mix project",
+        ));
+    }
+    if args.all || !report.files.is_empty() {
+        other_paths.extend(projects);
+        let answered = host.verify(
+            changes,
+            Requested {
+                baseline: Baseline::Commit,
+                all_tests: args.all,
+                other_paths,
+                in_place: true,
+            },
+        )?;
+        let verdict = with_offers(host, invocation, answered).await?;
+        report.verdict = Some(
+            verdict.map_err(|it| Error::refused(ErrorCode::Internal, it.to_string(), it.hint()))?,
+        );
+    }
+    Ok(report)
+}
+
+impl VerifiedChanges {
+    fn exit(&self) -> Exit {
+        let Some(verdict) = &self.verdict else {
+            return Exit::Done;
+        };
+        let is_compiled = verdict
+            .steps
+            .iter()
+            .any(|it| it.name == "compile" && it.status == "passed");
+        if !verdict.passed() {
+            Exit::VerificationFailed
+        } else if verdict.obstacle().is_some() || verdict.applies() && !is_compiled {
+            Exit::NotChecked
+        } else {
+            Exit::Done
+        }
+    }
+
+    fn text(&self, theme: Theme) -> String {
+        let (scope, count) = (one_line(&self.scope), self.files.len());
+        let Some(given) = &self.verdict else {
+            return format!(
+                "there are no changes {scope}, so nothing was verified; see --since and --all"
+            );
+        };
+        let heading = theme.strong(&format!(
+            "changes {scope}: {count} file{}",
+            if count == 1 { "" } else { "s" }
+        ));
+        if !given.applies() {
+            return format!(
+                "{heading}\n  none of them is compiled or known to be read by a test, so nothing was verified"
+            );
+        }
+        let remedy = given
+            .obstacle()
+            .map(|it| format!("\n    {}", printable(&it.remedy)));
+        format!(
+            "{heading}\n{}{}",
+            ladder(given, theme),
+            remedy.unwrap_or_default()
+        )
+    }
+}

@@ -1,0 +1,108 @@
+//! Reads the BEAM files of a build, each version once. Project code can write in a build, so no link there is followed.
+
+use std::{
+    collections::HashMap,
+    fs::{self, File, Metadata},
+    io::Read,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use aiex_verification::{beam::CompiledModule, inputs::hash};
+
+use crate::{Root, WorkspacePath, build_seed::names, clock::today_s};
+
+const BEAM_BYTES_MAX: u64 = 256 << 20;
+/// Larger files are known by their size and time.
+const HASHED_BYTES_MAX: u64 = 4 << 20;
+/// Changes with what is read of a BEAM file.
+const CACHE: &str = "compiled-1";
+
+/// Inode, size, and the time of the last change of status, which no program can set.
+type FileVersion = (u64, u64, i64, i64);
+
+/// What has been read of files, for as long as they stay the same.
+#[derive(Debug, Default)]
+pub(crate) struct ReadFiles {
+    modules: HashMap<PathBuf, (FileVersion, Arc<CompiledModule>)>,
+    hashes: HashMap<PathBuf, (FileVersion, u64)>,
+}
+
+impl ReadFiles {
+    /// The modules of one application; `state` keeps them for other processes.
+    pub(crate) fn modules(
+        &mut self,
+        build: &Root,
+        application: &str,
+        state: &Path,
+    ) -> Vec<Arc<CompiledModule>> {
+        let Ok(ebin) = WorkspacePath::parse(&format!("lib/{application}/ebin")) else {
+            return Vec::new();
+        };
+        let cache = state.join(CACHE);
+        fs::create_dir_all(&cache).ok();
+        let files = names(&build.location().join(ebin.as_str()));
+        files
+            .iter()
+            .filter_map(|name| {
+                let atom = name.strip_suffix(".beam")?;
+                remembered(&mut self.modules, build, &ebin.child(name), |file, _| {
+                    let bytes = content(file, BEAM_BYTES_MAX)?;
+                    let slot = cache.join(format!(
+                        "{:x}",
+                        hash(format!("{} {name}", build.location().display()).as_bytes())
+                    ));
+                    let key = hash(&bytes).to_le_bytes();
+                    let known = fs::read(&slot)
+                        .ok()
+                        .and_then(|it| CompiledModule::from_bytes(it.strip_prefix(&key)?));
+                    Some(Arc::new(known.unwrap_or_else(|| {
+                        let module = CompiledModule::read(atom, &bytes);
+                        // a part of it does not decode
+                        fs::write(slot, [&key[..], &module.to_bytes()].concat()).ok();
+                        module
+                    })))
+                })
+            })
+            .collect()
+    }
+
+    /// `None` for a file that cannot or may not be read.
+    pub(crate) fn hash(&mut self, root: &Root, path: &WorkspacePath) -> Option<u64> {
+        remembered(&mut self.hashes, root, path, |file, it| {
+            Some(if it.size() > HASHED_BYTES_MAX {
+                hash(format!("{} {} {}", it.size(), it.mtime(), it.mtime_nsec()).as_bytes())
+            } else {
+                hash(&content(file, HASHED_BYTES_MAX)?)
+            })
+        })
+    }
+}
+
+fn remembered<T: Clone>(
+    known: &mut HashMap<PathBuf, (FileVersion, T)>,
+    root: &Root,
+    path: &WorkspacePath,
+    read: impl FnOnce(File, &Metadata) -> Option<T>,
+) -> Option<T> {
+    let file = File::from(root.open_file(path).ok()?);
+    let (it, place) = (file.metadata().ok()?, root.location().join(path.as_str()));
+    let version = (it.ino(), it.size(), it.ctime(), it.ctime_nsec());
+    if let Some((_, value)) = known.get(&place).filter(|it| it.0 == version) {
+        return Some(value.clone());
+    }
+    // a second write may get the same time
+    let is_settled = it.ctime() < today_s() - 1;
+    let value = read(file, &it)?;
+    known.extend(is_settled.then(|| (place, (version, value.clone()))));
+    Some(value)
+}
+
+fn content(file: File, bytes_max: u64) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    file.take(bytes_max)
+        .read_to_end(&mut bytes)
+        .ok()
+        .map(|_| bytes)
+}

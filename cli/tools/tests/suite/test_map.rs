@@ -1,0 +1,264 @@
+//! Which test files a change runs once they have been recorded: one row for each way in which a test can depend on code.
+
+use crate::project::{Project, steps};
+use aiex_tools::{Baseline, FileChange, Policy, Requested, Verdict};
+use serde_json::json;
+
+const SHOP: &str = r#"defmodule Shop do
+  require Logger
+  @rate 7
+  def rate, do: @rate
+  def other, do: :other1
+  def unused, do: :unused1
+  def at_start, do: :start1
+  def in_process, do: :process1
+  def logs, do: Logger.debug("a")
+  def place, do: %{file: "a.ex", line: 1}
+  defmacro twice(n), do: quote(do: unquote(n) * 2)
+end
+
+defmodule Cache do
+  def get, do: :persistent_term.get(Cache, nil) || :persistent_term.put(Cache, compute())
+  defp compute, do: :cached1
+end
+
+defmodule Inlined do
+  @compile {:inline, inner: 0}
+  def outer, do: inner()
+  defp inner, do: :inlined1
+end
+
+defmodule Item do
+  defstruct count: :default1
+end
+
+defmodule Optional do
+  # callback
+end
+
+defmodule Documented do
+  @doc "    iex> is_atom(:doc1)\n    true"
+  def run, do: :ok
+end
+
+defmodule Mocked do
+  def run, do: :mocked1
+end
+
+# more
+"#;
+
+/// Each file's name, and the body of its test.
+const TESTS: [(&str, &str); 17] = [
+    ("rate", "Shop.rate()"),
+    ("other", "Shop.other()"),
+    ("process", "Task.await(Task.async(&Shop.in_process/0))"),
+    ("logs", "Shop.logs()"),
+    ("place", "Shop.place()"),
+    ("macro", "require Shop; Shop.twice(1)"),
+    ("cache_a", "Cache.get()"),
+    ("cache_b", "Cache.get()"),
+    ("inlined", "Inlined.outer()"),
+    ("struct", "%Item{}"),
+    (
+        "optional",
+        "Code.ensure_loaded(Optional); function_exported?(Optional, :init, 0)",
+    ),
+    ("plugin", "Code.ensure_loaded?(Plugin)"),
+    ("doc", ":ok end; doctest Documented; test \"b\" do :ok"),
+    (
+        "mocked",
+        "Mocked.run(); {m, code, file} = :code.get_object_code(Mocked); :code.purge(m); :code.load_binary(m, file, code)",
+    ),
+    ("data", "File.read!(\"data/rates.csv\")"),
+    ("listing", "Path.wildcard(\"data/*\")"),
+    ("nothing", ":ok"),
+];
+
+fn put_test(project: &Project, name: &str, body: &str) {
+    project.put(&format!("test/{name}_test.exs"), &format!("defmodule T{name}Test do\nuse ExUnit.Case\ntest \"a\" do\nFile.write!(\"runs\", \"{name} \", [:append])\n{body}\nend\nend\n"));
+}
+
+fn shop(tests_ms_max: Option<u64>, tests: &[(&str, &str)]) -> Project {
+    let project = Project::bare_with(|_| Policy {
+        tests_ms_max,
+        ..Policy::default()
+    });
+    project.put(
+        "mix.exs",
+        "defmodule P do\nuse Mix.Project\ndef project, do: [app: :shop, version: \"1.0.0\"]\nend\n",
+    );
+    project.put(".gitignore", "/runs\n");
+    project.put("lib/shop.ex", SHOP);
+    project.put("data/rates.csv", "1");
+    project.put(
+        "config/config.exs",
+        "import Config\nconfig :shop, size: 1\n",
+    );
+    project.put("test/test_helper.exs", "Shop.at_start()\nExUnit.start()\nExUnit.after_suite(fn _ -> File.write!(\"runs\", \".\", [:append]) end)\n");
+    tests
+        .iter()
+        .for_each(|(name, body)| put_test(&project, name, body));
+    project
+}
+
+/// Gives the verdict, and the files that ran, sorted.
+fn change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, String) {
+    let before = std::fs::read_to_string(project.path(path)).ok();
+    let after = before.as_deref().unwrap_or_default().replacen(old, new, 1);
+    project.put(path, &after);
+    project.put("runs", "");
+    let requested = Requested {
+        baseline: Baseline::Commit,
+        in_place: true,
+        ..Requested::default()
+    };
+    let verdict = project
+        .executor
+        .verify_changes(
+            &[FileChange {
+                path: path.into(),
+                before,
+                after: Some(after),
+            }],
+            requested,
+        )
+        .unwrap();
+    let runs = project.text("runs");
+    let mut ran = Vec::from_iter(runs.trim_end_matches('.').split_whitespace());
+    ran.sort_unstable();
+    (verdict, ran.join(" "))
+}
+
+#[test]
+fn a_change_runs_the_files_that_used_what_changed() {
+    let (project, lib) = (shop(None, &TESTS), "lib/shop.ex");
+    let mut all = TESTS.map(|it| it.0);
+    all.sort_unstable();
+    let all = &*all.join(" ");
+    let mut wrong = Vec::new();
+    for (path, old, new, wanted) in [
+        (lib, "unused1", "unused2", all),
+        (lib, "defmodule Shop", "# lines move\ndefmodule Shop", ""),
+        (lib, "@rate 7", "@rate 8", "rate"),
+        (lib, "@rate 8", "@rate 7", ""),
+        (lib, "process1", "process2", "process"),
+        (lib, "line: 1", "line: 2", "place"),
+        (lib, "* 2", "* 3", "macro"),
+        (lib, "cached1", "cached2", "cache_a cache_b"),
+        (lib, "inlined1", "inlined2", "inlined"),
+        (lib, "default1", "default2", "struct"),
+        (lib, "# callback", "def init, do: :ok", "optional"),
+        (lib, "# more", "defmodule Plugin, do: nil\n# more", "plugin"),
+        (lib, "doc1", "doc2", "doc"),
+        (lib, "mocked1", "mocked2", "mocked"),
+        (lib, "start1", "start2", all),
+        (
+            lib,
+            "# more",
+            "defimpl Inspect, for: Item, do: def(inspect(_, _), do: \"item\")",
+            all,
+        ),
+        ("config/config.exs", "1", "2", all),
+        ("data/new.csv", "", "1", "listing"),
+    ] {
+        let (verdict, ran) = change(&project, path, old, new);
+        assert!(
+            steps(&verdict).ends_with("tests=passed"),
+            "{new}: {verdict:?}"
+        );
+        wrong.extend((ran != wanted).then(|| format!("{new}: {ran}")));
+    }
+    assert_eq!(wrong, [""; 0]);
+    assert!(
+        change(&project, "data/rates.csv", "1", "2")
+            .1
+            .contains("data")
+    );
+    let tests = change(&project, lib, "unused2", "unused3").0.steps[3]
+        .tests
+        .clone()
+        .unwrap();
+    assert_eq!(
+        (tests.untested, tests.files.unaffected),
+        (vec!["Shop.unused/0".to_owned()], TESTS.len())
+    );
+}
+
+#[test]
+fn an_incomplete_run_is_not_checked_and_a_failure_ends_the_wait() {
+    let project = shop(
+        Some(10_000),
+        &[
+            ("rate", "assert Shop.rate() < 9"),
+            ("endless", "receive do: (:never -> :ok)"),
+        ],
+    );
+    let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
+    assert_eq!(
+        verdict.obstacle().map(|it| &*it.cause),
+        Some("only 1 of 2 test files finished within the time limit of 10 s"),
+        "{verdict:?}"
+    );
+    let (verdict, ran) = change(&project, "lib/shop.ex", "@rate 8", "@rate 9");
+    assert!(
+        !verdict.passed() && !ran.contains("endless"),
+        "{ran} {verdict:?}"
+    );
+}
+
+#[test]
+fn what_an_edit_leaves_out_runs_in_the_last_check() {
+    let project = shop(
+        None,
+        &[(
+            "hidden",
+            "assert Module.concat([\"Sh\" <> \"op\"]).rate() == 7",
+        )],
+    );
+    (0..10).for_each(|it| put_test(&project, &format!("n{it}"), ":ok"));
+    project
+        .executor
+        .begin_turn(
+            "s",
+            1,
+            &aiex_contract::Task::Ask {
+                text: String::new(),
+                options: Default::default(),
+            },
+        )
+        .unwrap();
+    let verdict = project
+        .run(
+            "edit_file",
+            json!({"path": "lib/shop.ex", "edits": [{"old": "@rate 7", "new": "@rate 8"}]}),
+        )
+        .verdict
+        .unwrap();
+    assert!(
+        verdict.warm
+            && verdict.unfinished().is_some()
+            && steps(&verdict).ends_with("tests=skipped"),
+        "{verdict:?}"
+    );
+    let last = project.run("verify", json!({"paths": ["lib/shop.ex"], "confirm": true}));
+    assert!(
+        last.output
+            .contains("newly failing (1):\n    test/hidden_test.exs"),
+        "{}",
+        last.output
+    );
+}
+
+#[test]
+fn a_file_that_needs_another_test_file_is_not_excused() {
+    let project = shop(
+        None,
+        &[
+            ("a", "assert Shop.rate() == TbTest.wanted()"),
+            ("b", ":ok end; def wanted do 7"),
+        ],
+    );
+    let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
+    assert!(!verdict.passed(), "{verdict:?}");
+}

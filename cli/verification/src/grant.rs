@@ -1,0 +1,148 @@
+//! What a person lets project code have of their machine. A repository has no way to make one.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// Names of this machine's loopback.
+const LOOPBACK: [&str; 5] = ["localhost", "127.0.0.1", "::1", "[::1]", "0.0.0.0"];
+/// Lower ports cannot be opened in a network namespace without privileges.
+const PORT_MIN: u16 = 1024;
+/// The sandbox sets these itself.
+const SET_BY_SANDBOX: [&str; 7] = [
+    "PATH",
+    "HOME",
+    "TMPDIR",
+    "MIX_ENV",
+    "MIX_BUILD_PATH",
+    "MIX_BUILD_ROOT",
+    "LD_PRELOAD",
+];
+
+/// One permission, written as `service localhost:5432`, `variable NAME`, `prefix WORDS` or `check COMMAND`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Grant {
+    /// A TCP port of this machine's loopback, which appears at the same port in the sandbox.
+    Service(u16),
+    /// An environment variable of the person's shell.
+    Variable(String),
+    /// The words that start a program where Elixir is, such as `docker compose exec -T web`. They replace the sandbox.
+    Prefix(Vec<String>),
+    /// A script, such as `mix credo --strict`, that joins the verdict of a change.
+    Check(String),
+}
+
+impl Grant {
+    /// Reads `localhost:PORT`.
+    ///
+    /// # Errors
+    /// What is wrong with the text.
+    pub fn service(text: &str) -> Result<Self, String> {
+        let (host, port) = text.trim().rsplit_once(':').unwrap_or_default();
+        match port.parse() {
+            Ok(_) if !is_loopback(host) => Err(format!(
+                "{text} is not on localhost; forward it to a port of localhost, and name that"
+            )),
+            Ok(port @ PORT_MIN..) => Ok(Self::Service(port)),
+            Ok(_) => Err(format!(
+                "{text}: ports below {PORT_MIN} cannot be forwarded"
+            )),
+            Err(_) => Err(format!(
+                "{text:?} is not localhost:PORT, such as localhost:5432"
+            )),
+        }
+    }
+
+    /// Reads the name of a variable.
+    ///
+    /// # Errors
+    /// What is wrong with the name.
+    pub fn variable(name: &str) -> Result<Self, String> {
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
+        if name.is_empty() || !name.bytes().all(is_plain) {
+            // the rest may be a value
+            let shown = name.split('=').next().unwrap_or_default();
+            return Err(format!(
+                "{shown:?}: give only the name of a variable, such as DATABASE_URL"
+            ));
+        }
+        let is_ours = ["AIEX_TOKEN", "AIEX__"]
+            .iter()
+            .any(|it| name.starts_with(it));
+        if is_ours || SET_BY_SANDBOX.contains(&name) {
+            return Err(format!("{name} cannot be passed to project code"));
+        }
+        Ok(Self::Variable(name.to_owned()))
+    }
+
+    /// What it lets project code do, for the person who is asked.
+    pub fn consequence(&self) -> String {
+        match self {
+            Self::Service(port) => {
+                format!("connect to localhost:{port} and do anything that its credentials allow")
+            }
+            Self::Variable(name) => format!("read the value of {name} from your shell"),
+            Self::Prefix(words) => {
+                format!("run through `{}`, without the sandbox", words.join(" "))
+            }
+            Self::Check(script) => {
+                format!("run {script:?} after a change, in a copy of the project in the sandbox")
+            }
+        }
+    }
+}
+
+impl fmt::Display for Grant {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Service(port) => write!(formatter, "service localhost:{port}"),
+            Self::Variable(name) => write!(formatter, "variable {name}"),
+            Self::Prefix(words) => write!(formatter, "prefix {}", words.join(" ")),
+            Self::Check(script) => write!(formatter, "check {script}"),
+        }
+    }
+}
+
+pub fn is_loopback(host: &str) -> bool {
+    LOOPBACK.iter().any(|it| it.eq_ignore_ascii_case(host))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_services_of_this_machine_only() {
+        for text in [
+            "localhost:5432",
+            "127.0.0.1:5432",
+            "[::1]:5432",
+            " LocalHost:5432 ",
+        ] {
+            assert_eq!(Grant::service(text), Ok(Grant::Service(5432)), "{text}");
+        }
+        for (text, says) in [
+            ("db:5432", "not on localhost"),
+            ("localhost:80", "below 1024"),
+            ("localhost:70000", "not localhost:PORT"),
+            ("5432", "not localhost:PORT"),
+            ("", "not localhost:PORT"),
+        ] {
+            assert!(Grant::service(text).unwrap_err().contains(says), "{text}");
+        }
+    }
+
+    #[test]
+    fn never_passes_the_token_nor_repeats_a_value() {
+        assert!(Grant::variable("DATABASE_URL").is_ok());
+        for name in ["AIEX_TOKEN", "PATH", "", "A B", "*"] {
+            assert!(Grant::variable(name).is_err(), "{name}");
+        }
+        assert!(
+            !Grant::variable("KEY=s3cret")
+                .unwrap_err()
+                .contains("s3cret")
+        );
+    }
+}

@@ -1,0 +1,134 @@
+//! What the result of a test file can depend on, each with a hash of its present content.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{beam::CompiledModule, layout::Layout};
+
+/// The files of a workspace, by path.
+pub type FileHashes = BTreeMap<String, u64>;
+
+/// The order of the variants is part of the test map's format.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Input {
+    /// What no recording sees. Every test file depends on it.
+    Environment,
+    /// Module, name and arity.
+    Function(String, String, u8),
+    Exports(String),
+    Docs(String),
+    /// All of a module.
+    Module(String),
+    /// That there is a module of this name.
+    Exists(String),
+    /// The names of all modules.
+    Modules,
+    File(String),
+    /// The paths below a directory.
+    Directory(String),
+}
+
+impl Input {
+    pub(crate) fn module(&self) -> Option<&str> {
+        match self {
+            Self::Function(module, ..)
+            | Self::Exports(module)
+            | Self::Docs(module)
+            | Self::Module(module)
+            | Self::Exists(module) => Some(module),
+            Self::Environment | Self::Modules | Self::File(_) | Self::Directory(_) => None,
+        }
+    }
+}
+
+/// A compiled project as it is now.
+#[derive(Debug, Default)]
+pub struct Inputs {
+    pub(crate) modules: HashMap<String, Arc<CompiledModule>>,
+    pub(crate) files: FileHashes,
+    pub(crate) environment: u64,
+}
+
+impl Inputs {
+    /// `machine` stands for the dependencies and the grants.
+    pub fn new(
+        modules: &[Arc<CompiledModule>],
+        files: FileHashes,
+        layout: &Layout,
+        machine: &str,
+    ) -> Self {
+        let unseen = Vec::from_iter(files.iter().filter(|it| layout.is_environment(it.0)));
+        // a new implementation changes what a library does, with no call into the project before
+        let implementations = sum(modules
+            .iter()
+            .filter(|it| it.implements_protocol)
+            .map(|it| &it.name));
+        Self {
+            environment: hash(
+                format!("{} {machine} {implementations} {unseen:?}", layout.settings).as_bytes(),
+            ),
+            modules: modules
+                .iter()
+                .map(|it| (it.name.clone(), Arc::clone(it)))
+                .collect(),
+            files,
+        }
+    }
+
+    /// 0 for what does not exist.
+    pub(crate) fn hash(&self, input: &Input) -> u64 {
+        let of_module = |name: &str, part: fn(&CompiledModule) -> u64| {
+            self.modules.get(name).map_or(0, |it| part(it))
+        };
+        match input {
+            Input::Environment => self.environment,
+            Input::Function(module, name, arity) => {
+                self.function(module, name, *arity).map_or(0, |it| it.hash)
+            }
+            Input::Exports(module) => of_module(module, |it| it.exports_hash),
+            Input::Docs(module) => of_module(module, |it| it.docs_hash),
+            Input::Module(module) => of_module(module, |it| it.hash),
+            Input::Exists(module) => of_module(module, |it| 1 + u64::from(it.is_opaque)),
+            Input::Modules => sum(self.modules.keys()),
+            Input::File(path) => self.files.get(path).copied().unwrap_or(0),
+            Input::Directory(path) if path.is_empty() => sum(self.files.keys()),
+            Input::Directory(path) => sum(self
+                .files
+                .range(format!("{path}/")..format!("{path}0"))
+                .map(|it| it.0)),
+        }
+    }
+
+    pub(crate) fn function(
+        &self,
+        module: &str,
+        name: &str,
+        arity: u8,
+    ) -> Option<&crate::beam::CompiledFunction> {
+        let functions = &self.modules.get(module)?.functions;
+        functions.get(
+            functions
+                .binary_search_by(|it| (it.name.as_str(), it.arity).cmp(&(name, arity)))
+                .ok()?,
+        )
+    }
+}
+
+/// The first 64 bits of BLAKE3.
+pub fn hash(bytes: &[u8]) -> u64 {
+    blake3::hash(bytes)
+        .as_bytes()
+        .first_chunk()
+        .copied()
+        .map_or(0, u64::from_le_bytes)
+}
+
+fn sum<'n>(names: impl Iterator<Item = &'n String>) -> u64 {
+    names
+        .map(|it| hash(it.as_bytes()))
+        .fold(0, u64::wrapping_add)
+}

@@ -1,0 +1,25 @@
+//! What a verdict consists of, which tests it needs, and the scripts of the VM that runs them.
+//!
+//! Decides and starts nothing: `aiex-tools` has the sandbox and the files.
+
+pub mod beam;
+mod grant;
+pub mod inputs;
+pub mod layout;
+pub mod obstacles;
+pub mod output_sanitizing;
+pub mod project_vm;
+pub mod recording;
+pub mod selection;
+mod steps;
+mod syntax_check_trait;
+pub mod tally;
+pub mod test_map;
+pub mod warnings;
+
+pub use grant::{Grant, is_loopback};
+pub use steps::*;
+pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};
+
+/// A file before and after, as texts.
+pub type FileChange = aiex_contract::FileChange<String>;

@@ -1,0 +1,111 @@
+//! The language of the VM that formats, compiles and tests a project: its scripts, requests and statuses. Runs nothing.
+//!
+//! `project_vm/server.exs` describes the other side.
+
+/// Evaluated before Mix starts; loads [`SCRIPT`].
+pub const BOOT: &str = include_str!("project_vm/boot.exs");
+
+/// Needs nothing but what ships with Elixir 1.14 and later.
+pub const SCRIPT: &str = concat!(
+    include_str!("project_vm/claim.exs"),
+    include_str!("project_vm/result_lines.exs"),
+    include_str!("project_vm/checkup.exs"),
+    include_str!("project_vm/compile.exs"),
+    include_str!("project_vm/format.exs"),
+    include_str!("project_vm/manifest.exs"),
+    include_str!("project_vm/needs.exs"),
+    include_str!("project_vm/layout.exs"),
+    include_str!("project_vm/recorder.exs"),
+    include_str!("project_vm/test_batches.exs"),
+    include_str!("project_vm/server.exs"),
+    include_str!("project_vm/stale_sources.exs"),
+    include_str!("project_vm/test_database.exs"),
+    include_str!("project_vm/test_run.exs"),
+    include_str!("project_vm/vm_state.exs"),
+);
+
+/// Prints the documentation of a module that ships with Elixir or Erlang.
+pub const INSTALLED_DOCS: &str = include_str!("project_vm/installed_docs.exs");
+/// Drops the test databases of a worker.
+pub const DROP_DATABASES: &str = include_str!("project_vm/drop_databases.exs");
+/// Begins the lines in which [`Verb::Batches`] says how far it is.
+pub const PROGRESS: &str = "test file ";
+
+/// For `sh -c`: requests come on descriptor 3, and project code reads an empty standard input.
+pub const REDIRECTION: &str = r#"exec "$@" 3<&0 < /dev/null 2>&1"#;
+
+/// What a VM is asked to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verb {
+    /// Compiles the dependencies, and loads what every verdict needs.
+    Prepare,
+    Checkup,
+    Format,
+    Compile,
+    Layout,
+    Test,
+    /// Test files in a given order, with a record of what each one runs.
+    Batches,
+}
+
+impl Verb {
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Prepare => "prepare",
+            Self::Checkup => "checkup",
+            Self::Format => "format",
+            Self::Compile => "compile",
+            Self::Layout => "layout",
+            Self::Batches => "batches",
+            Self::Test => "test",
+        }
+    }
+
+    /// The request, as packets with a length of four bytes.
+    pub fn request(self, fields: &[String]) -> Vec<u8> {
+        let count = (fields.len() + 1).to_string();
+        let packets = [count.as_str(), self.name()].into_iter();
+        let mut bytes = Vec::new();
+        for packet in packets.chain(fields.iter().map(String::as_str)) {
+            bytes.extend(
+                u32::try_from(packet.len())
+                    .unwrap_or(u32::MAX)
+                    .to_be_bytes(),
+            );
+            bytes.extend(packet.as_bytes());
+        }
+        bytes
+    }
+}
+
+/// How a request ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VmStatus {
+    Ok,
+    TestsFailed,
+    /// The dependencies could not be loaded or compiled.
+    Dependencies,
+    /// A dependency by path has changed since the VM compiled it.
+    Outdated,
+    Failed,
+    /// The VM did not start, died or ran out of time.
+    Ended,
+}
+
+impl VmStatus {
+    pub fn read(word: Option<&str>) -> Self {
+        match word {
+            Some("ok") => Self::Ok,
+            Some("tests_failed") => Self::TestsFailed,
+            Some("dependencies") => Self::Dependencies,
+            Some("outdated") => Self::Outdated,
+            Some(_) => Self::Failed,
+            None => Self::Ended,
+        }
+    }
+
+    /// Says whether the VM takes another request.
+    pub const fn goes_on(self) -> bool {
+        matches!(self, Self::Ok | Self::TestsFailed)
+    }
+}

@@ -1,0 +1,123 @@
+# Finds what Mix would miss. Mix compares times in whole seconds and sizes, so it keeps the old code
+# of a file that was changed within a second, or got an older time, and has the same size.
+defmodule Aiex.StaleSources do
+  @moduledoc false
+
+  # Has Mix compile those files again. Gives the options that `mix compile` needs beside that.
+  def mark do
+    file = Path.join(Mix.Project.build_path(), "aiex.checked.#{Mix.Project.config()[:app]}")
+
+    {since, settings} =
+      case Aiex.Manifest.read(file) do
+        {:ok, settings} -> {File.stat!(file, time: :posix).ctime, settings}
+        {:error, _} -> {0, nil}
+      end
+
+    for {app, root} <- applications(), do: mark(app, root, since)
+    {digest, modified} = settings()
+    File.mkdir_p!(Path.dirname(file))
+    File.write!(file, :erlang.term_to_binary(digest))
+    if settings not in [nil, digest] and modified <= since, do: ["--force"], else: []
+  end
+
+  # Mix touches the source of an external resource that is gone, also when the source went with it.
+  def keeping_deleted(compile) do
+    deleted =
+      for {app, root} <- applications(),
+          {:ok, manifest} <- [Aiex.Manifest.read(manifest(app))],
+          %{external: [_ | _], path: path} <- Aiex.Manifest.sources(manifest),
+          path = Path.expand(path, root),
+          not File.exists?(path),
+          do: path
+
+    try do
+      compile.()
+    after
+      for path <- deleted, File.read(path) == {:ok, ""}, do: File.rm(path)
+    end
+  end
+
+  # Dependencies by path are compiled once in the life of a VM.
+  def check_local_dependencies do
+    now =
+      for %{scm: Mix.SCM.Path, opts: opts} <- Mix.Dep.cached(),
+          !opts[:from_umbrella],
+          pattern <- ["mix.exs", "{lib,src}/**/*.*"],
+          file <- Path.wildcard(Path.join(opts[:dest], pattern)),
+          do: {file, File.read(file) |> :erlang.phash2()}
+
+    if Process.put(__MODULE__, now) in [nil, now], do: :ok, else: :outdated
+  end
+
+  # Mix compares the manifests of an umbrella's applications in whole seconds, too.
+  def await_next_second do
+    now = System.os_time(:millisecond)
+    recent? = fn {app, _root} -> Mix.Utils.last_modified(manifest(app)) >= div(now - 20, 1000) end
+
+    if Mix.Project.umbrella?() and Enum.any?(applications(), recent?),
+      do: Process.sleep(1020 - rem(now, 1000))
+  end
+
+  def applications do
+    local =
+      for %{scm: Mix.SCM.Path, app: app, opts: opts} <- Mix.Dep.cached(), do: {app, opts[:dest]}
+
+    if Mix.Project.umbrella?(),
+      do: local,
+      else: [{Mix.Project.config()[:app], File.cwd!()} | local]
+  end
+
+  defp manifest(app),
+    do: Aiex.Manifest.path(Path.join([Mix.Project.build_path(), "lib", "#{app}"]))
+
+  defp mark(app, root, since) do
+    path = manifest(app)
+
+    with {:ok, manifest} <- Aiex.Manifest.read(path),
+         [_ | _] = stale <-
+           for(it <- Aiex.Manifest.sources(manifest), stale?(it, root, since), do: it.path) do
+      %{mtime: compiled} = File.stat!(path, time: :posix)
+      File.write!(path, :erlang.term_to_binary(Aiex.Manifest.invalidate(manifest, stale)))
+      File.touch!(path, compiled)
+    end
+  end
+
+  defp stale?(source, root, since) do
+    Enum.any?([{source.path, source.digest} | source.external], fn {path, digest} ->
+      path = Path.expand(path, root)
+
+      # no program can set the time of the last change of status
+      case :file.read_file_info(path, [:raw, time: :posix]) do
+        {:ok, info} ->
+          %{ctime: changed, type: type} = File.Stat.from_record(info)
+          type == :regular and changed >= since - 1 and differs?(path, digest, since)
+
+        {:error, _} ->
+          false
+      end
+    end)
+  end
+
+  # Elixir 1.14 keeps no digest of external resources.
+  defp differs?(_path, digest, since) when not is_binary(digest), do: since > 0
+
+  defp differs?(path, digest, _since) do
+    case {File.read(path), byte_size(digest)} do
+      {{:ok, text}, 16} -> :erlang.md5(text) != digest
+      {{:ok, text}, 32} -> :crypto.hash(:blake2s, text) != digest
+      {{:ok, text}, _} -> :crypto.hash(:blake2b, text) != digest
+      {{:error, _}, _} -> true
+    end
+  end
+
+  defp settings do
+    files =
+      Enum.filter(
+        [Mix.Project.project_file() | Mix.Project.config_files()],
+        &String.ends_with?(&1, ".exs")
+      )
+
+    {files |> Enum.map(&File.read/1) |> :erlang.phash2(),
+     files |> Enum.map(&Mix.Utils.last_modified/1) |> Enum.max()}
+  end
+end

@@ -1,0 +1,194 @@
+# Gives the Ecto repos of a test run databases of their own, beside the developer's.
+#
+# Generated projects append `MIX_TEST_PARTITION` to the name and create the database in their alias
+# `test`. For the others both are done here, once the configuration is loaded.
+defmodule Aiex.TestDatabase do
+  @moduledoc false
+
+  @ports %{Ecto.Adapters.Postgres => 5432, Ecto.Adapters.MyXQL => 3306, Ecto.Adapters.Tds => 1433}
+  # PostgreSQL cuts names at 63 bytes.
+  @name_length_max 50
+  @connect_ms 2_000
+
+  def isolate(task) do
+    if Mix.env() == :test and Mix.Project.get() do
+      aliases = Mix.Project.config()[:aliases] || []
+
+      configure = fn arguments ->
+        Mix.Task.run("app.config", arguments)
+        prepare(task, aliases)
+      end
+
+      Mix.ProjectStack.merge_config(aliases: Keyword.put(aliases, :"app.config", [configure]))
+    end
+  end
+
+  # Every repo that has a configuration, with its application.
+  def repos do
+    for [app, repo, [{_, _} | _]] <- :ets.match(:ac_tab, {{:env, :"$1", :"$2"}, :"$3"}),
+        is_atom(repo) and match?("Elixir." <> _, Atom.to_string(repo)),
+        Code.ensure_loaded?(repo) and function_exported?(repo, :__adapter__, 0),
+        do: {app, repo}
+  end
+
+  # `nil` for a file and a unix socket.
+  def address(adapter, config) do
+    postgres = &(adapter == Ecto.Adapters.Postgres && System.get_env(&1))
+    host = config[:hostname] || postgres.("PGHOST") || "localhost"
+
+    if @ports[adapter] && !config[:socket] && !config[:socket_dir] &&
+         !String.starts_with?("#{host}", "/"),
+       do: {host, "#{config[:port] || postgres.("PGPORT") || @ports[adapter]}"}
+  end
+
+  defp prepare(task, aliases) do
+    repos = repos()
+    own = System.get_env("AIEX_TEST_DATABASE")
+    names = for {_app, repo} <- repos, into: %{}, do: {repo, repo.config()[:database]}
+    if own, do: for({app, repo} <- repos, do: rename(app, repo, own))
+
+    if repos != [] and Mix.TasksServer.run({:aiex, __MODULE__, nil}) do
+      {answering, silent} = Enum.split_with(repos, fn {_app, repo} -> answers?(repo) end)
+      managed = for {app, repo} <- answering, managed?({app, repo}), do: repo
+      on_server? = fn {_app, repo} -> address(repo.__adapter__(), repo.config()) end
+
+      # Tests wait seconds for each connection. Some projects have repos that their tests leave out.
+      if answering == [] or
+           (Enum.any?(silent, &managed?/1) and not Enum.any?(answering, on_server?)),
+         do: Mix.raise("No database server of the project accepts connections")
+
+      if own, do: Enum.each(managed, &drop_if_unknown/1)
+
+      if own && !String.starts_with?(task, "ecto.") do
+        Enum.each(managed, &drop_if_outdated/1)
+        all = [aliases | for({_root, it} <- Aiex.Layout.projects(), do: it[:aliases] || [])]
+
+        unless Enum.any?(all, &creates?(&1, "test", [])),
+          do: Enum.each(managed, &create(&1, names[&1]))
+      end
+    end
+  end
+
+  defp managed?({app, repo}), do: repo in Application.get_env(app, :ecto_repos, [])
+
+  defp rename(app, repo, own) do
+    with name when is_binary(name) <- repo.config()[:database],
+         false <- String.contains?(name, own) or name == ":memory:" do
+      new =
+        if @ports[repo.__adapter__()],
+          do: "#{String.slice(name, 0, @name_length_max)}_aiex#{own}",
+          else: Path.join(Mix.Project.build_path(), "aiex#{own}.#{Path.basename(name)}")
+
+      config = app |> Application.fetch_env!(repo) |> Keyword.put(:database, new)
+      url = is_binary(config[:url]) && to_string(%{URI.parse(config[:url]) | path: "/" <> new})
+
+      Application.put_env(app, repo, if(url, do: Keyword.put(config, :url, url), else: config),
+        persistent: true
+      )
+
+      if repo.config()[:database] != new do
+        Aiex.Needs.note(["own_database", inspect(repo)])
+        Mix.raise("#{inspect(repo)} sets its database in init/2")
+      end
+    end
+  end
+
+  defp answers?(repo) do
+    with {host, port} <- address(repo.__adapter__(), repo.config()) do
+      case :gen_tcp.connect(to_charlist(host), String.to_integer(port), [], @connect_ms) do
+        {:ok, socket} ->
+          :gen_tcp.close(socket)
+
+        {:error, _} ->
+          Aiex.Needs.note(["database", host, port])
+          false
+      end
+    end != false
+  end
+
+  defp creates?(aliases, task, seen) do
+    steps =
+      for step when is_binary(step) <- List.wrap(aliases[String.to_atom(task)]),
+          do: hd(String.split(step))
+
+    Enum.any?(
+      steps -- seen,
+      &(&1 in ~w(ecto.create ash.setup) or creates?(aliases, &1, [&1 | seen]))
+    )
+  end
+
+  # A copy of the developer's has what they put there by hand. It cannot be made while that is in use.
+  # A worker's has only what its own migrations make.
+  defp create(repo, original) do
+    {adapter, config} = storage(repo)
+    copies? = adapter == Ecto.Adapters.Postgres and worker() == nil
+    copy = if copies?, do: [[template: original] ++ config], else: []
+
+    with :down <- adapter.storage_status(config),
+         false <- Enum.any?(copy, &(adapter.storage_up(&1) == :ok)),
+         {:error, reason} when reason != :already_up <- adapter.storage_up(config) do
+      Aiex.Needs.note(["own_database", inspect(repo)])
+      Mix.raise("The database for #{inspect(repo)} could not be created: #{inspect(reason)}")
+    end
+
+    if migrations(repo) != %{},
+      do: Mix.Task.rerun("ecto.migrate", ["--quiet", "--repo", inspect(repo)])
+  end
+
+  # Ecto never runs a migration again, so one that was changed or undone would stay in the database.
+  defp drop_if_outdated(repo) do
+    file = history(repo)
+    now = migrations(repo)
+
+    with {:ok, applied} <- Aiex.Manifest.read(file),
+         true <- Map.take(now, Map.keys(applied)) != applied do
+      {adapter, config} = storage(repo)
+      adapter.storage_down(config)
+    end
+
+    File.write!(file, :erlang.term_to_binary(now))
+  end
+
+  # An earlier worker or checkout at this path may have left it, with any migrations in it.
+  defp drop_if_unknown(repo) do
+    unless File.exists?(history(repo)) do
+      {adapter, config} = storage(repo)
+
+      with :up <- adapter.storage_status(config),
+           {:error, reason} when reason != :already_down <- adapter.storage_down(config) do
+        Aiex.Needs.note(["own_database", inspect(repo)])
+        Mix.raise("The database for #{inspect(repo)} could not be dropped: #{inspect(reason)}")
+      end
+
+      # for `drop_databases.exs`, which works also when the project no longer compiles
+      if worker() do
+        kept = {adapter, config, :code.get_path()}
+        File.write!(history(repo) <> ".storage", :erlang.term_to_binary(kept))
+      end
+
+      File.write!(history(repo), :erlang.term_to_binary(migrations(repo)))
+    end
+  end
+
+  defp history(repo) do
+    name = "#{worker()}migrations-#{:erlang.phash2({repo, repo.config()[:database]})}"
+    Path.join(System.fetch_env!("AIEX_SCRIPT_CACHE"), name)
+  end
+
+  defp worker, do: System.get_env("AIEX_WORKER")
+
+  defp storage(repo) do
+    {:ok, _} = Application.ensure_all_started(:ecto_sql)
+    {repo.__adapter__(), repo.config()}
+  end
+
+  defp migrations(repo) do
+    config = repo.config()
+    priv = config[:priv] || "priv/#{repo |> Module.split() |> List.last() |> Macro.underscore()}"
+    root = Mix.Project.deps_paths()[config[:otp_app]] || "."
+
+    for file <- Path.wildcard(Path.join([root, priv, "migrations/**/*.exs"])),
+        into: %{},
+        do: {Path.basename(file), :erlang.md5(File.read!(file))}
+  end
+end

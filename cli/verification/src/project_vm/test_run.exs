@@ -1,0 +1,47 @@
+# Runs `mix test` with the project's aliases, as often as it is asked in one VM.
+defmodule Aiex.TestRun do
+  @moduledoc false
+
+  @options ~w(--raise --formatter Aiex.ResultLines --formatter ExUnit.CLIFormatter)
+  @tasks ~w(test app.start app.config)
+
+  # Without files all tests run. Each one's result goes to `tests`.
+  def run(files, results, prepare \\ fn -> :ok end) do
+    Aiex.VmState.remember()
+    System.put_env("AIEX_PROJECT", File.cwd!())
+    System.put_env("AIEX_RESULTS", Path.join(results, "tests"))
+    Enum.each(@tasks, &Mix.Task.reenable/1)
+    prepare.()
+    server = self()
+
+    # what `test_helper.exs` starts is linked to this process, which lives until the state is restored
+    {runner, monitor} =
+      spawn_monitor(fn ->
+        send(server, {self(), Mix.Tasks.Aiex.Serve.attempt(fn -> test(files) end, :failed)})
+        :timer.sleep(:infinity)
+      end)
+
+    receive do
+      {^runner, status} ->
+        Process.demonitor(monitor, [:flush])
+        status
+
+      {:DOWN, ^monitor, _, _, reason} ->
+        IO.puts(:stderr, Exception.format({:EXIT, runner}, reason))
+        :failed
+    end
+  end
+
+  defp test(files) do
+    Mix.Task.run("test", @options ++ files)
+    :ok
+  rescue
+    error in Mix.Error ->
+      cond do
+        error.message == ~s("mix test" failed) -> :tests_failed
+        # an alias has `--only`; the results say what ran
+        error.message =~ "no test was executed" -> :ok
+        true -> reraise(error, __STACKTRACE__)
+      end
+  end
+end

@@ -1,0 +1,191 @@
+//! The order of the test files that have to run, and which of them can wait for the last verdict of a turn.
+//!
+//! Names and texts decide only the order. Whether a file has to run, the test map decides.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use aiex_reading::analyze_file;
+use aiex_syntax::chunk::{ChunkKind, FunctionKind};
+
+use crate::{
+    FileChange,
+    inputs::{Input, Inputs},
+    mentions, mirrored_test, module_names,
+    test_map::Outdated,
+};
+
+/// For the tests after an edit, when a later verdict runs the rest.
+const EDIT_BUDGET_MS: u64 = 20_000;
+/// Assumed for a file without a record.
+const UNKNOWN_MS: u64 = 1_000;
+/// So few files are not worth another verdict.
+const UNDEFERRED_MAX: usize = 10;
+
+/// How likely a file is to fail, the likeliest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Suspicion {
+    Due,
+    Mirrors,
+    RanAndNames,
+    Ran,
+    Names,
+    RanOtherChanges,
+    Unknown,
+}
+
+/// Paths are relative to the workspace.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct TestSelection {
+    pub files: Vec<String>,
+    /// So many of the first files run even if one of them fails.
+    pub due: usize,
+    /// Changed themselves, named after a changed file, or naming a changed module.
+    pub nearest: BTreeSet<String>,
+    /// Files left for the last verdict.
+    pub deferred: usize,
+}
+
+/// `due` files come first and never wait.
+pub fn select(
+    outdated: &BTreeMap<&str, Outdated<'_>>,
+    changes: &[FileChange],
+    due: &BTreeSet<&str>,
+    may_defer: bool,
+    text_of: impl Fn(&str) -> String,
+) -> TestSelection {
+    let texts = changes
+        .iter()
+        .flat_map(|it| [&it.before, &it.after])
+        .flatten();
+    let modules = BTreeSet::from_iter(texts.flat_map(|it| module_names(it)));
+    let changed = BTreeSet::from_iter(changes.iter().map(|it| it.path.as_str()));
+    let mirrored = BTreeSet::from_iter(changed.iter().copied().filter_map(mirrored_test));
+    let (mut selection, mut ranked) = (TestSelection::default(), Vec::new());
+    for (&path, why) in outdated {
+        let text = text_of(path);
+        let names = modules.iter().any(|it| mentions(&text, it));
+        let ran = why
+            .changed
+            .iter()
+            .filter_map(|it| it.module())
+            .any(|it| modules.contains(it));
+        let suspicion = match (ran, names) {
+            _ if due.contains(path) || changed.contains(path) => Suspicion::Due,
+            _ if mirrored.contains(path) => Suspicion::Mirrors,
+            (true, true) => Suspicion::RanAndNames,
+            (true, false) => Suspicion::Ran,
+            (false, true) => Suspicion::Names,
+            _ if why.changed.is_empty() => Suspicion::Unknown,
+            _ => Suspicion::RanOtherChanges,
+        };
+        if names || changed.contains(path) || mirrored.contains(path) {
+            selection.nearest.insert(path.to_owned());
+        }
+        ranked.push((suspicion, why.duration_ms.unwrap_or(UNKNOWN_MS), path));
+    }
+    ranked.sort_unstable();
+    let are_few = ranked
+        .iter()
+        .filter(|it| it.0 == Suspicion::Unknown)
+        .count()
+        <= UNDEFERRED_MAX;
+    let mut spent_ms = 0_u64;
+    for (suspicion, duration_ms, path) in ranked {
+        spent_ms = spent_ms.saturating_add(duration_ms);
+        let fits = spent_ms <= EDIT_BUDGET_MS;
+        let runs = match suspicion {
+            Suspicion::Due | Suspicion::Mirrors => true,
+            Suspicion::Unknown => fits && are_few,
+            Suspicion::RanAndNames
+            | Suspicion::Ran
+            | Suspicion::Names
+            | Suspicion::RanOtherChanges => fits || selection.files.is_empty(),
+        };
+        selection.due += usize::from(suspicion == Suspicion::Due);
+        if runs || !may_defer {
+            selection.files.push(path.to_owned());
+        } else {
+            selection.deferred += 1;
+        }
+    }
+    selection
+}
+
+/// The changed functions of a compiled project, each with whether it is among the `used` inputs.
+pub fn changed_functions(
+    changes: &[FileChange],
+    now: &Inputs,
+    used: &BTreeSet<&Input>,
+) -> Vec<(String, bool)> {
+    let mut found = Vec::new();
+    for change in changes
+        .iter()
+        .filter(|it| it.path.ends_with(".ex") && it.before != it.after)
+    {
+        let [before, after] = [&change.before, &change.after]
+            .map(|it| analyze_file(&change.path, it.as_deref().unwrap_or_default()).chunks);
+        let old: HashSet<_> = before.iter().map(|it| (&it.id, &it.body_hash)).collect();
+        for chunk in after
+            .iter()
+            .filter(|it| !old.contains(&(&it.id, &it.body_hash)))
+        {
+            let (module, name, arity) = (&chunk.module, &chunk.name, chunk.arity.1);
+            let is_function = matches!(
+                chunk.kind,
+                ChunkKind::Function {
+                    function: FunctionKind::Def | FunctionKind::Defp | FunctionKind::Defdelegate
+                }
+            );
+            if is_function && now.function(module, name, arity).is_some() {
+                let inputs = [
+                    Input::Function(module.clone(), name.clone(), arity),
+                    Input::Module(module.clone()),
+                ];
+                found.push((
+                    format!("{module}.{name}/{arity}"),
+                    inputs.iter().any(|it| used.contains(it)),
+                ));
+            }
+        }
+    }
+    found
+}
+
+pub fn is_test(path: &str) -> bool {
+    path.ends_with("_test.exs")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_likeliest_run_first_and_only_a_later_verdict_lets_others_wait() {
+        let rate = Input::Function("Tax".into(), "rate".into(), 1);
+        let ran = |ms| Outdated {
+            changed: vec![&rate],
+            duration_ms: Some(ms),
+        };
+        let unknown = Vec::from_iter((0..11).map(|it| it.to_string()));
+        let mut outdated = BTreeMap::from([
+            ("long", ran(30_000)),
+            ("short", ran(5)),
+            ("test/tax_test.exs", ran(900)),
+            ("red", Outdated::default()),
+        ]);
+        outdated.extend(unknown.iter().map(|it| (it.as_str(), Outdated::default())));
+        let changes = [FileChange {
+            path: "lib/tax.ex".into(),
+            before: None,
+            after: Some("defmodule Tax do".into()),
+        }];
+        let [edit, last] = [true, false]
+            .map(|it| select(&outdated, &changes, &["red"].into(), it, |_| String::new()));
+        assert_eq!(edit.files, ["red", "test/tax_test.exs", "short"]);
+        assert_eq!((edit.due, edit.deferred), (1, 12));
+        assert_eq!(
+            (last.files.len(), &*last.files[3], last.deferred),
+            (15, "long", 0)
+        );
+    }
+}

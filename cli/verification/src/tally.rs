@@ -1,0 +1,191 @@
+//! What a run of `mix test` came to, from the lines of our formatter. The summary that ExUnit prints differs by version.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+/// One finished test.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub struct TalliedTest {
+    event: String,
+    /// With its kind in front: `test adds`, `doctest Cart.sum/1 (1)`.
+    pub name: String,
+    state: String,
+    pub message: Option<String>,
+    pub file: Option<String>,
+    line: u32,
+}
+
+#[derive(Debug, Default)]
+pub struct Tally(pub Vec<TalliedTest>);
+
+impl Tally {
+    pub fn read(lines: &str) -> Self {
+        // a line cut by a dying VM is no event
+        let events = lines
+            .lines()
+            .filter_map(|line| serde_json::from_str::<TalliedTest>(line).ok());
+        Self(events.filter(|it| it.event == "test").collect())
+    }
+
+    pub fn failures(&self) -> Vec<TalliedTest> {
+        let failed = self.0.iter().filter(|it| it.has_failed());
+        failed.cloned().collect()
+    }
+
+    pub fn passed(&self) -> usize {
+        self.0.iter().filter(|it| it.has_passed()).count()
+    }
+
+    /// `1 doctest, 2 tests, 0 failures`, of those that ran.
+    pub fn summary(&self) -> String {
+        let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
+        let is_left_out = |it: &&TalliedTest| it.state == "skipped" || it.state == "excluded";
+        for test in self.0.iter().filter(|it| !is_left_out(it)) {
+            *kinds.entry(test.kind()).or_default() += 1;
+        }
+        let mut parts: Vec<String> = kinds
+            .iter()
+            .map(|(kind, number)| counted(*number, kind))
+            .collect();
+        parts.extend(kinds.is_empty().then(|| counted(0, "test")));
+        parts.push(counted(self.failures().len(), "failure"));
+        let left_out = self.0.iter().filter(is_left_out).count();
+        parts.extend((left_out > 0).then(|| format!("{left_out} skipped or excluded")));
+        parts.join(", ")
+    }
+}
+
+impl TalliedTest {
+    pub fn has_failed(&self) -> bool {
+        self.state == "failed" || self.state == "invalid"
+    }
+
+    /// Its `setup_all` failed.
+    pub fn is_invalid(&self) -> bool {
+        self.state == "invalid"
+    }
+
+    pub fn has_passed(&self) -> bool {
+        self.state == "passed"
+    }
+
+    /// As [`aiex_contract::TestStandings`] has it.
+    pub fn label(&self) -> String {
+        format!("{}: {}", self.file.as_deref().unwrap_or("?"), self.name)
+    }
+
+    /// Doctests are numbered through their module, so a new one renames those after it.
+    pub fn is_same_test(&self, other: &Self) -> bool {
+        let title = |it: &Self| {
+            it.name
+                .rsplit_once(" (")
+                .filter(|_| it.kind() == "doctest")
+                .map_or(&*it.name, |it| it.0)
+                .to_owned()
+        };
+        self.file == other.file && title(self) == title(other)
+    }
+
+    /// The same test, with the same exception or at the same assertion.
+    pub fn fails_like(&self, other: &Self) -> bool {
+        self.is_same_test(other) && self.cause() == other.cause()
+    }
+
+    fn cause(&self) -> Option<&str> {
+        let mut lines = self.message.as_deref()?.lines().map(str::trim);
+        lines.find_map(|line| {
+            line.strip_prefix("code:")
+                .or_else(|| line.strip_prefix("** (")?.split([')', ' ']).next())
+        })
+    }
+
+    fn kind(&self) -> &str {
+        self.name.split(' ').next().unwrap_or_default()
+    }
+
+    /// It raised or exited, and did not get as far as a wrong value.
+    pub fn has_crashed(&self) -> bool {
+        self.message.as_deref().is_none_or(|it| it.contains("** ("))
+    }
+
+    /// A refactoring may have renamed the test's module, its file, or what its title or a doctest is about.
+    fn is_like(&self, other: &Self) -> bool {
+        let is_doctest = self.kind() == "doctest" && other.kind() == "doctest";
+        let is_same_place = (&self.file, self.line) == (&other.file, other.line);
+        let words = |it: &Self| it.name.rsplit('/').next().map(str::to_owned);
+        self.name == other.name || is_doctest || (is_same_place && words(self) == words(other))
+    }
+}
+
+/// The failures that have no counterpart among the old ones, one for one.
+pub fn new_failures(old: &[TalliedTest], now: &[TalliedTest]) -> Vec<TalliedTest> {
+    unmatched(old, now, TalliedTest::is_like)
+}
+
+/// The same by another likeness.
+pub fn unmatched(
+    old: &[TalliedTest],
+    now: &[TalliedTest],
+    is_like: fn(&TalliedTest, &TalliedTest) -> bool,
+) -> Vec<TalliedTest> {
+    let mut old = old.to_vec();
+    let mut is_new = |test: &&TalliedTest| {
+        let known = old.iter().position(|it| is_like(it, test));
+        known.map(|at| old.swap_remove(at)).is_none()
+    };
+    now.iter().filter(|it| is_new(it)).cloned().collect()
+}
+
+/// `1 test`, `2 tests`, `2 properties`.
+pub fn counted(number: usize, noun: &str) -> String {
+    match (number, noun.strip_suffix('y')) {
+        (1, _) => format!("1 {noun}"),
+        (_, Some(stem)) => format!("{number} {stem}ies"),
+        (_, None) => format!("{number} {noun}s"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn tally(tests: &[(&str, &str)]) -> Tally {
+        let line = |(name, state): &(&str, &str)| {
+            format!(r#"{{"event":"test","name":"{name}","state":"{state}","file":"a","line":3}}"#)
+        };
+        Tally::read(&(tests.iter().map(line).collect::<Vec<_>>().join("\n") + "\n{\"event\":\"te"))
+    }
+
+    #[test]
+    fn counts_what_ran() {
+        let found = tally(&[
+            ("test a", "passed"),
+            ("test b", "invalid"),
+            ("test c", "excluded"),
+            ("doctest A.a/1 (1)", "passed"),
+        ]);
+        assert_eq!(
+            found.summary(),
+            "1 doctest, 2 tests, 1 failure, 1 skipped or excluded"
+        );
+        assert_eq!(tally(&[]).summary(), "0 tests, 0 failures");
+    }
+
+    #[test]
+    fn failures_are_the_old_ones_under_any_new_name() {
+        let failed = |names: &[&str]| {
+            tally(&Vec::from_iter(names.iter().map(|it| (*it, "failed")))).failures()
+        };
+        let old = failed(&["test sum/1 adds", "doctest Cart.a/1 (1)"]);
+        for (now, new) in [
+            (&["test sum/1 adds"][..], 0),
+            (&["test total/1 adds", "doctest Cart.b/1 (1)"], 0),
+            (&["doctest Cart.a/1 (1)", "doctest Cart.b/1 (2)"], 1),
+            (&["test takes"], 1),
+        ] {
+            assert_eq!(new_failures(&old, &failed(now)).len(), new, "{now:?}");
+        }
+    }
+}

@@ -1,0 +1,319 @@
+//! The test map: for each test file, the inputs with which it has passed.
+//!
+//! Records hold hashes of content, so they stay true on other branches and in other checkouts.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    inputs::{Input, Inputs},
+    recording::Recording,
+};
+
+/// Changes with the format, and with any rule for what an input is. A map of another format is recorded anew.
+const FORMAT: &[u8] = b"aiex test map 1\n";
+/// Records of one file, for other branches and for undone edits.
+const RECORDS_MAX: usize = 6;
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct TestMap {
+    /// Records refer to these by position.
+    inputs: Vec<(Input, u64)>,
+    /// The newest first.
+    records: BTreeMap<String, Vec<TestRecord>>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct TestRecord {
+    own: Vec<u32>,
+    shared: Vec<u32>,
+    duration_ms: u64,
+    is_warm: bool,
+}
+
+/// A test file that has just passed.
+pub struct PassedFile {
+    path: String,
+    own: BTreeSet<Input>,
+    shared: BTreeSet<Input>,
+    duration_ms: u64,
+}
+
+/// Why a test file has to run.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Outdated<'m> {
+    /// What it used itself, and has changed since.
+    pub changed: Vec<&'m Input>,
+    /// `None` without a record.
+    pub duration_ms: Option<u64>,
+}
+
+impl PassedFile {
+    /// `None` when an input is another one `afterwards`: it is not known which of the two the tests saw.
+    pub fn new(
+        path: &str,
+        own: BTreeSet<Input>,
+        run: &Recording<'_>,
+        duration_ms: u64,
+        [now, afterwards]: [&Inputs; 2],
+    ) -> Option<Self> {
+        let is_steady = own
+            .iter()
+            .chain(&run.shared)
+            .all(|it| it.module().is_some() || now.hash(it) == afterwards.hash(it));
+        (is_steady && now.files.contains_key(path)).then(|| Self {
+            path: path.to_owned(),
+            shared: &run.shared - &own,
+            own,
+            duration_ms,
+        })
+    }
+}
+
+impl TestRecord {
+    fn inputs(&self) -> impl Iterator<Item = usize> {
+        self.own.iter().chain(&self.shared).map(|it| *it as usize)
+    }
+
+    fn holds(&self, is_same: &[bool]) -> bool {
+        self.inputs().all(|it| is_same[it])
+    }
+}
+
+impl TestMap {
+    /// Damaged bytes give an empty map.
+    pub fn from_bytes(bytes: &[u8]) -> Self {
+        let read = || {
+            let (checksum, body) = bytes.strip_prefix(FORMAT)?.split_first_chunk::<32>()?;
+            let map: Self =
+                (blake3::hash(body) == *checksum).then(|| postcard::from_bytes(body).ok())??;
+            let is_whole = map
+                .records
+                .values()
+                .flatten()
+                .flat_map(TestRecord::inputs)
+                .all(|it| it < map.inputs.len());
+            is_whole.then_some(map)
+        };
+        read().unwrap_or_default()
+    }
+
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let body = postcard::to_stdvec(self).unwrap_or_default();
+        [FORMAT, blake3::hash(&body).as_bytes(), &body].concat()
+    }
+
+    /// Those of `tests` that have not passed with the present inputs. A warm VM's records count only if `trusts_warm`.
+    pub fn outdated<'t>(
+        &self,
+        tests: &'t BTreeSet<String>,
+        now: &Inputs,
+        trusts_warm: bool,
+    ) -> BTreeMap<&'t str, Outdated<'_>> {
+        let is_same = self.compared(now);
+        let why = |record: &TestRecord| Outdated {
+            changed: record
+                .own
+                .iter()
+                .map(|it| *it as usize)
+                .filter(|it| !is_same[*it])
+                .map(|it| &self.inputs[it].0)
+                .collect(),
+            duration_ms: Some(record.duration_ms),
+        };
+        tests
+            .iter()
+            .filter_map(|path| {
+                let records = self.records.get(path).map_or(&[][..], Vec::as_slice);
+                let has_passed = records
+                    .iter()
+                    .any(|it| (trusts_warm || !it.is_warm) && it.holds(&is_same));
+                (!has_passed).then(|| {
+                    (
+                        path.as_str(),
+                        records
+                            .iter()
+                            .map(why)
+                            .min_by_key(|it| it.changed.len())
+                            .unwrap_or_default(),
+                    )
+                })
+            })
+            .collect()
+    }
+
+    /// Replaces what was known of the files that `ran` with the present inputs.
+    pub fn update(&mut self, ran: &[String], passed: Vec<PassedFile>, now: &Inputs, is_warm: bool) {
+        let is_same = self.compared(now);
+        for path in ran {
+            self.records
+                .entry(path.clone())
+                .or_default()
+                .retain(|it| !it.holds(&is_same));
+        }
+        let current = self
+            .inputs
+            .iter()
+            .zip(0..)
+            .filter(|it| is_same[it.1 as usize]);
+        let mut positions: HashMap<Input, u32> =
+            current.map(|(it, at)| (it.0.clone(), at)).collect();
+        for file in passed {
+            let [own, shared] = [file.own, file.shared].map(|inputs| {
+                inputs
+                    .into_iter()
+                    .map(|input| {
+                        *positions.entry(input).or_insert_with_key(|input| {
+                            self.inputs.push((input.clone(), now.hash(input)));
+                            self.inputs.len() as u32 - 1
+                        })
+                    })
+                    .collect()
+            });
+            let records = self.records.entry(file.path).or_default();
+            records.retain(|it| !it.is_warm);
+            records.insert(
+                0,
+                TestRecord {
+                    own,
+                    shared,
+                    duration_ms: file.duration_ms,
+                    is_warm,
+                },
+            );
+            records.truncate(RECORDS_MAX);
+        }
+        self.records.retain(|path, _| now.files.contains_key(path));
+        self.drop_unused();
+    }
+
+    /// The inputs of all records that still hold.
+    pub fn used(&self, now: &Inputs) -> BTreeSet<&Input> {
+        let is_same = self.compared(now);
+        let mut is_used = vec![false; self.inputs.len()];
+        for at in self
+            .records
+            .values()
+            .flatten()
+            .filter(|it| it.holds(&is_same))
+            .flat_map(TestRecord::inputs)
+        {
+            is_used[at] = true;
+        }
+        self.inputs
+            .iter()
+            .zip(is_used)
+            .filter(|it| it.1)
+            .map(|it| &it.0.0)
+            .collect()
+    }
+
+    /// Each recorded test file, with the time that it took if its last record has a wanted input.
+    pub fn users(&self, is_wanted: impl Fn(&Input) -> bool) -> BTreeMap<&str, Option<u64>> {
+        let wanted = Vec::from_iter(self.inputs.iter().map(|it| is_wanted(&it.0)));
+        let newest = self
+            .records
+            .iter()
+            .filter_map(|(path, records)| Some((path.as_str(), records.first()?)));
+        newest
+            .map(|(path, record)| {
+                (
+                    path,
+                    record
+                        .inputs()
+                        .any(|it| wanted[it])
+                        .then_some(record.duration_ms),
+                )
+            })
+            .collect()
+    }
+
+    fn compared(&self, now: &Inputs) -> Vec<bool> {
+        self.inputs
+            .iter()
+            .map(|(input, hash)| now.hash(input) == *hash)
+            .collect()
+    }
+
+    fn drop_unused(&mut self) {
+        let old = std::mem::take(&mut self.inputs);
+        let mut moved = vec![None; old.len()];
+        for at in self
+            .records
+            .values_mut()
+            .flatten()
+            .flat_map(|it| it.own.iter_mut().chain(&mut it.shared))
+        {
+            *at = *moved[*at as usize].get_or_insert_with(|| {
+                self.inputs.push(old[*at as usize].clone());
+                self.inputs.len() as u32 - 1
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEST: &str = "test/a_test.exs";
+
+    fn project(data: u64) -> Inputs {
+        Inputs {
+            files: [(TEST.to_owned(), 1), ("rates.csv".to_owned(), data)].into(),
+            ..Inputs::default()
+        }
+    }
+
+    fn pass(map: &mut TestMap, [data, afterwards]: [u64; 2], is_warm: bool) {
+        let now = project(data);
+        let mut run = Recording::new(&now, "/shop".as_ref());
+        let own = run.file(TEST, "file\t/shop/rates.csv");
+        let passed = PassedFile::new(TEST, own, &run, 5, [&now, &project(afterwards)]);
+        map.update(&[TEST.to_owned()], Vec::from_iter(passed), &now, is_warm);
+    }
+
+    fn runs(map: &TestMap, data: u64, trusts_warm: bool) -> bool {
+        !map.outdated(&[TEST.to_owned()].into(), &project(data), trusts_warm)
+            .is_empty()
+    }
+
+    #[test]
+    fn records_of_other_branches_last_until_a_failure_contradicts_them() {
+        let mut map = TestMap::default();
+        pass(&mut map, [1, 1], false);
+        pass(&mut map, [2, 2], false);
+        (3..20).for_each(|it| pass(&mut map, [it, it], true));
+        assert_eq!(
+            [1, 2, 3, 19].map(|it| runs(&map, it, true)),
+            [false, false, true, false]
+        );
+        assert!(runs(&map, 19, false));
+        map.update(&[TEST.to_owned()], Vec::new(), &project(2), false);
+        assert_eq!([1, 2].map(|it| runs(&map, it, true)), [false, true]);
+    }
+
+    #[test]
+    fn a_file_saved_during_the_run_leaves_no_record() {
+        let mut map = TestMap::default();
+        pass(&mut map, [1, 2], false);
+        assert!(runs(&map, 1, true) && runs(&map, 2, true));
+    }
+
+    #[test]
+    fn a_damaged_map_is_empty() {
+        let mut map = TestMap::default();
+        pass(&mut map, [1, 1], false);
+        let bytes = map.to_bytes();
+        assert!(!runs(&TestMap::from_bytes(&bytes), 1, false));
+        for at in 0..bytes.len() {
+            let mut flipped = bytes.clone();
+            flipped[at] ^= 1;
+            assert!(
+                runs(&TestMap::from_bytes(&flipped), 1, false)
+                    && runs(&TestMap::from_bytes(&bytes[..at]), 1, false)
+            );
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! A copy of a project, in which Aiex and plain Mix take turns.
+
+use crate::Bench;
+use aiex_tools::{
+    Baseline, Config, Executor, Grant, Policy, Requested, SourceTexts, ToolCall, Verdict,
+};
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use std::{
+    cell::Cell,
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::mpsc,
+    time::{Duration, Instant, SystemTime},
+};
+
+/// Removed when dropped.
+pub(super) struct Checkout {
+    pub(super) name: String,
+    pub(super) root: PathBuf,
+    pub(super) sources: SourceTexts,
+    state: PathBuf,
+    grants: Vec<Grant>,
+    calls: Cell<u32>,
+}
+
+impl Checkout {
+    pub(super) fn of(bench: &Bench, project: &Path) -> Result<Self> {
+        let name = project
+            .canonicalize()?
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+        // always the same path, which names its test database
+        let root = bench
+            .results
+            .canonicalize()?
+            .join(format!("verdict-{name}"));
+        let _none_yet = fs::remove_dir_all(&root);
+        ensure!(
+            Command::new("cp")
+                .arg("-aT")
+                .args([project, &root])
+                .status()?
+                .success(),
+            "copy {name}"
+        );
+        let mut checkout = Self {
+            sources: sources(&root),
+            state: bench.folder(&name)?,
+            name,
+            root,
+            grants: Vec::new(),
+            calls: Cell::new(0),
+        };
+        checkout.passes(&["compile"])?;
+        let (offered, grants) = mpsc::channel();
+        checkout
+            .executor()?
+            .offering_grants(move |it| Some(offered.send(it.to_vec()).is_ok()))
+            .checkup();
+        checkout.grants = grants.try_iter().flatten().collect();
+        Ok(checkout)
+    }
+
+    pub(super) fn executor(&self) -> Result<Executor> {
+        executor(&self.root, &self.state, self.grants.clone())
+    }
+
+    /// Runs the whole suite, which fills the test map.
+    pub(super) fn record(&self) -> Result<()> {
+        let all = Requested {
+            baseline: Baseline::None,
+            all_tests: true,
+            other_paths: vec!["mix.exs".into()],
+            in_place: true,
+        };
+        let verdict = self.executor()?.verify_changes(&[], all)?;
+        ensure!(
+            verdict.passed() && verdict.obstacle().is_none(),
+            "the suite does not pass: {verdict:?}"
+        );
+        Ok(())
+    }
+
+    /// A model's turn in a new session: each text in turn, then the last check if a node would ask for one. Gives each
+    /// verdict with its seconds.
+    pub(super) fn turn(&self, path: &str, texts: &[String]) -> Result<Vec<(Verdict, f64)>> {
+        let executor = self.executor()?;
+        executor.begin_turn(
+            &self.calls.get().to_string(),
+            1,
+            &aiex_session::Task::Ask {
+                text: String::new(),
+                options: Default::default(),
+            },
+        )?;
+        let call = |name: &str, arguments: Value| {
+            self.calls.update(|it| it + 1);
+            let begun = Instant::now();
+            let outcome = executor.run(&ToolCall {
+                call_id: format!("{name}-{}", self.calls.get()),
+                name: name.to_owned(),
+                arguments: arguments.to_string(),
+            });
+            anyhow::Ok((
+                outcome.verdict.context(outcome.output)?,
+                begun.elapsed().as_secs_f64(),
+            ))
+        };
+        let _has_no_verdict = call("read_file", json!({"path": path}));
+        let mut verdicts: Vec<_> = texts
+            .iter()
+            .map(|it| call("write_file", json!({"path": path, "content": it})))
+            .collect::<Result<_>>()?;
+        if verdicts.last().is_some_and(|it| it.0.warm && it.0.passed()) {
+            verdicts.push(call("verify", json!({"paths": [path], "confirm": true}))?);
+        }
+        Ok(verdicts)
+    }
+
+    /// Mix misses a change in the second in which it compiled, so this waits for the next one.
+    pub(super) fn write(&self, path: &str, text: &str) -> Result<()> {
+        std::thread::sleep(Duration::from_millis(
+            1_020 - u64::from(SystemTime::UNIX_EPOCH.elapsed()?.subsec_millis()),
+        ));
+        Ok(fs::write(self.root.join(path), text)?)
+    }
+
+    /// Whether it succeeded, and what it printed.
+    pub(super) fn mix(&self, words: &[&str]) -> Result<(bool, String)> {
+        let ran = Command::new("mix")
+            .args(words)
+            .current_dir(&self.root)
+            .env("MIX_ENV", "test")
+            .output()
+            .context("start mix")?;
+        Ok((
+            ran.status.success(),
+            String::from_utf8_lossy(&[ran.stderr, ran.stdout].concat()).into_owned(),
+        ))
+    }
+
+    /// Gives the seconds.
+    pub(super) fn passes(&self, words: &[&str]) -> Result<f64> {
+        let begun = Instant::now();
+        let (has_passed, said) = self.mix(words)?;
+        ensure!(has_passed, "mix {words:?}: {said}");
+        Ok(begun.elapsed().as_secs_f64())
+    }
+}
+
+impl Drop for Checkout {
+    fn drop(&mut self) {
+        for it in [&self.root, &self.state] {
+            fs::remove_dir_all(it).ok();
+        }
+    }
+}
+
+pub(super) fn executor(root: &Path, state: &Path, grants: Vec<Grant>) -> Result<Executor> {
+    let variables: BTreeMap<String, String> = std::env::vars().collect();
+    Ok(Executor::new(Config {
+        project_root: root.to_owned(),
+        state_dir: state.to_owned(),
+        policy: Policy {
+            grants,
+            ..Policy::default()
+        },
+        syntax: None,
+        search_path: variables.get("PATH").cloned().unwrap_or_default(),
+        variables,
+    })?)
+}
+
+pub(super) fn sources(root: &Path) -> SourceTexts {
+    ignore::WalkBuilder::new(root)
+        .require_git(false)
+        .parents(false)
+        .build()
+        .flatten()
+        .filter_map(|entry| {
+            let path = entry
+                .path()
+                .strip_prefix(root)
+                .ok()?
+                .to_str()
+                .filter(|it| aiex_analysis::is_analysed(it))?;
+            Some((path.to_owned(), fs::read_to_string(entry.path()).ok()?))
+        })
+        .collect()
+}
