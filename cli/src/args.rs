@@ -52,7 +52,9 @@ pub(crate) use time_travel::{
     TagWhat,
 };
 pub(crate) use tools::{CreateGrant, CreateRule, CreateServer, GrantKind, GrantWords, RunWhat};
-pub(crate) use update::{ReviewChanges, ReviewTests, ReviewWhat, UpdateTests, UpdateWhat};
+pub(crate) use update::{
+    ReviewChanges, ReviewTests, ReviewWhat, UpdateTests, UpdateWhat, VerifyChanges,
+};
 
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {

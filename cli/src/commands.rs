@@ -106,7 +106,7 @@ mod unknown_names;
 mod update_session;
 mod update_tests;
 mod verify_audit;
-pub(crate) mod verify_changes;
+mod verify_changes;
 mod version;
 mod watch_session;
 

@@ -98,6 +98,8 @@ const PEOPLE_MAY_SEE: &[&str] = &[
     "aiex-forge",
     "aiex-mcp",
     "aiex-analysis",
+    "aiex-syntax",
+    "aiex-reading",
     "aiex-graph",
     "aiex-destination",
     "aiex-secret",

@@ -34,7 +34,7 @@ pub(crate) struct ListAudit {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VerifyWhat {
-    Changes(crate::commands::verify_changes::VerifyChanges),
+    Changes(super::VerifyChanges),
     Audit(VerifyAudit),
 }
 

@@ -90,3 +90,26 @@ impl ReviewChanges {
         self.whole_session || self.turn.is_some()
     }
 }
+
+/// Compile the changes and run the tests that they affect, without a model
+///
+/// Runs the test files that have not passed with the present code, the likeliest failure first, and stops at the first
+/// file that fails. The first run tests everything and records what each file uses. A test that also fails without the
+/// changes is named and not counted. Exit 6 when the verdict fails, 8 when it could not be checked.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  aiex verify changes                         uncommitted changes, staged or not
+  aiex verify changes --watch                 again whenever a file is saved
+  aiex verify changes --since origin/main     this branch, in a pre-push hook or in CI")]
+pub(crate) struct VerifyChanges {
+    /// All changes since HEAD diverged from this branch or commit
+    #[arg(long, value_name = "REVISION")]
+    pub(crate) since: Option<String>,
+    /// Verify again whenever a file changes, until Ctrl-C
+    #[arg(long)]
+    pub(crate) watch: bool,
+    /// Run every test file, even without changes, and count every failure
+    #[arg(long)]
+    pub(crate) all: bool,
+}

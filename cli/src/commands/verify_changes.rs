@@ -1,5 +1,6 @@
 //! `aiex verify changes`: the verdict on the working tree, without a model or a node.
 
+use crate::args::VerifyChanges;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
@@ -17,29 +18,6 @@ use std::time::{Duration, Instant};
 
 /// The shortest time between two looks at the tree; a large one is looked at less often.
 const WATCH_PAUSE: Duration = Duration::from_millis(150);
-
-/// Compile the changes and run the tests that they affect, without a model
-///
-/// Runs the test files that have not passed with the present code, the likeliest failure first, and stops at the first
-/// file that fails. The first run tests everything and records what each file uses. A test that also fails without the
-/// changes is named and not counted. Exit 6 when the verdict fails, 8 when it could not be checked.
-#[derive(Debug, clap::Args)]
-#[command(after_long_help = "\
-Examples:
-  aiex verify changes                         uncommitted changes, staged or not
-  aiex verify changes --watch                 again whenever a file is saved
-  aiex verify changes --since origin/main     this branch, in a pre-push hook or in CI")]
-pub(crate) struct VerifyChanges {
-    /// All changes since HEAD diverged from this branch or commit
-    #[arg(long, value_name = "REVISION")]
-    since: Option<String>,
-    /// Verify again whenever a file changes, until Ctrl-C
-    #[arg(long)]
-    watch: bool,
-    /// Run every test file, even without changes, and count every failure
-    #[arg(long)]
-    all: bool,
-}
 
 #[derive(Debug, Serialize)]
 struct VerifiedChanges {

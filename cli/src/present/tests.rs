@@ -133,7 +133,7 @@ fn a_passed_step_tells_what_it_found_and_left_out() {
     ];
     assert_eq!(
         verification_line::ladder(&Verdict { warm: false, steps }, PLAIN),
-        "  compile ✓  tests ✓\n    1 new warning:\n    lib/a.ex:3: variable \"x\" is unused\n    3 files were not run"
+        "  compile ✓  tests ✓\n    1 new warning:\n    lib/a.ex:3: variable \"x\" is unused\n    4 tests, 0 failures in 2 files\n    3 files were not run"
     );
 }
 

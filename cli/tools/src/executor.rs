@@ -48,7 +48,7 @@ use crate::{
 };
 use aiex_verification::{output_sanitizing::bounded, warnings::CompilerWarning};
 pub use commands::{Baseline, CheckupLine, Requested};
-use commands::{Copy, ProjectVm, TurnMemory, check};
+use commands::{Copy, ProjectVm, TrialVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
 pub use prepared_call::{PreparedCall, planned_changes};
 use read_list_search::read;
@@ -119,6 +119,7 @@ pub struct Executor {
     requested: Arc<Requested>,
     /// By Mix environment.
     vms: Arc<Mutex<BTreeMap<String, ProjectVm>>>,
+    trial_vm: Arc<Mutex<Option<TrialVm>>>,
     warms_up: bool,
     /// False until the first yes: the project's code then sees the tree read-only.
     may_write: Arc<AtomicBool>,
@@ -173,6 +174,7 @@ impl Executor {
             read_files: Arc::default(),
             requested: Arc::default(),
             vms: Arc::default(),
+            trial_vm: Arc::default(),
             warms_up: false,
             may_write: Arc::new(true.into()),
             prepared: None,

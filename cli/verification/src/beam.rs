@@ -103,7 +103,7 @@ impl CompiledModule {
             .and_then(Term::text)
             .unwrap_or(file);
         let root = file.strip_suffix(source).unwrap_or_default();
-        let mut hasher = CodeHash::new(root);
+        let mut hasher = CodeHash::new(root, source);
         let definitions = info.get("definitions")?.items().iter();
         let mut functions: Vec<_> = definitions
             .map(|it| function(it, name, &mut hasher))
@@ -187,6 +187,7 @@ fn function(
         return None;
     };
     let mut calls = Vec::new();
+    hasher.only_describes = head.items().first() == Some(&Term::Atom("__components__"));
     hasher.data(head);
     hasher.data(kind);
     for part in clauses

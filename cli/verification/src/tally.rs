@@ -15,6 +15,7 @@ pub struct TalliedTest {
     pub message: Option<String>,
     pub file: Option<String>,
     line: u32,
+    pub time_us: u64,
 }
 
 #[derive(Debug, Default)]

@@ -229,6 +229,31 @@ impl TestMap {
             .collect()
     }
 
+    /// For scripts: each test file below `project`, then every `Module` and `Module.function` that it ran, with tabs.
+    pub fn to_lines(&self, project: &str) -> String {
+        self.records
+            .iter()
+            .filter_map(|(path, records)| {
+                let ran = records
+                    .first()?
+                    .inputs()
+                    .filter_map(|it| match &self.inputs[it].0 {
+                        Input::Function(module, name, _) => Some(format!("\t{module}.{name}")),
+                        Input::Module(module) => Some(format!("\t{module}")),
+                        _ => None,
+                    });
+                Some(format!(
+                    "{}{}\n",
+                    std::path::Path::new(path)
+                        .strip_prefix(project)
+                        .ok()?
+                        .display(),
+                    String::from_iter(ran)
+                ))
+            })
+            .collect()
+    }
+
     fn compared(&self, now: &Inputs) -> Vec<bool> {
         self.inputs
             .iter()

@@ -22,6 +22,7 @@ mod read_only;
 mod sandbox_job_builder;
 mod situation;
 mod tests_run;
+mod trial_vm;
 mod verification;
 mod warm_up;
 mod worker_databases;
@@ -52,6 +53,7 @@ use exchange::Exchange;
 pub(super) use mix::ProjectVm;
 pub(super) use project_copy::Copy;
 use sandbox_job_builder::Start;
+pub(super) use trial_vm::TrialVm;
 pub(super) use verification::TurnMemory;
 pub use verification::{Baseline, Requested};
 

@@ -9,13 +9,19 @@ const MEANINGFUL: [&str; 3] = ["version", "no_parens", "super"];
 pub(super) struct CodeHash<'r> {
     /// The directory that the module was compiled in, with its last slash.
     root: &'r [u8],
+    /// Its file, from there.
+    source: &'r [u8],
+    /// Every `line` is a place in the source.
+    pub(super) only_describes: bool,
     bytes: Vec<u8>,
 }
 
 impl<'r> CodeHash<'r> {
-    pub(super) const fn new(root: &'r str) -> Self {
+    pub(super) const fn new(root: &'r str, source: &'r str) -> Self {
         Self {
             root: root.as_bytes(),
+            source: source.as_bytes(),
+            only_describes: false,
             bytes: Vec::new(),
         }
     }
@@ -40,8 +46,8 @@ impl<'r> CodeHash<'r> {
             Map(items) => {
                 let entries = items.chunks(2).map(|pair| {
                     let mut entry = Self {
-                        root: self.root,
                         bytes: Vec::new(),
+                        ..*self
                     };
                     pair.iter().for_each(|it| entry.words(it));
                     entry.finish()
@@ -66,10 +72,15 @@ impl<'r> CodeHash<'r> {
             return self.code(arguments);
         }
         // Ecto, Logger and HEEx keep their place in the source as data, and HEEx a hash of it
-        let has_file = term.get("file").is_some_and(|it| self.is_source(it));
-        let is_rendered = term.get("static").and(term.get("dynamic")).is_some();
+        let has_file = self.only_describes || term.get("file").is_some_and(|it| self.is_source(it));
+        let is_rendered = term.get("static").is_some();
         let mut follows_file = false;
-        for item in term.items() {
+        let mut items = Vec::from_iter(term.items());
+        // Ecto writes the fields of a query in the order of a map, which differs between VMs
+        if has_file || term.get("wheres").and(term.get("order_bys")).is_some() {
+            items.sort_by_key(|it| it.items().first().and_then(Term::text));
+        }
+        for item in items {
             match (item, item.items()) {
                 (Integer(_), _) if follows_file => {}
                 (_, [Atom("line"), Integer(_)]) if has_file => {}
@@ -84,7 +95,8 @@ impl<'r> CodeHash<'r> {
         let is_it = |path: &[u8]| {
             path.starts_with(self.root) && (path.ends_with(b".ex") || path.ends_with(b"eex"))
         };
-        !self.root.is_empty() && matches!(term, Binary(path) | Charlist(path) if is_it(path))
+        !self.root.is_empty()
+            && matches!(term, Binary(path) | Charlist(path) if is_it(path) || *path == self.source)
     }
 
     fn head(&mut self, term: &Term<'_>) {

@@ -89,6 +89,9 @@ defmodule Aiex.Recorder do
   defp event(:undefined, [module, name, arguments]),
     do: {:undefined, {module, name, length(arguments)}}
 
+  defp event(:file, [path, modes]) when is_list(modes),
+    do: {:file, if(:ram not in modes, do: path)}
+
   defp event(:modules, [_app, key]), do: {:modules, key}
   defp event(kind, [subject | _]), do: {kind, subject}
 

@@ -2,7 +2,7 @@
 defmodule Aiex.TestRun do
   @moduledoc false
 
-  @options ~w(--raise --formatter Aiex.ResultLines --formatter ExUnit.CLIFormatter)
+  @options ~w(--formatter Aiex.ResultLines --formatter ExUnit.CLIFormatter)
   @tasks ~w(test app.start app.config)
 
   # Without files all tests run. Each one's result goes to `tests`.
@@ -33,7 +33,10 @@ defmodule Aiex.TestRun do
   end
 
   defp test(files) do
-    Mix.Task.run("test", @options ++ files)
+    Mix.Task.run("test", [
+      "--raise" | if("--formatter" in files, do: files, else: @options ++ files)
+    ])
+
     :ok
   rescue
     error in Mix.Error ->

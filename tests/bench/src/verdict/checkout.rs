@@ -13,7 +13,7 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
     sync::mpsc,
-    time::{Duration, Instant, SystemTime},
+    time::Instant,
 };
 
 /// Removed when dropped.
@@ -122,11 +122,7 @@ impl Checkout {
         Ok(verdicts)
     }
 
-    /// Mix misses a change in the second in which it compiled, so this waits for the next one.
     pub(super) fn write(&self, path: &str, text: &str) -> Result<()> {
-        std::thread::sleep(Duration::from_millis(
-            1_020 - u64::from(SystemTime::UNIX_EPOCH.elapsed()?.subsec_millis()),
-        ));
         Ok(fs::write(self.root.join(path), text)?)
     }
 

@@ -212,7 +212,7 @@ impl Executor {
         }
     }
 
-    fn start_vm(
+    pub(super) fn start_vm(
         &self,
         request: &MixRequest<'_>,
         mut job: Job,
@@ -238,7 +238,7 @@ impl Executor {
     }
 
     /// `None` when the VM has ended since its last answer.
-    fn ask_vm(
+    pub(super) fn ask_vm(
         &self,
         vm: &mut ProjectVm,
         request: &MixRequest<'_>,
@@ -325,7 +325,7 @@ impl Executor {
 }
 
 impl MixRequest<'_> {
-    fn start(&self) -> Start<'_> {
+    pub(super) fn start(&self) -> Start<'_> {
         Start {
             project: self.project,
             program: Path::new("elixir"),

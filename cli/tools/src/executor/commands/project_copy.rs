@@ -36,7 +36,9 @@ const NOT_WRITABLE: [&str; 2] = ["read-only file system", "permission denied"];
 
 /// Each has a folder and a build of its own, at the same path each time, so that what was built there stays good.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum CopyPurpose {
+pub(super) enum CopyPurpose {
+    /// The runs of one generated test file, which share a VM.
+    Generated,
     Trial,
     /// Shown where it stands, not at the project's own place.
     Elsewhere,
@@ -48,6 +50,7 @@ impl CopyPurpose {
     const fn name(self) -> &'static str {
         match self {
             Self::Trial => "copy",
+            Self::Generated => "generated",
             Self::Elsewhere => "elsewhere",
             Self::Check => "check",
         }
@@ -81,6 +84,11 @@ impl Copy {
             .map_or(Ok(()), fs::create_dir_all)
             .and_then(|()| fs::write(&target, content));
         written.map_err(|error| Error::io(format!("writing {path} into the copy"), error))
+    }
+
+    /// The same after project code has run there: follows no link.
+    pub(super) fn replace(&self, path: &WorkspacePath, content: &str) -> Result<()> {
+        crate::Root::open(&self.tree(), true)?.write_text(path, content, None, ".aiex-trial.tmp")
     }
 
     /// Takes a file out of the copied tree, if it is there.
@@ -229,10 +237,26 @@ impl Executor {
         project: &WorkspacePath,
     ) -> Option<WorkspacePath> {
         let root = self.workspace.project().location();
-        [project, &self.owner(project)]
-            .map(|place| place.child("deps"))
+        let chosen = self
+            .chosen_dependencies(project)
+            .and_then(|it| WorkspacePath::parse(it.strip_prefix(root).ok()?.to_str()?).ok());
+        chosen
             .into_iter()
+            .chain([project, &self.owner(project)].map(|place| place.child("deps")))
             .find(|place| self.workspace.may_lend(&root.join(place.as_str())))
+    }
+
+    /// The `MIX_DEPS_PATH` of the person's shell, if commands may read it.
+    pub(super) fn chosen_dependencies(&self, project: &WorkspacePath) -> Option<PathBuf> {
+        let place = self
+            .config
+            .project_root
+            .join(self.owner(project).as_str())
+            .join(self.config.variables.get("MIX_DEPS_PATH")?);
+        place
+            .canonicalize()
+            .ok()
+            .filter(|it| self.workspace.may_lend(it))
     }
 
     /// Copies the project, keeping times so that Mix need not compile it again. Needs the build lock.
@@ -257,7 +281,7 @@ impl Executor {
         }))
     }
 
-    fn copy_beneath(&self, purpose: CopyPurpose) -> Result<Copy> {
+    pub(super) fn copy_beneath(&self, purpose: CopyPurpose) -> Result<Copy> {
         let failed = |error| Error::io("copying the project", error);
         let (runs, name) = (self.sandbox().place(), purpose.name());
         if runs.join(name).exists() {

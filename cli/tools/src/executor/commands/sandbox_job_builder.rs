@@ -106,11 +106,16 @@ impl Executor {
         mounts.push(Mount::same(&build, Access::Write));
         // A state directory in the project was covered by it.
         mounts.push(Mount::same(self.sandbox().home(), Access::Write));
+        let mut env = self.variables(start.environment, &build);
+        env.extend(
+            self.chosen_dependencies(start.project)
+                .map(|it| ("MIX_DEPS_PATH".to_owned(), shown(&it))),
+        );
         Ok(Job {
             program,
             arguments: start.words.to_vec(),
             directory,
-            env: self.variables(start.environment, &build),
+            env,
             services: self.services(),
             mounts,
             time_limit: start.limit,

@@ -104,6 +104,10 @@ impl Executor {
             let away = goes.then(|| self.try_elsewhere(&trial, FakeMachine::of_run(number)));
             let run = match away.transpose() {
                 Ok(Some(run)) => Ok(run),
+                Ok(None) if number == 0 => self
+                    .run_warm(&trial)
+                    .transpose()
+                    .unwrap_or_else(|| self.run_here(&trial)),
                 Ok(None) => self.run_here(&trial),
                 Err(reason) => {
                     nowhere_else = Some(reason);
@@ -257,10 +261,10 @@ pub(super) struct Trial<'t> {
     pub(super) project: &'t WorkspacePath,
     pub(super) path: &'t WorkspacePath,
     pub(super) content: &'t str,
-    seed: u32,
-    limit: Duration,
+    pub(super) seed: u32,
+    pub(super) limit: Duration,
     /// The tests may move the clock they see.
-    moves_clock: bool,
+    pub(super) moves_clock: bool,
 }
 
 pub(super) fn preparing(error: std::io::Error) -> Error {

@@ -233,9 +233,15 @@ impl Executor {
         );
         let climbed = self.climb_mix(&pass, &mut first.steps, trail);
         if !pass.is_warm()
-            || climbed
-                .as_ref()
-                .map_or_else(|it| it.is_late, |()| first.passed())
+            || climbed.as_ref().map_or_else(
+                |it| it.is_late,
+                |()| {
+                    first
+                        .steps
+                        .iter()
+                        .all(|it| it.status != "failed" || it.name == "format")
+                },
+            )
         {
             *verdict = Verdict {
                 warm: pass.is_warm(),

@@ -172,7 +172,11 @@ impl CodeGraph {
     /// False for a call that leaves the project, or that the text shows.
     pub(super) fn add_indirect(&mut self, file: usize, call: &TracedCall) -> bool {
         let ((module, name, arity), text) = (&call.to, &self.files[file]);
-        let is_own = self.module(module).is_some() || self.compiled.generated.contains_key(module);
+        let is_own = call.through.is_some() && self.module(module).is_some()
+            || self
+                .generated_functions(module)
+                .iter()
+                .any(|it| (&it.name, it.arity) == (name, *arity));
         let is_written = |it: &Call| {
             (it.line, it.arity, &it.function) == (call.line, *arity, name)
                 && self.is_undefined_in(module, text, it)

@@ -133,7 +133,13 @@ impl Finder<'_> {
         for (at, _) in content.match_indices(name) {
             let before = content[..at].chars().next_back();
             let bare = !before.is_some_and(|c| c == '_' || c.is_alphanumeric());
-            if bare && content[at + name.len()..].starts_with('(') {
+            // the calls in a template are known
+            let is_read = || {
+                self.file.calls.iter().any(|it| {
+                    it.name_start_byte as usize == node.start_byte() + at && it.module.is_some()
+                })
+            };
+            if bare && content[at + name.len()..].starts_with('(') && !is_read() {
                 let lines = content[..at].matches('\n').count();
                 out.push(Site::Text {
                     line: line(node) + lines as u32,

@@ -81,6 +81,8 @@ pub(super) fn rename_module(
         }
         let (mut splices, warnings) = written(graph, sources, file, &renames, in_texts)?;
         splices.extend(options);
+        plan.warnings
+            .extend(kept_aliases(file, &splices, &old, new));
         plan.warnings.extend(warnings);
         for command in &commands {
             let followed = command.follow(&file.path, &text, in_texts);
@@ -314,4 +316,26 @@ fn leaf(path: &str) -> &str {
 /// The full name after the rename.
 pub(super) fn renamed<'n>(renames: &'n Renames, full: &'n str) -> &'n str {
     renames.get(full).map_or(full, String::as_str)
+}
+
+/// An alias in quoted code keeps its short name, for the modules that get it.
+fn kept_aliases(file: &FileAnalysis, splices: &[Splice], old: &str, new: &str) -> Vec<Warning> {
+    let brought = file
+        .quoted
+        .iter()
+        .filter(|it| it.directive.module == old)
+        .filter_map(|it| Some((it.directive.line, it.alias.as_ref()?)));
+    brought
+        .filter(|(_, short)| {
+            splices
+                .iter()
+                .any(|it| it.text.contains(&format!("as: {short}")))
+        })
+        .map(|(line, short)| Warning {
+            weight: Weight::Text,
+            path: file.path.clone(),
+            line,
+            message: format!("modules that use this macro still call {new} by the alias {short}"),
+        })
+        .collect()
 }

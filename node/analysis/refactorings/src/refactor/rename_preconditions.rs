@@ -5,7 +5,7 @@ use super::name_occurrences::FunctionGroup;
 use super::view_callbacks;
 use crate::error::Error;
 use aiex_graph::{CodeGraph, accepts};
-use aiex_reading::module_facts::{FileAnalysis, ModuleForm, ModuleInfo};
+use aiex_reading::module_facts::{CallForm, FileAnalysis, ModuleForm, ModuleInfo};
 use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::names::is_reserved;
 use std::collections::HashMap;
@@ -153,7 +153,12 @@ pub(super) fn family(
             place: asked_at.unwrap_or_else(|| place(file, chunk)),
         });
     }
-    let known = is_among(&KNOWN_CALLBACKS);
+    // the action `update/2` is not the callback of a LiveView component
+    let is_action = graph
+        .callers_of_chunk(&chunk.id)
+        .iter()
+        .any(|it| it.call.form == CallForm::Route && chunk.name == "update");
+    let known = is_among(&KNOWN_CALLBACKS) && !is_action;
     let outside = !module.uses.is_empty() || !module.behaviours.is_empty();
     if chunk.implements.is_some() || (known && outside) {
         return refuse("it implements a callback of a behaviour outside the project".to_owned());

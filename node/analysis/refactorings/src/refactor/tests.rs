@@ -252,7 +252,7 @@ fn a_module_chosen_at_run_time_has_the_function_still() {
     let two = ("lib/two.ex", "defmodule Two do\n  def key(x), do: x\nend\n");
     let user = (
         "lib/user.ex",
-        "defmodule User do\n  def f(%mod{} = x), do: mod.key(x)\nend\n",
+        "defmodule User do\n  def f(x), do: for(mod <- [One, Two], do: mod.key(x))\nend\n",
     );
     check_refused(
         &[one, two, user],
@@ -261,7 +261,7 @@ fn a_module_chosen_at_run_time_has_the_function_still() {
         "known only at run time",
     );
     let (_, plan) = renamed(&sources(&[one, user]), "One.key/1", "name").expect("no other has it");
-    assert_eq!(plan.warnings.len(), 1);
+    assert!(plan.warnings[0].message.contains("known only at run time"));
 
     let base = (
         "lib/base.ex",

@@ -9,7 +9,6 @@ defmodule Aiex.Measure do
   import Aiex.Wanted
 
   def run do
-    deadline = in_ms(budget_ms())
     Enum.each(subjects(), &check_source/1)
     base = load_files()
     own = load_candidates()
@@ -17,6 +16,7 @@ defmodule Aiex.Measure do
     for test <- red, do: say(measure: "failing", module: inspect(test.module), name: to_string(test.name))
     exclude = Keyword.get(ExUnit.configuration(), :exclude, []) ++ for(test <- red, do: {:test, test.name})
     ExUnit.configure(exclude: exclude)
+    deadline = in_ms(budget_ms())
     until = if coverage_ms(), do: in_ms(coverage_ms()), else: deadline
     reached = Aiex.Coverage.of(Enum.map(base, &whole(&1, green)) ++ tests(own, green), until)
     deadline = if coverage_ms(), do: in_ms(budget_ms()), else: deadline
@@ -48,12 +48,22 @@ defmodule Aiex.Measure do
   end
 
   defp load_files do
-    case aside(fn -> Kernel.ParallelCompiler.require(files(), return_diagnostics: true) end) do
+    case aside(fn -> Kernel.ParallelCompiler.require(files() -- unrelated_files(), return_diagnostics: true) end) do
       {:ok, modules, _warnings} -> test_modules(modules)
       {:error, [{file, _, message} | _], _} -> throw({:stopped, "#{Path.relative_to_cwd(file)}: #{message}"})
       {:error, [%{file: file, message: message} | _], _} -> throw({:stopped, "#{file}: #{message}"})
       _ -> throw({:stopped, "the test files do not load"})
     end
+  end
+
+  # Those that ran none of the measured functions, by the test map.
+  defp unrelated_files do
+    names = for {_, _, _, functions} <- subjects(), {module, name, _, _, _} <- functions, it <- [module, "#{module}.#{name}"], do: it
+
+    for {:ok, text} <- [File.read(System.get_env("AIEX_TEST_MAP", ""))],
+        [file | ran] <- text |> String.split("\n") |> Enum.map(&String.split(&1, "\t")),
+        not Enum.any?(ran, &(&1 in names)),
+        do: file
   end
 
   defp load_candidates do

@@ -22,6 +22,9 @@ use aiex_verification::{
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
 const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
 
+/// In a warm VM, in a new one, without the change, and once more.
+const RUNS_OF_A_FAILURE: u128 = 4;
+
 type Judged = Result<RoundEnd, Blocked>;
 
 impl Executor {
@@ -49,6 +52,7 @@ impl Executor {
             tests.failing_before.extend(labels(&failures));
             return Ok(RoundEnd::Holds(None));
         }
+        self.check_rerun_time(round, &failures)?;
         if round.pass.is_warm() {
             tests.newly_failing = labels(&failures);
             return Ok(RoundEnd::Fails);
@@ -312,6 +316,26 @@ impl Executor {
         Ok(RoundEnd::Holds(Some(format!(
             "{number} failed once and passed when run again ({name})"
         ))))
+    }
+
+    /// All runs of a failing test must fit into the time limit.
+    fn check_rerun_time(&self, round: &Round<'_>, failures: &[TalliedTest]) -> Result<(), Blocked> {
+        let limit = self.config.policy.tests_limit();
+        let quickest = failures
+            .iter()
+            .min_by_key(|it| it.time_us)
+            .filter(|_| !failures.iter().any(|it| self.must_pass(round, it)));
+        match quickest.filter(|it| u128::from(it.time_us) * RUNS_OF_A_FAILURE > limit.as_micros()) {
+            None => Ok(()),
+            Some(test) => Err(Blocked::tests_out_of_time(
+                &format!(
+                    "{} failed after {} s, too slowly to compare it with the old code",
+                    test.label(),
+                    test.time_us / 1_000_000
+                ),
+                limit.as_secs(),
+            )),
+        }
     }
 
     /// A rerun that did not finish proves nothing.
