@@ -122,7 +122,7 @@ bench-elixir: ## how well the Elixir project at PROJECT=DIR is understood, chang
 	@$(MAKE) --no-print-directory shipped
 	cargo build --release --locked -p aiex-bench
 	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
-		--project "$(PROJECT)" --refactorings $(REFACTORINGS) --only chunks --only retrieval --only facts --only refactorings --only tests --only verdict
+		--project "$(PROJECT)" --refactorings $(REFACTORINGS) --only chunks --only retrieval --only facts --only refactorings --only tests --only verdict --only xref
 
 bench-release: shipped ## today's programs against the last release, in turns; fails when one is a quarter worse
 	@tests/setup plots

@@ -34,6 +34,8 @@ fn the_verdict_needs_no_model_and_its_build_completes_the_graph() -> Result<()> 
         0,
         &["tests ✓", "run by no passing test file", "Job.run/1"],
     )?;
+    // as a switch of branches and back does
+    world.write("lib/job.ex", MACROS)?;
     says(
         &format!("{explain} Mailer.new/1"),
         0,

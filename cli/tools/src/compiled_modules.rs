@@ -13,7 +13,7 @@ use aiex_verification::{beam::CompiledModule, inputs::hash};
 
 use crate::{Root, WorkspacePath, build_seed::names, clock::today_s};
 
-const BEAM_BYTES_MAX: u64 = 256 << 20;
+pub(crate) const BEAM_BYTES_MAX: u64 = 256 << 20;
 /// Larger files are known by their size and time.
 const HASHED_BYTES_MAX: u64 = 4 << 20;
 /// Changes with what is read of a BEAM file.
@@ -99,7 +99,7 @@ fn remembered<T: Clone>(
     Some(value)
 }
 
-fn content(file: File, bytes_max: u64) -> Option<Vec<u8>> {
+pub(crate) fn content(file: File, bytes_max: u64) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     file.take(bytes_max)
         .read_to_end(&mut bytes)

@@ -2,6 +2,7 @@
 
 mod calls;
 mod code_hash;
+mod manifest;
 mod term;
 
 use std::collections::HashSet;
@@ -10,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::inputs::hash;
 use code_hash::CodeHash;
+pub use manifest::CompiledTexts;
 use term::{Term, inflated};
 
 /// One BEAM file.

@@ -62,7 +62,7 @@ end
 /// A test for each value as it is here.
 fn recorded(project: &Project) -> String {
     let path = "test/print_test.exs";
-    let report = project.report(json!({"path": path, "content": PRINT}));
+    let report = project.report(json!({"path": path, "content": PRINT, "elsewhere": true}));
     let lines = report.printed.lines();
     let values = lines.filter_map(|line| line.strip_prefix("VALUE ")?.split_once(' '));
     let tests = values

@@ -311,3 +311,22 @@ fn more_than_twenty_affected_test_files_run() {
     );
     assert!(outcome.output.contains("Demo23Test"), "{}", outcome.output);
 }
+
+#[test]
+fn an_example_without_its_dependencies_is_left_out_and_named() {
+    let project = Project::bare();
+    put_application_a(&project, ".", "");
+    project.put(
+        "example/mix.exs",
+        &mixfile("example", "", "{:a, path: \"..\"}, {:kit, git: \"../kit\"}"),
+    );
+    let outcome = project.run("edit_file", edit("lib/a.ex", "n * 2", "2 * n"));
+    assert!(
+        verdict(&outcome).ends_with("tests=passed")
+            && outcome
+                .output
+                .contains("example was neither compiled nor tested"),
+        "{}",
+        outcome.output
+    );
+}

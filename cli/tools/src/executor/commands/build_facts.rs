@@ -3,7 +3,12 @@
 use std::{collections::BTreeMap, os::unix::fs::MetadataExt, path::Path};
 
 use super::super::Executor;
-use crate::{BuildFacts, Root, SourceTexts, WorkspacePath, build_seed::names};
+use crate::{
+    BuildFacts, Root, SourceTexts, WorkspacePath,
+    build_seed::names,
+    compiled_modules::{BEAM_BYTES_MAX, content},
+};
+use aiex_verification::beam::CompiledTexts;
 
 impl Executor {
     /// For those of `sources` that were compiled since their last change.
@@ -60,16 +65,20 @@ impl Executor {
         facts: &mut BuildFacts,
     ) {
         let modified = |path: &Path| path.metadata().ok().map(|it| it.mtime());
-        let compiled_at = modified(
-            &build
-                .location()
-                .join(format!("lib/{application}/.mix/compile.elixir")),
-        );
+        let manifest =
+            WorkspacePath::root().child(&format!("lib/{application}/.mix/compile.elixir"));
+        let compiled_at = modified(&build.location().join(manifest.as_str()));
+        let texts = build
+            .open_file(&manifest)
+            .ok()
+            .and_then(|it| CompiledTexts::read(&content(it.into(), BEAM_BYTES_MAX)?))
+            .unwrap_or_default();
         let named = projects
             .iter()
             .filter(|it| Path::new(it.as_str()).ends_with(application));
         let is_current = |path: &WorkspacePath| {
-            modified(&self.config.project_root.join(path.as_str())) <= compiled_at
+            modified(&self.config.project_root.join(path.as_str())) < compiled_at
+                || sources.get(path.as_str()).is_some_and(|it| texts.has(it))
         };
         let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for module in self

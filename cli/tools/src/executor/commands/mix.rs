@@ -31,6 +31,8 @@ const IDLE: Duration = Duration::from_secs(300);
 const REQUESTS_MAX: usize = 400;
 /// Of a request in the record of accesses.
 const LINE_BYTES_MAX: usize = 1_000;
+/// Recorded test files run one at a time, and idle schedulers would spin.
+const NO_BUSY_WAITING: &str = "+sbwt none +sbwtdcpu none +sbwtdio none";
 /// What a VM reads anew for each verdict.
 const READ_ANEW: [&str; 2] = ["lib", "test"];
 
@@ -224,7 +226,15 @@ impl Executor {
             .into();
         self.load_scripts(&mut job, &exchange)?;
         let elixir = std::mem::replace(&mut job.program, "/bin/sh".into());
-        let first = ["-c", REDIRECTION, "sh", &elixir.display().to_string()].map(str::to_owned);
+        let first = [
+            "-c",
+            REDIRECTION,
+            "sh",
+            &elixir.display().to_string(),
+            "--erl",
+            NO_BUSY_WAITING,
+        ]
+        .map(str::to_owned);
         job.arguments.splice(..0, first);
         Ok(ProjectVm {
             process: self.sandbox().keep(&job, &mark, IDLE)?,

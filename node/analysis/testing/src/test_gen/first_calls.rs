@@ -7,9 +7,12 @@ use super::propose::texts;
 use super::seed_values::Vocabulary;
 use super::{MAX_CALLS_PER_FUNCTION, Searched};
 use aiex_syntax::literal::Literal;
+use aiex_syntax::typespec::Type;
 
 /// Rows at boundaries, beside the others.
 const AT_BOUNDARIES_MAX: usize = 12;
+/// Rows that only a spec vouches for.
+const TYPED_MAX: usize = 3;
 
 pub(super) fn of(
     name: &str,
@@ -43,7 +46,11 @@ pub(super) fn of(
         &[]
     };
     let grounded = around(boundaries, &[&used[..], &known, typed].concat());
-    let called = add(&grounded, AT_BOUNDARIES_MAX);
+    add(&grounded, AT_BOUNDARIES_MAX);
+    let called = add(
+        &inputs.rows,
+        if takes_numbers(inputs) { TYPED_MAX } else { 0 },
+    );
     let telling = add(
         &around(boundaries, &inputs.rows),
         if grounded.is_empty() {
@@ -101,4 +108,13 @@ fn around(boundaries: &[Boundary], bases: &[Vec<Literal>]) -> Vec<Vec<Literal>> 
         .iter()
         .map(|row| Vec::from_iter(boundaries.iter().flat_map(|it| it.rows(row))));
     all.rev().max_by_key(Vec::len).unwrap_or_default()
+}
+
+/// Any number that a spec allows makes sense; any text does not.
+fn takes_numbers(inputs: &Inputs) -> bool {
+    inputs.spec.as_ref().is_some_and(|spec| {
+        spec.arguments
+            .iter()
+            .all(|it| matches!(it, Type::Integer(..) | Type::Float | Type::Boolean))
+    })
 }

@@ -290,7 +290,13 @@ impl Executor {
         for file in &suite.layout.tests {
             // what the session broke or the request names runs whatever the change is
             let is_named = self.is_named_in_request(&WorkspacePath::root().child(file));
+            let has_failed = pass.failed_warm.iter().any(|it| {
+                it.split(": ")
+                    .next()
+                    .is_some_and(|it| suite.project.child(it).as_str() == file)
+            });
             let is_due = self.requested.all_tests
+                || has_failed
                 || !pass.terms.put_back && (is_named || red.get(file).is_some_and(|it| it.counts));
             due.extend(is_due.then_some(file.as_str()));
             if is_due || red.contains_key(file) {

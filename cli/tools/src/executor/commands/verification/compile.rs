@@ -114,7 +114,7 @@ impl Executor {
         let stopwatch = Stopwatch::start();
         let (mut told, mut skipped, mut compiled) = (Vec::new(), Vec::new(), Vec::new());
         for mut build in builds {
-            match self.compile_build(&mut build, pass, trail) {
+            match self.compile_if_set_up(&mut build, pass, trail) {
                 Ok(text) => {
                     told.extend(Some(text).filter(|text| !text.is_empty()));
                     compiled.push(build);
@@ -139,6 +139,28 @@ impl Executor {
                 .map(|(place, reason)| left_out(place, reason)),
         );
         Ok((step("compile", "passed", told.join("\n"), ms), compiled))
+    }
+
+    /// Leaves out a dependent project that nobody works with in this checkout.
+    fn compile_if_set_up(
+        &self,
+        build: &mut Build,
+        pass: &Pass<'_>,
+        trail: &mut AccessLog,
+    ) -> StepResult<String> {
+        let is_idle = !build.members.iter().any(|it| it.is_changed)
+            && self.dependencies(&build.directory).is_none();
+        if !(is_idle && self.memory().not_set_up.contains(&build.directory)) {
+            match self.compile_build(build, pass, trail) {
+                Err(Stopped::Blocked(it)) if is_idle && it.obstacle.remedy == obstacles::FETCH => {
+                    self.memory().not_set_up.insert(build.directory.clone())
+                }
+                other => return other,
+            };
+        }
+        Err(Stopped::AsBefore(
+            "its dependencies are not fetched".to_owned(),
+        ))
     }
 
     /// Gives the new warnings that break nothing and what was left out, for people. Neighbours that did not compile

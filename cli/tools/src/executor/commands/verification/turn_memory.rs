@@ -28,6 +28,8 @@ pub(in crate::executor) struct TurnMemory {
     pub(in crate::executor) verified: super::verified_bytes::VerifiedBytes,
     /// Projects whose formatter does not load in the `test` environment.
     pub(super) formats_in_dev: BTreeSet<WorkspacePath>,
+    /// Projects whose dependencies were never fetched, such as the examples of a library.
+    pub(super) not_set_up: BTreeSet<WorkspacePath>,
 }
 
 impl TurnMemory {
