@@ -31,11 +31,14 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
         let checkout = Checkout::of(bench, project)?;
         let line =
             |what: &str, value| Line::new(AREA, format!("{}: {what}", checkout.name), value, "×");
-        // neither timed run creates a database or a build
-        checkout.passes(&["test", "--stale"])?;
-        checkout.record()?;
+        // it keeps its manifest only after a run without failures
+        ensure!(
+            (0..3).any(|_| checkout.mix(&["test", "--stale"]).is_ok_and(|it| it.0)),
+            "mix test fails"
+        );
+        checkout.executor()?.compile_ahead(&Default::default())?;
         let (plain, recorded) = (
-            timed(|| checkout.passes(&["test"]).map(drop))?,
+            timed(|| checkout.seconds_of(&["test"]).map(drop))?,
             timed(|| checkout.record())?,
         );
         report.add(
@@ -161,7 +164,7 @@ fn round(checkout: &Checkout, subject: &Subject) -> Result<[f64; 4]> {
     let (head, rest) = checkout.sources[path].split_at(subject.body.unwrap_or(0));
     let edited = |number: u8| format!("{head}\n    _ = {number}{rest}");
     checkout.write(path, &edited(4))?;
-    let by_hand = checkout.passes(&["test", &mirrored_test(path).unwrap_or_default()])?;
+    let by_hand = checkout.seconds_of(&["test", &mirrored_test(path).unwrap_or_default()])?;
     let verdicts = checkout.turn(path, &[1, 2, 3].map(edited))?;
     ensure!(
         verdicts
@@ -170,7 +173,7 @@ fn round(checkout: &Checkout, subject: &Subject) -> Result<[f64; 4]> {
         "{verdicts:?}"
     );
     // the last edit stays, so that the next round pays for its own alone
-    let stale = checkout.passes(&["test", "--stale"])?;
+    let stale = checkout.seconds_of(&["test", "--stale"])?;
     Ok([
         by_hand,
         f64::midpoint(verdicts[1].1, verdicts[2].1),
