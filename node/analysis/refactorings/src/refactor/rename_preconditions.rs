@@ -153,17 +153,21 @@ pub(super) fn family(
             place: asked_at.unwrap_or_else(|| place(file, chunk)),
         });
     }
-    // the action `update/2` is not the callback of a LiveView component
-    let is_action = graph
-        .callers_of_chunk(&chunk.id)
-        .iter()
-        .any(|it| it.call.form == CallForm::Route && chunk.name == "update");
-    let known = is_among(&KNOWN_CALLBACKS) && !is_action;
+    let known = is_among(&KNOWN_CALLBACKS) && !is_update_action(graph, chunk);
     let outside = !module.uses.is_empty() || !module.behaviours.is_empty();
     if chunk.implements.is_some() || (known && outside) {
         return refuse("it implements a callback of a behaviour outside the project".to_owned());
     }
     Ok(vec![subject])
+}
+
+/// A controller's `update/2` is not the callback of a LiveView component.
+fn is_update_action(graph: &CodeGraph, chunk: &Chunk) -> bool {
+    chunk.name == "update"
+        && graph
+            .callers_of_chunk(&chunk.id)
+            .iter()
+            .any(|it| it.call.form == CallForm::Route)
 }
 
 /// Another function of the name that takes calls with as many arguments.
