@@ -68,7 +68,8 @@ defmodule Aiex.TestBatches do
   end
 
   defp batch({_files, number}, {%{status: status, due: due}, _} = so_far)
-       when status == :failed or (status == :tests_failed and number >= due), do: so_far
+       when status == :failed or (status == :tests_failed and number >= due),
+       do: so_far
 
   defp batch({files, number}, {state, counts}) do
     IO.puts("test file #{state.done + 1} of #{state.total}: #{Path.relative_to_cwd(hd(files))}")

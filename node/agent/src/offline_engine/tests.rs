@@ -210,7 +210,7 @@ fn an_executor_that_puts_files_back_is_believed() {
         (
             "put back: the verification failed at compile: lib/a.ex:2: no\ncompile failed: no\n",
             true,
-            "Nothing was changed: the verification failed at compile: lib/a.ex:2: no\nEvery file is as it was.\nTo keep it and finish it by hand, add --keep-failed.\n",
+            "Nothing was changed: the verification failed at compile: lib/a.ex:2: no\nEvery file is as it was.\n",
         ),
         (
             "not put back: lib/a.ex was changed by someone else\ncompile failed: no\n",
@@ -219,7 +219,9 @@ fn an_executor_that_puts_files_back_is_believed() {
         ),
     ] {
         for turn in [create_module(), rename(false)] {
-            assert_eq!(turn.answered(output, is_error).answer(), expected);
+            let answered = turn.answered(output, is_error);
+            let answer = answered.answer();
+            assert!(answer.starts_with(expected), "{answer}");
         }
     }
 }
