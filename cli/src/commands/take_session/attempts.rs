@@ -71,14 +71,15 @@ fn passed_tests(verdict: &Verdict) -> u64 {
             .unwrap_or_default()
             .split(' '),
     );
-    let counts = words.windows(2).filter(|it| {
-        it[1].ends_with(',')
-            && ["test", "doctest", "propert", "feature"]
-                .iter()
-                .any(|kind| it[1].starts_with(kind))
-    });
-    counts
-        .filter_map(|it| it[0].parse::<u32>().ok())
-        .map(u64::from)
-        .sum()
+    let count = |kinds: &[&str]| -> u64 {
+        let named = words
+            .windows(2)
+            .filter(|it| kinds.iter().any(|kind| it[1].starts_with(kind)));
+        named
+            .flat_map(|it| it[0].parse::<u32>())
+            .map(u64::from)
+            .sum()
+    };
+    // a step passes with failures that the session did not cause
+    count(&["test", "doctest", "propert", "feature"]).saturating_sub(count(&["failure"]))
 }
