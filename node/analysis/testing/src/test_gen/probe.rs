@@ -14,6 +14,7 @@ const SCRIPT: &str = concat!(
     "\n",
     include_str!("../measurement/cover.exs"),
     "\n",
+    include_str!("variations.exs"),
     include_str!("search.exs"),
     "\n",
     include_str!("../measurement/sandboxes.exs"),
