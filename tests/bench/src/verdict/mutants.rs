@@ -4,12 +4,17 @@ use super::checkout::Checkout;
 use crate::Bench;
 use crate::report::{Goal, Line, Report};
 use aiex_analysis::{analyze_file, mutation};
+use aiex_tools::Verdict;
 use anyhow::{Context, Result};
 use rand::{SeedableRng, rngs::StdRng, seq::SliceRandom};
 use serde::Serialize;
-use std::{collections::BTreeMap, fs::File, io::Write, ops::Range};
+use serde_json::{Value, json};
+use std::{collections::BTreeMap, fs::File, io::Write, ops::Range, path::Path};
 
 const AREA: &str = "mutants";
+/// Mutants that Aiex passed share a run of the whole suite.
+const JUDGED_TOGETHER: usize = 10;
+const APART_BYTES: usize = 100;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 enum MutantKind {
@@ -39,49 +44,62 @@ struct DrawnMutant<'s> {
     replacement: String,
 }
 
+struct Tried<'s> {
+    mutant: DrawnMutant<'s>,
+    verdict: Verdict,
+    seconds: f64,
+}
+
+struct Judge<'c> {
+    checkout: &'c Checkout,
+    log: File,
+}
+
+/// A run that was stopped goes on from its log.
 pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
     for project in &bench.projects {
         let checkout = Checkout::of(bench, project)?;
         checkout.record()?;
-        let mut log = File::create(
-            bench
-                .results
-                .join(format!("mutants-{}.ndjson", checkout.name)),
-        )?;
-        // whether Aiex and the judge passed each
-        let mut outcomes = Vec::new();
-        for mutant in draw(&checkout, bench) {
-            let mut text = checkout.sources[mutant.path].clone();
-            text.replace_range(mutant.bytes.clone(), &mutant.replacement);
-            let mut verdicts = checkout.turn(mutant.path, &[text])?;
-            let seconds: f64 = verdicts.iter().map(|it| it.1).sum();
-            let verdict = verdicts.pop().context("no verdict")?.0;
-            let blamed = verdict
-                .steps
-                .iter()
-                .flat_map(|it| &it.tests)
-                .find_map(|it| it.counted().next()?.split(':').next());
-            // a file that fails by itself saves running the others
-            let fails_alone = blamed
-                .map(|it| checkout.mix(&["test", "--max-failures", "1", it]))
-                .transpose()?
-                .filter(|it| !it.0);
-            let (mut judge, said) =
-                fails_alone.map_or_else(|| checkout.mix(&["test", "--max-failures", "1"]), Ok)?;
-            let ours = verdict.unfinished().is_none().then(|| verdict.passed());
-            let first_said = (ours != Some(judge)).then_some(said);
-            // suites have flaky tests; the log keeps what failed the first time
-            if ours == Some(true) && !judge {
-                judge = checkout.mix(&["test"])?.0;
-            }
-            writeln!(
-                log,
-                "{}",
-                serde_json::json!({"mutant": mutant, "ours": ours, "judge": judge, "seconds": seconds, "verdict": verdict, "said": first_said})
+        let log = bench
+            .results
+            .join(format!("mutants-{}-{}.ndjson", checkout.name, bench.seed));
+        let known = logged(&log);
+        let mut judge = Judge {
+            checkout: &checkout,
+            log: File::options().create(true).append(true).open(&log)?,
+        };
+        let mut passed: Vec<Tried<'_>> = Vec::new();
+        for mutant in draw(&checkout, bench)
+            .into_iter()
+            .filter(|it| !known.iter().any(|line| line["mutant"] == json!(it)))
+        {
+            let mut verdicts = checkout.turn(
+                mutant.path,
+                &[mutated(&checkout, mutant.path, vec![&mutant])],
             )?;
-            outcomes.push((ours, judge));
             checkout.write(mutant.path, &checkout.sources[mutant.path])?;
+            let tried = Tried {
+                seconds: verdicts.iter().map(|it| it.1).sum(),
+                verdict: verdicts.pop().context("no verdict")?.0,
+                mutant,
+            };
+            if tried.ours() != Some(true)
+                || passed.iter().any(|it| it.mutant.is_near(&tried.mutant))
+            {
+                judge.hear(&[tried])?;
+            } else {
+                passed.push(tried);
+            }
+            if passed.len() == JUDGED_TOGETHER {
+                judge.hear(&std::mem::take(&mut passed))?;
+            }
         }
+        judge.hear(&passed)?;
+        let outcomes = Vec::from_iter(
+            logged(&log)
+                .iter()
+                .map(|it| (it["ours"].as_bool(), it["judge"] == true)),
+        );
         let note = format!(
             "of {}, of which mix test kills {}",
             outcomes.len(),
@@ -109,6 +127,91 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
         }
     }
     Ok(())
+}
+
+fn logged(log: &Path) -> Vec<Value> {
+    std::fs::read_to_string(log)
+        .unwrap_or_default()
+        .lines()
+        .flat_map(serde_json::from_str)
+        .collect()
+}
+
+fn mutated(checkout: &Checkout, path: &str, mut mutants: Vec<&DrawnMutant<'_>>) -> String {
+    let mut text = checkout.sources[path].clone();
+    mutants.sort_by_key(|it| it.bytes.start);
+    for it in mutants.iter().rev().filter(|it| it.path == path) {
+        text.replace_range(it.bytes.clone(), &it.replacement);
+    }
+    text
+}
+
+impl DrawnMutant<'_> {
+    /// One might cancel the other.
+    fn is_near(&self, other: &Self) -> bool {
+        self.path == other.path
+            && self.bytes.start <= other.bytes.end + APART_BYTES
+            && other.bytes.start <= self.bytes.end + APART_BYTES
+    }
+}
+
+impl Tried<'_> {
+    fn ours(&self) -> Option<bool> {
+        self.verdict
+            .unfinished()
+            .is_none()
+            .then(|| self.verdict.passed())
+    }
+}
+
+impl Judge<'_> {
+    /// Applies the mutants together; if `mix test` fails, each half of them.
+    fn hear(&mut self, all: &[Tried<'_>]) -> Result<()> {
+        let Some(first) = all.first() else {
+            return Ok(());
+        };
+        let (checkout, mutants) = (
+            self.checkout,
+            Vec::from_iter(all.iter().map(|it| &it.mutant)),
+        );
+        for it in &mutants {
+            checkout.write(it.path, &mutated(checkout, it.path, mutants.clone()))?;
+        }
+        let blamed = first
+            .verdict
+            .steps
+            .iter()
+            .flat_map(|it| &it.tests)
+            .find_map(|it| it.counted().next()?.split(':').next());
+        // a file that fails by itself saves running the others
+        let alone = blamed
+            .map(|it| checkout.mix(&["test", "--max-failures", "1", it]))
+            .transpose()?
+            .filter(|it| !it.0);
+        let (mut passes, said) =
+            alone.map_or_else(|| checkout.mix(&["test", "--max-failures", "1"]), Ok)?;
+        let said = (first.ours() != Some(passes)).then_some(said);
+        // suites have flaky tests; the log keeps what failed the first time
+        if first.ours() == Some(true) && !passes {
+            passes = checkout.mix(&["test", "--max-failures", "1"])?.0;
+        }
+        for it in &mutants {
+            checkout.write(it.path, &checkout.sources[it.path])?;
+        }
+        if !passes && all.len() > 1 {
+            return all
+                .chunks(all.len().div_ceil(2))
+                .try_for_each(|it| self.hear(it));
+        }
+        for it in all {
+            writeln!(
+                self.log,
+                "{}",
+                json!({"mutant": it.mutant, "ours": it.ours(), "judge": passes, "together": all.len(), "seconds": it.seconds, "verdict": it.verdict, "said": said})
+            )?;
+        }
+        Ok(())
+    }
 }
 
 fn draw<'c>(checkout: &'c Checkout, bench: &Bench) -> Vec<DrawnMutant<'c>> {
