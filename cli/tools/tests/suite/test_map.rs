@@ -262,3 +262,31 @@ fn a_file_that_needs_another_test_file_is_not_excused() {
     let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
     assert!(!verdict.passed(), "{verdict:?}");
 }
+
+#[test]
+fn state_that_one_file_leaves_for_the_next_counts_if_the_change_brought_it() {
+    for (refused, holds) in [("[8]", false), ("[7, 8]", true)] {
+        let reads = format!("refute Application.get_env(:shop, :rate) in {refused}");
+        let project = shop(
+            None,
+            &[
+                ("shop", "Application.put_env(:shop, :rate, Shop.rate())"),
+                ("later", &reads),
+            ],
+        );
+        let step = change(&project, "lib/shop.ex", "@rate 7", "@rate 8")
+            .0
+            .steps
+            .pop()
+            .unwrap();
+        assert_eq!(
+            (
+                step.status == "passed",
+                step.detail
+                    .contains("failed after other test files, also without")
+            ),
+            (holds, holds),
+            "{step:?}"
+        );
+    }
+}

@@ -12,6 +12,7 @@ mod failed_tests;
 mod format;
 mod own_checks;
 mod red_tests;
+mod reruns;
 mod test_records;
 mod tests_summary;
 mod turn_memory;

@@ -21,6 +21,7 @@ use super::{
     Taken,
     affected_projects::Build,
     compile::Pass,
+    failed_tests::files_of,
     test_records::Suite,
     tests_summary::TestsSummary,
 };
@@ -220,6 +221,9 @@ impl Executor {
             self.end_warm_vms();
             round.pass.runs_whole.set(true);
             let answer = self.run_files(round, &[], None, trail)?;
+            if suite.layout.can_record {
+                self.drop_records(suite, &files_of(&tally(&answer).failures()));
+            }
             let has_run = answer.status.goes_on() && !tally(&answer).0.is_empty();
             return Ok((
                 round.files.iter().filter(|_| has_run).cloned().collect(),

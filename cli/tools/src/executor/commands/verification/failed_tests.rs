@@ -7,8 +7,9 @@ use aiex_contract::TestStandings;
 use super::{
     super::{super::Executor, mix::MixAnswer},
     Baseline,
-    affected_tests::{Round, RoundEnd, tally},
+    affected_tests::{Round, RoundEnd},
     red_tests::labels,
+    reruns::leading_to,
 };
 use crate::{FileChange, access_log::AccessLog, path::WorkspacePath};
 use aiex_verification::{
@@ -16,16 +17,13 @@ use aiex_verification::{
     obstacles::{self, Blocked},
     project_vm::VmStatus,
     selection::is_test,
-    tally::{TalliedTest, Tally, counted, new_failures, unmatched},
+    tally::{TalliedTest, Tally, new_failures, unmatched},
 };
 
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
 const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
 
-/// In a warm VM, in a new one, without the change, and once more.
-const RUNS_OF_A_FAILURE: u128 = 4;
-
-type Judged = Result<RoundEnd, Blocked>;
+pub(super) type Judged = Result<RoundEnd, Blocked>;
 
 impl Executor {
     /// Sorts the failures into `tests`.
@@ -111,15 +109,16 @@ impl Executor {
             .failing_before
             .extend(labels(open.iter().filter(|it| !new.contains(it))));
         let end = if !required.is_empty()
-            || new
-                .iter()
-                .any(|it| round.pass.failed_warm.contains(&it.label()))
+            || leading_to(round, ran, &new).len() <= 1
+                && new
+                    .iter()
+                    .any(|it| round.pass.failed_warm.contains(&it.label()))
         {
             RoundEnd::Fails
         } else if new.is_empty() {
             blocked.map_or(Ok(RoundEnd::Holds(None)), Err)?
         } else {
-            self.judge_new(round, &new, trail)?
+            self.judge_new(round, ran, &new, trail)?
         };
         if matches!(end, RoundEnd::Fails) {
             let (known, added): (Vec<_>, Vec<_>) = new.iter().partition(|test| {
@@ -135,7 +134,7 @@ impl Executor {
     }
 
     /// Where it is not known what the session has changed, that is each of the nearest tests.
-    fn must_pass(&self, round: &Round<'_>, test: &TalliedTest) -> bool {
+    pub(super) fn must_pass(&self, round: &Round<'_>, test: &TalliedTest) -> bool {
         let is_named = test
             .file
             .as_ref()
@@ -188,7 +187,7 @@ impl Executor {
     }
 
     /// What is undone to get the project as it was; of two texts for a file the later one counts.
-    fn to_undo(&self, round: &Round<'_>) -> Vec<FileChange> {
+    pub(super) fn to_undo(&self, round: &Round<'_>) -> Vec<FileChange> {
         let of_turn = self.memory().since_start(round.pass.changes);
         match self.session_record().filter(|_| !round.pass.terms.put_back) {
             Some(record) if record.is_whole() => self.session_originals(&record),
@@ -293,70 +292,6 @@ impl Executor {
         ))
     }
 
-    /// Failures that the project as it was does not have. One that does not come again is chance.
-    fn judge_new(&self, round: &Round<'_>, new: &[TalliedTest], trail: &mut AccessLog) -> Judged {
-        self.end_warm_vms();
-        let again = self.run_files(round, &files_of(new), None, trail)?;
-        let tally = tally(&again);
-        if new_failures(&tally.failures(), new).len() < new.len() {
-            return Ok(RoundEnd::Fails);
-        }
-        self.whole_tally(&again, new, "a second time")?;
-        if !again.status.goes_on()
-            || !new.iter().all(|test| {
-                tally
-                    .0
-                    .iter()
-                    .any(|it| it.has_passed() && it.is_same_test(test))
-            })
-        {
-            return Ok(RoundEnd::Fails);
-        }
-        let (number, name) = (counted(new.len(), "test"), &new[0].name);
-        Ok(RoundEnd::Holds(Some(format!(
-            "{number} failed once and passed when run again ({name})"
-        ))))
-    }
-
-    /// All runs of a failing test must fit into the time limit.
-    fn check_rerun_time(&self, round: &Round<'_>, failures: &[TalliedTest]) -> Result<(), Blocked> {
-        let limit = self.config.policy.tests_limit();
-        let quickest = failures
-            .iter()
-            .min_by_key(|it| it.time_us)
-            .filter(|_| !failures.iter().any(|it| self.must_pass(round, it)));
-        match quickest.filter(|it| u128::from(it.time_us) * RUNS_OF_A_FAILURE > limit.as_micros()) {
-            None => Ok(()),
-            Some(test) => Err(Blocked::tests_out_of_time(
-                &format!(
-                    "{} failed after {} s, too slowly to compare it with the old code",
-                    test.label(),
-                    test.time_us / 1_000_000
-                ),
-                limit.as_secs(),
-            )),
-        }
-    }
-
-    /// A rerun that did not finish proves nothing.
-    fn whole_tally(
-        &self,
-        rerun: &MixAnswer,
-        failed: &[TalliedTest],
-        how: &str,
-    ) -> Result<Tally, Blocked> {
-        match failed.first().filter(|_| rerun.finished.timed_out) {
-            None => Ok(tally(rerun)),
-            Some(test) => Err(Blocked::tests_out_of_time(
-                &format!(
-                    "{} failed, and running it {how} did not finish",
-                    test.label()
-                ),
-                self.config.policy.tests_limit().as_secs(),
-            )),
-        }
-    }
-
     /// Runs the files in the project as it was, under the names that they had; `None` when none of them was there.
     fn run_before(
         &self,
@@ -415,7 +350,7 @@ fn mostly_crashed(failures: &[TalliedTest], passed: usize) -> Option<Blocked> {
     (crashed.len() > passed).then(|| Blocked::unexplained(&what, error, None))
 }
 
-fn files_of(tests: &[TalliedTest]) -> Vec<String> {
+pub(super) fn files_of(tests: &[TalliedTest]) -> Vec<String> {
     let files: BTreeSet<String> = tests.iter().filter_map(|test| test.file.clone()).collect();
     files.into_iter().collect()
 }

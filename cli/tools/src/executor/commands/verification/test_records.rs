@@ -170,6 +170,17 @@ impl Executor {
             ran.push(path);
         }
         suite.map.update(&ran, passed, &suite.now, is_warm);
+        self.save_map(suite);
+    }
+
+    /// After these files failed in a run that was not recorded.
+    pub(super) fn drop_records(&self, suite: &mut Suite, files: &[String]) {
+        let paths = Vec::from_iter(files.iter().map(|it| suite.project.child(it).to_string()));
+        suite.map.update(&paths, Vec::new(), &suite.now, false);
+        self.save_map(suite);
+    }
+
+    fn save_map(&self, suite: &Suite) {
         create_private(&self.config.state_dir.join(TEST_MAPS)).ok();
         if let Err(error) = fs::write(self.map_file(&suite.project), suite.map.to_bytes()) {
             tracing::warn!(%error, "could not save the test map; these tests will run again");
