@@ -15,6 +15,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("project_vm/manifest.exs"),
     include_str!("project_vm/needs.exs"),
     include_str!("project_vm/layout.exs"),
+    include_str!("project_vm/library_calls.exs"),
     include_str!("project_vm/recorder.exs"),
     include_str!("project_vm/test_batches.exs"),
     include_str!("project_vm/server.exs"),

@@ -295,3 +295,36 @@ fn who_cancels_gets_the_files_back() {
     );
     assert_eq!(project.text("lib/demo.ex"), before);
 }
+
+#[test]
+fn a_library_that_calls_the_old_name_without_a_behaviour_is_named() {
+    let project = Project::new();
+    project.put("mix.exs", "defmodule P do\nuse Mix.Project\ndef project, do: [app: :demo, version: \"1.0.0\", deps: [{:acme, path: \"deps/acme\"}]]\nend\n");
+    project.put(
+        "deps/acme/mix.exs",
+        "defmodule A do\nuse Mix.Project\ndef project, do: [app: :acme, version: \"1.0.0\"]\nend\n",
+    );
+    project.put("deps/acme/lib/a.ex", "defmodule Acme.Job do\ndefmacro __using__(_), do: nil\nend\ndefmodule Acme.Queue do\ndef run(job, map), do: job.title(map.label)\nend\n");
+    project.put("lib/mail.ex", MAIL);
+    let said = rename(
+        &project,
+        "lib/mail.ex",
+        "title",
+        "subject",
+        &["-def Demo.Mail.title/1"],
+    )
+    .output;
+    assert!(
+        said.contains("lib/mail.ex:2: Acme.Queue calls title/1"),
+        "{said}"
+    );
+    let said = rename(
+        &project,
+        "lib/mail.ex",
+        "label",
+        "name",
+        &["-def Demo.Mail.label/0"],
+    )
+    .output;
+    assert!(!said.contains("Acme.Queue"), "{said}");
+}

@@ -10,6 +10,8 @@
 defmodule Aiex.Claim do
   @moduledoc false
 
+  @compile {:no_warn_undefined, Aiex.LibraryCalls}
+
   # Where the notes of the compiler's processes meet.
   @notes :aiex_claim
 
@@ -28,6 +30,17 @@ defmodule Aiex.Claim do
 
   @doc "Says what speaks against the claim, as `%{file: path, position: line, message: text}`; empty when it holds."
   def reasons(lines), do: lines |> parse() |> Enum.flat_map(&against/1) |> Enum.uniq()
+
+  @doc "Names the libraries that a module uses, and that call a removed function's name on a module they are given."
+  def doubts(lines) do
+    for {"-", "def", module, {name, arity}} <- parse(lines),
+        {used, _line} <- noted(module).uses,
+        caller <- List.wrap(Aiex.LibraryCalls.caller(used, name, arity)) do
+      called = "#{inspect(caller)} calls #{name}/#{arity} of a module that it is given"
+      at(module, "#{called}, which may be #{inspect(module)}", used)
+    end
+    |> Enum.uniq_by(& &1.message)
+  end
 
   @doc false
   def trace({:remote_macro, meta, used, :__using__, 1}, env),

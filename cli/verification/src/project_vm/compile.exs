@@ -6,6 +6,9 @@ defmodule Aiex.Compile do
   @lenient ["--no-warnings-as-errors"]
   # How often files that do not compile are set aside before the search for more is given up.
   @rounds_max 50
+  # These passes take two fifths of the time, and change no behaviour. Dependencies are compiled before, with them.
+  @erlang_options "ERL_COMPILER_OPTIONS"
+  @unoptimised "[no_ssa_opt,no_bool_opt]"
 
   # Writes every warning the project has to `warnings`, also those of files that were not compiled
   # now, and to `against` what the compiled modules say against the `claim` of the change.
@@ -25,6 +28,8 @@ defmodule Aiex.Compile do
       Path.join(directory, "against"),
       claim |> Aiex.Claim.reasons() |> Enum.map(&line/1)
     )
+
+    File.write!(Path.join(directory, "doubts"), Enum.map(Aiex.Claim.doubts(claim), &line/1))
 
     strict =
       for {root, config} <- Aiex.Layout.projects(),
@@ -64,6 +69,7 @@ defmodule Aiex.Compile do
 
     for task <- ["compile" | Enum.map(compilers, &"compile.#{&1}")], do: Mix.Task.reenable(task)
     Application.load(:ex_unit)
+    System.put_env(@erlang_options, System.get_env(@erlang_options, @unoptimised))
     # the list of its modules is read anew
     for it <- projects, it[:app], do: Aiex.VmState.unload(it[:app])
     Aiex.StaleSources.await_next_second()

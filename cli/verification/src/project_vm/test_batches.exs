@@ -7,6 +7,8 @@ defmodule Aiex.TestBatches do
   @moduledoc false
 
   @aborted "ERROR! Test suite aborted after successful execution due to warnings"
+  # Those of `mix test`.
+  @compiler_options [docs: false, debug_info: false, infer_signatures: false]
 
   # After the first `due` batches, a failure ends the run.
   def run([records, due | batches], results) do
@@ -51,7 +53,8 @@ defmodule Aiex.TestBatches do
     Application.put_env(:ex_unit, :after_suite, [])
     Code.unrequire_files([Path.join(get().results, "entry_test.exs")])
     options = Mix.Project.config()[:test_elixirc_options] || []
-    previous = Code.compiler_options(Keyword.merge([docs: false, debug_info: false], options))
+    defaults = Keyword.take(@compiler_options, Code.available_compiler_options())
+    previous = Code.compiler_options(Keyword.merge(defaults, options))
 
     here? = fn {[file | _], _} ->
       not Mix.Task.recursing?() or String.starts_with?(file, File.cwd!() <> "/")

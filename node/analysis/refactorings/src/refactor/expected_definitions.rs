@@ -109,8 +109,11 @@ impl Plan {
             let Some((info, file)) = graph.module(module) else {
                 continue;
             };
-            let is_library =
-                |name: &str| graph.module(name).is_none() && !callbacks::is_known(name);
+            let is_library = |name: &str| {
+                graph.module(name).is_none()
+                    && !callbacks::is_known(name)
+                    && !aiex_reading::otp::WITHOUT_CALLBACKS.contains(&name)
+            };
             let used = info.uses.iter().map(|used| (&used.module, used.line));
             let line = info.span.start_line;
             let named = info.behaviours.iter().map(|behaviour| (behaviour, line));

@@ -95,6 +95,8 @@ pub(super) struct Compiled {
     pub(super) warnings: Vec<CompilerWarning>,
     /// What speaks against the claim of the change.
     pub(super) against: Vec<CompilerWarning>,
+    /// Libraries that may call what the change removes.
+    doubts: Vec<CompilerWarning>,
     /// Of files that were left out.
     pub(super) errors: Vec<CompilerWarning>,
     /// The directories of the projects that take warnings as errors.
@@ -263,6 +265,7 @@ impl Executor {
                     .filter(|it| !self.is_about_a_mock(it, pass))
                     .collect(),
                 against: read("against").unwrap_or_default(),
+                doubts: read("doubts").unwrap_or_default(),
                 errors: read("errors").unwrap_or_default(),
                 strict: answer
                     .text("strict")
@@ -367,7 +370,7 @@ impl Executor {
             let list = warnings::list(&breaking);
             return Err(Stopped::Failed(leaves(&list)));
         }
-        Ok(match others.len() {
+        let told = match others.len() {
             0 => String::new(),
             _ if others.iter().any(is_strict) => {
                 let list = warnings::list(&others);
@@ -376,7 +379,8 @@ impl Executor {
             }
             1 => format!("1 new warning:\n{}", warnings::list(&others)),
             number => format!("{number} new warnings:\n{}", warnings::list(&others)),
-        })
+        };
+        Ok(with_doubts(told, &compiled.doubts))
     }
 
     /// The warnings without the change; `None` when the project did not compile then.
@@ -431,6 +435,15 @@ impl Executor {
 /// Introduces warnings of what fails at run time.
 pub(super) fn leaves(list: &str) -> String {
     format!("the change leaves code that will fail at run time:\n{list}")
+}
+
+fn with_doubts(told: String, doubts: &[CompilerWarning]) -> String {
+    if doubts.is_empty() {
+        return told;
+    }
+    format!("check manually:\n{}\n{told}", warnings::list(doubts))
+        .trim_end()
+        .to_owned()
 }
 
 fn left_out(project: &WorkspacePath, reason: &str) -> String {

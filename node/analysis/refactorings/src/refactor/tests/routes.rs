@@ -125,3 +125,21 @@ fn routes_follow_a_renamed_controller() {
         "{error}"
     );
 }
+
+#[test]
+fn a_routed_update_is_no_callback() {
+    check(
+        Refactoring::RenameFunction,
+        ("W.Users.update/2", "save"),
+        &[
+            (
+                "lib/r.ex",
+                "defmodule W.Router do\n  use Phoenix.Router\n  put \"/a\", W.Users, :«update→save»\nend\n",
+            ),
+            (
+                "lib/c.ex",
+                "defmodule W.Users do\n  use Phoenix.Controller\n  def «update→save»(conn, _), do: conn\nend\n",
+            ),
+        ],
+    );
+}
