@@ -168,3 +168,17 @@ fn a_check_of_the_project_joins_the_verdict_once_it_is_granted() -> Result<()> {
     );
     Ok(())
 }
+
+#[test]
+fn a_project_check_judges_a_change_of_javascript_alone() -> Result<()> {
+    let write = json!({"path": "assets/app.js", "content": "debugger"});
+    let world = World::scripted_shop(Script::of_steps([
+        Step::tool("write_file", write),
+        Step::text("Done."),
+        Step::text("It stays."),
+    ]))?;
+    let check = "! grep -r debugger assets";
+    world.run(&["create", "grant", "check", check])?.expect(0)?;
+    world.ask(&["--yes", "add a hook"])?.expect(6)?;
+    Ok(())
+}

@@ -175,9 +175,12 @@ impl Executor {
         trail: &mut AccessLog,
     ) -> Verdict {
         let mut verdict = Verdict::default();
-        let changes = self.of_the_program(changes);
+        let (has_changes, changes) = (!changes.is_empty(), self.of_the_program(changes));
         if changes.is_empty() && self.requested.other_paths.is_empty() {
             skip_rest(&mut verdict.steps, "no Elixir source was changed");
+            if has_changes && !terms.put_back {
+                verdict.steps.extend(self.own_checks(trail));
+            }
             return verdict;
         }
         let syntax = self.config.syntax.as_deref();
