@@ -234,10 +234,13 @@ fn draw<'c>(checkout: &'c Checkout, bench: &Bench) -> Vec<DrawnMutant<'c>> {
     );
     kinds.shuffle(&mut random);
     let kinds = kinds.iter().cycle().take(bench.mutants * kinds.len());
-    kinds
+    let mut drawn: Vec<_> = kinds
         .filter_map(|it| all.get_mut(it)?.pop())
         .take(bench.mutants)
-        .collect()
+        .collect();
+    // one after the other, as making and reverting each compiles the whole project
+    drawn.sort_by_key(|it| it.kind == MutantKind::Configuration);
+    drawn
 }
 
 fn of_file<'s>(path: &'s str, text: &str) -> Vec<DrawnMutant<'s>> {

@@ -128,7 +128,7 @@ fn routes_follow_a_renamed_controller() {
 
 #[test]
 fn a_routed_update_is_no_callback() {
-    check(
+    super::marked_changes::check(
         Refactoring::RenameFunction,
         ("W.Users.update/2", "save"),
         &[
