@@ -17,8 +17,8 @@ const TEXT_BYTES_MAX: usize = 64 << 10;
 const INIT: &str = "---
 description: writes a first AGENTS.md for this project
 ---
-Write AGENTS.md for this project, or improve it. If there is only a CLAUDE.md, improve that instead: a new AGENTS.md \
-would be loaded in its place. Read mix.exs, the README, the CI's configuration and a \
+Write AGENTS.md for this project, or improve it. If there is only a CLAUDE.md, improve that instead. \
+Read mix.exs, the README, the CI's configuration and a \
 few modules and tests first. In at most 60 lines say how to set up, run and test it, how the code is arranged, and which \
 conventions a newcomer would break. Say only what you saw.";
 
@@ -33,7 +33,7 @@ struct CustomCommand {
 }
 
 impl CustomCommands {
-    /// Ours, then the repository's from its top down, then the person's; a later one replaces an earlier one. Also gives
+    /// Ours, then skills, then the repository's from its top down, then the person's; a later one replaces an earlier one. Also gives
     /// the files that were left out, each with its reason.
     pub(crate) fn find(project: &Path, environment: &Environment) -> (Self, Vec<String>) {
         let mut found = Self([("init".to_owned(), CustomCommand::read(INIT))].into());
@@ -42,6 +42,13 @@ impl CustomCommands {
             .canonicalize()
             .unwrap_or_else(|_| project.to_owned());
         let top = repository_top(&root, home);
+        for [name, path, about] in aiex_executor::named_skills(&root, home) {
+            let command = CustomCommand {
+                description: format!("{about:.80}"),
+                prompt: format!("Read the skill {path} and follow it."),
+            };
+            found.0.insert(name.replace(' ', "-"), command);
+        }
         let places = Vec::from_iter(root.ancestors().take_while(|it| it.starts_with(top)));
         for folder in places
             .iter()
@@ -81,7 +88,7 @@ impl CustomCommands {
                 part.strip_prefix("ARGUMENTS"),
                 number.and_then(|it| words.get(it - 1)),
             ) {
-                (Some(rest), _) => (given, rest),
+                (Some(rest), _) => indexed(rest, &words).unwrap_or((given, rest)),
                 (None, Some(word)) => (word.as_str(), &part[1..]),
                 (None, None) => ("$", part),
             };
@@ -127,6 +134,17 @@ impl CustomCommands {
     }
 }
 
+/// The word that a leading `[0]` names, and the rest.
+fn indexed<'t>(text: &'t str, words: &'t [String]) -> Option<(&'t str, &'t str)> {
+    let (index, rest) = text.strip_prefix('[')?.split_once(']')?;
+    Some((
+        words
+            .get(index.parse::<usize>().ok()?)
+            .map_or("", String::as_str),
+        rest,
+    ))
+}
+
 fn read(file: &Path, top: Option<&Path>) -> Result<String, String> {
     let real = file.canonicalize().map_err(|error| error.to_string())?;
     if top.is_some_and(|top| !real.starts_with(top) || real.extension().is_none_or(|it| it != "md"))
@@ -148,20 +166,10 @@ fn read(file: &Path, top: Option<&Path>) -> Result<String, String> {
 impl CustomCommand {
     /// Of the front matter only `description` counts; `allowed-tools` grants nothing.
     fn read(text: &str) -> Self {
-        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
-        let parts = text
-            .strip_prefix("---\n")
-            .and_then(|it| it.split_once("\n---"));
-        let (front, prompt) = parts.unwrap_or(("", &text));
-        let described = front
-            .lines()
-            .find_map(|line| line.strip_prefix("description:"));
-        let description = described
-            .or(prompt.trim().lines().next())
-            .unwrap_or_default();
+        let file = aiex_contract::FrontMatter::read(text);
         Self {
-            description: format!("{:.80}", description.trim_matches([' ', '#', '"', '\''])),
-            prompt: prompt.trim().to_owned(),
+            description: format!("{:.80}", file.description()),
+            prompt: file.body,
         }
     }
 }
@@ -203,6 +211,8 @@ mod tests {
             ("shop/.agents/commands/mine.md", "theirs"),
             (".claude/commands/mine.md", "mine"),
             ("secret.md", "s3cret"),
+            ("shop/.claude/skills/ship/SKILL.md", "Ships"),
+            (".claude/commands/second.md", "$ARGUMENTS[1]!"),
         ] {
             fs::create_dir_all(home.join(path).parent().unwrap()).unwrap();
             fs::write(home.join(path), text).unwrap();
@@ -219,9 +229,14 @@ mod tests {
         let (commands, skipped) = CustomCommands::find(&project, &environment);
         assert_eq!(
             Vec::from_iter(commands.listed().map(|it| it.0)),
-            ["git:fix", "init", "mine"]
+            ["git:fix", "init", "mine", "second", "ship"]
         );
         assert_eq!(skipped.len(), 1);
+        assert_eq!(commands.expand("second a b").unwrap(), "b!");
+        assert_eq!(
+            commands.expand("ship 2").unwrap(),
+            "Read the skill .claude/skills/ship/SKILL.md and follow it.\n\n2"
+        );
         assert_eq!(
             commands.expand("git:fix 'a b' $1").unwrap(),
             "Fix a b for $10: 'a b' $1"

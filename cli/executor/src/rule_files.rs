@@ -1,4 +1,4 @@
-//! Finds the rules for agents: the person's own, and `AGENTS.md` or `CLAUDE.md` from the repository's top down to the
+//! Finds the rules for agents: the person's own, and those of each directory from the repository's top down to the
 //! project, with what they link to and import.
 //!
 //! A repository's files lead only to Markdown in that repository.
@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 const FILES_MAX: usize = 50;
+/// Entries of a rules folder that are looked at.
+const RULE_ENTRIES_MAX: usize = 1_000;
 /// Of a file outside of the project; these travel together as one.
 const OUTSIDE_BYTES_MAX: usize = 64 << 10;
 /// Far above what a node lists, so that it can say how many it leaves out.
@@ -52,6 +54,7 @@ impl FoundRules {
             home: person.home.as_deref(),
             excluded,
             seen: BTreeSet::new(),
+            texts: BTreeSet::new(),
             closed,
             found: Self::default(),
         };
@@ -59,10 +62,23 @@ impl FoundRules {
         if let Some(own) = person.rules.clone().filter(is_there) {
             search.add(&own, true);
         }
+        for place in person
+            .home
+            .iter()
+            .filter(|it| *it != top)
+            .flat_map(|it| of_claude(it))
+            .filter(is_there)
+        {
+            search.add(&place, true);
+        }
         let directories = Vec::from_iter(root.ancestors().take_while(|it| it.starts_with(top)));
         for directory in directories.into_iter().rev() {
-            let mut places = RULE_FILE_NAMES.iter().map(|name| directory.join(name));
-            if let Some(place) = places.find(is_there) {
+            let places = RULE_FILE_NAMES
+                .iter()
+                .map(|name| directory.join(name))
+                .chain(of_claude(directory))
+                .chain([directory.join("CLAUDE.local.md")]);
+            for place in places.filter(is_there) {
                 search.add(&place, false);
             }
         }
@@ -92,6 +108,8 @@ struct RuleSearch<'s> {
     excluded: &'s Override,
     closed: &'s ClosedFiles,
     seen: BTreeSet<PathBuf>,
+    /// Each with its directory: teams keep `CLAUDE.md` as a copy of `AGENTS.md`.
+    texts: BTreeSet<(PathBuf, String)>,
     found: FoundRules,
 }
 
@@ -156,6 +174,9 @@ impl RuleSearch<'_> {
             .ok_or("it is not UTF-8")?;
         if text.len() > OUTSIDE_BYTES_MAX && !real.starts_with(self.root) {
             return Err(format!("it has more than {OUTSIDE_BYTES_MAX} bytes"));
+        }
+        if !self.texts.insert((real.with_file_name(""), text.clone())) {
+            return Ok(());
         }
         let name = self.name(&real);
         self.found.list.files.push(if real.starts_with(self.root) {
@@ -227,6 +248,24 @@ pub fn repository_top<'r>(root: &'r Path, home: Option<&Path>) -> &'r Path {
     let is_below_home = |place: &&Path| !home.as_ref().is_some_and(|it| it.starts_with(place));
     let mut places = root.ancestors().take_while(is_below_home);
     places.find(|it| it.join(".git").exists()).unwrap_or(root)
+}
+
+/// `.claude/CLAUDE.md`, and the Markdown files below `.claude/rules`.
+fn of_claude(directory: &Path) -> Vec<PathBuf> {
+    let walk = ignore::WalkBuilder::new(directory.join(".claude/rules"))
+        .standard_filters(false)
+        .follow_links(true)
+        .sort_by_file_name(Ord::cmp)
+        .build();
+    let rules = walk
+        .take(RULE_ENTRIES_MAX)
+        .flatten()
+        .map(ignore::DirEntry::into_path)
+        .filter(|it| it.to_str().is_some_and(is_markdown));
+    [directory.join(".claude/CLAUDE.md")]
+        .into_iter()
+        .chain(rules)
+        .collect()
 }
 
 fn is_markdown(path: &str) -> bool {
@@ -333,13 +372,14 @@ mod tests {
             "../CLAUDE.md",
             "../docs/money.md",
             ".rules/team.md",
+            "CLAUDE.md",
         ];
         assert_eq!(
             (names, skipped),
             (expected.map(str::to_owned).to_vec(), vec![])
         );
         assert_eq!(found.list.of_dependencies, ["deps/ash/usage-rules.md"]);
-        assert_eq!(found.sources.len(), 1);
+        assert_eq!(found.sources.len(), 2);
     }
 
     #[test]
@@ -389,5 +429,31 @@ mod tests {
             ("repo/api/more.md", "x"),
         ];
         assert_eq!(find(&files, &[]).0, ["AGENTS.md", "closed.md"]);
+    }
+
+    #[test]
+    fn the_rules_of_claude_code_count_beside_agents_md_but_a_copy_does_not() {
+        let files = [
+            (".claude/CLAUDE.md", "a"),
+            ("repo/api/AGENTS.md", "b"),
+            ("repo/api/CLAUDE.md", "b"),
+            ("repo/api/.claude/CLAUDE.md", "c"),
+            ("repo/api/.claude/rules/db/ecto.md", "d"),
+            ("repo/api/CLAUDE.local.md", "e"),
+            ("diary/a.md", "f"),
+            ("repo/api/.claude/rules/out", "-> ../../../../diary"),
+        ];
+        let (names, skipped, _) = find(&files, &[]);
+        assert_eq!(
+            names,
+            [
+                "personal CLAUDE.md",
+                "AGENTS.md",
+                ".claude/CLAUDE.md",
+                ".claude/rules/db/ecto.md",
+                "CLAUDE.local.md"
+            ]
+        );
+        assert_eq!(skipped.len(), 1);
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::rule_files::repository_top;
 use crate::source_hashes;
-use aiex_contract::{OutsideSkill, SKILL_FOLDERS};
+use aiex_contract::{FrontMatter, OutsideSkill, SKILL_FOLDERS};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -22,6 +22,30 @@ pub fn skill_folders(project: &Path, home: Option<&Path>) -> BTreeSet<PathBuf> {
         .chain(home.into_iter().flat_map(below))
         .map(|(_, real)| real);
     all.filter(|real| !real.starts_with(&root) && !root.starts_with(real))
+        .collect()
+}
+
+/// Each skill's name, the path under which a model can read it, and its description. The person's own come last.
+pub fn named_skills(root: &Path, home: Option<&Path>) -> Vec<[String; 3]> {
+    let top = repository_top(root, home);
+    let mut all = Vec::from_iter(of_repository(root, top).filter(|(_, real)| is_within(real, top)));
+    all.reverse();
+    all.extend(home.into_iter().flat_map(below));
+    all.into_iter()
+        .filter_map(|(named, real)| {
+            let file = real.join(SKILL_FILE);
+            let about =
+                FrontMatter::read(&String::from_utf8_lossy(&source_hashes::read(&file).ok()?))
+                    .description();
+            Some([
+                named.file_name()?.to_str()?.to_owned(),
+                file.strip_prefix(root)
+                    .unwrap_or(&file)
+                    .to_str()?
+                    .to_owned(),
+                about,
+            ])
+        })
         .collect()
 }
 
@@ -55,30 +79,20 @@ pub(crate) fn listed(project: &Path, home: Option<&Path>) -> Vec<OutsideSkill> {
     let read = |folder: PathBuf| {
         let file = folder.join(SKILL_FILE);
         let text = String::from_utf8(source_hashes::read(&file).ok()?).ok()?;
+        let skill = Some(FrontMatter::read(&text)).filter(FrontMatter::is_for_models)?;
+        // the rest is sent only when the model reads it
         Some(OutsideSkill {
             path: file.to_str()?.to_owned(),
-            head: head(&text),
+            head: format!(
+                "---\ndescription: {:.DESCRIPTION_CHARS_MAX$}\n---\n",
+                skill.description()
+            ),
         })
     };
     skill_folders(project, home)
         .into_iter()
         .filter_map(read)
         .collect()
-}
-
-/// The front matter and the first line after it. The rest is sent only when the model reads it.
-fn head(text: &str) -> String {
-    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
-    let parts = text
-        .strip_prefix("---\n")
-        .and_then(|it| it.split_once("\n---"));
-    let (front, body) = parts.unwrap_or(("", &text));
-    let description = front.find("description:").map_or("", |at| &front[at..]);
-    let first = body
-        .lines()
-        .find(|it| !it.trim().is_empty())
-        .unwrap_or_default();
-    format!("---\n{description:.DESCRIPTION_CHARS_MAX$}\n---\n{first:.DESCRIPTION_CHARS_MAX$}")
 }
 
 #[cfg(test)]
@@ -124,7 +138,7 @@ mod tests {
                 "/repo/.agents/skills/release/SKILL.md"
             ]
         );
-        assert_eq!(found[0].head, "---\ndescription: Does it\n---\nOne");
+        assert_eq!(found[0].head, "---\ndescription: Does it\n---\n");
         let person = crate::rule_files::PersonalPlaces::default();
         let found = crate::rule_files::FoundRules::find(
             &home.join("repo/api"),

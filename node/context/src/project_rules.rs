@@ -1,7 +1,7 @@
 //! The text of a project's rules for agents: what always holds, then where to look up the rest.
 
 use crate::ProjectIndex;
-use aiex_session::{RULE_FILE_NAMES, RuleFile, SKILL_FOLDERS};
+use aiex_session::{FrontMatter, RULE_FILE_NAMES, RuleFile, SKILL_FOLDERS};
 
 /// Lines of one list of places.
 const LISTED_MAX: usize = 100;
@@ -106,14 +106,16 @@ impl ProjectIndex {
             path.ends_with("/SKILL.md") && SKILL_FOLDERS.iter().any(|it| path.starts_with(it))
         };
         let line = |path: &str, text: &str| {
-            let about = description(&plain(text));
-            format!("{path}: {about:.DESCRIPTION_CHARS_MAX$}")
+            let skill = FrontMatter::read(text);
+            skill
+                .is_for_models()
+                .then(|| format!("{path}: {:.DESCRIPTION_CHARS_MAX$}", skill.description()))
         };
         let inside = self.paths().filter(is_skill);
-        let inside = inside.filter_map(|path| Some(line(path, &self.source(path)?)));
+        let inside = inside.filter_map(|path| line(path, &self.source(path)?));
         let outside = self.rule_files().skills.iter();
         inside
-            .chain(outside.map(|skill| {
+            .chain(outside.filter_map(|skill| {
                 line(
                     &skill.path,
                     self.source(&skill.path).as_deref().unwrap_or(&skill.head),
@@ -126,46 +128,4 @@ impl ProjectIndex {
 /// Without a byte-order mark and carriage returns.
 fn plain(text: &str) -> String {
     text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
-}
-
-/// The `description` of the front matter, in one line; without one, the first line of the text.
-fn description(skill: &str) -> String {
-    let parts = skill
-        .strip_prefix("---\n")
-        .and_then(|it| it.split_once("\n---"));
-    let (front, body) = parts.unwrap_or(("", skill));
-    let mut lines = front
-        .lines()
-        .skip_while(|it| !it.starts_with("description:"));
-    let Some((_, first)) = lines.next().and_then(|it| it.split_once(':')) else {
-        let line = body.lines().find(|it| !it.trim().is_empty());
-        return line.unwrap_or_default().trim_matches(['#', ' ']).to_owned();
-    };
-    let first = Some(first).filter(|it| !it.trim_start().starts_with(['>', '|']));
-    let rest = lines.take_while(|it| it.is_empty() || it.starts_with(' '));
-    let words = Vec::from_iter(
-        first
-            .into_iter()
-            .chain(rest)
-            .flat_map(str::split_whitespace),
-    );
-    words.join(" ").trim_matches(['"', '\'']).to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_description_is_read_in_each_way_that_it_is_written() {
-        for skill in [
-            "---\nname: a\ndescription: Use it: now\n---\nText",
-            "\u{feff}---\r\ndescription: \"Use it: now\"\r\nname: a\r\n---\r\n",
-            "---\ndescription: >-\n  Use it:\n\n  now\nname: a\n---\n",
-            "---\nname: a\n---\n\n# Use it: now\nText",
-            "Use it: now",
-        ] {
-            assert_eq!(description(&plain(skill)), "Use it: now", "{skill}");
-        }
-    }
 }

@@ -12,6 +12,7 @@ mod error_code;
 mod event;
 mod event_size;
 mod event_type_versions;
+mod front_matter;
 mod ids;
 mod known_models;
 mod mentions;
@@ -44,6 +45,7 @@ pub use event::{
     TurnEnd, Verdict, VerdictStep,
 };
 pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
+pub use front_matter::FrontMatter;
 pub use ids::{Seq, SessionId, TurnNumber};
 pub use known_models::{KNOWN_MODELS, KnownModel, ModelDescription};
 pub use mentions::{MENTIONS_MAX, mentioned};

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Where a workspace keeps its [`RuleFiles`], as JSON. Without it the first of [`RULE_FILE_NAMES`] at the top counts.
 pub const RULE_FILES_PATH: &str = ".aiex/rule-files.json";
-/// In each directory the first that is there counts.
+/// Notes go into the first that is there.
 pub const RULE_FILE_NAMES: [&str; 2] = ["AGENTS.md", "CLAUDE.md"];
 /// Where skills are, below a project, the directories above it in its repository, and the home directory.
 pub const SKILL_FOLDERS: [&str; 3] = [".agents/skills/", ".claude/skills/", ".opencode/skills/"];

@@ -34,16 +34,20 @@ impl Executor {
         let folders = folders
             .into_iter()
             .filter_map(|it| WorkspacePath::parse(it.to_str().filter(|it| !it.is_empty())?).ok());
-        let rules = folders.filter_map(|folder| {
-            RULE_FILE_NAMES
-                .iter()
-                .map(|it| folder.child(it))
-                .find_map(|path| {
-                    Some((
-                        self.workspace.project().read_text(&path).ok()?.content,
-                        path,
-                    ))
-                })
+        let rules = folders.flat_map(|folder| {
+            let mut found = Vec::from_iter(
+                RULE_FILE_NAMES
+                    .iter()
+                    .map(|it| folder.child(it))
+                    .filter_map(|path| {
+                        Some((
+                            self.workspace.project().read_text(&path).ok()?.content,
+                            path,
+                        ))
+                    }),
+            );
+            found.dedup_by(|a, b| a.0 == b.0);
+            found
         });
         let mut trail = AccessLog::default();
         for (text, path) in rules
