@@ -5,6 +5,7 @@ mod code_and_cluster;
 mod create;
 mod help;
 mod ignored_options;
+mod implied_verb;
 mod inspection;
 mod keys_and_templates;
 mod refactor;
@@ -31,6 +32,7 @@ pub(crate) use create::{
     CreateBackup, CreateConfig, CreateIndex, CreateMemory, CreateModule, CreateNote, CreateProject,
     CreateTests, CreateToken, CreateWhat, ModuleKind,
 };
+pub(crate) use implied_verb::with_implied_verb;
 pub(crate) use inspection::{OpenWhat, ReportWhat, ShowMetrics, ShowNode};
 pub(crate) use keys_and_templates::{CreateKey, RotateKeys, RotateWhat, SetTemplate, ShowTemplate};
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
@@ -313,6 +315,9 @@ pub(crate) struct Ask {
     /// Images that came as bytes.
     #[arg(skip)]
     pub(crate) attached: Vec<aiex_contract::AttachedImage>,
+    /// Of commands that the person ran before there was a session.
+    #[arg(skip)]
+    pub(crate) notes: Vec<String>,
     #[command(flatten)]
     pub(crate) change: ChangeOptions,
     #[command(flatten)]

@@ -17,7 +17,9 @@ mod keys;
 mod markdown;
 mod mentions;
 mod modes;
+mod pasted_texts;
 mod plain_mode;
+mod prompt_history;
 mod raw_terminal;
 mod replies;
 mod runner;
@@ -110,7 +112,7 @@ fn open_with(
         false => event_loop::run(&mut chat, &mut runner)
             .map_err(|error| Error::internal(format!("terminal error: {error}"))),
     };
-    runner.leave(&chat);
+    runner.leave(&mut chat);
     ended.map(|()| Exit::Done)
 }
 
@@ -201,6 +203,9 @@ struct Chat {
     last_id: u64,
     actions: Vec<ChatAction>,
     queue: VecDeque<String>,
+    /// The running command of a chat without a session, and the notes of those that have ended.
+    early_command: Option<String>,
+    early_notes: Vec<String>,
     session: Option<String>,
     model: Option<String>,
     /// What the session asked last; it goes on with that unless the person chose a model.
@@ -275,6 +280,7 @@ impl Chat {
         self.approvals.retain(|it| it.request.is_some());
         (self.conversation, self.loading, self.facts.presence) = Default::default();
         (self.session, self.session_model) = (session, None);
+        self.early_notes.clear();
         self.follow(tail);
     }
 

@@ -52,18 +52,8 @@ fn main() -> ExitCode {
 }
 
 fn run() -> Exit {
-    let mut arguments: Vec<_> = std::env::args_os().collect();
-    // no verb has a blank, so a mistyped one stays an error
-    let is_sentence = |it: &std::ffi::OsString| {
-        it.to_str()
-            .is_some_and(|it| !it.starts_with('-') && it.contains(char::is_whitespace))
-    };
-    if arguments
-        .get(1)
-        .map_or_else(environment::is_at_terminal, is_sentence)
-    {
-        arguments.insert(arguments.len().min(1), "chat".into());
-    }
+    let arguments =
+        args::with_implied_verb(std::env::args_os().collect(), environment::is_at_terminal);
     let wants_json = arguments.iter().any(|argument| argument == "--json");
     let cli = match args::parse(arguments) {
         Ok(cli) => cli,

@@ -37,3 +37,14 @@ pub(crate) async fn leave_note(
 pub(crate) fn is_running(summary: &SessionSummary) -> bool {
     matches!(summary.state.as_str(), "running" | "waiting")
 }
+
+/// Of the command and of its output; together they fit a note.
+const NOTED_LINE_BYTES: usize = 1 << 10;
+const NOTED_OUTPUT_BYTES: usize = 6 << 10;
+
+/// Tells the model of a command that the person ran.
+pub(crate) fn command_note(line: &str, said: &str) -> String {
+    let line = &line[..line.floor_char_boundary(NOTED_LINE_BYTES)];
+    let end = &said[said.ceil_char_boundary(said.len().saturating_sub(NOTED_OUTPUT_BYTES))..];
+    format!("I ran: {line}\n{end}")
+}

@@ -51,6 +51,8 @@ pub(crate) struct Order {
     pub(crate) place: Where,
     pub(crate) model: Option<String>,
     pub(crate) change: ChangeOptions,
+    /// Left in the session before the turn.
+    pub(crate) notes: Vec<String>,
 }
 
 /// What a turn needs before anything travels.
@@ -121,6 +123,7 @@ fn go_on(
             None => return Ok(ended.exit),
         };
         let order = Order {
+            notes: Vec::new(),
             task: Task::Ask {
                 text,
                 options: ended.options,
@@ -412,6 +415,9 @@ impl<Tools> PreparedTurn<'_, Tools> {
             }
         };
         self.workplace.state.remember_session(&summary.session_id)?;
+        for note in &order.notes {
+            session_calls::leave_note(client, &summary.session_id, note.clone()).await?;
+        }
         if let (Task::Ask { .. }, Some(tools)) =
             (&order.task, mcp_servers::offer(&self.workplace.state))
             && let Err(error) = session_calls::update(

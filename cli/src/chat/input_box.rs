@@ -1,6 +1,8 @@
 //! Where a person types: several lines, earlier prompts, names of files and commands.
 
 use super::mentions::Mentions;
+use super::pasted_texts::PastedTexts;
+use super::prompt_history::PromptHistory;
 use super::slash_commands;
 use super::styled::faint;
 use crate::custom_commands::CustomCommands;
@@ -8,10 +10,8 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::Frame;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
-use ratatui_textarea::{TextArea, WrapMode};
+use ratatui_textarea::{CursorMove, TextArea, WrapMode};
 
-/// Earlier prompts that are kept.
-const HISTORY_MAX: usize = 200;
 /// Longest prompt, as for `aiex ask`.
 pub(super) const BYTES_MAX: usize = 1 << 20;
 /// A longer text gets a label: nobody edits it in this box.
@@ -20,11 +20,8 @@ const SHOWN_BYTES_MAX: usize = 2 << 10;
 #[derive(Debug)]
 pub(super) struct Prompt {
     area: TextArea<'static>,
-    pub(super) history: Vec<String>,
-    /// Which earlier prompt is shown; none while a new one is typed.
-    recalled: Option<usize>,
-    /// Long texts, each with the label that stands for it in the box.
-    pasted: Vec<(String, String)>,
+    pub(super) history: PromptHistory,
+    pasted: PastedTexts,
     pub(super) mentions: Mentions,
     pub(super) commands: CustomCommands,
     /// The place of the candidate that Tab takes.
@@ -35,9 +32,8 @@ impl Default for Prompt {
     fn default() -> Self {
         Self {
             area: area(),
-            history: Vec::new(),
-            recalled: None,
-            pasted: Vec::new(),
+            history: PromptHistory::default(),
+            pasted: PastedTexts::default(),
             mentions: Mentions::default(),
             commands: CustomCommands::default(),
             chosen: 0,
@@ -47,13 +43,7 @@ impl Default for Prompt {
 
 impl Prompt {
     pub(super) fn text(&self) -> String {
-        let labelled = self.area.lines().join("\n");
-        self.pasted
-            .iter()
-            .rev()
-            .fold(labelled, |text, (label, whole)| {
-                text.replacen(label, whole, 1)
-            })
+        self.pasted.expanded(&self.area.lines().join("\n"))
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -62,26 +52,29 @@ impl Prompt {
 
     pub(super) fn set(&mut self, text: &str) {
         self.area = area();
-        self.pasted.clear();
+        self.pasted = PastedTexts::default();
         self.chosen = 0;
         self.paste(text);
+    }
+
+    /// Shows a text to edit; ↑ recalls what was typed.
+    pub(super) fn offer(&mut self, text: &str) {
+        self.take();
+        self.set(text);
+    }
+
+    /// Empties the prompt of an answer that is not worth recalling.
+    pub(super) fn drop_choice(&mut self) {
+        self.set("");
+        self.take();
     }
 
     /// Empties the prompt and remembers what it was.
     pub(super) fn take(&mut self) -> String {
         let text = self.text().trim().to_owned();
-        self.remember(&text);
+        self.history.remember(&text);
         self.set("");
         text
-    }
-
-    pub(super) fn remember(&mut self, text: &str) {
-        self.recalled = None;
-        if !text.is_empty() && self.history.last().is_none_or(|last| last != text) {
-            self.history.push(text.to_owned());
-            let surplus = self.history.len().saturating_sub(HISTORY_MAX);
-            self.history.drain(..surplus);
-        }
     }
 
     /// Inserts what was pasted; false when it is too long.
@@ -94,13 +87,7 @@ impl Prompt {
         if text.len() <= SHOWN_BYTES_MAX {
             self.area.insert_str(text);
         } else {
-            let label = format!(
-                "[text {}: {} lines]",
-                self.pasted.len() + 1,
-                text.lines().count()
-            );
-            self.area.insert_str(&label);
-            self.pasted.push((label, text));
+            self.area.insert_str(self.pasted.add(text));
         }
         true
     }
@@ -117,39 +104,80 @@ impl Prompt {
 
     /// Edits, or walks through earlier prompts where the cursor cannot go further.
     pub(super) fn key(&mut self, key: KeyEvent) {
-        let cursor = self.area.cursor();
-        let last = self.area.lines().len() - 1;
+        let before = self.area.cursor();
         let (chosen, choices) = (std::mem::take(&mut self.chosen), self.candidates().len());
-        let chooses = choices > 1 && self.recalled.is_none();
-        match key.code {
-            KeyCode::Up if chooses => self.chosen = (chosen + choices - 1) % choices,
-            KeyCode::Down if chooses => self.chosen = (chosen + 1) % choices,
-            KeyCode::Up if cursor.0 == 0 => self.recall(true),
-            KeyCode::Down if cursor.0 == last => self.recall(false),
-            KeyCode::Tab => self.complete(chosen),
-            KeyCode::Enter => self.area.insert_newline(),
-            KeyCode::Char('j') if key.modifiers == KeyModifiers::CONTROL => {
+        let chooses = choices > 1 && !self.history.is_recalling();
+        match (key.code, key.modifiers) {
+            (KeyCode::Up, _) if chooses => self.chosen = (chosen + choices - 1) % choices,
+            (KeyCode::Down, _) if chooses => self.chosen = (chosen + 1) % choices,
+            (KeyCode::Up, KeyModifiers::NONE) | (KeyCode::Char('p'), KeyModifiers::CONTROL) => {
+                self.move_or_recall(key, true);
+            }
+            (KeyCode::Down, KeyModifiers::NONE) | (KeyCode::Char('n'), KeyModifiers::CONTROL) => {
+                self.move_or_recall(key, false);
+            }
+            (KeyCode::Left | KeyCode::Right, KeyModifiers::ALT) => {
+                self.edit(KeyEvent::new(key.code, KeyModifiers::CONTROL));
+            }
+            (KeyCode::Tab, _) => self.complete(chosen),
+            (KeyCode::Enter, _) | (KeyCode::Char('j'), KeyModifiers::CONTROL) => {
                 self.area.insert_newline();
             }
-            _ => {
-                self.area.input(key);
-            }
+            (KeyCode::Char('u'), KeyModifiers::CONTROL) => _ = self.area.delete_line_by_head(),
+            // terminals send Ctrl-_ as Ctrl-7
+            (KeyCode::Char('_' | '7'), KeyModifiers::CONTROL) => _ = self.area.undo(),
+            _ => self.edit(key),
+        }
+        let now = self.area.cursor();
+        let label = self.pasted.widened(&self.area.lines()[now.0], now.1..now.1);
+        self.move_to_column(if (now.0, now.1) < (before.0, before.1) {
+            label.start
+        } else {
+            label.end
+        });
+    }
+
+    /// A key that would delete a part of a label deletes all of it.
+    fn edit(&mut self, key: KeyEvent) {
+        let (before, had_selection) = (
+            self.area.lines().to_vec(),
+            self.area.selection_range().is_some_and(|it| it.0 != it.1),
+        );
+        if !self.area.input(key) || had_selection || before.len() != self.area.lines().len() {
+            return;
+        }
+        let at = self.area.cursor();
+        let deleted = before[at.0]
+            .chars()
+            .count()
+            .saturating_sub(self.area.lines()[at.0].chars().count());
+        let whole = self.pasted.widened(&before[at.0], at.1..at.1 + deleted);
+        if deleted > 0 && whole.len() > deleted {
+            self.area.undo();
+            self.move_to_column(whole.start);
+            self.area.delete_str(whole.len());
         }
     }
 
-    fn recall(&mut self, older: bool) {
-        let place = match (self.recalled, older) {
-            (None, true) => self.history.len().checked_sub(1),
-            (Some(place), true) => Some(place.saturating_sub(1)),
-            (Some(place), false) => Some(place + 1).filter(|place| *place < self.history.len()),
-            (None, false) => return,
-        };
-        let text = place.and_then(|place| self.history.get(place)).cloned();
-        if text.is_none() && older {
-            return;
+    fn move_to_column(&mut self, column: usize) {
+        let now = self.area.cursor().1;
+        for _ in 0..now.abs_diff(column) {
+            self.area.move_cursor(if column < now {
+                CursorMove::Back
+            } else {
+                CursorMove::Forward
+            });
         }
-        self.set(&text.unwrap_or_default());
-        self.recalled = place;
+    }
+
+    fn move_or_recall(&mut self, key: KeyEvent, older: bool) {
+        let before = self.area.cursor();
+        self.area.input(key);
+        if self.area.cursor() == before
+            && let Some(text) = self.history.recall(self.text(), older)
+        {
+            self.set(&text);
+        }
     }
 
     /// What the word under the cursor may become, best first, each with a few words of help.
@@ -231,6 +259,7 @@ fn area() -> TextArea<'static> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rand::{Rng, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 
     fn typed(text: &str) -> Prompt {
         let mut prompt = Prompt::default();
@@ -279,5 +308,100 @@ mod tests {
         assert!(prompt.paste(&log) && prompt.height(80) == 1);
         assert_eq!(prompt.take(), log.trim());
         assert!(!prompt.paste(&"x".repeat(BYTES_MAX + 1)));
+    }
+
+    fn random_key(random: &mut StdRng, plain: &[KeyCode], with_control: &str) -> KeyEvent {
+        let keys = plain.iter().map(|it| KeyEvent::from(*it)).chain(
+            with_control
+                .chars()
+                .map(|it| KeyEvent::new(KeyCode::Char(it), KeyModifiers::CONTROL)),
+        );
+        keys.choose(random).unwrap()
+    }
+
+    #[test]
+    fn random_keys_that_delete_nothing_lose_nothing() {
+        use KeyCode::{Down, End, Enter, Home, Left, Right, Up};
+        for seed in 0..100 {
+            let (mut random, mut prompt, mut file, mut letters) = (
+                StdRng::seed_from_u64(seed),
+                typed(""),
+                Vec::new(),
+                Vec::new(),
+            );
+            for letter in ('\u{100}'..).take(80) {
+                match random.random_range(0..10) {
+                    0 => drop(prompt.take()),
+                    1 => prompt.offer("plan"),
+                    2..5 => {
+                        letters.push(letter);
+                        prompt.key(KeyCode::Char(letter).into());
+                    }
+                    _ => prompt.key(random_key(
+                        &mut random,
+                        &[Up, Up, Down, Left, Right, Home, End, Enter],
+                        "pn",
+                    )),
+                }
+                prompt.history.save_into(&mut file, &prompt.text());
+                let saved = file.concat();
+                assert!(letters.iter().all(|it| saved.contains(*it)), "seed {seed}");
+            }
+        }
+    }
+
+    #[test]
+    fn random_keys_leave_a_paste_whole_or_gone() {
+        use KeyCode::{Backspace, Char, Delete, Down, Enter, Left, Right, Up};
+        let log = "log\n".repeat(600);
+        for seed in 0..200 {
+            let (mut random, mut prompt) = (StdRng::seed_from_u64(seed), typed("é"));
+            for step in 0..40 {
+                assert!(step % 20 != 0 || prompt.paste(&log));
+                let mut key = random_key(
+                    &mut random,
+                    &[
+                        Backspace,
+                        Delete,
+                        Left,
+                        Left,
+                        Right,
+                        Up,
+                        Down,
+                        Enter,
+                        Char('é'),
+                        Char(' '),
+                    ],
+                    "aekuwy7r",
+                );
+                key.modifiers |= [KeyModifiers::ALT, KeyModifiers::SHIFT]
+                    .get(random.random_range(0..8))
+                    .copied()
+                    .unwrap_or(KeyModifiers::NONE);
+                prompt.key(key);
+                assert_eq!(
+                    prompt
+                        .text()
+                        .replace(&log, "")
+                        .trim_matches(['é', ' ', '\n']),
+                    "",
+                    "seed {seed}, {key:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn up_climbs_a_wrapped_draft_and_down_brings_it_back() {
+        let mut prompt = typed("one two three");
+        prompt.history.remember("old");
+        let mut terminal =
+            ratatui::Terminal::new(ratatui::backend::TestBackend::new(9, 3)).unwrap();
+        terminal.draw(|it| prompt.draw(it, it.area(), "")).unwrap();
+        let texts = [KeyCode::Up, KeyCode::Up, KeyCode::Down].map(|it| {
+            prompt.key(it.into());
+            prompt.text()
+        });
+        assert_eq!(texts, ["one two three", "old", "one two three"]);
     }
 }

@@ -146,7 +146,7 @@ impl Chat {
         let typed = self.prompt.text();
         // a choice is not worth recalling
         if typed.trim().len() <= CHOICE_BYTES_MAX && self.shown_approval().is_some() {
-            self.prompt.set("");
+            self.prompt.drop_choice();
         } else {
             self.prompt.take();
         }
@@ -188,7 +188,7 @@ impl Chat {
         }
     }
 
-    fn escape(&mut self, again: bool) {
+    pub(super) fn escape(&mut self, again: bool) {
         if self.is_busy() || self.conversation.turns.is_empty() {
             return;
         }

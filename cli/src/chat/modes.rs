@@ -73,6 +73,7 @@ impl Chat {
                 effort: self.effort.clone(),
             },
             image,
+            notes: self.early_notes.clone(),
             ..Ask::default()
         });
         SlashCommand::Verb(Box::new(Cli {
@@ -96,7 +97,7 @@ impl Chat {
             ("edit", _) => {
                 self.mode = ChatMode::Ask;
                 self.prompt
-                    .set(&format!("Carry out this plan:\n\n{}", self.last_plan));
+                    .offer(&format!("Carry out this plan:\n\n{}", self.last_plan));
                 self.actions.push(ChatAction::Edit);
             }
             _ => {}

@@ -7,10 +7,14 @@ use super::status_line::{ClusterFacts, SessionPresence};
 use super::{Chat, ChatAction, Purpose, TAIL_EVENTS};
 use crate::approval::LIMIT_QUESTION;
 use crate::cost;
+use crate::session_calls::command_note;
 use crate::theme::Theme;
 use aiex_contract::{Event, Task, Usage};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
+
+/// Commands before a session whose output its first request gets.
+const EARLY_NOTES_MAX: usize = 20;
 
 impl Chat {
     pub(super) fn hear(&mut self, line: &Value) {
@@ -122,7 +126,10 @@ impl Chat {
                 self.is_unused = self.session.is_none();
                 self.go_on_in(text(&line["session_id"]));
             }
-            "event" if line["event"]["turn"].is_number() => self.is_unused = false,
+            "event" if line["event"]["turn"].is_number() => {
+                self.is_unused = false;
+                self.early_notes.clear();
+            }
             _ => {}
         }
     }
@@ -151,6 +158,17 @@ impl Chat {
             }
             Purpose::Status => is_told |= self.learn(result),
             Purpose::Turn => self.turn_ended(result),
+            Purpose::Command => {
+                let said = line["text"].as_str();
+                self.early_notes.extend(
+                    self.early_command
+                        .take()
+                        .zip(said)
+                        .map(|(typed, said)| command_note(&typed, said)),
+                );
+                self.early_notes
+                    .drain(..self.early_notes.len().saturating_sub(EARLY_NOTES_MAX));
+            }
             Purpose::Review if line["text"].is_string() => {
                 self.conversation.activity.clear();
                 return self.conversation.explained(text(&line["text"]).trim_end());

@@ -27,7 +27,7 @@ const STATUS_EVERY: Duration = Duration::from_secs(30);
 /// Longest end of a process that was told to stop.
 const STOP_WITHIN: Duration = Duration::from_secs(15);
 const HISTORY_FILE: &str = "prompts.json";
-const HISTORY_BYTES_EACH_MAX: usize = 8 << 10;
+const SAVE_EVERY: Duration = Duration::from_secs(2);
 
 /// What comes from other threads.
 enum Heard {
@@ -45,6 +45,7 @@ pub(super) struct Runner<'a> {
     hears: Receiver<Heard>,
     stop: Arc<AtomicBool>,
     status_asked: Instant,
+    history_saved: Instant,
     /// Removed when the chat ends.
     pasted_images: Vec<tempfile::NamedTempFile>,
 }
@@ -52,7 +53,9 @@ pub(super) struct Runner<'a> {
 impl<'a> Runner<'a> {
     pub(super) fn new(invocation: &'a Invocation, chat: &mut Chat) -> Result<Self, Error> {
         let workplace = invocation.workplace()?;
-        chat.prompt.history = workplace.state.read(HISTORY_FILE).unwrap_or_default();
+        chat.prompt.history = super::prompt_history::PromptHistory::of(
+            workplace.state.read(HISTORY_FILE).unwrap_or_default(),
+        );
         let global = Global {
             session: None,
             ..invocation.global.clone()
@@ -69,6 +72,7 @@ impl<'a> Runner<'a> {
             hears,
             stop: stop_signal(invocation.interrupt.clone()),
             status_asked: Instant::now(),
+            history_saved: Instant::now(),
         })
     }
 
@@ -102,6 +106,12 @@ impl<'a> Runner<'a> {
                     self.preview(chat);
                 }
                 Heard::Clipboard(image) => self.paste_image(chat, image),
+            }
+        }
+        if begun - self.history_saved >= SAVE_EVERY {
+            self.history_saved = begun;
+            if let Err(error) = self.save_history(chat) {
+                chat.remark = error.to_string();
             }
         }
         if begun - self.status_asked >= STATUS_EVERY {
@@ -168,18 +178,9 @@ impl<'a> Runner<'a> {
     }
 
     /// Detaches. A tool that runs is brought to its end first, unless a signal says otherwise.
-    pub(super) fn leave(self, chat: &Chat) {
+    pub(super) fn leave(self, chat: &mut Chat) {
         let (output, in_flight) = (&self.invocation.output, &self.requests.in_flight);
-        let history = chat
-            .prompt
-            .history
-            .iter()
-            .filter(|text| text.len() <= HISTORY_BYTES_EACH_MAX);
-        if let Err(error) = self
-            .workplace
-            .state
-            .write(HISTORY_FILE, &Vec::from_iter(history))
-        {
+        if let Err(error) = self.save_history(chat) {
             output.warn(&error.to_string());
         }
         drop(self.hears);
@@ -191,6 +192,9 @@ impl<'a> Runner<'a> {
             output.progress("waiting for a tool to finish; Ctrl-C quits immediately");
         }
         output.rest();
+        if !chat.prompt.is_empty() {
+            output.note("↑ in the next chat recalls your draft");
+        }
         if chat.has_unsent_text() {
             output.warn("your last message may not have been sent; ↑ in the next chat recalls it");
         }
@@ -220,6 +224,17 @@ impl<'a> Runner<'a> {
             });
             browser.set_preview(text.map(|it| String::from_utf8_lossy(&it).into_owned()));
         }
+    }
+
+    fn save_history(&self, chat: &mut Chat) -> Result<(), Error> {
+        let (shown, history) = (chat.prompt.text(), &mut chat.prompt.history);
+        if history.needs_saving(&shown) {
+            self.workplace.state.update(HISTORY_FILE, |file| {
+                history.save_into(file, &shown);
+                Ok(())
+            })?;
+        }
+        Ok(())
     }
 
     fn in_thread(&self, work: impl FnOnce(&Workplace) -> Heard + Send + 'static) {

@@ -106,9 +106,15 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
         ["history"] => return Ok(SlashCommand::History),
         ["quit" | "exit" | "q" | "detach"] => return Ok(SlashCommand::Quit),
         ["model", name] => return Ok(SlashCommand::Model(name.to_owned())),
-        ["compact"] => return verb(&["compact", "session"]),
+        ["compact" | "rewind"] => return verb(&[texts[0], "session"]),
         ["compact", strategy] if strategy != "session" && !strategy.starts_with('-') => {
             return verb(&["compact", "session", "--strategy", strategy]);
+        }
+        ["compact", word, ..] if word != "session" && !word.starts_with('-') => {
+            return Err(Error::usage(
+                "/compact takes no instructions",
+                "tell the model what matters, or save it with /remember; then run /compact",
+            ));
         }
         ["model"] => return read("list models"),
         ["resume" | "sessions"] => return Ok(SlashCommand::Sessions),
@@ -146,6 +152,24 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
         _ => {}
     }
     verb(&texts)
+}
+
+/// A line that only begins with a path, such as `/users/settings gives a 500`.
+pub(super) fn is_prose(line: &str, custom: &CustomCommands) -> bool {
+    let mut words = line.split_whitespace();
+    let first = words.next().unwrap_or_default();
+    (first.contains(['/', '.']) || words.nth(1).is_some())
+        && listed(custom).all(|it| it.0 != first)
+        && first != "plan"
+        && <Cli as clap::CommandFactory>::command()
+            .find_subcommand(first)
+            .is_none()
+}
+
+/// Shortcuts that a custom command of the same name replaces; `/review changes` and `/mode plan` stay.
+pub(super) fn gives_way(line: &str) -> bool {
+    let words = Vec::from_iter(line.split_whitespace().take(2));
+    matches!(words[..], ["plan" | "review", ..]) && !matches!(words[..], [_, "changes" | "tests"])
 }
 
 /// The fact keeps its quotes and dashes; `--personal` may stand before or after it.

@@ -21,19 +21,32 @@ impl Chat {
             .any(|it| text.replace("\\ ", " ").starts_with(&*it.to_string_lossy()));
         let read = match text.split_at_checked(1) {
             _ if text.is_empty() => return,
-            Some(("/", line)) if !begins_with_image => match (
-                slash_commands::read(line),
-                self.prompt.commands.expand(line),
-            ) {
-                (Ok(own), custom) if custom.is_none() || line != "review" => Ok(own),
-                // the queue gets the command, as what it stands for is never read as typed
-                (_, Some(_)) if self.is_busy() => return self.enqueue(text),
-                (_, Some(prompt)) => {
-                    text.clone_from(&prompt);
-                    Ok(self.ask(prompt, images))
+            Some(("/", "rewind"))
+                if !self.settings.plain
+                    && !self.is_busy()
+                    && !self.conversation.turns.is_empty() =>
+            {
+                return self.escape(true);
+            }
+            Some(("/", line))
+                if !begins_with_image && !slash_commands::is_prose(line, &self.prompt.commands) =>
+            {
+                match (
+                    slash_commands::read(line),
+                    self.prompt.commands.expand(line),
+                ) {
+                    (Ok(own), custom) if custom.is_none() || !slash_commands::gives_way(line) => {
+                        Ok(own)
+                    }
+                    // the queue gets the command, as what it stands for is never read as typed
+                    (_, Some(_)) if self.is_busy() => return self.enqueue(text),
+                    (_, Some(prompt)) => {
+                        text.clone_from(&prompt);
+                        Ok(self.ask(prompt, images))
+                    }
+                    (read, None) => read,
                 }
-                (read, None) => read,
-            },
+            }
             Some(("!", line)) => {
                 slash_commands::verb(&["run", "command", "--", "sh", "-c", line.trim()])
             }
@@ -149,6 +162,9 @@ impl Chat {
         if let Command::Show(ShowWhat::Context(context)) = &mut cli.command {
             context.is_of_new_chat = self.session.is_none();
         }
+        if self.session.is_none() && matches!(cli.command, Command::Run(_)) {
+            self.early_command = Some(typed.trim_start_matches('!').to_owned());
+        }
         self.conversation.typed(&typed, purpose == Purpose::Turn);
         if let Command::Ask(ask) = &cli.command {
             self.is_planning = ask.way.plan;
@@ -162,7 +178,7 @@ impl Chat {
         if self.queue.len() < QUEUE_MAX {
             return self.queue.push_back(text);
         }
-        self.prompt.set(&text);
+        self.prompt.offer(&text);
         self.remark = format!("{QUEUE_MAX} questions are already queued");
     }
 }

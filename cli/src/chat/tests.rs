@@ -268,3 +268,16 @@ fn a_request_after_a_queued_new_session_does_not_steer_the_old_one() {
     chat.send("next", KeyCode::Enter);
     assert_eq!(chat.queue, ["/new", "next"]);
 }
+
+#[test]
+fn a_first_request_gets_earlier_output_and_may_begin_with_a_path() {
+    let mut chat = Chat::default();
+    chat.send("!curl x", KeyCode::Enter);
+    chat.hear(&json!({"id": 1, "result": {}, "text": "status 500"}));
+    chat.send("/users/settings fails", KeyCode::Enter);
+    let wishes = chat.wishes();
+    assert!(
+        wishes.contains(r"I ran: curl x\nstatus 500") && wishes.contains("/users/settings fails"),
+        "{wishes}"
+    );
+}

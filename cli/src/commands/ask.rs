@@ -13,7 +13,7 @@ use aiex_executor::source_hashes::is_source;
 use std::path::PathBuf;
 
 pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
-    let text = standard_input::text(invocation, &args.text)?;
+    let text = expanded(invocation, standard_input::text(invocation, &args.text)?);
     if text.trim().is_empty() {
         return Err(Error::usage(
             "the question is empty",
@@ -55,6 +55,7 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
         ..args.change
     };
     let order = Order {
+        notes: args.notes,
         task: Task::Ask { text, options },
         place,
         model: args.turn.model,
@@ -68,6 +69,19 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
             "add --background",
         )),
     }
+}
+
+/// What a custom command stands for; any other text as it is.
+fn expanded(invocation: &Invocation, text: String) -> String {
+    let prompt = text.strip_prefix('/').and_then(|line| {
+        crate::custom_commands::CustomCommands::find(
+            &invocation.workplace().ok()?.project.root,
+            &invocation.environment,
+        )
+        .0
+        .expand(line)
+    });
+    prompt.unwrap_or(text)
 }
 
 /// Names the mentioned files that the prompt cannot contain, because the node does not have them.

@@ -15,6 +15,7 @@ pub(super) fn run(invocation: &Invocation, args: CreateModule) -> Result<Exit, E
     check_module_name(&args.name)?;
     check_fields(args.kind, &args.fields)?;
     let order = Order {
+        notes: Vec::new(),
         task: Task::CreateModule {
             name: args.name,
             kind: args.kind.to_string(),

@@ -14,6 +14,7 @@ pub(super) fn run(invocation: &Invocation, args: CreateTests) -> Result<Exit, Er
     project.check_mix()?;
     let target = code_target::resolve(&args.target, &invocation.environment.cwd, &project.root)?;
     let order = Order {
+        notes: Vec::new(),
         task: Task::CreateTests {
             target,
             dry_run: args.change.dry_run,

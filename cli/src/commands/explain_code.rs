@@ -32,6 +32,7 @@ pub(super) fn run(invocation: &Invocation, args: ExplainCode) -> Result<Exit, Er
         tell_facts(invocation, &project.root, &target, &compiled)?;
     }
     let order = Order {
+        notes: Vec::new(),
         task: Task::Explain { target },
         place: invocation.place()?,
         model: args.turn.model,

@@ -74,6 +74,7 @@ pub(super) fn run(
         },
     };
     let order = Order {
+        notes: Vec::new(),
         task,
         place: invocation.place()?,
         model,

@@ -4,17 +4,13 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::printable;
-use crate::session_calls::leave_note;
+use crate::session_calls::{command_note, leave_note};
 use crate::single_calls::run_once;
 use aiex_executor::request_id;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunCommand;
 use aiex_tools::{Policy, Restrictions, ToolCall, ToolStatus};
 use serde_json::json;
-
-/// Of the command and of its output; together they fit a note.
-const NOTED_LINE_BYTES: usize = 1 << 10;
-const NOTED_OUTPUT_BYTES: usize = 6 << 10;
 
 pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Error> {
     // the tools take no blank in a program's name
@@ -45,12 +41,14 @@ pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Erro
         .output
         .either(&outcome, |_| printable(&outcome.output).into_owned())?;
     if invocation.global.session.is_some() {
-        let (line, said) = (argv.join(" "), &outcome.output);
-        let line = &line[..line.floor_char_boundary(NOTED_LINE_BYTES)];
-        let end = &said[said.ceil_char_boundary(said.len().saturating_sub(NOTED_OUTPUT_BYTES))..];
         let session_id = invocation.session_id(None)?;
         invocation.call(async |client| {
-            leave_note(&client, &session_id, format!("I ran: {line}\n{end}")).await
+            leave_note(
+                &client,
+                &session_id,
+                command_note(&argv.join(" "), &outcome.output),
+            )
+            .await
         })?;
     }
     Ok(if outcome.status == ToolStatus::Ok {

@@ -244,6 +244,7 @@ impl Undoing<'_> {
 
     fn order(&self, turn: u32) -> Order {
         Order {
+            notes: Vec::new(),
             task: Task::Undo { turn },
             place: Where::Session(self.session_id.clone()),
             model: None,

@@ -14,6 +14,7 @@ pub(super) fn run(invocation: &Invocation, args: UpdateTests) -> Result<Exit, Er
     project.check_mix()?;
     let target = code_target::resolve(&args.target, &invocation.environment.cwd, &project.root)?;
     let order = Order {
+        notes: Vec::new(),
         task: Task::Refactor {
             operation: Operation::UpdateTests,
             target,

@@ -92,6 +92,7 @@ fn listen(node: Node) -> String {
 
 fn order(yes: bool, dry_run: bool) -> Order {
     Order {
+        notes: Vec::new(),
         task: Task::ask("change it"),
         place: Where::New,
         model: None,

@@ -235,12 +235,30 @@ fn with_fields(fields: &[String]) -> String {
 }
 
 fn first_line(text: &str, chars_max: usize) -> String {
-    let line = text.trim().lines().next().unwrap_or_default();
+    let line = text
+        .lines()
+        .map(without_controls)
+        .find(|it| !it.is_empty())
+        .unwrap_or_default();
     if line.chars().count() <= chars_max {
-        return line.to_owned();
+        return line;
     }
     let cut: String = line.chars().take(chars_max.saturating_sub(1)).collect();
     format!("{}…", cut.trim_end())
+}
+
+/// A pasted table has tabs, and a log has colour codes.
+fn without_controls(line: &str) -> String {
+    let mut parts = line.split("\u{1b}[");
+    let first = parts.next().into_iter();
+    let rest = parts.map(|it| {
+        it.split_once(|it: char| it.is_ascii_alphabetic())
+            .map_or(it, |it| it.1)
+    });
+    String::from_iter(first.chain(rest))
+        .replace(char::is_control, " ")
+        .trim()
+        .to_owned()
 }
 
 #[cfg(test)]
@@ -259,5 +277,13 @@ mod tests {
             assert_eq!(json, operation.name());
             assert_eq!(Operation::deserialize(json).unwrap(), operation);
         }
+    }
+
+    #[test]
+    fn a_pasted_log_gives_a_plain_headline() {
+        assert_eq!(
+            first_line("\u{1b}[0m\n\u{1b}[1;31merror\u{1b}[0m\tat 3\nmore", 72),
+            "error at 3"
+        );
     }
 }
