@@ -18,6 +18,15 @@ fn the_verdict_needs_no_model_and_its_build_completes_the_graph() -> Result<()> 
         check_has(&ran.transcript(), wanted)
     };
     says("verify changes", 0, &["nothing was verified"])?;
+    world.write("test/order_test.exs", "broken(")?;
+    world.git(&["add", "test"])?;
+    world.write("test/order_test.exs", TEST)?;
+    says(
+        "verify changes",
+        8,
+        &["the staged version of test/order_test.exs differs"],
+    )?;
+    world.git(&["add", "test"])?;
     world.write("lib/job.ex", MACROS)?;
     let explain = "explain code --model offline";
     says(

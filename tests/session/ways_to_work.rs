@@ -180,5 +180,8 @@ fn a_project_check_judges_a_change_of_javascript_alone() -> Result<()> {
     let check = "! grep -r debugger assets";
     world.run(&["create", "grant", "check", check])?.expect(0)?;
     world.ask(&["--yes", "add a hook"])?.expect(6)?;
+    let world = world.with_git()?;
+    world.write("assets/app.js", "hooks")?;
+    world.run(&["verify", "changes"])?.expect(0)?;
     Ok(())
 }

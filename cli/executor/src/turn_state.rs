@@ -205,7 +205,10 @@ impl Progress {
                 {
                     self.unrun_tests = verdict.and_then(|it| it.obstacle().cloned());
                 } else if verdict.as_ref().is_some_and(|it| {
-                    it.applies() || self.report.verdict.as_ref().is_none_or(|last| !last.warm)
+                    is_about_elixir(it)
+                        || !it.passed()
+                        || it.obstacle().is_some()
+                        || self.report.verdict.as_ref().is_none_or(|last| !last.warm)
                 }) {
                     self.report.verdict = verdict;
                 }
@@ -363,6 +366,13 @@ fn turn_of(event: &Event) -> Option<u32> {
         | Event::ToolsOffered { .. }
         | Event::NoteAdded { .. } => None,
     }
+}
+
+/// False for a verdict in which at most the project's own checks ran.
+pub fn is_about_elixir(verdict: &Verdict) -> bool {
+    verdict.steps.iter().any(|it| {
+        ["parse", "format", "compile", "tests"].contains(&&*it.name) && it.status != "skipped"
+    })
 }
 
 #[cfg(test)]

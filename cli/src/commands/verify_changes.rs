@@ -23,6 +23,8 @@ const WATCH_PAUSE: Duration = Duration::from_millis(150);
 struct VerifiedChanges {
     scope: String,
     files: Vec<String>,
+    /// Their staged content differs from the working tree, and was not verified.
+    partly_staged: Vec<String>,
     /// `None` when there was nothing to verify.
     verdict: Option<Verdict>,
 }
@@ -69,6 +71,9 @@ async fn verify(
         let projects = projects.filter(|it| *it == "mix.exs" || !seen.contains_key("mix.exs"));
         let report = once(invocation, host, args, projects.cloned().collect()).await?;
         output.rest();
+        if !report.partly_staged.is_empty() {
+            output.warn(&printable(&format!("the staged version of {} differs from the working tree, and was not verified; use `git add`, or `git stash --keep-index`", report.partly_staged.join(", "))));
+        }
         if args.watch && output.json {
             // a served request has one result, at its end
             let mut line = serde_json::json!(report);
@@ -127,6 +132,7 @@ async fn once(
             .cloned()
             .collect(),
         verdict: None,
+        partly_staged: host.executor.partly_staged().unwrap_or_default(),
     };
     if args.all && projects.is_empty() {
         return Err(Error::refused(
@@ -156,16 +162,18 @@ async fn once(
 
 impl VerifiedChanges {
     fn exit(&self) -> Exit {
-        let Some(verdict) = &self.verdict else {
-            return Exit::Done;
-        };
+        let verdict = &self.verdict.clone().unwrap_or_default();
+        let is_only_staged = self.partly_staged.iter().any(|it| !self.files.contains(it));
         let is_compiled = verdict
             .steps
             .iter()
             .any(|it| it.name == "compile" && it.status == "passed");
         if !verdict.passed() {
             Exit::VerificationFailed
-        } else if verdict.obstacle().is_some() || verdict.applies() && !is_compiled {
+        } else if verdict.obstacle().is_some()
+            || is_only_staged
+            || aiex_executor::is_about_elixir(verdict) && !is_compiled
+        {
             Exit::NotChecked
         } else {
             Exit::Done
@@ -176,7 +184,7 @@ impl VerifiedChanges {
         let (scope, count) = (one_line(&self.scope), self.files.len());
         let Some(given) = &self.verdict else {
             return format!(
-                "there are no changes {scope}, so nothing was verified; see --since and --all"
+                "the working tree has no changes {scope}, so nothing was verified; see --since and --all"
             );
         };
         let heading = theme.strong(&format!(

@@ -11,6 +11,8 @@ use crate::{
 };
 
 const SCRIPT: &str = include_str!("git_changes.sh");
+const STAGED: &str = r#"names() { git diff -z --name-only --no-renames --relative --ignore-submodules=all "$@"; }
+names --cached >"$1/staged" && names >"$1/unstaged""#;
 
 impl Executor {
     /// Gives the changes since `HEAD` parted from `base`, untracked files included, and the paths of those that are no text
@@ -63,5 +65,23 @@ impl Executor {
             }
         }
         Ok((changes, others))
+    }
+
+    /// The files whose staged change is not what the working tree has.
+    ///
+    /// # Errors
+    /// Without a repository or a sandbox.
+    pub fn partly_staged(&self) -> Result<Vec<String>> {
+        let (finished, exchange) =
+            self.run_git_script(self.personal_git()?.job, STAGED, Vec::new())?;
+        output_of(finished)?;
+        let lists = ["staged", "unstaged"].map(|it| exchange.text(it).unwrap_or_default());
+        let [staged, unstaged] = lists
+            .each_ref()
+            .map(|it| BTreeSet::from_iter(it.split_terminator('\0')));
+        Ok(staged
+            .intersection(&unstaged)
+            .map(|it| (*it).to_owned())
+            .collect())
     }
 }
