@@ -3,7 +3,7 @@
 const ENTRIES_MAX: usize = 200;
 const BYTES_MAX: usize = 4 << 20;
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct PromptHistory {
     entries: Vec<String>,
     /// The place of the entry that is shown, and the draft that it hides.

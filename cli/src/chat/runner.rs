@@ -182,6 +182,8 @@ impl<'a> Runner<'a> {
         let (output, in_flight) = (&self.invocation.output, &self.requests.in_flight);
         if let Err(error) = self.save_history(chat) {
             output.warn(&error.to_string());
+        } else if !chat.prompt.is_empty() {
+            output.note("↑ in the next chat recalls your draft");
         }
         drop(self.hears);
         in_flight.detach_all();
@@ -192,9 +194,7 @@ impl<'a> Runner<'a> {
             output.progress("waiting for a tool to finish; Ctrl-C quits immediately");
         }
         output.rest();
-        if !chat.prompt.is_empty() {
-            output.note("↑ in the next chat recalls your draft");
-        }
+
         if chat.has_unsent_text() {
             output.warn("your last message may not have been sent; ↑ in the next chat recalls it");
         }
@@ -229,10 +229,13 @@ impl<'a> Runner<'a> {
     fn save_history(&self, chat: &mut Chat) -> Result<(), Error> {
         let (shown, history) = (chat.prompt.text(), &mut chat.prompt.history);
         if history.needs_saving(&shown) {
+            // after a failed write it is still unsaved
+            let mut saved = history.clone();
             self.workplace.state.update(HISTORY_FILE, |file| {
-                history.save_into(file, &shown);
+                saved.save_into(file, &shown);
                 Ok(())
             })?;
+            *history = saved;
         }
         Ok(())
     }

@@ -132,7 +132,7 @@ async fn once(
             .cloned()
             .collect(),
         verdict: None,
-        partly_staged: host.executor.partly_staged().unwrap_or_default(),
+        partly_staged: partly_staged(host)?,
     };
     if args.all && projects.is_empty() {
         return Err(Error::refused(
@@ -158,6 +158,13 @@ async fn once(
         );
     }
     Ok(report)
+}
+
+fn partly_staged(host: &ToolHost) -> Result<Vec<String>, Error> {
+    match host.executor.partly_staged() {
+        Err(aiex_tools::Error::NoRepository) => Ok(Vec::new()),
+        found => found.map_err(|it| Error::refused(ErrorCode::Internal, it.to_string(), it.hint())),
+    }
 }
 
 impl VerifiedChanges {
