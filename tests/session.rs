@@ -24,6 +24,8 @@ mod main_job;
 mod model_answer_checks;
 mod new_project;
 mod operating_a_node;
+mod other_agents;
+mod own_machine;
 mod recorded_tests;
 mod red_tests;
 mod review_changes;

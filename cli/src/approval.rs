@@ -175,15 +175,19 @@ impl<'a> Questioner<'a> {
             "reason": question.reason, "preview": preview, "plan": question.digest, "effect": question.plan,
             "changes": if fits { &question.changes[..] } else { &[] }, "by_hunk": fits && question.is_divisible(),
             "arguments": (question.call.arguments.len() <= CHANGES_BYTES_MAX).then_some(&question.call.arguments),
-            "rule": question.rule().map(|rule| rule.allows), "repeated": question.is_repeated,
+            "rule": question.lasting_answer(),
+            "needs": question.open_needs, "repeated": question.is_repeated,
         })
     }
 }
 
 fn options(question: &CallQuestion) -> String {
     let rule = question
-        .rule()
-        .map(|rule| format!("[r]ule: always {}, ", one_line(&rule.allows)));
+        .lasting_answer()
+        .map(|it| format!("[r]ule: always {}, ", one_line(&it)));
+    if !question.open_needs.is_empty() {
+        return rule.unwrap_or_default();
+    }
     format!(
         "[a]ll edits and commands of this turn, {}",
         rule.unwrap_or_default()

@@ -150,7 +150,9 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Request(RequestWhat::Approval { from, within }) => {
             approvals::request(invocation, &from, within)
         }
-        Command::Run(RunWhat::Command { argv }) => run_command::run(invocation, &argv),
+        Command::Run(RunWhat::Command { argv, outside }) => {
+            run_command::run(invocation, &argv, outside)
+        }
         Command::Rewind(RewindWhat::Session(args)) => rewind_session::run(invocation, &args),
         Command::Replay(ReplayWhat::Session { file }) => replay_session::run(invocation, &file),
         Command::Restore(RestoreWhat::Checkpoint {

@@ -14,6 +14,8 @@ const FOLDERS: [&str; 4] = [
 const COMMANDS_MAX: usize = 500;
 const DEPTH_MAX: usize = 3;
 const TEXT_BYTES_MAX: usize = 64 << 10;
+/// So that they pass the policy and the person, like any other command.
+const RUN_FIRST: &str = "Each !`COMMAND` above stands for its output: run those first.";
 const INIT: &str = "---
 description: writes a first AGENTS.md for this project
 ---
@@ -169,7 +171,12 @@ impl CustomCommand {
         let file = aiex_contract::FrontMatter::read(text);
         Self {
             description: format!("{:.80}", file.description()),
-            prompt: file.body,
+            prompt: if file.body.contains(" !`") || file.body.lines().any(|it| it.starts_with("!`"))
+            {
+                format!("{}\n\n{RUN_FIRST}", file.body)
+            } else {
+                file.body
+            },
         }
     }
 }

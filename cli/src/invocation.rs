@@ -17,6 +17,7 @@ use crate::runtime::to_end;
 use crate::stored_login::LoginFile;
 use aiex_client::{Client, Config};
 use aiex_executor::PersonalPlaces;
+use aiex_executor::agent_setup::AgentSetup;
 use aiex_executor::grants::ProjectGrants;
 use aiex_executor::mcp_servers;
 use aiex_executor::project_state::ProjectState;
@@ -47,6 +48,7 @@ pub(crate) struct Invocation {
     pub(crate) named: OnceLock<String>,
     /// What its turns leave running.
     pub(crate) background: aiex_tools::BackgroundCommands,
+    pub(crate) links: mcp_servers::ServerLinks,
     /// For the chat and the servers, which are verbs that run other verbs.
     pub(crate) dispatch: Dispatch,
 }
@@ -65,6 +67,7 @@ pub(crate) struct Workplace {
     pub(crate) settings: ProjectSettings,
     pub(crate) state: ProjectState,
     pub(crate) person: PersonalPlaces,
+    pub(crate) setup: AgentSetup,
 }
 
 impl Invocation {
@@ -92,7 +95,16 @@ impl Invocation {
         let everywhere = settings.grants().unwrap_or_default();
         ExecutorLocation {
             own_directories: self.environment.own_directories(),
-            read_outside: settings.read_outside.clone(),
+            read_outside: settings
+                .read_outside
+                .iter()
+                .map(|it| {
+                    it.strip_prefix("~")
+                        .ok()
+                        .zip(self.environment.home.as_ref())
+                        .map_or_else(|| it.clone(), |(below, home)| home.join(below))
+                })
+                .collect(),
             limits: settings.limits,
             allow_unsandboxed: settings.allow_unsandboxed,
             search_path: self.environment.search_path.clone(),
@@ -104,6 +116,8 @@ impl Invocation {
             tests_ms_max: settings.tests_ms_max.map(u64::from),
             proposed_checks: workplace.settings.checks.clone(),
             background: self.background.clone(),
+            links: self.links.clone(),
+            deny_list: workplace.setup.deny_list.clone(),
             ..ExecutorLocation::new(workplace.project.root.clone(), workplace.state.clone())
         }
     }
@@ -153,8 +167,11 @@ impl Invocation {
         settings
             .exclude
             .extend(project.not_its_own(&self.environment));
+        let setup = AgentSetup::read(&project.root, self.environment.home.as_deref());
+        settings.exclude.extend(setup.exclude.clone());
         let state = project.open_state()?;
         Ok(Workplace {
+            setup,
             project,
             settings,
             state,

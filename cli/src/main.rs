@@ -18,6 +18,7 @@ mod error;
 mod exit_code;
 mod images;
 mod interrupt;
+mod inventory;
 mod invocation;
 mod local_node;
 mod output;
@@ -80,6 +81,7 @@ fn run() -> Exit {
         named: std::sync::OnceLock::new(),
         dispatch: commands::run,
         background: aiex_tools::BackgroundCommands::default(),
+        links: Default::default(),
         person: Person::at_terminal(&environment, &output),
         environment,
         global: cli.global,

@@ -18,6 +18,7 @@ use serde_json::json;
 pub(crate) enum Door {
     Mcp,
     Replay,
+    Hook,
     /// A task that is refused before it has a session.
     Task,
 }
@@ -36,6 +37,7 @@ impl Door {
         match self {
             Self::Mcp => "serve mcp",
             Self::Replay => "replay session",
+            Self::Hook => "hook",
             Self::Task => "task",
         }
     }

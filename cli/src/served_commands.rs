@@ -37,6 +37,7 @@ pub(crate) struct Requests {
     dispatch: Dispatch,
     pub(crate) in_flight: InFlight,
     pub(crate) background: BackgroundCommands,
+    pub(crate) links: aiex_executor::mcp_servers::ServerLinks,
 }
 
 impl Requests {
@@ -47,6 +48,7 @@ impl Requests {
             global,
             in_flight: InFlight::default(),
             background: BackgroundCommands::default(),
+            links: Default::default(),
         }
     }
 
@@ -90,13 +92,14 @@ impl Requests {
             ..global
         };
         let (environment, background) = (self.environment.clone(), self.background.clone());
-        let dispatch = self.dispatch;
+        let (dispatch, links) = (self.dispatch, self.links.clone());
         let work = move || {
             let reply = Responder::new(id, write);
             let invocation = Invocation {
                 named: std::sync::OnceLock::new(),
                 dispatch,
                 background,
+                links,
                 environment,
                 global,
                 output: Output::served(reply, manner.text, manner.color),

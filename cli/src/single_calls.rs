@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::invocation::Invocation;
 use crate::present::plan::grants_preview;
 use crate::runtime::to_end;
-use aiex_executor::mcp_servers::{self, McpTransport, PinnedServer};
+
 use aiex_executor::request_id;
 use aiex_executor::tool_host::{GrantOffer, HostEvent, ToolHost, denied, thread_ended};
 use aiex_tools::{CheckupLine, Restrictions, ToolCall, ToolOutcome};
@@ -54,6 +54,10 @@ pub(crate) async fn call_to_its_end(
     restrictions: Restrictions,
 ) -> Result<EndedCall, Error> {
     host.run_under(call, restrictions, None)?;
+    wait_for_end(host, invocation).await
+}
+
+async fn wait_for_end(host: &mut ToolHost, invocation: &Invocation) -> Result<EndedCall, Error> {
     let (mut progress, mut interrupt) = (host.progress.clone(), invocation.interrupt.clone());
     let finished = loop {
         tokio::select! {
@@ -84,6 +88,7 @@ pub(crate) fn run_once(
     invocation: &Invocation,
     call: ToolCall,
     restrictions: Restrictions,
+    prepared: Option<aiex_tools::PreparedCall>,
 ) -> Result<EndedCall, Error> {
     let workplace = invocation.workplace()?;
     if let Some(reason) = workplace.limits().refusal(&call.name) {
@@ -92,7 +97,9 @@ pub(crate) fn run_once(
     let place = invocation.working_tree(&workplace, &invocation.settings(None)?);
     let starting = ToolHost::start(place)?;
     to_end(async {
-        call_to_its_end(&mut starting.ready().await?, invocation, call, restrictions).await
+        let mut host = starting.ready().await?;
+        host.run_under(call, restrictions, prepared.map(Into::into))?;
+        wait_for_end(&mut host, invocation).await
     })
 }
 
@@ -122,16 +129,6 @@ pub(crate) async fn with_offers<T>(
             }
         }
     }
-}
-
-/// Asks an MCP server for its tools and pins them.
-pub(crate) fn add_server(
-    invocation: &Invocation,
-    name: String,
-    transport: McpTransport,
-) -> Result<PinnedServer, Error> {
-    let place = invocation.tools_place(&invocation.workplace()?, &invocation.settings(None)?);
-    invocation.block_on(async { Ok(mcp_servers::add(place, name, transport).await?) })
 }
 
 async fn ask(offer: GrantOffer, invocation: &Invocation) -> Result<(), Error> {

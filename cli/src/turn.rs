@@ -5,7 +5,9 @@
 
 mod closed_sources;
 mod follower;
+mod preparation;
 mod step_lines;
+mod stop_hooks;
 mod terminal;
 #[cfg(test)]
 mod tests;
@@ -25,15 +27,15 @@ use crate::session_history;
 use aiex_client::Client;
 use aiex_contract::{AskOptions, ClosedFiles, SessionChange, Task};
 use aiex_executor::project_state::ProjectState;
-use aiex_executor::tool_host::{ExecutorLocation, Limits, Starting, ToolHost};
+use aiex_executor::tool_host::{Limits, ToolHost};
 use aiex_executor::upload_sources::{self, WorkingTree};
 use aiex_executor::{Approver, Beginning, Driver, EarlierCalls, Ending, Notice, Stop, mcp_servers};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
     ArchiveSessionRequest, CreateSessionRequest, Prompt, SessionEvent, SessionSummary,
 };
-use aiex_tool_calls::EditFile;
 pub(crate) use follower::follow;
+use preparation::{attendance, prepare};
 pub(crate) use step_lines::{activity, step};
 use terminal::TerminalFrontend;
 use uuid::Uuid;
@@ -79,6 +81,8 @@ struct TurnResult {
     options: AskOptions,
     /// It reached a limit, and the person can be asked whether to go on.
     may_go_on: bool,
+    /// A free request that came to its end.
+    is_answered: bool,
 }
 
 /// Runs a turn, and those that the person lets follow; returns how the last one ended.
@@ -107,16 +111,26 @@ pub(crate) fn run_undo(
     ))
 }
 
-/// Each further turn takes an answer of the person.
+/// Each further turn takes an answer of the person, but for one after the objection of a hook.
 fn go_on(
     invocation: &Invocation,
     mut ended: TurnResult,
     model: Option<String>,
     change: ChangeOptions,
 ) -> Result<Exit, Error> {
+    let mut has_objected = false;
     loop {
         let text = match ended.instead {
             Some(text) => text,
+            None if ended.is_answered
+                && !change.dry_run
+                && let Some(text) = stop_hooks::objection(invocation, has_objected)? =>
+            {
+                if std::mem::replace(&mut has_objected, true) {
+                    return Ok(Exit::Failed);
+                }
+                text
+            }
             None if ended.may_go_on && !change.yes && confirm(invocation, LIMIT_QUESTION, "")? => {
                 GO_ON.to_owned()
             }
@@ -214,7 +228,12 @@ fn run_one(
                 put_away(&client, session_id, &state, before.as_deref()).await?;
             }
         }
-        ended
+        ended.map(|it| TurnResult {
+            is_answered: it.exit == Exit::Done
+                && driver.progress().end().is_some()
+                && order.task.ask_options().is_some(),
+            ..it
+        })
     })
 }
 
@@ -239,6 +258,7 @@ async fn finish(
         session_id: session_id.to_owned(),
         may_go_on: can_ask && progress.ending() == Ending::LimitReached,
         options: progress.options().clone(),
+        is_answered: false,
         instead,
     })
 }
@@ -310,67 +330,6 @@ pub(crate) fn resume(
         finish(invocation, &mut driver, &session_id).await
     })?;
     go_on(invocation, ended, None, change)
-}
-
-fn prepare<'a>(
-    invocation: &'a Invocation,
-    workplace: Workplace,
-    model: Option<&str>,
-    change: ChangeOptions,
-    is_conversation: bool,
-) -> Result<PreparedTurn<'a, Starting>, Error> {
-    if change.dry_run && change.yes {
-        invocation
-            .output
-            .note("--yes has no effect: a plan or a dry run changes nothing");
-    }
-    let settings = invocation.settings(model)?;
-    let limits = Limits {
-        dry_run: change.dry_run,
-        ..workplace.limits()
-    };
-    let allow_unchecked = change.allow_unchecked || settings.allow_unchecked;
-    // The executor probes the sandbox on its own thread while the node is found.
-    let tools = ToolHost::start(ExecutorLocation {
-        allow_unchecked,
-        keep_failed: change.keep_failed,
-        awaits_yes: change.dry_run || !change.yes,
-        warms_up: is_conversation && limits.refusal(EditFile::NAME).is_none(),
-        ..invocation.working_tree(&workplace, &settings)
-    })?;
-    Ok(PreparedTurn {
-        route: invocation.route(&settings)?,
-        model: settings.model.clone().unwrap_or_default(),
-        reconnect_deadline_ms: settings.reconnect_deadline_ms,
-        yes: change.yes,
-        accepts_edits: change.accepts_edits,
-        allow_unchecked,
-        approve_here: settings.approve_here,
-        invocation,
-        workplace,
-        tools,
-        limits,
-    })
-}
-
-impl<'a> PreparedTurn<'a, Starting> {
-    /// Waits until the tools can work.
-    async fn with_tools(self) -> Result<PreparedTurn<'a, ToolHost>, Error> {
-        self.invocation.output.progress("getting the tools ready");
-        Ok(PreparedTurn {
-            tools: self.tools.ready().await?,
-            invocation: self.invocation,
-            workplace: self.workplace,
-            route: self.route,
-            limits: self.limits,
-            model: self.model,
-            reconnect_deadline_ms: self.reconnect_deadline_ms,
-            yes: self.yes,
-            accepts_edits: self.accepts_edits,
-            allow_unchecked: self.allow_unchecked,
-            approve_here: self.approve_here,
-        })
-    }
 }
 
 impl<Tools> PreparedTurn<'_, Tools> {
@@ -464,12 +423,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
                 person: self.workplace.person,
             }),
             approve_here: self.approve_here,
-            asks_for_grants: match person {
-                Person::Nobody => false,
-                Person::Terminal => true,
-                // one that said `--yes` expects no question
-                Person::Client(_) => !self.yes,
-            },
+            asks_for_grants: attendance(person, self.yes) != aiex_tools::Attendance::Nobody,
             allow_unchecked: self.allow_unchecked,
             limits: self.limits,
             beginning,

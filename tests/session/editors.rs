@@ -144,3 +144,21 @@ fn another_server_runs_in_the_sandbox_and_only_as_it_was_pinned() -> Result<()> 
     ensure!(call()? == "true,true" && server.wait()?.success());
     Ok(())
 }
+
+#[test]
+fn a_hosted_server_is_used_with_oauth_or_a_header() -> Result<()> {
+    let world = World::scripted_shop(Script::of_steps([
+        Step::tool("mcp__tracker__ticket", json!({})),
+        Step::text("Read."),
+    ]))?;
+    judge(&world, "hosted.mjs", "")?;
+    crate::session::harness::check_has(
+        &json!(world.requests()).to_string(),
+        &[
+            "The cart is empty.",
+            "ticket://8",
+            "The image follows.",
+            "iVBORw0KGgo",
+        ],
+    )
+}

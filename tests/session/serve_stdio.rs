@@ -66,6 +66,18 @@ impl Served {
         self.question()
     }
 
+    /// Runs a turn as request 1 and gives the same answer to each question; returns the questions.
+    pub(crate) fn answering(world: &World, answer: &str) -> Result<Vec<Value>> {
+        let (mut served, mut questions) = (Self::start(world)?, Vec::new());
+        let mut next = Some(served.ask("work")?);
+        while let Some(question) = next {
+            served.reply(1, &question, answer)?;
+            questions.push(question);
+            next = served.question().ok();
+        }
+        Ok(questions)
+    }
+
     pub(crate) fn question(&mut self) -> Result<Value> {
         let has_ended = |line: &Value| line["id"] == 1 && line.get("event").is_none();
         let mut asked =

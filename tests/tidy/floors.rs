@@ -149,6 +149,7 @@ const DOORS: &[(&str, &[&str])] = &[
     (
         "reqwest",
         &[
+            "aiex-tools",
             "aiex-launcher",
             "aiex-llm",
             "aiex-identity",

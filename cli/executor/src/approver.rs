@@ -1,11 +1,13 @@
 //! Turns `--yes`, rules and a person's choices into decisions. Each is stored before it has an effect, and holds for one
 //! plan of one call.
 
+use crate::grants::ProjectGrants;
 use crate::hunks::PartialEdit;
 use crate::project_state::ProjectState;
 use crate::rules::AllowRule;
 use crate::{CallQuestion, Error, now_unix_ms};
-use aiex_contract::PlannedEffect;
+use aiex_contract::{Need, PlannedEffect};
+use aiex_tools::Grant;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,6 +20,7 @@ const IN_ADVANCE: &str = "approved in advance, with all of this turn";
 const BY_MODE: &str = "approved in advance, as edits are accepted";
 /// Given by 0.2.0.
 const DRY_RUN: &str = "a dry run";
+const OWN_YES: &str = "denied: access beyond the sandbox needs a yes of its own";
 /// Characters of an instruction that a reason quotes.
 const QUOTED_CHARS_MAX: usize = 2_000;
 
@@ -51,6 +54,9 @@ pub struct Decision {
     /// A person's yes to all of this very call, which also counts at another terminal.
     #[serde(default)]
     pub counts_elsewhere: bool,
+    /// Given at this machine, to a question that showed the needs of the plan.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub gives_needs: bool,
 }
 
 /// The answers of one run; its subtasks have clones.
@@ -89,12 +95,17 @@ impl Approver {
     /// When it cannot be stored.
     pub fn at_once(&self, question: &CallQuestion) -> Result<Option<Decision>, Error> {
         let earlier = self.decision(&question.call.call_id);
-        if let Some(earlier) = earlier.filter(|it| !it.granted || it.plan == question.digest) {
+        if let Some(earlier) = earlier.filter(|it| {
+            !it.granted
+                || it.plan == question.digest && (it.gives_needs || question.open_needs.is_empty())
+        }) {
             return Ok(Some(earlier));
         }
         let call = &question.call;
         let rules = AllowRule::allowing(&call.name, &call.arguments, &self.state, now_unix_ms());
         let (granted, reason) = match rules {
+            _ if !question.open_needs.is_empty() && self.has_person => return Ok(None),
+            _ if !question.open_needs.is_empty() => (false, OWN_YES.to_owned()),
             Some(rules) => {
                 let named = rules
                     .iter()
@@ -133,9 +144,21 @@ impl Approver {
         let mut partial = None;
         let granted = match choice {
             PersonChoice::Yes => Ok(YES.to_owned()),
+            PersonChoice::All if !question.open_needs.is_empty() => Err(OWN_YES.to_owned()),
             PersonChoice::All => {
                 self.all.store(true, Ordering::Relaxed);
                 Ok(format!("{YES}, with the rest of this command"))
+            }
+            PersonChoice::Rule if !question.grants().is_empty() => {
+                ProjectGrants::decide(&self.state, &question.grants(), true)?;
+                question
+                    .rule()
+                    .iter()
+                    .try_for_each(|it| it.store(&self.state, now_unix_ms()))?;
+                Ok(format!(
+                    "{YES}, who chose to always {}",
+                    question.lasting_answer().unwrap_or_default()
+                ))
             }
             PersonChoice::Rule => match question.rule() {
                 Some(rule) => {
@@ -160,10 +183,21 @@ impl Approver {
         };
         let is_granted = granted.is_ok();
         self.store(Decision {
+            gives_needs: is_granted && !question.open_needs.is_empty(),
             counts_elsewhere: is_granted && partial.is_none(),
             partial,
             ..Decision::of(question, is_granted, granted.unwrap_or_else(|it| it))
         })
+    }
+
+    /// See [`CallQuestion::open_needs`].
+    pub(crate) fn open_needs(&self, plan: &PlannedEffect) -> Vec<Need> {
+        let granted = std::cell::LazyCell::new(|| ProjectGrants::read(&self.state).granted);
+        plan.needs()
+            .iter()
+            .filter(|need| !Grant::of_need(need).is_some_and(|it| granted.contains(&it)))
+            .cloned()
+            .collect()
     }
 
     pub(crate) fn allow_read_only(&self, question: &CallQuestion) -> Result<Decision, Error> {
@@ -201,6 +235,7 @@ impl Decision {
             plan: question.digest.clone(),
             partial: None,
             counts_elsewhere: false,
+            gives_needs: false,
         }
     }
 }
@@ -224,7 +259,12 @@ fn may_be_agreed_in_advance(question: &CallQuestion) -> bool {
                 }
         )
     );
-    !question.is_repeated && !outlasts
+    !question.is_repeated
+        && !outlasts
+        && !question
+            .plan
+            .as_ref()
+            .is_some_and(|it| it.needs().contains(&Need::Git))
 }
 
 fn is_plain_edit(question: &CallQuestion) -> bool {
@@ -261,6 +301,7 @@ mod tests {
                 digest: digest.into(),
                 changes: Vec::new(),
                 is_repeated: false,
+                open_needs: Vec::new(),
             };
             let decision = Approver::new(state.clone(), yes, false).at_once(&question);
             assert_eq!(

@@ -12,7 +12,7 @@ mod tests;
 use crate::tool_host::{Limits, Preparation, denied};
 use crate::{Approver, CallQuestion, Decision, Error, PersonChoice};
 use aiex_contract::background::BackgroundEvent;
-use aiex_contract::{CallPlan, Event, PlannedEffect, Restrictions};
+use aiex_contract::{CallPlan, Event, Need, PlannedEffect, Restrictions};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ApprovalRequest, PlanOffer};
 use aiex_tool_calls::needs_approval;
@@ -144,7 +144,12 @@ impl Calls {
     /// Notes where `HEAD` is; gives a warning if it has moved.
     pub(crate) fn head_is(&mut self, head: Option<aiex_project_files::Head>) -> Option<String> {
         let is_committing = |it: &QueuedCall| {
-            it.call.name == aiex_tool_calls::Commit::NAME && matches!(it.stage, CallStage::Running)
+            let needs = it.prepared().map_or(&[][..], |it| it.effect.needs());
+            (it.call.name == aiex_tool_calls::Commit::NAME
+                || needs
+                    .iter()
+                    .any(|it| matches!(it, Need::Git | Need::Outside)))
+                && matches!(it.stage, CallStage::Running)
         };
         self.head.look(head?, self.queue.iter().any(is_committing))
     }
@@ -332,6 +337,7 @@ impl Calls {
                 plan: question.digest,
                 partial: None,
                 counts_elsewhere,
+                gives_needs: false,
             };
             if !self.approve_here {
                 self.approver.adopt(&decision)?;

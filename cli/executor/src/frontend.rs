@@ -2,7 +2,7 @@
 
 use crate::{Decision, Error, PersonChoice, Progress, hunks::hunks, rules::AllowRule};
 use aiex_client::Client;
-use aiex_contract::{Event, PlannedEffect};
+use aiex_contract::{Event, Need, PlannedEffect};
 use aiex_proto::v1::{Delta, SessionEvent};
 use aiex_tool_calls::Tool;
 use aiex_tools::{FileChange, Grant, ToolCall};
@@ -133,12 +133,33 @@ pub struct CallQuestion {
     pub changes: Vec<FileChange>,
     /// It had a yes, and its files have changed since.
     pub is_repeated: bool,
+    /// The needs of its plan that no grant covers. Only a yes to this very question gives them.
+    pub open_needs: Vec<Need>,
 }
 
 impl CallQuestion {
     /// The rule that would allow it from now on.
     pub fn rule(&self) -> Option<AllowRule> {
-        AllowRule::of_call(&self.call.name, &self.call.arguments)
+        AllowRule::of_call(&self.call.name, &self.call.arguments).filter(|_| {
+            self.open_needs.is_empty() || self.call.name == aiex_tool_calls::FetchPage::NAME
+        })
+    }
+
+    /// The grants that would remember its open needs; none if one of them cannot be remembered.
+    pub fn grants(&self) -> Vec<Grant> {
+        self.open_needs
+            .iter()
+            .map(Grant::of_need)
+            .collect::<Option<_>>()
+            .unwrap_or_default()
+    }
+
+    /// What [`PersonChoice::Rule`] would allow from now on.
+    pub fn lasting_answer(&self) -> Option<String> {
+        let grants = Vec::from_iter(self.grants().iter().map(Grant::to_string));
+        self.rule()
+            .map(|it| it.allows)
+            .or_else(|| (!grants.is_empty()).then(|| format!("grant {}", grants.join(", "))))
     }
 
     /// True when single hunks can be taken. A refactoring proves itself as a whole, and an undo is byte for byte.

@@ -2,6 +2,7 @@
 //!
 //! It knows no terminal and no command line. Whoever shows a turn and answers its questions is a [`Frontend`].
 
+pub mod agent_setup;
 mod approver;
 mod calls;
 mod clock;

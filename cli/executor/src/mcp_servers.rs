@@ -3,42 +3,28 @@
 //! A model reads only the descriptions that were pinned when a person added the server, and a server that describes its
 //! tools otherwise since is not called.
 
+mod link;
+mod session_links;
+mod transport;
+
 use crate::error::Error;
 use crate::project_state::ProjectState;
 use crate::tool_host::{self, ExecutorLocation};
-use aiex_contract::{EXTERNAL_TOOL_PREFIX, ExternalTool};
-use aiex_mcp::{McpClient, ToolReply};
+use aiex_contract::{EXTERNAL_TOOL_PREFIX, ExternalTool, Restrictions};
 use aiex_proto::code::ErrorCode;
-use aiex_tools::sandbox::ServerProcess;
 use aiex_tools::{Executor, ToolCall, ToolOutcome, ToolStatus};
 use serde::{Deserialize, Serialize};
-use std::collections::{HashMap, HashSet};
-use std::io::{self, Read as _};
-use std::path::PathBuf;
-use std::time::Duration;
-use tokio::runtime::{Builder, Runtime};
-use tokio::time::timeout;
+pub use session_links::ServerLinks;
+use std::collections::HashSet;
+pub use transport::McpTransport;
 
 const FILE: &str = "mcp-servers.json";
-const START_WITHIN: Duration = Duration::from_secs(30);
-const CALL_WITHIN: Duration = Duration::from_secs(120);
+
 /// Of all servers together: they stand in every prompt.
 const TOOLS_MAX: usize = 100;
 const DESCRIPTIONS_BYTES_MAX: usize = 256 << 10;
 /// What the strictest provider takes.
 const TOOL_NAME_CHARS_MAX: usize = 64;
-
-/// How a server is reached.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum McpTransport {
-    Url(String),
-    Command {
-        program: PathBuf,
-        arguments: Vec<String>,
-        env: Vec<(String, String)>,
-    },
-}
 
 /// A server, with its tools as they were when it was added.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,26 +63,35 @@ pub fn offer(state: &ProjectState) -> Option<Vec<ExternalTool>> {
     state.read::<Vec<_>>(FILE).as_deref().map(announced)
 }
 
-/// Asks a server for its tools and pins them, in place of those under the same name.
-pub async fn add(
-    place: ExecutorLocation,
+/// Starts a server anew and asks for its tools. Blocks.
+pub fn tools_of(
+    place: &ExecutorLocation,
+    transport: &McpTransport,
+) -> Result<Vec<ExternalTool>, aiex_mcp::Error> {
+    let executor =
+        tool_host::open(place.clone()).map_err(|it| aiex_mcp::Error::Other(it.to_string()))?;
+    place.links.end(place, transport);
+    place
+        .links
+        .tools(&executor, place, transport)
+        .map(|it| it.1)
+}
+
+/// Pins what [`tools_of`] gave, in place of the server of that name.
+pub fn add(
+    state: &ProjectState,
     name: String,
     transport: McpTransport,
+    listed: Result<Vec<ExternalTool>, aiex_mcp::Error>,
 ) -> Result<PinnedServer, Error> {
-    let state = place.state.clone();
-    let executor = tool_host::open(place)?;
-    let listed = async {
-        let tools = async { ServerLink::open(&executor, &transport).await?.tools().await }.await;
-        let hint = "a server with a URL must run on this machine; one with a command runs in the sandbox, without network, and sees the project, /usr and read_outside";
-        tools.map_err(|reason| {
-            Error::refused(
-                ErrorCode::NotFound,
-                format!("the MCP server {name} does not answer: {reason}"),
-                hint,
-            )
-        })
-    };
-    let tools = listed.await?;
+    let tools = listed.map_err(|error| {
+let (code, hint) = match (&error, &transport) {
+(aiex_mcp::Error::Unauthorized { .. }, _) => (ErrorCode::Unauthenticated, format!("check its headers, or log in with: aiex create server {name} --url {}", transport.address())),
+(_, McpTransport::Command { .. }) => (ErrorCode::NotFound, format!("it runs in the sandbox; give it hosts and variables with: aiex create server {name} --host HOST --env NAME")),
+_ => (ErrorCode::NotFound, "check its address, and that it is running".to_owned()),
+};
+Error::refused(code, format!("the MCP server {name} does not answer: {error}"), &hint)
+})?;
     let server = PinnedServer {
         name,
         transport,
@@ -121,6 +116,10 @@ pub async fn add(
 pub fn remove(state: &ProjectState, name: &str) -> Result<PinnedServer, Error> {
     state.update(FILE, |servers: &mut Vec<PinnedServer>| {
         let removed = servers.extract_if(.., |server| server.name == name).next();
+        if let Some(server) = &removed {
+            let _may_have_none =
+                std::fs::remove_file(state.login_file(&server.transport.address()));
+        }
         removed.ok_or_else(|| {
             Error::refused(
                 ErrorCode::NotFound,
@@ -131,30 +130,38 @@ pub fn remove(state: &ProjectState, name: &str) -> Result<PinnedServer, Error> {
     })
 }
 
-/// The servers of one turn. Each is started with its first call, and all end when this is dropped.
-pub(crate) struct Connections {
-    servers: Vec<PinnedServer>,
-    links: HashMap<String, ServerLink>,
-    runtime: Option<io::Result<Runtime>>,
-}
+/// The servers of one turn.
+#[derive(Default)]
+pub(crate) struct Connections(Option<ExecutorLocation>);
 
 impl Connections {
-    pub(crate) fn new(servers: Vec<PinnedServer>) -> Self {
-        Self {
-            servers,
-            links: HashMap::new(),
-            runtime: None,
+    pub(crate) fn of(place: &ExecutorLocation) -> Self {
+        Self((!place.servers.is_empty()).then(|| place.clone()))
+    }
+
+    /// Does not wait. Those with a network start with their first call, when the policy is known.
+    pub(crate) fn start_early(&self, executor: &Executor) {
+        for place in self.0.iter() {
+            for server in place.servers.iter().filter(|it| matches!(&it.transport, McpTransport::Command { hosts, .. } if hosts.is_empty())) {
+let _told_with_its_first_call = place.links.link(executor, place, &server.transport);
+}
         }
     }
 
     /// Carries out a call; `None` when no server has its tool. Blocks.
-    pub(crate) fn run(&mut self, executor: &Executor, call: &ToolCall) -> Option<ToolOutcome> {
-        let mut tools = self
+    pub(crate) fn run(
+        &self,
+        executor: &Executor,
+        call: &ToolCall,
+        restrictions: &Restrictions,
+    ) -> Option<ToolOutcome> {
+        let place = self.0.as_ref()?;
+        let mut tools = place
             .servers
             .iter()
             .flat_map(|server| server.tools.iter().map(move |tool| (server, tool)));
         let (server, tool) = tools.find(|(server, tool)| server.full_name(tool) == call.name)?;
-        let called = async {
+        let called = || {
             let arguments = if call.arguments.trim().is_empty() {
                 "{}"
             } else {
@@ -162,113 +169,36 @@ impl Connections {
             };
             let arguments = serde_json::from_str(arguments)
                 .map_err(|error| format!("the arguments are not a JSON object: {error}"))?;
-            // one that fails is not put back, so the next call starts it anew
-            let link = match self.links.remove(&server.name) {
-                Some(link) => link,
-                None => ServerLink::open(executor, &server.transport).await?,
+            let failure = |error| {
+                format!(
+                    "the MCP server {0} failed: {error}\nhint: the user can check it, or log in again, with: aiex create server {0}",
+                    server.name
+                )
             };
-            if pin(&link.tools().await?) != server.pin() {
+            let (link, tools) = place
+                .links
+                .tools(executor, place, &server.transport)
+                .map_err(failure)?;
+            if pin(&tools) != server.pin() {
                 return Err(format!(
                     "the tools of the MCP server {0} changed since they were pinned\nhint: the user can review them with: aiex create server {0}",
                     server.name
                 ));
             }
-            let reply = within(CALL_WITHIN, link.client.call(&tool.name, arguments)).await?;
-            self.links.insert(server.name.clone(), link);
-            reply
+            link.call(&tool.name, arguments, &executor.cancellation())
+                .map_err(failure)
         };
-        let runtime = self
-            .runtime
-            .get_or_insert_with(|| Builder::new_current_thread().enable_all().build());
-        Some(executor.run_external(call, || {
-            let runtime = runtime.as_ref().map_err(ToString::to_string);
-            match runtime.and_then(|runtime| runtime.block_on(unless_cancelled(executor, called))) {
-                Ok(text) => (ToolStatus::Ok, text),
-                Err(text) => (ToolStatus::Failed, text),
-            }
-        }))
+        Some(executor.run_external(
+            call,
+            restrictions,
+            &server.transport.hosts(&place.variables),
+            || match called() {
+                Ok(answer) if answer.is_error => (ToolStatus::Failed, answer.text, Vec::new()),
+                Ok(answer) => (ToolStatus::Ok, answer.text, answer.images),
+                Err(text) => (ToolStatus::Failed, text, Vec::new()),
+            },
+        ))
     }
-}
-
-struct ServerLink {
-    client: McpClient,
-    _process: Option<ServerProcess>,
-}
-
-impl ServerLink {
-    async fn open(executor: &Executor, transport: &McpTransport) -> Result<Self, String> {
-        let mut process = match transport {
-            McpTransport::Url(url) => {
-                let client = within(START_WITHIN, McpClient::on_loopback(url)).await?;
-                return Ok(Self {
-                    client,
-                    _process: None,
-                });
-            }
-            McpTransport::Command {
-                program,
-                arguments,
-                env,
-            } => executor
-                .start_server(program, arguments, env.clone())
-                .map_err(|error| error.to_string())?,
-        };
-        let pipes = process
-            .0
-            .stdin
-            .take()
-            .zip(process.0.stdout.take())
-            .zip(process.0.stderr.take());
-        let ((stdin, stdout), mut stderr) =
-            pipes.ok_or("internal error: the MCP server's stdin and stdout are not connected")?;
-        // read to its end, or a server that logs would stall
-        let (tell, complaint) = tokio::sync::oneshot::channel();
-        std::thread::spawn(move || {
-            let mut first = Vec::new();
-            stderr.by_ref().take(1_024).read_to_end(&mut first)?;
-            let _only_wanted_after_a_failure = tell.send(first);
-            io::copy(&mut stderr, &mut io::sink())
-        });
-        match within(START_WITHIN, McpClient::over_pipes(stdin, stdout)).await {
-            Ok(client) => Ok(Self {
-                client,
-                _process: Some(process),
-            }),
-            Err(reason) => {
-                drop(process);
-                let said = within(Duration::from_secs(1), complaint)
-                    .await
-                    .unwrap_or_default();
-                Err(format!("{reason}\n{}", String::from_utf8_lossy(&said))
-                    .trim_end()
-                    .to_owned())
-            }
-        }
-    }
-
-    async fn tools(&self) -> Result<Vec<ExternalTool>, String> {
-        within(START_WITHIN, self.client.tools()).await
-    }
-}
-
-async fn within<T, E: ToString>(
-    limit: Duration,
-    work: impl Future<Output = Result<T, E>>,
-) -> Result<T, String> {
-    let ended = timeout(limit, work)
-        .await
-        .map_err(|_| format!("no answer within {} s", limit.as_secs()))?;
-    ended.map_err(|error| error.to_string())
-}
-
-async fn unless_cancelled(executor: &Executor, work: impl Future<Output = ToolReply>) -> ToolReply {
-    let mut work = std::pin::pin!(work);
-    while !executor.cancellation().is_wanted() {
-        if let Ok(reply) = timeout(Duration::from_millis(50), &mut work).await {
-            return reply;
-        }
-    }
-    Err("the call was cancelled; the MCP server may or may not have completed it".to_owned())
 }
 
 fn announced(servers: &[PinnedServer]) -> Vec<ExternalTool> {

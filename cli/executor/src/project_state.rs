@@ -43,6 +43,14 @@ impl ProjectState {
         self.dir.join("tools")
     }
 
+    /// The OAuth tokens for an MCP server's address.
+    pub fn login_file(&self, url: &str) -> PathBuf {
+        self.dir.join(format!(
+            "mcp-login-{:.32}.json",
+            blake3::hash(url.as_bytes()).to_hex()
+        ))
+    }
+
     pub(crate) fn turns_dir(&self) -> PathBuf {
         self.dir.join("turns")
     }
@@ -240,6 +248,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let state = ProjectState::open(dir.path()).expect("a state");
         let decide = |granted| Decision {
+            gives_needs: false,
             counts_elsewhere: false,
             call_id: "c-1".into(),
             granted,
@@ -265,6 +274,7 @@ mod tests {
         let state = ProjectState::open(dir.path()).expect("a state");
         for number in 0..12 {
             let decision = Decision {
+                gives_needs: false,
                 counts_elsewhere: false,
                 call_id: format!("c-{number}"),
                 granted: true,

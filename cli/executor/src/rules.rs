@@ -37,6 +37,11 @@ impl AllowRule {
         )
     }
 
+    /// Allows one tool of an MCP server.
+    pub fn of_tool(name: &str) -> Self {
+        Self::new(name, name.to_owned())
+    }
+
     /// Allows every command that begins with these words.
     pub fn of_prefix(words: &[String]) -> Self {
         Self::new(
@@ -50,7 +55,7 @@ impl AllowRule {
     pub fn of_call(tool: &str, arguments: &str) -> Option<Self> {
         let tool = Tool::parse(tool, arguments).ok()?;
         if let Tool::External(call) = &tool {
-            return Some(Self::new(&call.name, call.name.clone()));
+            return Some(Self::of_tool(&call.name));
         }
         if let Tool::FetchPage(page) = &tool {
             let allows = format!("fetch pages of {}", page.authority()?);

@@ -122,7 +122,7 @@ impl ToolHost {
         let (tell_progress, progress) = watch::channel(String::new());
         let location = place.clone();
         let work = move || {
-            let servers = place.servers.clone();
+            let (servers, warms_up) = (crate::mcp_servers::Connections::of(&place), place.warms_up);
             let checkpoints = place.checkpoints.clone().map(|(config, retention)| {
                 checkpointing::prune_in_background(config.clone(), retention);
                 config
@@ -143,6 +143,9 @@ impl ToolHost {
             let known = (capabilities(&executor), Arc::clone(&executor));
             if tell_ready.send(Ok(known)).is_err() {
                 return;
+            }
+            if warms_up {
+                servers.start_early(&executor);
             }
             let mut workbench = Workbench::new(Arc::clone(&executor), servers, checkpoints);
             serve(&queue, &mut workbench, &executor, &answers);
@@ -298,7 +301,7 @@ fn serve(
     for wanted in queue {
         match wanted {
             HostRequest::Run(call, restrictions, None)
-                if effect_of(&call.name) == Some(Effect::Read) =>
+                if effect_of(&call.name) == Some(Effect::Read) && !executor.may_ask(&call) =>
             {
                 reads.start(executor, call, restrictions, answers);
             }

@@ -9,6 +9,9 @@ pub(crate) enum RunWhat {
     ///
     /// With --session, the end of its output is added to that session as a note for the next question.
     Command {
+        /// Run it as you, outside of the sandbox, as ! does in the chat
+        #[arg(long)]
+        outside: bool,
         /// The program and its arguments
         #[arg(required = true, trailing_var_arg = true)]
         argv: Vec<String>,
@@ -26,7 +29,7 @@ pub(crate) struct CreateRule {
     /// How long it is valid: 90m, 12h, 30d; never expires by default
     #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
     pub(crate) expires_in: Option<u64>,
-    /// The command
+    /// The command, or the name of one MCP tool: mcp__SERVER__TOOL
     #[arg(required = true, trailing_var_arg = true)]
     pub(crate) argv: Vec<String>,
 }
@@ -38,13 +41,24 @@ pub(crate) struct CreateRule {
 #[command(after_long_help = "\
 Examples:
   aiex create server tidewave                       in the Phoenix application on port 4000
-  aiex create server docs -- node tools/docs.mjs    runs in the sandbox")]
+  aiex create server docs -- node tools/docs.mjs    runs in the sandbox
+  aiex create server tracker --url https://mcp.example.com/mcp
+  aiex create server NAME                           as .mcp.json describes it")]
 pub(crate) struct CreateServer {
     /// Letters, digits and '-'
     pub(crate) name: String,
-    /// Its URL, on this machine
+    /// Its URL; if it asks for a login, your browser opens
     #[arg(long, conflicts_with = "argv")]
     pub(crate) url: Option<String>,
+    /// An HTTP header; ${NAME} in it is read from your shell when the server is used
+    #[arg(long, value_name = "NAME: VALUE", conflicts_with = "argv")]
+    pub(crate) header: Vec<String>,
+    /// A variable for its command; without a value, that of your shell
+    #[arg(long, value_name = "NAME[=VALUE]", conflicts_with = "url")]
+    pub(crate) env: Vec<String>,
+    /// A host that its command may connect to
+    #[arg(long, value_name = "HOST[:PORT]", conflicts_with = "url")]
+    pub(crate) host: Vec<String>,
     /// The command that starts a stdio server
     #[arg(last = true)]
     pub(crate) argv: Vec<String>,
@@ -68,7 +82,7 @@ pub(crate) struct CreateGrant {
 #[derive(Debug, Args)]
 pub(crate) struct GrantWords {
     pub(crate) kind: GrantKind,
-    /// localhost:PORT, the variable's name, or the prefix or check command
+    /// localhost:PORT, a name, a path or a command
     #[arg(value_name = "WHAT", trailing_var_arg = true)]
     pub(crate) words: Vec<String>,
 }
@@ -83,4 +97,16 @@ pub(crate) enum GrantKind {
     Prefix,
     /// A command that must also pass when a change is verified
     Check,
+    /// A hook of .claude/settings.json, by its command
+    Hook,
+    /// An ignored file whose name suggests secrets
+    File,
+    /// A host, for commands that name it as a need
+    Host,
+    /// A folder outside of the project, for commands that name it as a need
+    Folder,
+    /// Git's index and references, for Git commands
+    Git,
+    /// Your Hex repositories, for mix deps.get
+    Hex,
 }

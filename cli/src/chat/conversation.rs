@@ -256,12 +256,16 @@ impl Conversation {
             return;
         };
         // that of an edit is its diff once more
-        let output =
-            if changes.is_empty() && output.text().and_then(aiex_contract::image_of).is_none() {
-                THEME.faint(printable(&output.shown()).trim_end())
-            } else {
-                String::new()
-            };
+        let output = if changes.is_empty()
+            && output
+                .text()
+                .and_then(aiex_contract::text_and_image)
+                .is_none()
+        {
+            THEME.faint(printable(&output.shown()).trim_end())
+        } else {
+            String::new()
+        };
         self.add(ChatBlock::Call {
             summary,
             hunks: hunks(&Vec::from_iter(texts)),

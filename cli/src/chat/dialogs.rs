@@ -50,6 +50,8 @@ pub(super) struct ApprovalDialog {
     preview: String,
     hunks: Vec<DiffHunk>,
     is_divisible: bool,
+    /// It goes beyond the sandbox.
+    needs_own_yes: bool,
     rule: Option<String>,
     /// Yes or no for the first hunks, once the person goes through them.
     choices: Option<Vec<bool>>,
@@ -69,6 +71,17 @@ impl ApprovalDialog {
             Ok(PlannedEffect::Commit(commit)) => plan::commit_summary(&commit),
             _ => Vec::new(),
         };
+        let access = PlannedEffect::deserialize(&line["effect"])
+            .map(|it| plan::access_lines(&it))
+            .unwrap_or_default();
+        summary.extend(access.clone());
+        // the summary has its last lines
+        let preview = text("preview").unwrap_or_default();
+        let preview = preview
+            .rsplitn(access.len() + 1, '\n')
+            .last()
+            .unwrap_or_default()
+            .to_owned();
         if line["repeated"] == true {
             summary.insert(
                 0,
@@ -91,13 +104,18 @@ impl ApprovalDialog {
             name: text("name")?,
             // the summary of a commit has the rest
             preview: match line["effect"]["diff"].as_str() {
-                Some(diff) => {
-                    crate::present::diff::painted(diff, crate::theme::Theme { enabled: true })
-                }
-                None => text("preview").unwrap_or_default(),
+                Some(diff) => crate::present::diff::painted(
+                    &format!(
+                        "{}{diff}",
+                        line["effect"]["hooks_diff"].as_str().unwrap_or_default()
+                    ),
+                    crate::theme::Theme { enabled: true },
+                ),
+                None => preview,
             },
             is_divisible: line["by_hunk"] == true,
             rule: text("rule"),
+            needs_own_yes: line["needs"].get(0).is_some(),
             choices: None,
             scrolled: 0,
         })
@@ -197,6 +215,9 @@ impl ApprovalDialog {
             Vec::from_iter(summary),
             height.saturating_sub(question.len()) / 2,
         );
+        if self.needs_own_yes {
+            lines.extend_from_slice(&summary[..summary.len().saturating_sub(room)]);
+        }
         // its end has the deletions
         question.splice(
             ..0,
@@ -220,6 +241,7 @@ impl ApprovalDialog {
 
     fn offers_all(&self) -> bool {
         self.request.is_some()
+            && !self.needs_own_yes
             && self.name != "restore"
             && self.name != crate::approval::GRANT_QUESTION
     }

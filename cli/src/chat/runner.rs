@@ -166,8 +166,12 @@ impl<'a> Runner<'a> {
                 ChatAction::Background { stop } => {
                     chat.conversation.explained(&self.background(stop));
                 }
-                ChatAction::EndBackground if self.requests.background.running().is_empty() => {}
-                ChatAction::EndBackground => chat.conversation.told(&self.background(true)),
+                ChatAction::EndBackground => {
+                    self.requests.links.end_all();
+                    if !self.requests.background.running().is_empty() {
+                        chat.conversation.told(&self.background(true));
+                    }
+                }
                 ChatAction::ListMentions => {
                     self.in_thread(|it| Heard::Mentions(mentions::list(it).unwrap_or_default()));
                 }

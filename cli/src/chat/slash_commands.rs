@@ -63,7 +63,7 @@ const COMMANDS: &[CommandHelp] = &[
 
 const KEYS: &str = "
 Every verb of `aiex --help` works with a / before it.
-@ names a file, module or function; ! runs a command in the sandbox.
+@ names a file, module or function; ! runs a command as you.
 Enter sends or steers, Tab completes or queues, Ctrl-J adds a newline.
 Esc cancels what is running, Esc Esc rewinds, Page Up and Down scroll.
 Shift-Tab changes the mode, Ctrl-F browses files, Ctrl-V pastes an image.

@@ -47,9 +47,15 @@ impl Chat {
                     (read, None) => read,
                 }
             }
-            Some(("!", line)) => {
-                slash_commands::verb(&["run", "command", "--", "sh", "-c", line.trim()])
-            }
+            Some(("!", line)) => slash_commands::verb(&[
+                "run",
+                "command",
+                "--outside",
+                "--",
+                "sh",
+                "-c",
+                line.trim(),
+            ]),
             _ if steers
                 && images.is_empty()
                 && self.conversation.is_running()

@@ -21,6 +21,11 @@ pub(super) fn create(invocation: &Invocation, args: CreateRule) -> Result<Exit, 
             "leave out the quotes: aiex create rule --prefix mix credo",
         ));
     }
+    if args.argv.last().is_some_and(|it| it == "*") {
+        invocation
+            .output
+            .warn("* is no wildcard in a rule; to allow any arguments, use --prefix");
+    }
     let argv = if is_script {
         vec!["sh".to_owned(), "-c".to_owned(), args.argv.join(" ")]
     } else {
@@ -30,6 +35,10 @@ pub(super) fn create(invocation: &Invocation, args: CreateRule) -> Result<Exit, 
         expires_unix_ms,
         ..if args.prefix {
             AllowRule::of_prefix(&argv)
+        } else if let [tool] = &argv[..]
+            && tool.starts_with(aiex_contract::EXTERNAL_TOOL_PREFIX)
+        {
+            AllowRule::of_tool(tool)
         } else {
             AllowRule::of_command(argv)
         }

@@ -162,6 +162,7 @@ fn approve(
         digest: String::new(),
         changes: Vec::new(),
         is_repeated: false,
+        open_needs: Vec::new(),
     };
     let has_person = !matches!(invocation.person, Person::Nobody);
     let mut approver = Approver::new(workplace.state.clone(), yes, has_person);

@@ -53,6 +53,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     match invocation.workplace() {
         Ok(workplace) => {
             checks.extend(project_checks(&workplace, &invocation.environment));
+            checks.extend(setup_checks(&workplace));
             invocation.output.progress("testing the sandbox");
             checks.extend(tool_checks(invocation, &settings, &workplace));
         }
@@ -169,6 +170,23 @@ fn project_checks(workplace: &Workplace, environment: &Environment) -> Vec<Check
         },
         ok("state", project.state_dir.display().to_string()),
     ]
+}
+
+fn setup_checks(workplace: &Workplace) -> Vec<Check> {
+    let (used, unused) = crate::inventory::inventory(workplace);
+    let unused = unused
+        .into_iter()
+        .map(|(what, hint)| check("agents", State::Warn, format!("not used: {what}"), hint));
+    let warnings = workplace
+        .setup
+        .warnings
+        .iter()
+        .map(|it| check("agents", State::Warn, it, ""));
+    used.into_iter()
+        .map(|it| ok("agents", format!("used: {it}")))
+        .chain(unused)
+        .chain(warnings)
+        .collect()
 }
 
 fn tool_checks(invocation: &Invocation, settings: &Settings, workplace: &Workplace) -> Vec<Check> {

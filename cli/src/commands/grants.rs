@@ -7,6 +7,7 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::printable;
 use crate::present::table::table;
+use aiex_contract::Need;
 use aiex_executor::grants::ProjectGrants;
 use aiex_proto::code::ErrorCode;
 use aiex_tools::Grant;
@@ -15,7 +16,11 @@ use serde_json::json;
 impl GrantWords {
     fn grants(&self) -> Result<Vec<Grant>, Error> {
         let wrong = |message: String| Error::usage(message, "see: aiex create grant --help");
-        if self.words.is_empty() {
+        let is_whole = matches!(self.kind, GrantKind::Git | GrantKind::Hex);
+        if is_whole && !self.words.is_empty() {
+            return Err(wrong("the grants git and hex take no arguments".to_owned()));
+        }
+        if !is_whole && self.words.is_empty() {
             return Err(wrong(
                 "name what to grant or revoke: a service, variable, prefix or check".to_owned(),
             ));
@@ -27,6 +32,28 @@ impl GrantWords {
                 .collect()
         };
         match self.kind {
+            GrantKind::Git => Ok(vec![Grant::Need(Need::Git)]),
+            GrantKind::Hex => Ok(vec![Grant::Need(Need::Hex)]),
+            GrantKind::Hook => Ok(vec![Grant::Hook(self.words.join(" "))]),
+            GrantKind::File => each(|it| {
+                aiex_tools::WorkspacePath::parse(it)
+                    .map(|it| Grant::File(it.to_string()))
+                    .map_err(|it| it.to_string())
+            }),
+            GrantKind::Host => each(|it| {
+                Need::host(it)
+                    .map(Grant::Need)
+                    .ok_or_else(|| format!("{it:?} is not HOST or HOST:PORT"))
+            }),
+            GrantKind::Folder => each(|it| {
+                Need::try_from(format!(
+                    "folder {}",
+                    std::fs::canonicalize(it)
+                        .unwrap_or_else(|_| it.into())
+                        .display()
+                ))
+                .map(Grant::Need)
+            }),
             GrantKind::Service => each(Grant::service),
             GrantKind::Variable => each(Grant::variable),
             GrantKind::Prefix => Ok(vec![Grant::Prefix(self.words.clone())]),

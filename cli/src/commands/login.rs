@@ -1,6 +1,6 @@
 //! `aiex login`, `aiex logout` and `aiex show token`.
 
-mod browser_callback;
+pub(super) mod browser_callback;
 
 use crate::error::Error;
 use crate::exit_code::Exit;

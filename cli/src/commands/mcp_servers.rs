@@ -1,47 +1,45 @@
 //! `aiex create server`, `list servers` and `remove server`
 
+use super::login::browser_callback::BrowserCallback;
 use crate::args::CreateServer;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Workplace};
 use crate::output::printable;
 use crate::present::table::table;
+use aiex_contract::{ErrorCode, ExternalTool, Need};
 use aiex_executor::mcp_servers::{self, McpTransport, PinnedServer};
+use aiex_executor::tool_host::ExecutorLocation;
+use aiex_mcp::OAuthLogin;
 use serde_json::{Value, json};
 
+const LOGIN_WITHIN: std::time::Duration = std::time::Duration::from_secs(300);
 const NAME_BYTES_MAX: usize = 24;
 const TIDEWAVE_URL: &str = "http://localhost:4000/tidewave/mcp";
 
 pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit, Error> {
-    let CreateServer { name, url, argv } = args;
+    let name = args.name.clone();
     if !(1..=NAME_BYTES_MAX).contains(&name.len())
-        || name.contains(|it: char| !it.is_ascii_alphanumeric() && it != '-')
+        || name.contains(|it: char| !it.is_ascii_alphanumeric() && !"-_".contains(it))
     {
         return Err(Error::usage(
             format!("{name:?} is not a valid server name"),
             format!("use up to {NAME_BYTES_MAX} letters, digits and '-'"),
         ));
     }
-    let known = mcp_servers::list(&invocation.workplace()?.state)
-        .into_iter()
-        .find(|server| server.name == name);
-    let transport = match (url, argv.split_first(), known) {
-        (Some(url), ..) => McpTransport::Url(url),
-        (_, Some((program, arguments)), _) => McpTransport::Command {
-            program: program.into(),
-            arguments: arguments.to_vec(),
-            env: Vec::new(),
-        },
-        (.., Some(known)) => known.transport,
-        _ if name == "tidewave" => McpTransport::Url(TIDEWAVE_URL.to_owned()),
-        _ => {
-            return Err(Error::usage(
-                format!("no URL or command given for {name}"),
-                "add --url URL, or -- and its command",
-            ));
+    let workplace = invocation.workplace()?;
+    let transport = with_options(transport_of(invocation, &workplace, &args)?, &args)?;
+    let place = invocation.tools_place(&workplace, &invocation.settings(None)?);
+    let listed = invocation.block_on(async {
+        match (tools_of(&place, &transport).await, &transport) {
+            (Err(aiex_mcp::Error::Unauthorized { challenge }), McpTransport::Url(url)) => {
+                log_in(invocation, &place, url, challenge.as_deref()).await?;
+                Ok(tools_of(&place, &transport).await)
+            }
+            (listed, _) => Ok(listed),
         }
-    };
-    let server = crate::single_calls::add_server(invocation, name, transport)?;
+    })?;
+    let server = mcp_servers::add(&workplace.state, name, transport, listed)?;
     invocation.output.either(&document(&server), |theme| {
         let tools = server.tools.iter().map(|tool| {
             format!(
@@ -59,6 +57,147 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
     Ok(Exit::Done)
 }
 
+fn transport_of(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    args: &CreateServer,
+) -> Result<McpTransport, Error> {
+    let name = &args.name;
+    let known = mcp_servers::list(&workplace.state)
+        .into_iter()
+        .find(|it| it.name == *name);
+    Ok(
+        match (
+            &args.url,
+            args.argv.split_first(),
+            known,
+            workplace.setup.servers.get(name),
+        ) {
+            (Some(url), ..) => McpTransport::Url(url.clone()),
+            (_, Some((program, arguments)), ..) => {
+                McpTransport::command(program, arguments.to_vec(), Vec::new())
+            }
+            (.., Some(known), _) => known.transport,
+            (.., Some(proposed))
+                if invocation.block_on(crate::inventory::ask_about_server(
+                    invocation, name, proposed,
+                ))? == Some(true) =>
+            {
+                proposed.clone()
+            }
+            _ if name == "tidewave" => McpTransport::Url(TIDEWAVE_URL.to_owned()),
+            (.., Some(_)) => {
+                return Err(Error::refused(
+                    ErrorCode::PermissionDenied,
+                    format!("the server {name} of .mcp.json was not approved"),
+                    "answer yes at a terminal, or add --url URL, or -- and its command",
+                ));
+            }
+            _ => {
+                return Err(Error::usage(
+                    format!("no URL or command given for {name}"),
+                    "add --url URL, or -- and its command",
+                ));
+            }
+        },
+    )
+}
+
+fn with_options(mut transport: McpTransport, args: &CreateServer) -> Result<McpTransport, Error> {
+    let wrong = |message: &str| Error::usage(message, "see: aiex create server --help");
+    match &mut transport {
+        McpTransport::Command { env, hosts, .. } if args.header.is_empty() => {
+            env.extend(args.env.iter().map(|it| {
+                it.split_once('=').map_or_else(
+                    || (it.clone(), format!("${{{it}}}")),
+                    |(name, value)| (name.to_owned(), value.to_owned()),
+                )
+            }));
+            for host in &args.host {
+                let Some(Need::Host(host)) = Need::host(host) else {
+                    return Err(wrong("--host takes HOST or HOST:PORT"));
+                };
+                hosts.push(host);
+            }
+            Ok(transport)
+        }
+        McpTransport::Command { .. } => Err(wrong("--header needs a server with a URL")),
+        _ if !args.env.is_empty() || !args.host.is_empty() => {
+            Err(wrong("--env and --host need a server with a command"))
+        }
+        _ if args.header.is_empty() => Ok(transport),
+        _ => {
+            let headers = args.header.iter().map(|it| {
+                it.split_once(':')
+                    .map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned()))
+            });
+            Ok(McpTransport::http(
+                transport.address(),
+                headers
+                    .collect::<Option<_>>()
+                    .ok_or_else(|| wrong("--header takes 'NAME: VALUE'"))?,
+            ))
+        }
+    }
+}
+
+/// On a thread that an interruption need not wait for.
+async fn tools_of(
+    place: &ExecutorLocation,
+    transport: &McpTransport,
+) -> Result<Vec<ExternalTool>, aiex_mcp::Error> {
+    let ((tell, told), place, transport) = (
+        tokio::sync::oneshot::channel(),
+        place.clone(),
+        transport.clone(),
+    );
+    std::thread::spawn(move || tell.send(mcp_servers::tools_of(&place, &transport)).is_ok());
+    told.await
+        .map_err(|it| aiex_mcp::Error::Other(it.to_string()))?
+}
+
+async fn log_in(
+    invocation: &Invocation,
+    place: &ExecutorLocation,
+    url: &str,
+    challenge: Option<&str>,
+) -> Result<(), Error> {
+    let failed = |error: aiex_mcp::Error| {
+        Error::refused(
+            ErrorCode::Unauthenticated,
+            format!(
+                "{url} needs a login (HTTP 401), and OAuth failed: {:.300}",
+                error.to_string()
+            ),
+            "try again, or give a token: --header 'Authorization: Bearer ${TOKEN}'",
+        )
+    };
+    let callback = BrowserCallback::listen().await?;
+    let (address, redirect) = (
+        place.variables.expand(url).map_err(failed)?,
+        format!("http://127.0.0.1:{}/callback", callback.port),
+    );
+    let login = OAuthLogin::begin(&address, challenge, &redirect, &place.state.login_file(url))
+        .await
+        .map_err(failed)?;
+    invocation.output.warn(&printable(&format!(
+        "the server needs a login; open this address in your browser: {}",
+        login.url()
+    )));
+    crate::browser::open(login.url());
+    let called = tokio::time::timeout(
+        LOGIN_WITHIN,
+        callback.code_and_query(&login.state().unwrap_or_default()),
+    )
+    .await;
+    let (_, query) = called.map_err(|_| {
+        failed(aiex_mcp::Error::Other(
+            "nobody logged in within five minutes".to_owned(),
+        ))
+    })??;
+    login.finish(&query).await.map_err(failed)
+}
+
 pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
     let servers = mcp_servers::list(&invocation.workplace()?.state);
     invocation.output.either(
@@ -71,7 +210,7 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
                         it.name.clone(),
                         it.tools.len().to_string(),
                         it.pin()[..12].to_owned(),
-                        address(it),
+                        it.transport.address(),
                     ]
                 })
                 .collect();
@@ -88,6 +227,8 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
 
 pub(super) fn remove(invocation: &Invocation, name: &str) -> Result<Exit, Error> {
     let server = mcp_servers::remove(&invocation.workplace()?.state, name)?;
+    crate::inventory::decline_server(&invocation.workplace()?, name)?;
+    invocation.links.end_all();
     invocation
         .output
         .either(&document(&server), |_| format!("removed {name}"))?;
@@ -96,14 +237,5 @@ pub(super) fn remove(invocation: &Invocation, name: &str) -> Result<Exit, Error>
 
 /// Without its environment, which may hold keys.
 fn document(server: &PinnedServer) -> Value {
-    json!({"name": server.name, "address": address(server), "pin": server.pin(), "tools": server.tools})
-}
-
-fn address(server: &PinnedServer) -> String {
-    match &server.transport {
-        McpTransport::Url(url) => url.clone(),
-        McpTransport::Command {
-            program, arguments, ..
-        } => format!("{} {}", program.display(), arguments.join(" ")),
-    }
+    json!({"name": server.name, "address": server.transport.address(), "pin": server.pin(), "tools": server.tools})
 }

@@ -9,10 +9,14 @@ use crate::single_calls::run_once;
 use aiex_executor::request_id;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunCommand;
-use aiex_tools::{Policy, Restrictions, ToolCall, ToolStatus};
+use aiex_tools::{Policy, PreparedCall, Restrictions, ToolCall, ToolStatus};
 use serde_json::json;
 
-pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Error> {
+pub(super) fn run(
+    invocation: &Invocation,
+    argv: &[String],
+    is_outside: bool,
+) -> Result<Exit, Error> {
     // the tools take no blank in a program's name
     let starter = argv[0]
         .contains(char::is_whitespace)
@@ -28,7 +32,11 @@ pub(super) fn run(invocation: &Invocation, argv: &[String]) -> Result<Exit, Erro
     let outcome = crate::single_calls::unless_interrupted(run_once(
         invocation,
         call,
-        Restrictions::default(),
+        Restrictions {
+            covers_needs: true,
+            ..Restrictions::default()
+        },
+        is_outside.then(|| PreparedCall::of_own_command(argv.clone())),
     )?)?;
     if outcome.status == ToolStatus::Denied {
         return Err(Error::refused(

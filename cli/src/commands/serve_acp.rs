@@ -194,11 +194,12 @@ impl EditorAgent {
         let info = json!({"name": "aiex", "title": "Aiex", "version": env!("CARGO_PKG_VERSION")});
         if params["protocolVersion"].as_u64() >= Some(2) {
             self.version = AcpVersion::V2;
-            let session = json!({"prompt": {"embeddedContext": {}, "image": {}}, "mcp": {"stdio": {}}, "delete": {}});
+            let session = json!({"prompt": {"embeddedContext": {}, "image": {}}, "mcp": {"stdio": {}, "http": {}}, "delete": {}});
             return json!({"protocolVersion": 2, "info": info, "capabilities": {"session": session}});
         }
         let capabilities = json!({
             "loadSession": true, "promptCapabilities": {"embeddedContext": true, "image": true},
+            "mcpCapabilities": {"http": true},
             "sessionCapabilities": {"list": {}, "resume": {}, "close": {}, "delete": {}},
         });
         json!({"protocolVersion": 1, "agentInfo": info, "agentCapabilities": capabilities, "authMethods": []})
@@ -239,6 +240,7 @@ impl EditorAgent {
         };
         let mut requests = self.requests.at(session.root);
         requests.background = session.background;
+        requests.links = session.links;
         requests.start_with(
             prompt_key(&params["sessionId"]),
             global,

@@ -235,7 +235,7 @@ fn run_lent(
         name: name.to_owned(),
         arguments,
     };
-    let ended = run_once(invocation, call, permission.restrictions.clone())?;
+    let ended = run_once(invocation, call, permission.restrictions.clone(), None)?;
     let reported = crate::runtime::to_end(permission.report(invocation, &ended.0));
     let outcome = crate::single_calls::unless_interrupted(ended)?;
     invocation.output.result(&outcome.output)?;

@@ -52,15 +52,47 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
                 .map(|line| theme.strong(&line));
             Vec::from_iter(diff.into_iter().chain(summary)).join("\n")
         }
-        PlannedEffect::Call { name, arguments } => {
+        PlannedEffect::Call {
+            name, arguments, ..
+        } => {
             format!("{} {}", theme.strong(&one_line(name)), visible(arguments))
         }
     };
+    let hooks = plan
+        .access()
+        .filter(|it| !it.hooks_diff.is_empty())
+        .map(|it| painted(&it.hooks_diff, theme));
+    let lines = Vec::from_iter(
+        [lines]
+            .into_iter()
+            .chain(hooks)
+            .chain(access_lines(plan).iter().map(|it| theme.warning(it))),
+    )
+    .join("\n");
     format!("  {}", lines.replace('\n', "\n  "))
 }
 
 /// All that would happen, in one line.
 pub(crate) fn title(plan: &PlannedEffect) -> String {
+    // first, as a long title is cut
+    [
+        access_lines(plan).into_iter().rev().collect(),
+        vec![effect_title(plan)],
+    ]
+    .concat()
+    .join(" · ")
+}
+
+/// What goes beyond the sandbox.
+pub(crate) fn access_lines(plan: &PlannedEffect) -> Vec<String> {
+    plan.access()
+        .into_iter()
+        .flat_map(|it| it.lines())
+        .map(|it| one_line(&it))
+        .collect()
+}
+
+fn effect_title(plan: &PlannedEffect) -> String {
     match plan {
         PlannedEffect::Change { files } => summary(files).join("; "),
         PlannedEffect::Command {
@@ -73,7 +105,9 @@ pub(crate) fn title(plan: &PlannedEffect) -> String {
             argv, env, port, ..
         } => format!("Run {}; {}", command_line(argv, env), in_background(*port)),
         PlannedEffect::Commit(commit) => commit_summary(commit).join("; "),
-        PlannedEffect::Call { name, arguments } => one_line(&format!("Call {name} {arguments}")),
+        PlannedEffect::Call {
+            name, arguments, ..
+        } => one_line(&format!("Call {name} {arguments}")),
     }
 }
 
@@ -90,7 +124,7 @@ pub(crate) fn commit_summary(commit: &PlannedCommit) -> Vec<String> {
     let mut lines = vec![one_line(&commit.files.join(", "))];
     lines.extend(message.lines().map(|line| format!("│ {}", one_line(line))));
     lines.push(format!(
-        "Commit to {branch} as {}, without Git's hooks",
+        "Commit to {branch} as {}",
         one_line(&commit.author)
     ));
     lines
@@ -134,13 +168,20 @@ pub(crate) fn grants_preview(grants: &[Grant]) -> String {
     let lines = grants
         .iter()
         .map(|it| format!("\n    - {}", printable(&it.consequence())));
+    let who = if matches!(grants, [Grant::File(_)]) {
+        "It"
+    } else {
+        "Its code"
+    };
     let why = if grants.iter().all(|it| matches!(it, Grant::Check(_))) {
         "The project's .aiex.toml asks to run its own check commands"
+    } else if grants.iter().all(|it| matches!(it, Grant::File(_))) {
+        "The model wants an ignored file whose name suggests secrets"
     } else {
         "The project needs more access to be compiled and tested in the sandbox"
     };
     format!(
-        "  {why}. Its code would be allowed to:{}\n  The answer is saved for this project; see: aiex list grants",
+        "  {why}. {who} would be allowed to:{}\n  The answer is saved for this project; see: aiex list grants",
         lines.collect::<String>()
     )
 }

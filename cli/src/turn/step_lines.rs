@@ -131,7 +131,15 @@ fn for_the_person(used: &ToolUse, output: &str) -> String {
             .join("\n");
         }
         aiex_tool_calls::RunTests::NAME => !output.starts_with('{'),
-        Commit::NAME => true,
+        // without the lines of its files
+        Commit::NAME => {
+            return Vec::from_iter(
+                output
+                    .lines()
+                    .filter(|it| !it.is_empty() && !it.contains('\t') && !it.starts_with('[')),
+            )
+            .join("\n");
+        }
         RunCommand::NAME => output.starts_with("background command "),
         _ => false,
     };

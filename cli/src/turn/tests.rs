@@ -54,6 +54,7 @@ fn scene(tool: &'static str, arguments: serde_json::Value) -> Scene {
             named: std::sync::OnceLock::new(),
             dispatch: crate::commands::run,
             background: aiex_tools::BackgroundCommands::default(),
+            links: Default::default(),
             environment,
             global: Global::default(),
             output,

@@ -3,6 +3,7 @@
 //! It does not open TLS. Its threads begin and end with one command; without it there is no network.
 
 mod client_hello;
+mod hex_relay;
 mod request;
 mod tunnel;
 mod wire;
@@ -23,6 +24,7 @@ use rustix::event::PollFlags;
 use crate::{Cancellation, CommandLimits, Error, FileAccess, Result, sandbox::receive_listener};
 pub(crate) use aiex_destination::unlisted_loopback;
 use aiex_destination::{Destination, TLS_PORT};
+pub(crate) use hex_relay::HexRepository;
 use request::{ProxyRequest, ProxyUse};
 pub use tunnel::Tunnel;
 use wire::{StoppableStream, patiently, wait_for};
@@ -33,6 +35,7 @@ const OPEN_MAX: usize = 64;
 const CHUNK_BYTES: usize = 32 << 10;
 /// Stands in the record of an attempt that named no usable host.
 const NO_HOST: &str = "?:0";
+const UNLISTED: &str = "it is not on the policy's list of hosts, nor among the command's `needs`";
 
 /// Says whether the list has `HOST:PORT`.
 pub(crate) fn is_listed(authority: &str, hosts: &[String]) -> bool {
@@ -42,6 +45,7 @@ pub(crate) fn is_listed(authority: &str, hosts: &[String]) -> bool {
 /// Serves a command while `run` runs it, and gives the record of its attempts. `run` gets the forwarder's socket.
 pub(crate) fn brokered<T>(
     hosts: &[String],
+    hex: &[HexRepository],
     tunnel: Option<&Tunnel>,
     limits: CommandLimits,
     run: impl FnOnce(OwnedFd) -> Result<T>,
@@ -53,6 +57,7 @@ pub(crate) fn brokered<T>(
         let broker = Broker {
             tunnel,
             hosts,
+            hex,
             connections_max: limits.connections,
             sent: ByteQuota::new("sent", limits.sent_bytes),
             received: ByteQuota::new("received", limits.received_bytes),
@@ -78,6 +83,7 @@ pub(crate) fn brokered<T>(
 struct Broker<'b> {
     tunnel: Option<&'b Tunnel>,
     hosts: &'b [String],
+    hex: &'b [HexRepository],
     connections_max: u64,
     sent: ByteQuota,
     received: ByteQuota,
@@ -143,6 +149,9 @@ impl Broker<'_> {
         let mut client = StoppableStream(client, &self.stop);
         let moved = AtomicU64::new(0);
         let (path, served) = match ProxyRequest::read(&mut client) {
+            Ok(request) if request.destination.host.to_string() == hex_relay::RELAY_HOST => {
+                self.relay(client, &request.path, &moved)
+            }
             Ok(request) => (
                 request.destination.to_string(),
                 self.connect(client, &request, &moved),
@@ -163,6 +172,27 @@ impl Broker<'_> {
         self.record(&path, served, moved);
     }
 
+    /// Also gives the repository's real host, for the record.
+    fn relay(
+        &self,
+        client: StoppableStream<'_>,
+        path: &str,
+        moved: &AtomicU64,
+    ) -> (String, Served<()>) {
+        let (number, file) = path.split_once('/').unwrap_or_default();
+        let repository = number.parse().ok().and_then(|it: usize| self.hex.get(it));
+        let host = repository
+            .and_then(HexRepository::authority)
+            .unwrap_or_else(|| NO_HOST.to_owned());
+        let listed = repository
+            .filter(|_| is_listed(&host, self.hosts))
+            .ok_or(UNLISTED.into());
+        (
+            host,
+            listed.and_then(|it| self.received.copy(it.fetch(file)?, client, moved)),
+        )
+    }
+
     /// Not even the name is looked up before all else is in order.
     fn connect(
         &self,
@@ -172,7 +202,7 @@ impl Broker<'_> {
     ) -> Served<()> {
         let destination: &Destination = &request.destination;
         if !destination.is_listed(self.hosts) {
-            return Err("it is not on the policy's list of hosts".into());
+            return Err(UNLISTED.into());
         }
         let (first, more_bytes) = match request.purpose()? {
             ProxyUse::Fetch { head, body_bytes } => (head.into_bytes(), body_bytes),

@@ -105,6 +105,14 @@ pub enum Error {
     Toolchain { reason: String },
     #[error("`{grant}` is {explanation}")]
     Ungranted { grant: String, explanation: String },
+    #[error("the need `{need}` is {explanation}")]
+    NeedRefused {
+        need: aiex_contract::Need,
+        explanation: String,
+    },
+    /// By a deny list, a hook or the person.
+    #[error("{said}")]
+    Blocked { said: String },
     #[error("there is no mix.exs above `{path}`")]
     NoMixProject { path: String },
     /// The same id came with other arguments; nothing was done.
@@ -151,6 +159,12 @@ impl Error {
     #[allow(clippy::too_many_lines, reason = "a flat list, one arm for each error")]
     pub fn hint(&self) -> &'static str {
         match self {
+            Self::PathRefused {
+                reason: "it is absolute" | "it contains `..`",
+                ..
+            } => {
+                "give a path relative to the project root, like lib/app.ex; to read elsewhere, use run_command with the need `folder PATH`"
+            }
             Self::PathRefused { .. } => "give a path relative to the project root, like lib/app.ex",
             Self::Escape { .. } => {
                 "name the real file inside the project; links and `..` are not followed"
@@ -161,7 +175,7 @@ impl Error {
             Self::ReadOnly { .. } => {
                 "only the project root is writable; copy the file inside first"
             }
-            Self::Restricted { .. } => "do without this file, or ask the policy's administrator",
+            Self::Restricted { .. } => "do without this file, or ask whoever set the rule",
             Self::Unenforceable { .. } => "use bubblewrap, and rules that name whole directories",
             Self::HardLinked { .. } => "replace the hard link with a copy, then try again",
             Self::Missing { .. } | Self::Misnamed { .. } => "list_files shows what exists",
@@ -178,8 +192,8 @@ impl Error {
                 "read the file again and base the change on its current text"
             }
             Self::ProgramNotLent { .. } => {
-                "commands see /usr and the project's Elixir; for a program that is installed elsewhere, \
-                 add its directory to read_outside in your config.toml"
+                "commands get the programs on the user's PATH, except shims; call a program of the project by its path, \
+                 or add its directory to read_outside in config.toml"
             }
             Self::NoRepository => "continue without Git, or run `git init` in a terminal",
             Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
@@ -198,6 +212,7 @@ impl Error {
                 "see that `mix --version` works in the project; where Elixir lives in a container: \
                  aiex create grant prefix docker compose exec -T SERVICE"
             }
+            Self::NeedRefused { .. } | Self::Blocked { .. } => "do without it, or tell the user",
             Self::Ungranted { .. } => "ask the policy's administrator",
             Self::ProgramMissing { .. } => "install Elixir and put it on the PATH",
             Self::NoMixProject { .. } => "create the project with `mix new` first",
@@ -230,6 +245,8 @@ impl Error {
             | Self::Unenforceable { .. }
             | Self::HardLinked { .. }
             | Self::Ungranted { .. }
+            | Self::NeedRefused { .. }
+            | Self::Blocked { .. }
             | Self::HostUnlisted { .. }
             | Self::Toolchain { .. }
             | Self::NoSandbox { .. } => ToolStatus::Denied,

@@ -15,6 +15,7 @@ mod interrupted_calls;
 mod outcome_builder;
 mod plan_writes;
 mod prepared_call;
+mod private_files;
 mod read_list_search;
 mod restricted;
 mod seen_versions;
@@ -47,10 +48,11 @@ use crate::{
     toolchain::Toolchain,
 };
 use aiex_verification::{output_sanitizing::bounded, warnings::CompilerWarning};
-pub use commands::{Baseline, CheckupLine, Requested};
+pub use commands::{Baseline, CheckupLine, Hook, HookEvent, HookReport, Requested, ServerLaunch};
 use commands::{Copy, ProjectVm, TrialVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
 pub use prepared_call::{PreparedCall, planned_changes};
+pub use private_files::may_hold_secrets;
 use read_list_search::read;
 
 /// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
@@ -108,6 +110,7 @@ pub struct Executor {
     /// Or why Elixir does not start.
     toolchain: Arc<OnceLock<std::result::Result<Toolchain, String>>>,
     sandbox: Arc<OnceLock<Sandbox>>,
+    shell_programs: Arc<OnceLock<Vec<PathBuf>>>,
     /// Whether a text is formatted, by path and content: the formatter is slow to start.
     formatted: Arc<Mutex<HashMap<String, bool>>>,
     cancellation: Cancellation,
@@ -184,6 +187,7 @@ impl Executor {
             config,
             toolchain: Arc::default(),
             sandbox: Arc::default(),
+            shell_programs: Arc::default(),
             formatted: Arc::default(),
             cancellation: Cancellation::new()?,
             progress: Arc::new(|_| {}),
@@ -352,7 +356,34 @@ impl Executor {
     }
 
     fn carry_out(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
-        let mut outcome = match Tool::of(call) {
+        let mut trail = AccessLog::default();
+        // a prepared call has passed these before its question
+        if self.prepared.is_none()
+            && let Err(error) = self
+                .check_private(call)
+                .and_then(|()| self.hooks_before(call, &[], &mut trail))
+        {
+            trail.refused("execute", &call.name, &error);
+            return Ok(OutcomeBuilder::error(&error, trail));
+        }
+        let mut outcome = self.guarded_for(call).run_tool(call, key)?;
+        outcome.accesses.extend(trail.into_records());
+        self.hooks_after(call, &mut outcome);
+        if call.name == aiex_tool_calls::RunCommand::NAME {
+            Self {
+                prepared: None,
+                ..self.clone()
+            }
+            .check_other_files(&mut outcome);
+        }
+        self.with_deny_list(Vec::new())
+            .add_folder_rules(&mut outcome);
+        self.warm_up(&mut outcome);
+        Ok(outcome)
+    }
+
+    fn run_tool(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
+        Ok(match Tool::of(call) {
             Ok(Tool::ReadFile(wanted)) if wanted.images => self.read_image(&wanted.path),
             Ok(Tool::ReadFile(wanted)) => read(|trail| self.read_file(&wanted, trail)),
             Ok(Tool::ListFiles(wanted)) => read(|trail| self.list_files(&wanted, trail)),
@@ -387,10 +418,7 @@ impl Executor {
                 unreadable(aiex_tool_calls::Error::UnknownTool { name: call.name })
             }
             Err(error) => unreadable(error),
-        };
-        self.add_folder_rules(&mut outcome);
-        self.warm_up(&mut outcome);
-        Ok(outcome)
+        })
     }
 
     /// Runs a job, and tells its name with the last line that it wrote.

@@ -10,10 +10,14 @@ use crate::{
 };
 
 /// Restrictions with the project that their paths are relative to.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct FileRules {
     pub(crate) project: PathBuf,
     pub(crate) restrictions: Restrictions,
+    /// The policy has rules about files, so no command runs where they cannot be masked.
+    pub(crate) are_binding: bool,
+    /// A file that may not be read may also be in Git's history.
+    pub(crate) hides_history: bool,
 }
 
 impl FileRules {

@@ -87,6 +87,8 @@ pub(crate) fn arguments(query: GitQuery, revision: Option<&str>) -> Vec<String> 
     let options = match query {
         GitQuery::Status => vec!["--short", "--branch", "--ignore-submodules=dirty"],
         GitQuery::Diff => PATCH.to_vec(),
+        GitQuery::Staged => [&PATCH[..], &["--cached"]].concat(),
+        GitQuery::File => return vec!["cat-file".to_owned(), "blob".to_owned()],
         GitQuery::Log => vec!["--format=%h %as %an:%d %s", "--no-color", &count],
         GitQuery::Show => [
             &PATCH[..],
@@ -116,7 +118,7 @@ pub(crate) fn pathspecs<'p>(path: &str, left_out: impl Iterator<Item = &'p str>)
 }
 
 /// A blob or a tree, named by its id, would be shown without its path.
-fn commits_only(revision: &str) -> String {
+pub(crate) fn commits_only(revision: &str) -> String {
     let commit = |name: &str| match name {
         "" => "HEAD".to_owned(),
         name => format!("{name}^{{commit}}"),

@@ -22,6 +22,8 @@ mod file_copy;
 mod file_rules;
 mod git_directory;
 mod git_query;
+mod git_setup;
+mod git_words;
 pub mod images;
 mod ledger;
 mod lock;
@@ -49,10 +51,11 @@ pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use egress::Tunnel;
 pub use error::{Error, Result};
 pub use executor::{
-    Baseline, Capabilities, CheckupLine, Config, Executor, PreparedCall, Requested, planned_changes,
+    Baseline, Capabilities, CheckupLine, Config, Executor, Hook, HookEvent, HookReport,
+    PreparedCall, Requested, ServerLaunch, may_hold_secrets, planned_changes,
 };
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
-pub use policy::{OutsideDirectory, Policy};
+pub use policy::{Attendance, OutsideDirectory, Policy};
 pub use sandbox::CommandLimits;
 
 /// The directory of the test maps, in the state directory.

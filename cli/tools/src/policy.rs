@@ -41,6 +41,20 @@ pub struct Policy {
     pub share_test_database: bool,
     /// Names a background worker. Its test databases start empty, whatever another one has left.
     pub worker: Option<String>,
+    pub attendance: Attendance,
+    pub deny_list: aiex_policy::DenyList,
+    /// Each runs only if it is granted.
+    pub hooks: Vec<crate::Hook>,
+}
+
+/// Whether the owner of the machine can be asked for what a call needs beyond the sandbox.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Attendance {
+    #[default]
+    Nobody,
+    /// They are there, but said `--yes`: they are asked only where nothing else will do.
+    Watching,
+    Asked,
 }
 
 /// One allowed place outside the project.
@@ -60,7 +74,7 @@ impl Policy {
     pub(crate) fn prefix(&self) -> Option<&[String]> {
         self.grants.iter().rev().find_map(|grant| match grant {
             Grant::Prefix(words) => Some(words.as_slice()),
-            Grant::Service(_) | Grant::Variable(_) | Grant::Check(_) => None,
+            _ => None,
         })
     }
 

@@ -22,6 +22,7 @@ mod masks;
 #[cfg(not(target_os = "linux"))]
 mod no_write_watch;
 mod output_buffer;
+mod outside;
 mod probe;
 mod process;
 mod process_table;
@@ -327,16 +328,10 @@ impl Sandbox {
     /// [`Error::NoSandbox`] below policy; an I/O error when the program cannot be started; [`Error::Cancelled`].
     pub(crate) fn run(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
         let (command, services) = self.prepare(job)?;
-        let stdin = match &job.broker {
-            None => Stdio::null(),
-            Some(socket) => socket
-                .try_clone()
-                .map_err(|error| Error::io("starting the proxy", error))?
-                .into(),
-        };
+
         let mut finished = process::run(
             command,
-            stdin,
+            Stdio::null(),
             job.time_limit,
             self.watchdog(job),
             &self.cancelled,
@@ -357,7 +352,10 @@ impl Sandbox {
 
     /// Starts a job and leaves it running, without services.
     pub(crate) fn start(&self, job: &Job) -> Result<ServerProcess> {
-        let command = self.command(job, Openings::default())?;
+        let (command, _) = self.prepare(&Job {
+            services: Vec::new(),
+            ..job.clone()
+        })?;
         process::start(command, Stdio::piped(), &self.limits).map(ServerProcess)
     }
 
@@ -387,13 +385,19 @@ impl Sandbox {
         ));
         let services = forwards.then(|| Services::start(&ports));
         let (services, way_out) = services.transpose()?.unzip();
+        let broker = job
+            .broker
+            .as_ref()
+            .map(|it| it.try_clone())
+            .transpose()
+            .map_err(|error| Error::io("starting the proxy", error))?;
         let openings = Openings {
-            proxy: job.broker.is_some(),
+            proxy: broker.as_ref().map(AsRawFd::as_raw_fd),
             published: job.published,
             services: way_out.as_ref().map(|it| (it.as_raw_fd(), ports)),
         };
         let mut command = self.command(job, openings)?;
-        command.inherited.extend(way_out);
+        command.inherited.extend(way_out.into_iter().chain(broker));
         #[cfg(target_os = "linux")]
         if let Some(socket) = job.write_watch.clone().filter(|_| self.can_watch_writes()) {
             write_watch::announce_writes(&mut command.command, socket);
@@ -415,8 +419,9 @@ impl Sandbox {
             #[cfg(target_os = "linux")]
             (Tier::Bubblewrap, _) => {
                 let program = self.bubblewrap.as_deref().unwrap_or(Path::new("bwrap"));
-                let opens =
-                    openings.proxy || openings.services.is_some() || openings.published.is_some();
+                let opens = openings.proxy.is_some()
+                    || openings.services.is_some()
+                    || openings.published.is_some();
                 let begun = opens
                     .then(|| forwarder::before(job, &openings))
                     .transpose()?;

@@ -3,6 +3,7 @@
 //! What stands on the search path may be the shim of a version manager, which does not work in a sandbox. Then Elixir
 //! itself is asked where it is, and called without the shim.
 
+mod shell_programs;
 mod version_file;
 
 use std::{
@@ -214,7 +215,7 @@ fn needed_by(home: &Path) -> Vec<PathBuf> {
     needed
 }
 
-fn is_program(path: &Path) -> bool {
+pub(crate) fn is_program(path: &Path) -> bool {
     path.metadata()
         .is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
 }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use aiex_contract::Need;
 use serde::{Deserialize, Serialize};
 
 /// Names of this machine's loopback.
@@ -19,7 +20,7 @@ const SET_BY_SANDBOX: [&str; 7] = [
     "LD_PRELOAD",
 ];
 
-/// One permission, written as `service localhost:5432`, `variable NAME`, `prefix WORDS` or `check COMMAND`.
+/// One permission, written as its kind and its subject: `service localhost:5432`, `variable NAME`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Grant {
@@ -31,9 +32,27 @@ pub enum Grant {
     Prefix(Vec<String>),
     /// A script, such as `mix credo --strict`, that joins the verdict of a change.
     Check(String),
+    /// A command that runs before or after a tool, or at the end of a turn.
+    Hook(String),
+    /// An ignored file whose name suggests secrets.
+    File(String),
+    /// A need that is not asked about again. A command gets it only if its plan names it.
+    Need(Need),
 }
 
 impl Grant {
+    /// The grant that remembers a need. Leaving the sandbox has none.
+    #[must_use]
+    pub fn of_need(need: &Need) -> Option<Self> {
+        match need {
+            Need::Outside => None,
+            Need::Service(port) => Some(Self::Service(*port)),
+            Need::Git | Need::Hex | Need::Host(_) | Need::Folder(_) => {
+                Some(Self::Need(need.clone()))
+            }
+        }
+    }
+
     /// Reads `localhost:PORT`.
     ///
     /// # Errors
@@ -79,8 +98,11 @@ impl Grant {
     /// What it lets project code do, for the person who is asked.
     pub fn consequence(&self) -> String {
         match self {
-            Self::Service(port) => {
-                format!("connect to localhost:{port} and do anything that its credentials allow")
+            Self::Service(port) => Need::Service(*port).consequence(),
+            Self::Need(need) => need.consequence(),
+            Self::Hook(script) => format!("run {script:?} as a hook, in the sandbox"),
+            Self::File(path) => {
+                format!("read {path}, and send its content to the model's provider")
             }
             Self::Variable(name) => format!("read the value of {name} from your shell"),
             Self::Prefix(words) => {
@@ -100,6 +122,9 @@ impl fmt::Display for Grant {
             Self::Variable(name) => write!(formatter, "variable {name}"),
             Self::Prefix(words) => write!(formatter, "prefix {}", words.join(" ")),
             Self::Check(script) => write!(formatter, "check {script}"),
+            Self::Hook(script) => write!(formatter, "hook {script}"),
+            Self::File(path) => write!(formatter, "file {path}"),
+            Self::Need(need) => need.fmt(formatter),
         }
     }
 }

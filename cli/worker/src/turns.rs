@@ -111,7 +111,7 @@ impl WorkerRun {
             serde_json::from_value(self.work.request.grants.clone()).unwrap_or_default();
         grants.retain(|it| {
             matches!(it, Grant::Check(_))
-                || self.launch.is_private && !matches!(it, Grant::Prefix(_))
+                || self.launch.is_private && matches!(it, Grant::Service(_) | Grant::Variable(_))
         });
         grants.extend(self.launch.services.iter().copied().map(Grant::Service));
         grants.extend(self.launch.variables.iter().cloned().map(Grant::Variable));
@@ -121,6 +121,7 @@ impl WorkerRun {
             proposed_checks: self.limits()?.checks,
             tunnel: self.launch.is_pod.then(|| tasks::tunnel(self.link.clone())),
             warms_up: true,
+            deny_list: aiex_executor::agent_setup::AgentSetup::of_tree(&self.trees.root).deny_list,
             worker: Some(self.executor_id.clone()),
             grants,
             ..ExecutorLocation::new(self.trees.root.clone(), self.state.clone())

@@ -120,6 +120,13 @@ impl AskOptions {
     }
 }
 
+/// [`image_of`] the last line of an output, with the text before it.
+#[must_use]
+pub fn text_and_image(output: &str) -> Option<(&str, (&str, &str))> {
+    let (text, last) = output.rsplit_once('\n').unwrap_or(("", output));
+    Some((text, image_of(last)?))
+}
+
 #[cfg(test)]
 mod tests {
     use crate::Task;

@@ -1,5 +1,6 @@
 //! What a question shows: what a call would do at the working tree, worked out there when the call's turn comes.
 
+use crate::{ExtraAccess, Need};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -40,13 +41,36 @@ pub enum PlannedEffect {
         /// The sandbox lets it change nothing in the project and reach no service, so it needs no question.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         read_only: bool,
+        #[serde(flatten)]
+        access: ExtraAccess,
     },
     Commit(PlannedCommit),
     /// Its arguments say all that is known.
     Call {
         name: String,
         arguments: String,
+        #[serde(flatten)]
+        access: ExtraAccess,
     },
+}
+
+impl PlannedEffect {
+    /// What goes beyond the sandbox; a change of files has nothing of the kind.
+    #[must_use]
+    pub const fn access(&self) -> Option<&ExtraAccess> {
+        match self {
+            Self::Change { .. } => None,
+            Self::Command { access, .. }
+            | Self::Call { access, .. }
+            | Self::Commit(PlannedCommit { access, .. }) => Some(access),
+        }
+    }
+
+    /// See [`Self::access`].
+    #[must_use]
+    pub fn needs(&self) -> &[Need] {
+        self.access().map_or(&[], |it| &it.needs)
+    }
 }
 
 /// A commit, a new branch, or both.
@@ -65,6 +89,8 @@ pub struct PlannedCommit {
     /// A line for each file, as `git diff --name-status` writes it.
     pub files: Vec<String>,
     pub diff: String,
+    #[serde(flatten)]
+    pub access: ExtraAccess,
 }
 
 /// One file, under its real path.

@@ -17,6 +17,7 @@ mod ids;
 mod known_models;
 mod mentions;
 mod message;
+mod needs;
 mod own_calls;
 mod refactoring;
 mod restrictions;
@@ -31,7 +32,7 @@ mod writers;
 
 pub use ask_options::{
     AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX, TurnLimits,
-    image_of,
+    image_of, text_and_image,
 };
 pub use call_plan::{
     CallPlan, OWN_ANSWERS_TERM, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedCommit,
@@ -50,6 +51,7 @@ pub use ids::{Seq, SessionId, TurnNumber};
 pub use known_models::{KNOWN_MODELS, KnownModel, ModelDescription};
 pub use mentions::{MENTIONS_MAX, mentioned};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
+pub use needs::{ExtraAccess, NEEDS_TERM, Need};
 pub use own_calls::{
     JOINED_EDIT, JOINED_EDITS_TERM, NOT_APPLIED, NOTICE, RETRYING, is_bookkeeping,
 };

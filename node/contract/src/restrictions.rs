@@ -21,6 +21,9 @@ pub struct Restrictions {
     /// Grants that do not count: `service localhost:5432`, `variable NAME`, `prefix WORDS`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ungranted: Vec<GrantRule>,
+    /// `ungranted` also has the [needs](crate::Need) that the policy forbids. A node before 0.4.0 cannot tell.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub covers_needs: bool,
 }
 
 /// The grants that one rule of the policy forbids.

@@ -4,7 +4,9 @@
 
 mod client;
 pub mod code_tools;
+mod oauth;
 mod server;
 
-pub use client::{Error, McpClient};
+pub use client::{Error, McpAnswer, McpClient, is_on_loopback};
+pub use oauth::OAuthLogin;
 pub use server::{OfferedTool, ToolReply, Toolbox, serve_http, serve_stdio};

@@ -82,7 +82,11 @@ impl TeamPolicy {
     pub fn decide(&self, request: AccessRequest) -> Ruling {
         let (mut denial, mut approving, mut restrictions) =
             (None, Vec::new(), Restrictions::default());
-        for rule in self.rules.iter().filter(|rule| self.binds(rule, &request)) {
+        for rule in self
+            .rules
+            .iter()
+            .filter(|rule| !rule.allows_needs() && self.binds(rule, &request))
+        {
             let hit = rule.first_hit(&request);
             match (rule.effect, &hit) {
                 (RuleEffect::Deny, Some(what)) => {
@@ -111,6 +115,11 @@ impl TeamPolicy {
                 _ => {}
             }
         }
+        restrictions.ungranted.extend(crate::needs::forbidden(
+            self.rules
+                .iter()
+                .map(|rule| (rule, self.binds(rule, &request))),
+        ));
         restrictions.hosts.sort();
         restrictions.hosts.dedup();
         let decision = match denial.map_or_else(|| Approvals::of(&approving), Err) {

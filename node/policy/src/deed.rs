@@ -1,7 +1,7 @@
 //! What the policy is asked about a tool call, at whichever door it comes in.
 
 use crate::rules::AccessKind;
-use aiex_contract::PlannedEffect;
+use aiex_contract::{Need, PlannedEffect};
 use aiex_tool_calls::{Access, EditFiles, Effect, Tool};
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +34,7 @@ pub enum Risk {
     /// Writes a migration or runs one.
     Migration,
     Deletion,
-    /// Calls an MCP server or fetches a web page.
+    /// Calls an MCP server, fetches a web page, or needs a host or no sandbox.
     Network,
     /// Runs any command.
     Command,
@@ -70,9 +70,14 @@ impl Deed {
 
     /// The same with the files that its plan changes: a refactoring's arguments name none, and an edit may abbreviate one.
     #[must_use]
-    pub fn with_plan(self, plan: &PlannedEffect) -> Self {
+    pub fn with_plan(mut self, plan: &PlannedEffect) -> Self {
         let PlannedEffect::Change { files } = plan else {
-            return self;
+            let is_online = plan
+                .needs()
+                .iter()
+                .any(|it| matches!(it, Need::Host(_) | Need::Outside));
+            self.risks.extend(is_online.then_some(Risk::Network));
+            return self.with_accesses([]);
         };
         self.with_accesses(files.iter().map(|file| match file.after {
             Some(_) => Access::Write(file.path.clone()),

@@ -7,6 +7,8 @@
 mod approval;
 mod decide;
 mod deed;
+mod deny_list;
+mod needs;
 mod patterns;
 mod review;
 mod rules;
@@ -17,5 +19,6 @@ mod tests;
 pub use approval::{ApprovalSetting, Approvals, check_approver, refusal_of_terms};
 pub use decide::{AccessRequest, PolicyDecision, Ruling, project_matches};
 pub use deed::{Deed, Risk};
+pub use deny_list::{DenyList, claude_tool_name};
 pub use review::RuleChanges;
 pub use rules::{AccessKind, Error, POLICY_BYTES_MAX, TeamPolicy};

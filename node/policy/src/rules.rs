@@ -213,8 +213,9 @@ impl PolicyRule {
                 "`on` is empty; [\"*\"] matches everything",
             ),
             (
-                connects != (self.effect == RuleEffect::Allow),
-                "`allow` and `connect` must be used together: network access is the only thing denied by default",
+                connects != (self.effect == RuleEffect::Allow)
+                    && !(self.allows_needs() && self.except.is_empty()),
+                "`allow` and `connect` must be used together; the only other use of `allow` is with `grant`, without `except`",
             ),
             (
                 approves && !matches!(self.action, Write | Command | AccessKind::Risk),
@@ -246,7 +247,7 @@ impl PolicyRule {
             ),
             (
                 self.action == AccessKind::Grant && !all(is_grant),
-                "a grant is `service localhost:PORT`, `variable NAME`, `prefix WORDS` or `check COMMAND`, with `*` for any text",
+                "a grant is `service localhost:PORT`, `variable NAME`, `prefix WORDS`, `check COMMAND`, `hook COMMAND`, `host NAME:PORT`, `folder PATH`, `file PATH`, `git`, `hex` or `outside`, with `*` for any text",
             ),
             (
                 self.action == AccessKind::Model && !all(|it| it.contains(['/', '*'])),
@@ -280,8 +281,13 @@ fn is_grant(pattern: &str) -> bool {
         "variable ",
         "prefix ",
         "check ",
+        "hook ",
+        "folder ",
+        "file ",
     ];
-    pattern == "*" || begins.iter().any(|begin| pattern.starts_with(begin))
+    pattern.starts_with("host ") && (pattern.contains(':') || pattern.ends_with('*'))
+        || ["*", "git", "hex", "outside"].contains(&pattern)
+        || begins.iter().any(|begin| pattern.starts_with(begin))
 }
 
 fn is_host(pattern: &str) -> bool {

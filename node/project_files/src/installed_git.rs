@@ -34,6 +34,15 @@ pub struct IgnoreSettings {
     pub ignores_case: bool,
 }
 
+/// One line of Git's configuration.
+#[derive(Debug, Clone)]
+pub struct GitSetting {
+    pub key: String,
+    pub value: String,
+    pub file: PathBuf,
+    pub is_of_repository: bool,
+}
+
 impl InstalledGit {
     /// The first on the `PATH` that lies outside of the project.
     pub fn find(project: &Path) -> Option<Self> {
@@ -130,6 +139,34 @@ impl InstalledGit {
             }
         }
         Some(settings)
+    }
+
+    /// All settings in force at the top of a working tree; a later one wins. `None` when Git fails.
+    pub fn settings(&self, top: &Path) -> Option<Vec<GitSetting>> {
+        let mut command = self.command(top);
+        command.env("GIT_DIR", top.join(".git")).args([
+            "config",
+            "-z",
+            "--show-scope",
+            "--show-origin",
+            "--list",
+        ]);
+        let listed = String::from_utf8_lossy(&settings_from(&mut command)?).into_owned();
+        let fields = Vec::from_iter(listed.split('\0'));
+        let settings = fields
+            .as_chunks()
+            .0
+            .iter()
+            .filter_map(|[scope, origin, setting]| {
+                let (key, value) = setting.split_once('\n').unwrap_or((setting, "true"));
+                Some(GitSetting {
+                    key: key.to_owned(),
+                    value: value.to_owned(),
+                    file: top.join(origin.strip_prefix("file:")?),
+                    is_of_repository: matches!(*scope, "local" | "worktree"),
+                })
+            });
+        Some(settings.collect())
     }
 
     fn expanded(&self, top: &Path, named: &[u8]) -> Option<PathBuf> {

@@ -11,5 +11,5 @@ mod repository;
 mod tests;
 
 pub use directory::{Directory, is_fetched_or_built, walker};
-pub use installed_git::{IgnoreSettings, InstalledGit};
+pub use installed_git::{GitSetting, IgnoreSettings, InstalledGit};
 pub use repository::Head;

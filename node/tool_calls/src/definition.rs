@@ -9,7 +9,7 @@ use crate::{Error, FileRequest, Result};
 pub(crate) const ARGUMENTS_BYTES_MAX: usize = 16 << 20;
 
 /// Arguments that executors of earlier releases refuse; whoever asks leaves out what the executor does not name.
-pub const TERMS: [&str; 8] = [
+pub const TERMS: [&str; 9] = [
     "claim",
     "put_back",
     "elsewhere",
@@ -18,6 +18,7 @@ pub const TERMS: [&str; 8] = [
     "images",
     "read_only",
     "wait_ms",
+    aiex_contract::NEEDS_TERM,
 ];
 
 /// What a tool may do to the world.

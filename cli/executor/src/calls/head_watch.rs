@@ -30,7 +30,9 @@ impl HeadWatch {
 
     pub(super) fn tell_with(&mut self, output: &mut String) {
         // a test report is read as JSON
-        if let Some(told) = self.untold.take_if(|_| !output.starts_with('{')) {
+        if let Some(told) = self.untold.take_if(|_| {
+            !output.starts_with('{') && aiex_contract::text_and_image(output).is_none()
+        }) {
             *output += &format!("\n[{told}]\n");
         }
     }

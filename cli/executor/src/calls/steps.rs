@@ -135,6 +135,7 @@ impl Calls {
             digest: String::new(),
             changes: Vec::new(),
             is_repeated: queued.outdated > 0,
+            open_needs: Vec::new(),
         });
         if let Some(reason) = self.limits.refusal(&queued.call.name) {
             let is_to_be_shown = self.limits.dry_run && matches!(queued.plan, OwnPlan::None);
@@ -180,6 +181,7 @@ impl Calls {
         question.plan = Some(prepared.effect.clone());
         question.digest.clone_from(digest);
         question.changes = prepared.changes();
+        question.open_needs = self.approver.open_needs(&prepared.effect);
         if self.needs_no_question(&question) {
             return CallStep::Allow(question);
         }
@@ -230,7 +232,7 @@ impl Calls {
 }
 
 impl QueuedCall {
-    const fn prepared(&self) -> Option<&Arc<PreparedCall>> {
+    pub(super) const fn prepared(&self) -> Option<&Arc<PreparedCall>> {
         match &self.plan {
             OwnPlan::Made { prepared, .. } => Some(prepared),
             OwnPlan::None | OwnPlan::Postponed => None,

@@ -2,6 +2,7 @@
 
 mod desk;
 mod histories;
+mod needs;
 
 use crate::PersonChoice;
 use aiex_contract::Event;

@@ -25,7 +25,10 @@ pub(super) fn around(
     run: impl FnOnce() -> ToolOutcome,
 ) -> (ToolOutcome, Option<String>) {
     let stays_outside = effect_of(&call.name) == Some(Effect::Read)
-        || [RunTests::NAME, Commit::NAME, FetchPage::NAME].contains(&&*call.name);
+        || [RunTests::NAME, Commit::NAME, FetchPage::NAME].contains(&&*call.name)
+            && !prepared
+                .and_then(|it| it.effect.access())
+                .is_some_and(|it| it.is_outside());
     let Some(config) = config.filter(|_| !stays_outside) else {
         return (run(), None);
     };

@@ -1,7 +1,7 @@
 //! What the thread for tools does with each request. Blocking.
 
 use super::{Finished, HostEvent, checkpointing};
-use crate::mcp_servers::{Connections, PinnedServer};
+use crate::mcp_servers::Connections;
 use aiex_tools::{
     CheckupLine, Executor, FileChange, PreparedCall, Restrictions, ToolCall, ToolOutcome, Verdict,
 };
@@ -46,12 +46,12 @@ pub(crate) struct Workbench {
 impl Workbench {
     pub(crate) fn new(
         executor: Arc<Executor>,
-        servers: Vec<PinnedServer>,
+        servers: Connections,
         checkpoints: Option<aiex_checkpoints::Config>,
     ) -> Self {
         Self {
             executor,
-            servers: Connections::new(servers),
+            servers,
             checkpoints,
         }
     }
@@ -90,12 +90,12 @@ impl Workbench {
     ) -> HostEvent {
         let (executor, mut is_outdated) = (&*self.executor, false);
         let run = || {
-            let outcome = self
-                .servers
-                .run(executor, &call)
-                .or_else(|| match prepared.clone() {
-                    Some(prepared) => executor.run_prepared(&call, restrictions, prepared),
-                    None => Some(executor.execute_restricted(&call, restrictions)),
+            let outcome =
+                self.servers.run(executor, &call, restrictions).or_else(|| {
+                    match prepared.clone() {
+                        Some(prepared) => executor.run_prepared(&call, restrictions, prepared),
+                        None => Some(executor.execute_restricted(&call, restrictions)),
+                    }
                 });
             is_outdated = outcome.is_none();
             outcome.unwrap_or_else(|| super::failed("nothing was changed"))

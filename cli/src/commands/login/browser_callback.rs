@@ -11,13 +11,13 @@ use tokio::net::{TcpListener, TcpStream};
 const REQUEST_WITHIN: Duration = Duration::from_secs(2);
 const REQUEST_BYTES_MAX: u64 = 64 << 10;
 
-pub(super) struct BrowserCallback {
+pub(in crate::commands) struct BrowserCallback {
     listener: TcpListener,
-    pub(super) port: u16,
+    pub(in crate::commands) port: u16,
 }
 
 impl BrowserCallback {
-    pub(super) async fn listen() -> Result<Self, Error> {
+    pub(in crate::commands) async fn listen() -> Result<Self, Error> {
         let listener = TcpListener::bind("127.0.0.1:0").await.map_err(no_port)?;
         Ok(Self {
             port: listener.local_addr().map_err(no_port)?.port(),
@@ -26,7 +26,7 @@ impl BrowserCallback {
     }
 
     /// Listens on the first free one of the ports that are registered at the provider.
-    pub(super) async fn listen_on(ports: &[u32]) -> Result<Self, Error> {
+    pub(in crate::commands) async fn listen_on(ports: &[u32]) -> Result<Self, Error> {
         let mut failures = Vec::new();
         for port in ports.iter().flat_map(|port| u16::try_from(*port)) {
             match TcpListener::bind(("127.0.0.1", port)).await {
@@ -45,7 +45,15 @@ impl BrowserCallback {
     }
 
     /// Waits for the request that carries `state`; any page may send others here.
-    pub(super) async fn code(self, state: &str) -> Result<String, Error> {
+    pub(in crate::commands) async fn code(self, state: &str) -> Result<String, Error> {
+        self.code_and_query(state).await.map(|it| it.0)
+    }
+
+    /// The same, with the whole query.
+    pub(in crate::commands) async fn code_and_query(
+        self,
+        state: &str,
+    ) -> Result<(String, String), Error> {
         loop {
             let (mut stream, _) = self.listener.accept().await.map_err(no_port)?;
             let query = tokio::time::timeout(REQUEST_WITHIN, query(&mut stream))
@@ -78,7 +86,7 @@ impl BrowserCallback {
                 "Go back to the terminal; this page can be closed.",
             )
             .await;
-            return field("code").ok_or_else(|| {
+            return field("code").map(|it| (it, query.clone())).ok_or_else(|| {
                 let reason = field("error_description")
                     .or_else(|| field("error"))
                     .unwrap_or_default();

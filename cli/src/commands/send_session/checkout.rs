@@ -9,14 +9,13 @@ use crate::session_calls::request_id;
 use aiex_analysis::{MIX_FILE, read_mix_file};
 use aiex_checkpoints::{Checkpoints, ObjectId};
 use aiex_contract::background::{PublishTerms, RemoteSource, StandingApproval, WorkerRequest};
-use aiex_contract::{ErrorCode, Restrictions, wildcard_matches};
+use aiex_contract::{ErrorCode, Restrictions};
 use aiex_project_files::{Directory, Head, InstalledGit};
+use aiex_tools::Grant;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// They travel only if Git tracks them.
-const SECRET_NAMES: &str = ".env .env.* .envrc .netrc .npmrc .pgpass *.pem *.key *.p12 *.secret.exs id_rsa id_ecdsa id_ed25519 credentials.json";
 /// A worker has its own, or gets them in another way.
 const UNMENTIONED: [&str; 4] = [".git", "_build", "deps", PROJECT_FILE];
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -42,6 +41,10 @@ pub(super) fn request(
         ));
     }
     check_path_dependencies(workplace)?;
+    let mut grants = invocation
+        .tools_place(workplace, &invocation.settings(None)?)
+        .grants;
+    grants.retain(|it| !matches!(it, Grant::Need(_) | Grant::Hook(_) | Grant::File(_)));
     let publish = (options.branch || options.pull_request).then_some(PublishTerms {
         pull_request: options.pull_request,
         allows_ci_changes: false,
@@ -60,11 +63,7 @@ pub(super) fn request(
             _ => StandingApproval::WithoutNetwork,
         },
         project_file: read_limited(&root.join(PROJECT_FILE))?.unwrap_or_default(),
-        grants: serde_json::json!(
-            invocation
-                .tools_place(workplace, &invocation.settings(None)?)
-                .grants
-        ),
+        grants: serde_json::json!(grants),
         remote: remote(workplace, publish.is_some())?,
         publish,
         ..Default::default()
@@ -94,14 +93,18 @@ pub(super) fn read(
             .any(|rule| rule.covers(&path.to_string_lossy()))
         {
             Some("the policy makes it unreadable")
+        } else if workplace
+            .setup
+            .deny_list
+            .unreadable
+            .iter()
+            .any(|rule| rule.covers(&path.to_string_lossy()))
+        {
+            Some("a deny list makes it unreadable")
         } else if above.any(|it| excluded.matched(it, it != path).is_ignore()) {
             Some("excluded by .aiex.toml")
         } else {
-            (SECRET_NAMES
-                .split(' ')
-                .any(|it| wildcard_matches(it, &name))
-                && !top.tracks(path))
-            .then_some("may hold secrets")
+            (aiex_tools::may_hold_secrets(&name) && !top.tracks(path)).then_some("may hold secrets")
         }
     };
     let tree = store.tree_to_send(&Default::default(), &|path| why_not(path).is_some())?;

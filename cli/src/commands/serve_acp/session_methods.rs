@@ -15,11 +15,11 @@ use crate::session_history;
 use crate::turn::check_project;
 use aiex_client::Client;
 use aiex_contract::{AttachedImage, Content};
-use aiex_executor::mcp_servers::{self, McpTransport};
+use aiex_executor::mcp_servers::{self, McpTransport, ServerLinks};
 use aiex_proto::v1::{
     ArchiveSessionRequest, CreateSessionRequest, FindSessionsRequest, ListModelsRequest,
 };
-use serde::Deserialize as _;
+
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::path::Path;
@@ -55,7 +55,7 @@ pub(super) fn answer(
     version: AcpVersion,
 ) -> Result<Value, Error> {
     let workplace = invocation.workplace()?;
-    add_servers(invocation, &workplace, &params["mcpServers"]);
+    let links = add_servers(invocation, &workplace, &params["mcpServers"])?;
     invocation.call(async |client| {
         let mut result = json!({});
         let session_id = match method {
@@ -108,12 +108,13 @@ pub(super) fn answer(
             .model
             .unwrap_or(known.default_model);
         let commands = custom_commands(invocation, &workplace)?;
-        let session = EditorSession::new(
+        let mut session = EditorSession::new(
             workplace.project.root.clone(),
             model,
             known.models.into_iter().map(|it| it.name).collect(),
             commands,
         );
+        session.links = links;
         result["configOptions"] = session.options(version);
         if version == AcpVersion::V1 {
             result["modes"] = session.modes();
@@ -199,36 +200,33 @@ async fn list(
 }
 
 /// Pins the editor's MCP servers when they are first seen, or started otherwise than before.
-fn add_servers(invocation: &Invocation, workplace: &Workplace, servers: &Value) {
-    let known = mcp_servers::list(&workplace.state);
-    let add = |server: &Value| {
-        let variables = server["env"].as_array().into_iter().flatten();
-        let transport = McpTransport::Command {
-            program: text(server, "command")?.into(),
-            arguments: Vec::deserialize(&server["args"]).unwrap_or_default(),
-            env: variables
-                .map(|it| Ok((text(it, "name")?.to_owned(), text(it, "value")?.to_owned())))
-                .collect::<Result<_, Error>>()?,
-        };
-        let name = text(server, "name")?.replace(|it: char| !it.is_ascii_alphanumeric(), "-");
-        match known
-            .iter()
-            .any(|it| it.name == name && it.transport == transport)
-        {
-            true => Ok(()),
-            false => crate::single_calls::add_server(invocation, name, transport).map(drop),
+fn add_servers(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    servers: &Value,
+) -> Result<ServerLinks, Error> {
+    let (known, links) = (mcp_servers::list(&workplace.state), ServerLinks::default());
+    for server in servers.as_array().into_iter().flatten() {
+        let name = server["name"]
+            .as_str()
+            .unwrap_or_default()
+            .replace(|it: char| !it.is_ascii_alphanumeric(), "-");
+        match McpTransport::read(server) {
+            Ok(transport)
+                if known
+                    .iter()
+                    .any(|it| it.name == name && it.transport.extends(&transport)) => {}
+            Ok(transport) => links.add_in_background(
+                &invocation.tools_place(workplace, &invocation.settings(None)?),
+                name,
+                transport,
+            ),
+            Err(reason) => invocation
+                .output
+                .warn(&format!("the MCP server {name} is not used: {reason}")),
         }
-    };
-    for error in servers
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(|server| add(server).err())
-    {
-        invocation
-            .output
-            .warn(&format!("{error}; {}", error.hint()));
     }
+    Ok(links)
 }
 
 /// What a prompt asks for, and whether that answers with a text instead of a turn.

@@ -27,6 +27,7 @@ pub(super) struct EditorSession {
     mode: String,
     /// They end when the session is closed.
     pub(super) background: aiex_tools::BackgroundCommands,
+    pub(super) links: aiex_executor::mcp_servers::ServerLinks,
     pub(super) commands: CustomCommands,
     /// Its idempotency key and the id of its message.
     pub(super) last_prompt: Option<(String, String)>,
@@ -79,6 +80,7 @@ impl EditorSession {
             models,
             mode: MODES[0].0.to_owned(),
             background: aiex_tools::BackgroundCommands::default(),
+            links: Default::default(),
             commands,
             last_prompt: None,
         }

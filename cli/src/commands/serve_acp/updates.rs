@@ -220,11 +220,14 @@ impl UpdateWriter {
             "" => option("all", "Allow all for this turn", "allow_always"),
             rule => option("rule", &format!("Always allow {rule}"), "allow_always"),
         };
-        let options = [
-            option("yes", "Allow", "allow_once"),
-            lasting,
-            option("no", "Deny", "reject_once"),
-        ];
+        let lasting =
+            (question["needs"].get(0).is_none() || !text("rule").is_empty()).then_some(lasting);
+        let options = Vec::from_iter(
+            [option("yes", "Allow", "allow_once")]
+                .into_iter()
+                .chain(lasting)
+                .chain([option("no", "Deny", "reject_once")]),
+        );
         let params = match self.version {
             V1 => json!({"sessionId": self.session, "options": options, "toolCall": call}),
             V2 => json!({

@@ -23,6 +23,7 @@ fn converse(input: &[u8]) -> Vec<Value> {
         named: std::sync::OnceLock::new(),
         dispatch: crate::commands::run,
         background: aiex_tools::BackgroundCommands::default(),
+        links: Default::default(),
         output: Output::new(&environment, false, true, true),
         environment,
         global: Global::default(),

@@ -24,7 +24,7 @@ pub(super) struct ProxyRequest {
     pub(super) destination: Destination,
     method: String,
     /// Without its first slash.
-    path: String,
+    pub(super) path: String,
     /// Names and values.
     headers: Vec<(String, String)>,
 }

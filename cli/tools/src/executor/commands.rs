@@ -2,24 +2,31 @@
 
 mod background;
 mod build_facts;
+mod build_tools;
 mod builds;
 mod changed_files;
 mod checkup;
 mod commit;
+mod downloads;
 mod exchange;
 mod fake_environment_run;
 mod fetch_page;
 mod git_changes;
+mod git_write;
+mod hooks;
 mod ignore_rules;
 mod installed_docs;
 mod machine;
 mod mix;
 mod mix_in_scripts;
+mod needs;
 mod online;
+mod outside;
 mod project_copy;
 mod read_git;
 mod read_only;
 mod sandbox_job_builder;
+mod server;
 mod situation;
 mod tests_run;
 mod trial_vm;
@@ -31,7 +38,7 @@ use std::path::Path;
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
-use aiex_contract::Writers;
+use aiex_contract::{ExtraAccess, Need, Writers};
 use aiex_tool_calls::RunCommand;
 
 use super::{Executor, outcome_builder::OutcomeBuilder};
@@ -43,21 +50,24 @@ use crate::{
     lock::Lock,
     mixfile,
     path::WorkspacePath,
-    sandbox::{Access, Finished, Job, Mount, ServerProcess, Tier, WriteWatch},
+    sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch},
 };
 use aiex_graph::mix_file::read_mix_file;
 use aiex_verification::obstacles;
-use changed_files::Sources;
+use changed_files::{Effects, Sources};
 pub use checkup::CheckupLine;
 use exchange::Exchange;
+pub use hooks::{Hook, HookEvent, HookReport};
 pub(super) use mix::ProjectVm;
 pub(super) use project_copy::Copy;
 use sandbox_job_builder::Start;
+pub use server::ServerLaunch;
 pub(super) use trial_vm::TrialVm;
 pub(super) use verification::TurnMemory;
 pub use verification::{Baseline, Requested};
 
-const NO_HISTORY: &str = "the policy hides files, so commands cannot see .git; use read_git";
+const NO_HISTORY: &str =
+    "the policy hides files, or a deny list does, so commands cannot see .git; use read_git";
 /// Time a command gets unless the call says otherwise.
 const COMMAND_DEFAULT: Duration = Duration::from_secs(120);
 /// Most words in `argv`, and bytes in them together.
@@ -83,12 +93,23 @@ impl Executor {
     pub(super) fn run_command(&self, wanted: &RunCommand, key: &CallKey) -> Result<ToolOutcome> {
         let mut trail = AccessLog::default();
         let line = wanted.argv.join(" ");
-        if let Err(error) = self.check_command(wanted) {
+        let access = self.approved();
+        if let Err(error) = self
+            .claim_needs(&mut trail)
+            .and_then(|_| self.check_command(wanted, &access))
+        {
             trail.refused("execute", &line, &error);
             return Ok(OutcomeBuilder::error(&error, trail));
         }
         if self.runs_read_only(wanted) {
             return Ok(check(|trail| self.run_read_only(wanted, trail)));
+        }
+        // a hook may have come or changed while the person read the question
+        if (access.is_outside() || access.needs.contains(&Need::Git))
+            && self.session_record().is_some()
+            && self.plan_needs(wanted).is_ok_and(|now| now != access)
+        {
+            return Err(Error::Outdated);
         }
         self.memory().verified = Default::default();
         let repeatable = is_repeatable(wanted);
@@ -105,16 +126,28 @@ impl Executor {
                 }
             });
         }
-        let watch = WriteWatch::start(&self.config.project_root).ok();
+        let watch = WriteWatch::start(&self.config.project_root)
+            .ok()
+            .filter(|_| !access.is_outside());
         let before = Sources::take(self.workspace.project());
-        let tree = (wanted.argv == ["mix", "test"] && wanted.env.is_empty())
-            .then(|| self.tree_signature());
-        let finished = self.run_checked(wanted, watch.as_ref(), &mut trail);
+        let tree =
+            (access.needs.is_empty() && wanted.argv == ["mix", "test"] && wanted.env.is_empty())
+                .then(|| self.tree_signature());
+        let finished = match &access.needs {
+            needs if needs.contains(&Need::Outside) => self.run_outside(wanted, &line),
+            needs if needs.contains(&Need::Git) => self.run_writing_git(wanted, watch.as_ref()),
+            _ => self.run_checked(wanted, watch.as_ref(), &mut trail),
+        };
         self.memory().verified.suite = tree
             .flatten()
             .filter(|_| finished.as_ref().is_ok_and(has_passed_tests));
+        let effects = self.effects_since(before, watch.and_then(WriteWatch::finish));
+        Ok(self.command_outcome(&line, finished, effects, trail))
+    }
+
+    /// What has changed in the project; it counts as the session's work.
+    fn effects_since(&self, before: Sources, writers: Option<Writers>) -> Effects {
         let mut effects = before.compare(self.workspace.project());
-        let writers = watch.and_then(WriteWatch::finish);
         self.memory().note(&effects.changes);
         effects.attribute(writers.as_ref());
         self.note_session_changes(&effects.changes);
@@ -125,10 +158,24 @@ impl Executor {
             self.note_command_change(change);
         }
         *self.last_writers() = writers;
-        Ok(match finished {
-            Ok(finished) => {
+        effects
+    }
+
+    fn command_outcome(
+        &self,
+        line: &str,
+        finished: Result<Finished>,
+        effects: Effects,
+        mut trail: AccessLog,
+    ) -> ToolOutcome {
+        match finished {
+            Ok(mut finished) => {
+                let access = self.approved();
+                if !finished.succeeded() && !access.is_outside() {
+                    access.notes.iter().for_each(|it| finished.remark(it));
+                }
                 let text = finished.combined();
-                trail.allowed_with("execute", &line, self.tier_note(), text.len() as u64);
+                trail.allowed_with("execute", line, self.tier_note(), text.len() as u64);
                 trail.extend(&finished.accesses);
                 effects.record(&mut trail);
                 let output = format!("{}\n{}{text}", finished.end(), effects.summary());
@@ -142,10 +189,10 @@ impl Executor {
                 OutcomeBuilder::with(status, output, trail, effects.changes, None)
             }
             Err(error) => {
-                trail.refused("execute", &line, &error);
+                trail.refused("execute", line, &error);
                 OutcomeBuilder::error(&error, trail)
             }
-        })
+        }
     }
 
     /// Who wrote to the project while the last command ran, if the sandbox could watch it. Told once.
@@ -197,6 +244,7 @@ impl Executor {
         let misses_history = self.settle_history(&mut job, &parts, &mixfile);
         job.services.extend(self.background.ports());
         self.lend_scratch(&mut job);
+        self.lend_needs(&mut job);
         job.write_watch = watch.map(WriteWatch::socket);
         let exchange = Exchange::new(self.sandbox().place())?;
         if is_task {
@@ -210,30 +258,39 @@ impl Executor {
             )?;
         }
         job.env.extend(wanted.harmless_variables());
-        let mut finished = match self.rules.restrictions.hosts.is_empty() {
+        let mut finished = match self.hosts().is_empty() {
             true => self.run_job(&wanted.argv.join(" "), &job),
             false => self.run_online(&wanted.argv, job, trail),
         }?;
         if misses_history {
             finished.remark(NO_HISTORY);
         }
+        self.remark_on_programs(&parts, &mut finished);
         let blocked = ((is_task || starts_mix) && !finished.succeeded())
             .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));
         if let Some(blocked) = blocked.flatten().filter(|it| it.is_certain) {
-            finished.remark(&format!(
-                "{}; {}",
-                blocked.obstacle.cause, blocked.obstacle.remedy
-            ));
+            let remedy = match self.is_granted_on_offer(&blocked.offers) {
+                true => "the user has now granted that; run it again",
+                false => &blocked.obstacle.remedy,
+            };
+            finished.remark(&format!("{}; {remedy}", blocked.obstacle.cause));
         }
         Ok(finished)
+    }
+
+    fn remark_on_programs(&self, parts: &[Vec<String>], finished: &mut Finished) {
+        let names = std::collections::BTreeSet::from_iter(parts.iter().map(|it| &it[0]));
+        names
+            .into_iter()
+            .filter_map(|it| self.replaced_program(it))
+            .for_each(|it| finished.remark(&it));
     }
 
     /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule. True when the
     /// command runs Git and does not get them.
     fn settle_history(&self, job: &mut Job, parts: &[Vec<String>], mixfile: &str) -> bool {
         let runs_git = parts.iter().any(|words| words[0] == "git");
-        let hides = !self.rules.restrictions.unreadable.is_empty()
-            && (runs_git || !mixfile::runs_git(mixfile));
+        let hides = self.rules.hides_history && (runs_git || !mixfile::runs_git(mixfile));
         let (root, directories) = (&self.config.project_root, self.git_directories());
         let own = root.join(".git");
         if hides {
@@ -249,32 +306,8 @@ impl Executor {
         runs_git && hides
     }
 
-    /// Starts a program in the project's sandbox that is spoken to over its standard streams.
-    ///
-    /// # Errors
-    /// Without a sandbox, or when it cannot be started.
-    pub fn start_server(
-        &self,
-        program: &Path,
-        words: &[String],
-        env: Vec<(String, String)>,
-    ) -> Result<ServerProcess> {
-        let start = Start {
-            project: &WorkspacePath::root(),
-            program,
-            words,
-            environment: "dev",
-            limit: Duration::MAX,
-        };
-        let mut job = self.project_job(&start)?;
-        // no policy comes with it, so it gets nothing that one could forbid
-        job.env.retain(|(name, _)| !self.is_granted_variable(name));
-        job.env.extend(env);
-        self.sandbox().start(&job)
-    }
-
     /// Says why a command may not start.
-    pub(super) fn check_command(&self, wanted: &RunCommand) -> Result<()> {
+    pub(super) fn check_command(&self, wanted: &RunCommand, access: &ExtraAccess) -> Result<()> {
         let wrong = |reason: &str| Error::from(RunCommand::unusable(reason));
         let Some(name) = wanted.argv.first() else {
             return Err(wrong("`argv` is empty"));
@@ -292,6 +325,9 @@ impl Executor {
         }
         if wanted.background {
             self.check_background(wanted)?;
+        }
+        if access.is_outside() && (name.contains('/') || self.search_path().find(name).is_some()) {
+            return Ok(());
         }
         self.check_program(name)
     }
@@ -332,6 +368,9 @@ impl Executor {
 
     /// The tier, for the access record of a command.
     fn tier_note(&self) -> String {
+        if self.approved().is_outside() {
+            return "sandbox: none, as approved".to_owned();
+        }
         format!("sandbox: {}", self.sandbox().tier().name())
     }
 }

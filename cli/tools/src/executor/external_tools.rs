@@ -1,5 +1,7 @@
 //! Tools that another program carries out. They get what commands get: one run for each id.
 
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+
 use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
     ToolCall, ToolOutcome, ToolStatus,
@@ -11,12 +13,15 @@ use crate::{
 
 impl Executor {
     /// Runs `work` unless the call was begun before; the ledger answers then.
+    /// It reaches `hosts`, and gives a text and images in base64.
     pub fn run_external(
         &self,
         call: &ToolCall,
-        work: impl FnOnce() -> (ToolStatus, String),
+        restrictions: &crate::Restrictions,
+        hosts: &[String],
+        work: impl FnOnce() -> (ToolStatus, String, Vec<String>),
     ) -> ToolOutcome {
-        match self.first_run(call, work) {
+        match self.under(restrictions).first_run(call, hosts, work) {
             Ok(outcome) => outcome.unwrap_or_else(|| self.run(call)),
             Err(error) => OutcomeBuilder::error(&error, AccessLog::default()),
         }
@@ -25,7 +30,8 @@ impl Executor {
     fn first_run(
         &self,
         call: &ToolCall,
-        work: impl FnOnce() -> (ToolStatus, String),
+        hosts: &[String],
+        work: impl FnOnce() -> (ToolStatus, String, Vec<String>),
     ) -> Result<Option<ToolOutcome>> {
         let key = CallKey::new(&call.call_id, &call.name, &call.arguments);
         let _call = Lock::wait(&self.call_lock(&key))?;
@@ -33,13 +39,31 @@ impl Executor {
             return Ok(None);
         }
         self.cancellation.check()?;
+        hosts
+            .iter()
+            .try_for_each(|it| self.check_policy_on(&aiex_contract::Need::Host(it.clone())))?;
         self.note_yes(call);
         self.ledger
             .intend(&key, &Intent::Command { repeatable: false })?;
-        let (status, output) = work();
+        let (status, output, images) = work();
         let mut trail = AccessLog::default();
         trail.allowed("execute", &call.name, output.len() as u64);
-        let outcome = OutcomeBuilder::with(status, output, trail, Vec::new(), None);
+        hosts
+            .iter()
+            .for_each(|it| trail.allowed("grant", &format!("host {it}"), 0));
+        let mut outcome = OutcomeBuilder::with(status, output, trail, Vec::new(), None);
+        self.hooks_after(call, &mut outcome);
+        // a node before 0.4.0 would send an image as text
+        let first = images
+            .first()
+            .filter(|_| self.rules.restrictions.covers_needs)
+            .and_then(|it| crate::images::fitted(STANDARD.decode(it).ok()?).ok());
+        if let left_out @ 1.. = images.len() - usize::from(first.is_some()) {
+            outcome.output += &format!("\n[images left out: {left_out}]");
+        }
+        outcome
+            .output
+            .extend(first.map(|(kind, data)| format!("\ndata:{kind};base64,{data}")));
         self.ledger.answer(&key, &outcome).map(|()| Some(outcome))
     }
 }

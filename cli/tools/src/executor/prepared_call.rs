@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use aiex_contract::{PlannedChange, PlannedEffect, Restrictions};
+use aiex_contract::{ExtraAccess, Need, PlannedChange, PlannedEffect, Restrictions};
 use aiex_tool_calls::{Tool, content_hash, edit::unified_diff};
 
 use super::{
@@ -34,6 +34,28 @@ pub struct PreparedCall {
 }
 
 impl PreparedCall {
+    /// The plan of a command that the person typed, which runs as theirs.
+    #[must_use]
+    pub fn of_own_command(argv: Vec<String>) -> Self {
+        let access = ExtraAccess {
+            needs: vec![Need::Outside],
+            ..ExtraAccess::default()
+        };
+        let effect = PlannedEffect::Command {
+            argv,
+            env: Default::default(),
+            background: false,
+            port: None,
+            read_only: false,
+            access,
+        };
+        Self {
+            effect,
+            is_repeatable: false,
+            ..Self::of_files(Vec::new(), AccessLog::default())
+        }
+    }
+
     /// The whole texts of the files that it would change.
     pub fn changes(&self) -> Vec<FileChange> {
         let change = |file: &PlannedFile| FileChange {
@@ -108,7 +130,16 @@ impl Executor {
         restrictions: &Restrictions,
     ) -> std::result::Result<PreparedCall, Box<ToolOutcome>> {
         let mut trail = AccessLog::default();
-        let prepared = self.under(restrictions).prepared(call, &mut trail);
+        let executor = self.under(restrictions);
+        let allowed = executor
+            .check_private(call)
+            .inspect_err(|error| trail.refused("execute", &call.name, error));
+        let prepared = allowed.and_then(|()| executor.guarded_for(call).prepared(call, &mut trail));
+        let prepared = prepared.and_then(|it| {
+            executor
+                .hooks_before(call, &it.changes(), &mut trail)
+                .map(|()| it)
+        });
         prepared.map_err(|error| Box::new(OutcomeBuilder::error(&error, trail)))
     }
 
@@ -139,7 +170,7 @@ impl Executor {
     /// The texts that a write is to put in place. Needs the tree lock.
     pub(super) fn write_plan(&self, tool: Tool, trail: &mut AccessLog) -> Result<WritePlan> {
         let Some(prepared) = &self.prepared else {
-            let plan = self.plan(tool, trail)?;
+            let plan = self.with_deny_list(Vec::new()).plan(tool, trail)?;
             return self.formatted(plan, trail);
         };
         for file in &prepared.files {
@@ -161,7 +192,8 @@ impl Executor {
     }
 
     fn prepared(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<PreparedCall> {
-        let as_it_came = || PlannedEffect::Call {
+        let as_it_came = |access| PlannedEffect::Call {
+            access,
             name: call.name.clone(),
             arguments: call.arguments.clone(),
         };
@@ -178,8 +210,15 @@ impl Executor {
                 });
             }
             Tool::RunCommand(wanted) => {
-                self.check_command(&wanted)
-                    .and_then(|()| self.check_sandbox())
+                let access = self
+                    .plan_needs(&wanted)
+                    .and_then(|access| {
+                        self.check_command(&wanted, &access)?;
+                        if !access.is_outside() {
+                            self.check_sandbox()?;
+                        }
+                        Ok(access)
+                    })
                     .inspect_err(|error| trail.refused("execute", &wanted.argv.join(" "), error))?;
                 let (is_repeatable, read_only) =
                     (is_repeatable(&wanted), self.runs_read_only(&wanted));
@@ -188,17 +227,19 @@ impl Executor {
                     env: wanted.env,
                     background: wanted.background,
                     port: wanted.port,
+                    access,
                     read_only,
                 };
                 (effect, is_repeatable)
             }
             Tool::Commit(wanted) => (PlannedEffect::Commit(self.plan_commit(&wanted)?), false),
             Tool::FetchPage(wanted) => {
-                self.check_page(&wanted)
+                let access = self
+                    .plan_page(&wanted)
                     .inspect_err(|error| trail.refused("connect", &wanted.url, error))?;
-                (as_it_came(), true)
+                (as_it_came(access), true)
             }
-            Tool::External(_) => (as_it_came(), false),
+            Tool::External(_) => (as_it_came(ExtraAccess::default()), false),
             Tool::ReadFile(_)
             | Tool::ListFiles(_)
             | Tool::SearchText(_)
@@ -209,7 +250,7 @@ impl Executor {
             | Tool::UpdateSteps(_)
             | Tool::RunSubtask(_)
             | Tool::Verify(_)
-            | Tool::RunTests(_) => (as_it_came(), true),
+            | Tool::RunTests(_) => (as_it_came(ExtraAccess::default()), true),
         };
         Ok(PreparedCall {
             effect,

@@ -41,9 +41,14 @@ impl Executor {
 
     /// `None` where no rule is about files.
     pub(super) fn project_masks(&self) -> Result<Option<Masks>> {
-        (!self.rules.is_empty())
+        self.uses_masks()
             .then(|| self.masks(&self.rules.project))
             .transpose()
+    }
+
+    fn uses_masks(&self) -> bool {
+        self.rules.are_binding
+            || !self.rules.is_empty() && self.sandbox().tier() == Tier::Bubblewrap
     }
 
     fn with_masks(&self, mut job: Job, masks: Option<&Masks>) -> Result<Job> {
@@ -79,7 +84,7 @@ impl Executor {
 
     /// The mount of a copy of the project, followed by its masks.
     pub(super) fn masked_copy(&self, copy: Mount) -> Result<Vec<Mount>> {
-        if self.rules.is_empty() {
+        if !self.uses_masks() {
             return Ok(vec![copy]);
         }
         Ok(self.masks(&copy.from)?.over(&[copy], &self.empty_file()?))
@@ -150,6 +155,8 @@ impl Executor {
         let rules = Arc::new(FileRules {
             project: self.config.project_root.clone(),
             restrictions: restrictions.clone(),
+            are_binding: !restrictions.unreadable.is_empty() || !restrictions.unwritable.is_empty(),
+            hides_history: !restrictions.unreadable.is_empty(),
         });
         Self {
             workspace: self.workspace.under(&rules),

@@ -45,8 +45,8 @@ const RECEIVING: RecvFlags = RecvFlags::empty();
 /// What is opened inside before the command starts.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Openings {
-    /// Its unix socket is the standard input.
-    pub(super) proxy: bool,
+    /// The inherited unix socket of the proxy.
+    pub(super) proxy: Option<RawFd>,
     /// The inherited unix socket for services, and their ports.
     pub(super) services: Option<(RawFd, Vec<u16>)>,
     /// The inherited unix socket of a published port, and that port.
@@ -56,13 +56,13 @@ pub(super) struct Openings {
 impl Openings {
     /// Sends out the proxy's listener, and tells the command where it is.
     pub(super) fn open_proxy(&self, command: &mut Command) -> io::Result<()> {
-        if self.proxy {
+        if let Some(descriptor) = self.proxy {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-            send_socket(&io::stdin(), 0, &listener)?;
+            send_socket(&inherited(descriptor), 0, &listener)?;
             let proxy = format!("http://{}", listener.local_addr()?);
             command
                 .envs(VARIABLES.map(|name| (name, &proxy)))
-                .stdin(Stdio::null());
+                .env("NODE_USE_ENV_PROXY", "1");
         }
         Ok(())
     }

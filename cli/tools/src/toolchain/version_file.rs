@@ -29,8 +29,12 @@ pub(super) fn installations(elixir: &Path, project: &Path, home: Option<&Path>) 
         .filter(is_small)
         .filter_map(|file| fs::read_to_string(file).ok())
     {
-        for (tool, version) in text.lines().filter_map(tool_and_version) {
-            let real = installs.join(tool).join(version).canonicalize().ok();
+        for (tool, version) in text.split(['\n', '\r']).filter_map(tool_and_version) {
+            // mise reads asdf's names, and installs under its own
+            let names = [tool, tool.trim_end_matches("js").trim_end_matches("lang")];
+            let real = names
+                .iter()
+                .find_map(|it| installs.join(it).join(version).canonicalize().ok());
             let real = real.filter(|it| it.ancestors().nth(2) == Some(installs));
             if let Some(real) = real.filter(|it| it.join("bin").is_dir()) {
                 found.entry(tool.to_owned()).or_insert(real);

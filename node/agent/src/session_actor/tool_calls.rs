@@ -82,6 +82,7 @@ impl SessionActor {
         if !terms.iter().any(|term| term == GRANTS_TERM) {
             restrictions.ungranted.clear();
         }
+        restrictions.covers_needs = terms.iter().any(|term| term == aiex_contract::NEEDS_TERM);
         // an MCP tool may have arguments of the same names
         if aiex_tool_calls::effect_of(&call.name).is_none() {
             return (call.arguments.clone(), restrictions);

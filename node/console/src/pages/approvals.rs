@@ -178,6 +178,23 @@ pub(super) fn terms(OpenApproval { terms, grants }: &OpenApproval) -> Markup {
 }
 
 pub(super) fn plan(pending: &PendingCall) -> Markup {
+    let access = pending
+        .plan
+        .as_ref()
+        .and_then(|it| it.effect.as_ref()?.access());
+    html! {
+        (effect(pending))
+        @if let Some(access) = access.filter(|it| !it.lines().is_empty()) {
+            div.call {
+                @for line in access.lines() { p.title.warn { (one_line(&line)) } }
+                @if !access.hooks_diff.is_empty() { (diff("", &access.hooks_diff)) }
+                @if !access.needs.is_empty() { p.title { "Only the owner of the machine can allow that, at their own terminal." } }
+            }
+        }
+    }
+}
+
+fn effect(pending: &PendingCall) -> Markup {
     let part = |title: Markup, body: Markup| html! { div.call { p.title { (title) } (body) } };
     match pending.plan.as_ref().and_then(|it| it.effect.as_ref()) {
         Some(PlannedEffect::Change { files }) => html! { @for file in files {
@@ -211,7 +228,9 @@ pub(super) fn plan(pending: &PendingCall) -> Markup {
                 (block(message, false)) (block(&commit.files.join("\n"), false)) (diff("", &commit.diff))
             } },
         ),
-        Some(PlannedEffect::Call { name, arguments }) => part(
+        Some(PlannedEffect::Call {
+            name, arguments, ..
+        }) => part(
             html! { "Call " code { (one_line(name)) } },
             block(arguments, false),
         ),

@@ -335,14 +335,21 @@ impl State {
             return;
         };
         let call = open.remove(at);
-        let image = aiex_contract::image_of(&text)
-            .filter(|_| call.name == "read_file")
-            .map(|(media_type, data)| ContentBlock::Image {
-                media_type: media_type.to_owned(),
-                data: data.to_owned(),
-            });
-        let text = if image.is_some() {
-            "The image follows.".to_owned()
+        let shown = match call.name.as_str() {
+            "read_file" => aiex_contract::image_of(&text).map(|it| ("", it)),
+            name if name.starts_with(aiex_contract::EXTERNAL_TOOL_PREFIX) => {
+                aiex_contract::text_and_image(&text)
+            }
+            _ => None,
+        };
+        let image = shown.map(|(_, (media_type, data))| ContentBlock::Image {
+            media_type: media_type.to_owned(),
+            data: data.to_owned(),
+        });
+        let text = if let Some((before, _)) = shown {
+            format!("{before}\nThe image follows.")
+                .trim_start()
+                .to_owned()
         } else {
             text
         };

@@ -13,7 +13,7 @@ const MESSAGE_BYTES_MAX: usize = 16 << 10;
 const BRANCH_BYTES_MAX: usize = 200;
 const PATHS_MAX: usize = 1_000;
 
-/// Without `paths` it takes all changes of the project.
+/// Without `paths` it takes what is staged, or else all changes of the project.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Commit {
@@ -26,7 +26,7 @@ pub struct Commit {
 impl Definition for Commit {
     const TOOL: &str = "commit";
     const EFFECT: Effect = Effect::Execute;
-    const DESCRIPTION: &str = "Commits all changes, or those of `paths`. `branch` first switches to a new branch; without a message only that.";
+    const DESCRIPTION: &str = "Commits the changes of `paths`; without them what is staged, or else all. `branch` first switches to a new branch; without a message only that.";
     const HINT: &str =
         r#"send one JSON object, like {"message": "Add a discount", "branch": "discount"}"#;
 

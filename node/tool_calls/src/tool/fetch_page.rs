@@ -1,4 +1,4 @@
-//! Fetches a web page from a host that the policy lists.
+//! Fetches a web page from a host that the policy lists or the person allows.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ impl FetchPage {
 impl Definition for FetchPage {
     const TOOL: &str = "fetch_page";
     const EFFECT: Effect = Effect::Execute;
-    const DESCRIPTION: &str = "Gives a web page as text, if the team's policy lists its host.";
+    const DESCRIPTION: &str = "Gives a web page as text.";
     const HINT: &str = r#"send one JSON object, like {"url": "https://hexdocs.pm/ecto/Ecto.html"}"#;
 
     fn schema() -> Value {

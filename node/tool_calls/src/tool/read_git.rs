@@ -30,6 +30,10 @@ pub enum GitQuery {
     Log,
     Show,
     Blame,
+    /// `diff --cached`.
+    Staged,
+    /// The text of a file at a revision.
+    File,
 }
 
 impl GitQuery {
@@ -37,9 +41,9 @@ impl GitQuery {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Status => "status",
-            Self::Diff => "diff",
+            Self::Diff | Self::Staged => "diff",
             Self::Log => "log",
-            Self::Show => "show",
+            Self::Show | Self::File => "show",
             Self::Blame => "blame",
         }
     }
@@ -48,15 +52,14 @@ impl GitQuery {
 impl Definition for ReadGit {
     const TOOL: &str = "read_git";
     const EFFECT: Effect = Effect::Read;
-    const DESCRIPTION: &str =
-        "Reads Git. `diff` without a revision shows all that is not committed.";
+    const DESCRIPTION: &str = "Reads Git. `diff` without a revision shows all that is not committed; `file` gives `path` at `revision`.";
     const HINT: &str = r#"send one JSON object, like {"command": "diff", "revision": "main...HEAD", "path": "lib"}"#;
 
     fn schema() -> Value {
         object(
             &["command"],
             json!({
-                "command": {"type": "string", "enum": ["status", "diff", "log", "show", "blame"]},
+                "command": {"type": "string", "enum": ["status", "diff", "log", "show", "blame", "staged", "file"]},
                 "revision": {"type": "string", "description": "A commit, or a range like main...HEAD"},
                 "path": {"type": "string"},
             }),
@@ -79,8 +82,8 @@ impl Definition for ReadGit {
     }
 
     fn check(&self) -> Result<()> {
-        if self.command == GitQuery::Blame && self.path.is_none() {
-            return Err(Self::refusal("`blame` needs a `path`"));
+        if matches!(self.command, GitQuery::Blame | GitQuery::File) && self.path.is_none() {
+            return Err(Self::refusal("`file` or `blame` needs a `path`"));
         }
         let Some(revision) = &self.revision else {
             return Ok(());
@@ -97,7 +100,12 @@ impl Definition for ReadGit {
         }
         match self.command {
             GitQuery::Status => Err(Self::refusal("`status` takes no `revision`")),
-            GitQuery::Diff | GitQuery::Log | GitQuery::Show | GitQuery::Blame => Ok(()),
+            GitQuery::Diff
+            | GitQuery::Log
+            | GitQuery::Show
+            | GitQuery::Staged
+            | GitQuery::File
+            | GitQuery::Blame => Ok(()),
         }
     }
 }

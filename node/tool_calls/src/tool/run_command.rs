@@ -31,6 +31,8 @@ const READERS: [&str; 9] = [
 ];
 /// Lower ports cannot be opened without privileges.
 const PORT_MIN: u16 = 1024;
+/// All of them must fit next to a question.
+const NEEDS_MAX: usize = 6;
 
 /// The words are passed as they are; a script needs `sh -c`.
 #[derive(Debug, Deserialize)]
@@ -49,6 +51,9 @@ pub struct RunCommand {
     /// See [`Self::only_reads`].
     #[serde(default)]
     pub read_only: bool,
+    /// What it asks for beyond the sandbox.
+    #[serde(default)]
+    pub needs: Vec<aiex_contract::Need>,
 }
 
 impl RunCommand {
@@ -64,6 +69,7 @@ impl RunCommand {
             background: false,
             port: None,
             read_only: false,
+            needs: Vec::new(),
         }
     }
 
@@ -88,7 +94,7 @@ impl RunCommand {
                 .first()
                 .is_some_and(|it| READERS.contains(&it.as_str()))
         };
-        !self.background && (self.read_only || commands.iter().all(reads))
+        self.needs.is_empty() && !self.background && (self.read_only || commands.iter().all(reads))
     }
 
     /// The variables that [`Self::words`] does not set.
@@ -112,7 +118,7 @@ fn is_harmless(variable: &str) -> bool {
 impl Definition for RunCommand {
     const TOOL: &str = "run_command";
     const EFFECT: Effect = Effect::Execute;
-    const DESCRIPTION: &str = "Runs a program in the project, in a sandbox: no network, and .git is read-only. For a pipe or a script use [\"sh\", \"-c\", SCRIPT]. Files in $SCRATCH last for the session; /tmp does not.";
+    const DESCRIPTION: &str = "Runs a program in the project, in a sandbox without network. What git, gh and mix deps.get need is asked of the user; run one git command in a call. For a pipe or a script use [\"sh\", \"-c\", SCRIPT]. Files in $SCRATCH last for the session; /tmp does not.";
     const HINT: &str = r#"send one JSON object, like {"argv": ["sh", "-c", "mix test | tail"]}"#;
 
     fn schema() -> Value {
@@ -123,6 +129,7 @@ impl Definition for RunCommand {
                 "timeout_ms": {"type": "integer", "minimum": 1},
                 "env": {"type": "object", "additionalProperties": {"type": "string"}},
                 "read_only": {"type": "boolean", "description": "Needs no approval: the project is read-only, no database is reached, and MIX_ENV is test"},
+                "needs": {"type": "array", "items": {"type": "string"}, "description": "To ask for: `host NAME[:PORT]`, `service localhost:PORT`, `folder PATH` (to read), or as a last resort `outside` (no sandbox)"},
                 "background": {"type": "boolean", "description": "Keeps running, like `mix phx.server`"},
                 "port": {"type": "integer", "description": "Its port, for the person's browser and your commands"},
             }),
@@ -150,6 +157,11 @@ impl Definition for RunCommand {
         {
             return Err(Self::refusal(format!(
                 "`port` needs `background`, and must be {PORT_MIN} or above"
+            )));
+        }
+        if self.needs.len() > NEEDS_MAX {
+            return Err(Self::refusal(format!(
+                "there are more than {NEEDS_MAX} `needs`"
             )));
         }
         // rules see words joined by blanks, where `"mix x/../y"` would look like Mix

@@ -14,7 +14,7 @@ fn the_announced_tools_stay_byte_for_byte() {
     assert_eq!(
         [hash(specs()), hash(few_specs())],
         [
-            "666c5b41a1d7f04100807c9530ca7891445ce46f0528106680877920859d107a",
+            "79214368754ce4faa33119919a6d9ef6a9bc2f450eaf0bf6c7f0f0e27d34ab1a",
             "293d47f149bda8e0575d33b3610a7b9022ea3731b25611ce726863d3284629ed"
         ]
     );

@@ -66,6 +66,7 @@ impl Executor {
         job.env.push(("MIX_ENV".to_owned(), environment));
         job.env.extend(wanted.harmless_variables());
         self.lend_scratch(&mut job);
+        self.lend_needs(&mut job);
         job.services.retain(|it| Some(*it) != wanted.port);
         let process = self
             .sandbox()

@@ -1,20 +1,22 @@
-//! `commit`: Git in the sandbox, which may write to its own directories and to nothing else.
+//! `commit`: Git in the sandbox, which may write only its own directories; or, after a yes to that, the person's own.
 //!
 //! The plan holds the id of the tree, so exactly what was shown is committed.
 
-use aiex_contract::{PlannedCommit, PlannedEffect};
-use aiex_tool_calls::Commit;
+use aiex_contract::{ExtraAccess, Need, PlannedCommit, PlannedEffect};
+use aiex_tool_calls::{Commit, RunCommand};
 
 use super::{
     super::{Executor, outcome_builder::OutcomeBuilder},
+    changed_files::Sources,
     exchange::Exchange,
     read_git::output_of,
 };
 use crate::{
-    ToolOutcome,
+    Attendance, ToolOutcome,
     access_log::AccessLog,
     error::{Error, Result},
     git_query,
+    git_setup::GitSetup,
     ledger::{CallKey, Intent},
     sandbox::{Access, Finished, Job, Mount},
 };
@@ -23,7 +25,8 @@ use aiex_verification::output_sanitizing::clip;
 const SCRIPT: &str = include_str!("commit.sh");
 const DIFF_BYTES_MAX: usize = 1 << 20;
 const EXIT_OUTDATED: i32 = 90;
-const YOURSELF: &str = "the user must run git commit in a terminal";
+const YOURSELF: &str = "use run_command with git add, then git commit or --continue";
+const ONLY_STAGED: &str = "Only what is staged is committed; other changes are left.";
 /// The script's exit codes from 91 on: cause and remedy.
 const REFUSALS: [(&str, &str); 6] = [
     (
@@ -40,22 +43,18 @@ const REFUSALS: [(&str, &str); 6] = [
         "read_git with `status` shows the changes",
     ),
     (
-        "a file needs a filter such as Git LFS or git-crypt, which does not run in the sandbox",
-        "leave it out with `paths`",
+        "a staged file is outside of the project, or may not be read",
+        "name `paths`",
     ),
     ("the checkout is sparse", YOURSELF),
 ];
-/// Those of the person's settings that a commit depends on.
-const SETTINGS: &str = r"^(user\.(name|email)|commit\.gpgsign|core\.autocrlf)$";
-/// Variables that say where those are.
-const PLACES: [&str; 3] = ["HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL"];
 
 /// Git with the person's settings.
 pub(super) struct PersonalGit {
     pub(super) job: Job,
     /// `NAME <EMAIL>`.
     author: Option<String>,
-    signs: bool,
+    setup: Option<GitSetup>,
 }
 
 impl Executor {
@@ -69,17 +68,80 @@ impl Executor {
         key: &CallKey,
     ) -> Result<ToolOutcome> {
         let mut trail = AccessLog::default();
-        match self.make_commit(wanted, key) {
+        // a hook may format files
+        let before = self
+            .approved()
+            .is_outside()
+            .then(|| Sources::take(self.workspace.project()));
+        let made = self
+            .claim_needs(&mut trail)
+            .and_then(|_| self.make_commit(wanted, key));
+        let effects = before.map(|it| self.effects_since(it, None));
+        effects.iter().for_each(|it| it.record(&mut trail));
+        let mut outcome = match made {
             Ok(told) => {
                 trail.allowed_with("execute", "git commit", self.tier_note(), 0);
-                Ok(OutcomeBuilder::ok(told, trail))
+                OutcomeBuilder::ok(told, trail)
             }
-            Err(Error::Outdated) => Err(Error::Outdated),
+            Err(Error::Outdated) => return Err(Error::Outdated),
+            // a hook's output is not for the audit log
+            Err(error) if effects.is_some() => {
+                trail.allowed_with("execute", "git commit", self.tier_note(), 0);
+                OutcomeBuilder::error(&error, trail)
+            }
             Err(error) => {
                 trail.refused("execute", "git commit", &error);
-                Ok(OutcomeBuilder::error(&error, trail))
+                OutcomeBuilder::error(&error, trail)
             }
+        };
+        if let Some(effects) = effects {
+            outcome.output += &format!("\n{}", effects.summary());
+            outcome.changes = effects.changes;
         }
+        Ok(outcome)
+    }
+
+    /// The person's own `git commit` where it signs, filters or has hooks. Only hooks can be done without.
+    fn commit_access(
+        &self,
+        wanted: &Commit,
+        setup: &GitSetup,
+        has_filters: bool,
+    ) -> Result<ExtraAccess> {
+        let mut access = ExtraAccess::default();
+        let subcommands = Vec::from_iter(
+            wanted
+                .branch
+                .iter()
+                .map(|_| "switch")
+                .chain(wanted.message.iter().map(|_| "commit")),
+        );
+        let hooks = Vec::from_iter(setup.hooks(&subcommands).iter().map(|it| it.0));
+        let cause = (wanted.message.is_some() && setup.signs())
+            .then_some("commit.gpgsign is on")
+            .or(has_filters.then_some("a file needs a filter such as Git LFS or git-crypt"));
+        match (cause, self.check_need(&Need::Outside)) {
+            (None, _) if hooks.is_empty() => {}
+            (Some(cause), Err(error)) => {
+                return Err(Error::Uncommitted {
+                    reason: format!("{cause}, but {error}"),
+                    remedy: "the user must commit, in the chat or in a terminal",
+                });
+            }
+            (_, Ok(()))
+                if cause.is_some() || self.config.policy.attendance == Attendance::Asked =>
+            {
+                access.needs.push(Need::Outside);
+                access
+                    .notes
+                    .extend(has_filters.then(|| "Git's filters will run.".to_owned()));
+                self.describe_git(setup, &subcommands, &mut access);
+            }
+            _ => access
+                .notes
+                .push(format!("Git's hooks are skipped: {}.", hooks.join(", "))),
+        }
+        Ok(access)
     }
 
     fn plan_commit_with(&self, wanted: &Commit, git: &PersonalGit) -> Result<PlannedCommit> {
@@ -89,12 +151,12 @@ impl Executor {
                 remedy,
             })
         };
-        if wanted.message.is_some() && git.signs {
+        let Some(setup) = &git.setup else {
             return refusal(
-                "commit.gpgsign is on, and the sandbox has no signing key",
-                YOURSELF,
+                "Git cannot read its settings",
+                "the user can see why with git config --list",
             );
-        }
+        };
         if wanted.message.is_some() && git.author.is_none() {
             return refusal(
                 "Git has no user.name or user.email",
@@ -107,7 +169,12 @@ impl Executor {
         let state = text("state");
         let mut parts = state.splitn(4, ':').map(str::to_owned);
         let mut next = || parts.next().unwrap_or_default();
+        let mut access = self.commit_access(wanted, setup, exchange.text("filtered").is_some())?;
+        access
+            .notes
+            .splice(..0, exchange.text("left").map(|_| ONLY_STAGED.to_owned()));
         Ok(PlannedCommit {
+            access,
             parent: next(),
             tree: next(),
             is_new_branch: !next().is_empty(),
@@ -126,7 +193,9 @@ impl Executor {
         let mut git = self.personal_git()?;
         let plan = self.plan_commit_with(wanted, &git)?;
         let shown = self.prepared.as_ref().map(|it| &it.effect);
-        if shown.is_some_and(|it| *it != PlannedEffect::Commit(plan.clone())) {
+        if shown.map_or(plan.access.is_outside(), |it| {
+            *it != PlannedEffect::Commit(plan.clone())
+        }) {
             return Err(Error::Outdated);
         }
         self.ledger
@@ -136,7 +205,24 @@ impl Executor {
             .mounts
             .extend(directories.map(|it| Mount::same(it, Access::Write)));
         let (finished, exchange) = self.run_commit_script(git.job, wanted, Some(&plan))?;
+        let notes = String::from_iter(
+            plan.access
+                .notes
+                .iter()
+                .filter(|it| !plan.access.is_outside() || *it == ONLY_STAGED)
+                .map(|it| format!("{it}\n")),
+        );
         let Some(id) = exchange.text("done") else {
+            if plan.access.is_outside() && finished.exit != Some(EXIT_OUTDATED) {
+                return Err(Error::Uncommitted {
+                    reason: format!(
+                        "Git or one of its hooks refused ({})\n{notes}{}",
+                        finished.end(),
+                        finished.combined().trim_end()
+                    ),
+                    remedy: "fix the cause, then commit again",
+                });
+            }
             return check(finished).and(Err(Error::Cancelled));
         };
         let branch = if plan.branch.is_empty() {
@@ -146,11 +232,14 @@ impl Executor {
         };
         let mut told = match &plan.message {
             Some(_) => format!(
-                "committed {id:.12} on {branch}, without hooks\n{}\n",
+                "committed {id:.12} on {branch}\n{}\n{notes}",
                 plan.files.join("\n")
             ),
-            None => format!("switched to the new branch {branch}\n"),
+            None => format!("switched to the new branch {branch}\n{notes}"),
         };
+        if let Some(files) = exchange.text("amended").filter(|it| !it.is_empty()) {
+            told += &format!("A hook changed what was committed:\n{files}");
+        }
         if let Err(error) = check(finished) {
             told += &format!("The index was not updated; `git reset` does that. {error}\n");
         }
@@ -167,12 +256,14 @@ impl Executor {
             let is_new = if it.is_new_branch { "new" } else { "" };
             format!("{}:{}:{is_new}:{}", it.parent, it.tree, it.branch)
         });
-        let mode = if plan.is_some() { "make" } else { "plan" };
+        let is_own = plan.is_some_and(|it| it.access.is_outside());
+        let mode = plan.map_or("plan", |_| if is_own { "own" } else { "make" });
         let given = [
             Some(mode.to_owned()),
             wanted.branch.clone(),
             wanted.message.clone(),
             state,
+            wanted.paths.is_empty().then(|| "whole".to_owned()),
         ];
         let mut words = Vec::from(given.map(Option::unwrap_or_default));
         let left_out = [self.closed_patterns(), self.own_directories_in_project()].concat();
@@ -185,50 +276,60 @@ impl Executor {
             let specs = git_query::pathspecs(self.readable_in_git(path)?.as_str(), left_out);
             words.extend(specs.into_iter().skip(1));
         }
-        self.run_git_script(job, SCRIPT, words)
+        if !is_own {
+            return self.run_git_script(job, SCRIPT, words);
+        }
+        let exchange = Exchange::new(self.sandbox().place())?;
+        words.splice(
+            ..0,
+            ["sh", "-c", SCRIPT, "sh", &exchange.shown()].map(str::to_owned),
+        );
+        Ok((
+            self.run_outside(&RunCommand::of_words(words), "git commit")?,
+            exchange,
+        ))
     }
 
-    /// Reading settings runs nothing, so that may see the machine; the job gets only their values.
+    /// The job gets only those of the person's settings that are plain values.
     pub(super) fn personal_git(&self) -> Result<PersonalGit> {
-        let mut job = self.git_job()?;
-        let variable = |name: &str| self.config.variables.get(name).cloned();
-        let mut reading = Job {
-            sees_machine: true,
-            mounts: Vec::new(),
-            ..job.clone()
-        };
-        reading.env.retain(|(name, _)| name != "GIT_CONFIG_GLOBAL");
-        reading.env.extend(
-            PLACES
-                .into_iter()
-                .filter_map(|it| Some((it.to_owned(), variable(it)?))),
-        );
-        let listed = self
-            .run_git(&reading, ["config", "--get-regexp", SETTINGS])?
-            .stdout;
-        let value = |key: &str| {
-            let last = listed.lines().rev().find_map(|line| line.strip_prefix(key));
-            last.map(|it| it.trim().to_owned())
-        };
-        let name = variable("GIT_AUTHOR_NAME").or_else(|| value("user.name"));
-        let email = variable("GIT_AUTHOR_EMAIL").or_else(|| value("user.email"));
-        let settings = [
-            ("user.name", name.clone()),
-            ("user.email", email.clone()),
-            ("core.autocrlf", value("core.autocrlf")),
-        ];
-        for (key, value) in settings {
-            if let Some(value) = value {
-                git_query::add_setting(&mut job.env, key, value);
-            }
+        let (mut job, setup) = (self.git_job()?, self.git_setup());
+        for setting in setup.iter().flat_map(GitSetup::values) {
+            git_query::add_setting(&mut job.env, &setting.key, setting.value.clone());
         }
-        let is_off = |it: &str| ["false", "no", "off", "0"].contains(&&*it.to_lowercase());
+        let variables = &self.config.variables;
+        job.env
+            .extend(variables.clone().into_iter().filter(|(name, _)| {
+                name == "TZ"
+                    || name.starts_with("GIT_AUTHOR_")
+                    || name.starts_with("GIT_COMMITTER_")
+            }));
+        let [name, email] = ["name", "email"].map(|key| {
+            let value = |section: &str| {
+                Some(
+                    setup
+                        .as_ref()?
+                        .value(&format!("{section}.{key}"))?
+                        .to_owned(),
+                )
+            };
+            let author = variables
+                .get(&format!("GIT_AUTHOR_{}", key.to_uppercase()))
+                .cloned()
+                .or_else(|| value("author"))
+                .or_else(|| value("user"))?;
+            git_query::add_setting(
+                &mut job.env,
+                &format!("user.{key}"),
+                value("user").unwrap_or_else(|| author.clone()),
+            );
+            Some(author)
+        });
         Ok(PersonalGit {
             job,
             author: name
                 .zip(email)
                 .map(|(name, email)| format!("{name} <{email}>")),
-            signs: value("commit.gpgsign").is_some_and(|it| !is_off(&it)),
+            setup,
         })
     }
 }

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Plans or makes a commit with Git's plumbing, which runs no hook. The index of the person is touched last.
-# usage: commit.sh SCRATCH plan|make BRANCH MESSAGE PLANNED_STATE PATHSPEC...
+# Plans or makes a commit with Git's plumbing, which runs no hook; `own` uses `git commit`. The index of the person is touched last.
+# usage: commit.sh SCRATCH plan|make|own BRANCH MESSAGE PLANNED_STATE WHOLE PATHSPEC...
 # Exit 90: the state is not the planned one. 91 and above: see commit.rs.
 set -eu
-scratch=$1 mode=$2 wanted=$3 message=$4 planned=$5
-shift 5
+scratch=$1 mode=$2 wanted=$3 message=$4 planned=$5 whole=$6
+shift 6
 
 for unfinished in MERGE_HEAD CHERRY_PICK_HEAD REVERT_HEAD rebase-merge rebase-apply; do
   [ ! -e "$(git rev-parse --git-path "$unfinished")" ] || exit 91
@@ -20,17 +20,10 @@ if [ -n "$wanted" ]; then
 fi
 [ -n "$wanted$message" ] || exit 93
 
-staged() { GIT_INDEX_FILE=$scratch/index git "$@"; }
-tree=
-if [ -n "$message" ]; then
-  # in a sparse checkout the missing files would count as deleted
-  [ "$(git config --bool core.sparseCheckout || true)" != true ] || exit 96
-  if [ "$mode" = plan ]; then
-    GIT_ALTERNATE_OBJECT_DIRECTORIES=$(git rev-parse --path-format=absolute --git-path objects)
-    export GIT_ALTERNATE_OBJECT_DIRECTORIES GIT_OBJECT_DIRECTORY="$scratch/objects"
-    mkdir "$scratch/objects"
-  fi
-  [ -z "$parent" ] || staged read-tree "$parent"
+staged() { GIT_INDEX_FILE=$scratch/index git -c core.splitIndex=false "$@"; }
+stage_changes() {
+  # keeps what the index knows of unchanged files, or `git commit` would read them all
+  if [ -n "$parent" ]; then staged read-tree --reset "$parent"; else staged read-tree --empty; fi
   # the person's index knows what is unchanged, so only these files are read
   changed() {
     filter=$1
@@ -48,8 +41,27 @@ if [ -n "$message" ]; then
     git ls-files -z --others --exclude-standard -- "$@"
   } >"$scratch/paths"
   git check-attr -z --stdin filter <"$scratch/paths" >"$scratch/filters"
-  ! tr '\n\0' ' \n' <"$scratch/filters" | sed -n 'n;n;p' | grep -qvxE 'unspecified|unset' || exit 95
+  ! tr '\n\0' ' \n' <"$scratch/filters" | sed -n 'n;n;p' | grep -qvxE 'unspecified|unset' || : >"$scratch/filtered"
   staged update-index -z --add --remove --replace --stdin <"$scratch/paths"
+}
+tree='' from_index=''
+if [ -n "$message" ]; then
+  # in a sparse checkout the missing files would count as deleted
+  [ "$(git config --bool core.sparseCheckout || true)" != true ] || exit 96
+  if [ "$mode" = plan ]; then
+    GIT_ALTERNATE_OBJECT_DIRECTORIES=$(git rev-parse --path-format=absolute --git-path objects)
+    export GIT_ALTERNATE_OBJECT_DIRECTORIES GIT_OBJECT_DIRECTORY="$scratch/objects"
+    mkdir "$scratch/objects"
+  fi
+  index=$(git rev-parse --git-path index)
+  [ ! -e "$index" ] || cp -p "$index" "$scratch/index"
+  if [ -n "$whole" ] && [ -n "$(git diff --cached --name-only --diff-filter=AMT -M -- "$@")" ]; then
+    from_index=yes
+    [ "$(git diff --cached --name-only)" = "$(git diff --cached --name-only -- "$@")" ] || exit 95
+    [ -z "$(git diff --name-only --ignore-submodules=dirty -- "$@")$(git ls-files --others --exclude-standard -- "$@")" ] || : >"$scratch/left"
+  else
+    stage_changes "$@"
+  fi
   staged diff --cached --name-status --no-renames >"$scratch/files"
   [ -s "$scratch/files" ] || exit 94
   staged diff --cached -z --name-only --no-renames --relative --diff-filter=d >"$scratch/paths"
@@ -63,7 +75,25 @@ if [ "$mode" = plan ]; then
   [ -z "$tree" ] || staged diff --cached --no-ext-diff --no-textconv --no-color --relative >"$scratch/diff"
   exit 0
 fi
-[ "$state" = "$planned" ] || exit 90
+# the plan was made without filters, and was compared just now
+[ "$state" = "$planned" ] || { [ "$mode" = own ] && [ -e "$scratch/filtered" ]; } || exit 90
+
+if [ "$mode" = own ]; then
+  [ -z "$wanted" ] || git switch --quiet --create "$wanted"
+  if [ -n "$from_index" ]; then
+    git commit --quiet -m "$message"
+  elif [ -n "$tree" ]; then
+    staged commit --quiet -m "$message"
+  fi
+  git rev-parse --quiet --verify HEAD >"$scratch/done" || true
+  [ -n "$tree" ] || exit 0
+  git diff-tree -r --name-status "$tree" HEAD >"$scratch/amended"
+  [ -z "$from_index" ] || exit 0
+  cd "./$(git rev-parse --show-cdup)"
+  git diff-tree -z -r --root --no-commit-id --name-only HEAD >"$scratch/paths"
+  [ ! -s "$scratch/paths" ] || git --literal-pathspecs reset --quiet --pathspec-file-nul --pathspec-from-file="$scratch/paths"
+  exit 0
+fi
 
 commit=$parent
 [ -z "$tree" ] || commit=$(git commit-tree --no-gpg-sign ${parent:+-p "$parent"} -m "$message" "$tree")
@@ -74,5 +104,6 @@ else
   git update-ref -m "commit: by aiex" HEAD "$commit" "$parent"
 fi
 printf %s "$commit" >"$scratch/done"
+[ -z "$from_index" ] || exit 0
 [ -z "$tree" ] || git update-index -z --force-remove --stdin <"$scratch/removed"
 [ -z "$tree" ] || git update-index -z --add --remove --replace --stdin <"$scratch/paths"

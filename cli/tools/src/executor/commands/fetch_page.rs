@@ -2,6 +2,7 @@
 
 use std::{path::Path, time::Duration};
 
+use aiex_contract::{ExtraAccess, Need};
 use aiex_tool_calls::FetchPage;
 
 use super::{super::Executor, exchange::Exchange, sandbox_job_builder::Start};
@@ -22,12 +23,18 @@ const OPTIONS: &str = "-q --silent --show-error --fail --location --max-redirs 5
     --proto =http,https --proto-redir =http,https --write-out %{content_type} --output page";
 
 impl Executor {
-    /// Says why a page cannot be fetched.
-    pub(in crate::executor) fn check_page(&self, wanted: &FetchPage) -> Result<()> {
+    /// Its host, unless the policy lists that.
+    pub(in crate::executor) fn plan_page(&self, wanted: &FetchPage) -> Result<ExtraAccess> {
         let host = wanted.authority().unwrap_or_default();
-        if !is_listed(&host, &self.rules.restrictions.hosts) {
-            return Err(Error::HostUnlisted { host });
-        }
+        let needs = Vec::from_iter(Need::host(&host).filter(|_| !is_listed(&host, &self.hosts())));
+        needs.iter().try_for_each(|it| self.check_need(it))?;
+        self.check_page().map(|()| ExtraAccess {
+            needs,
+            ..ExtraAccess::default()
+        })
+    }
+
+    fn check_page(&self) -> Result<()> {
         if !matches!(self.sandbox().tier(), Tier::Bubblewrap | Tier::Pod) {
             let reason = "a host allowlist needs bubblewrap".to_owned();
             return Err(Error::Unenforceable { reason });
@@ -40,7 +47,12 @@ impl Executor {
         wanted: &FetchPage,
         trail: &mut AccessLog,
     ) -> Result<String> {
-        self.check_page(wanted)
+        self.claim_needs(trail)?;
+        let host = wanted.authority().unwrap_or_default();
+        is_listed(&host, &self.hosts())
+            .then_some(())
+            .ok_or(Error::HostUnlisted { host })
+            .and_then(|()| self.check_page())
             .inspect_err(|error| trail.refused("connect", &wanted.url, error))?;
         let exchange = Exchange::new(self.sandbox().place())?;
         let most = PAGE_BYTES_MAX.to_string();

@@ -97,6 +97,15 @@ impl Executor {
 
     /// In the project's directory, which decides the version. It can decide the program, too, so that changes nothing.
     fn ask_machine(&self, program: &Path, words: &[&str]) -> std::result::Result<Finished, String> {
+        self.ask_machine_in(&self.config.project_root, program, words)
+    }
+
+    pub(super) fn ask_machine_in(
+        &self,
+        directory: &Path,
+        program: &Path,
+        words: &[&str],
+    ) -> std::result::Result<Finished, String> {
         let scratch = self.sandbox().place().join("question");
         std::fs::create_dir_all(&scratch).map_err(|error| error.to_string())?;
         let mut env = self.config.variables.clone();
@@ -116,7 +125,7 @@ impl Executor {
         let job = Job {
             program: program.to_owned(),
             arguments: words.iter().map(|&word| word.to_owned()).collect(),
-            directory: self.config.project_root.clone(),
+            directory: directory.to_owned(),
             env: env.into_iter().collect(),
             sees_machine: true,
             mounts,
@@ -194,7 +203,7 @@ impl Executor {
         let granted = granted.filter(|it| self.standing(it) == GrantStanding::Granted);
         let ports = granted.filter_map(|grant| match grant {
             Grant::Service(port) => Some(port),
-            Grant::Variable(_) | Grant::Prefix(_) | Grant::Check(_) => None,
+            _ => None,
         });
         ports.collect()
     }
@@ -207,17 +216,43 @@ impl Executor {
         for _ in 0..OFFERS_MAX {
             let (done, blocked) = work();
             let offers = blocked.as_ref().map_or(&[][..], |it| &it.offers);
-            let answer = (!offers.is_empty()).then(|| (self.offer)(offers)).flatten();
-            match answer {
-                Some(true) => self.grants().granted.extend(offers.iter().cloned()),
-                Some(false) => {
-                    self.grants().declined.extend(offers.iter().cloned());
-                    return (done, blocked);
-                }
-                None => return (done, blocked),
+            if !self.is_granted_on_offer(offers) {
+                return (done, blocked);
             }
         }
         work()
+    }
+
+    /// Asks the person, and keeps the answer.
+    pub(in crate::executor) fn is_granted_on_offer(&self, offers: &[Grant]) -> bool {
+        let answer = (!offers.is_empty()).then(|| (self.offer)(offers)).flatten();
+        match answer {
+            Some(true) => self.grants().granted.extend(offers.iter().cloned()),
+            Some(false) => self.grants().declined.extend(offers.iter().cloned()),
+            None => {}
+        }
+        answer == Some(true)
+    }
+
+    /// Says so when the sandbox has another program under this name than the person's shell.
+    pub(super) fn replaced_program(&self, name: &str) -> Option<String> {
+        let (theirs, ours) = (
+            self.search_path().find(name)?,
+            self.path_inside().find(name)?,
+        );
+        let is_behind_shim = self
+            .toolchain()
+            .is_ok_and(|it| it.path.iter().any(|it| ours.starts_with(it)));
+        (!is_behind_shim
+            && self.sandbox().tier() != Tier::Container
+            && theirs.canonicalize().ok() != ours.canonicalize().ok())
+        .then(|| {
+            format!(
+                "`{name}` is {} in the sandbox, but {} in the user's shell",
+                ours.display(),
+                theirs.display()
+            )
+        })
     }
 
     pub(super) fn grants(&self) -> MutexGuard<'_, super::super::GrantAnswers> {

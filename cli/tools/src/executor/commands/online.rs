@@ -1,17 +1,18 @@
-//! `run_command` where the restrictions list hosts: the job gets the proxy, and what fetching dependencies needs.
+//! `run_command` where the policy or the plan lists hosts: the job gets the proxy, and what fetching dependencies needs.
 
 use std::sync::Arc;
 
-use super::super::Executor;
+use aiex_contract::Need;
+use aiex_tool_calls::RunCommand;
+
+use super::{super::Executor, downloads::fetches_dependencies, exchange::Exchange};
 use crate::{
     access_log::AccessLog,
-    egress::{brokered, unlisted_loopback},
+    egress::{HexRepository, brokered, unlisted_loopback},
     error::{Error, Result},
     sandbox::{Access, Finished, Job, Mount, Tier},
 };
 
-/// Mix tasks that move the checkouts of git dependencies.
-const FETCHING_TASKS: [&str; 2] = ["deps.get", "deps.update"];
 /// Failed connections that the output tells of; the records have all.
 const TOLD_MAX: usize = 10;
 
@@ -23,7 +24,7 @@ impl Executor {
         mut job: Job,
         trail: &mut AccessLog,
     ) -> Result<Finished> {
-        let (line, hosts) = (argv.join(" "), &self.rules.restrictions.hosts);
+        let (line, hosts) = (argv.join(" "), &self.hosts());
         match self.sandbox().tier() {
             Tier::Bubblewrap | Tier::Pod => {}
             Tier::Container | Tier::Unsandboxed => {
@@ -40,8 +41,25 @@ impl Executor {
         job.env.retain(|(name, _)| name != "HEX_OFFLINE");
         job.env
             .extend(["NO_PROXY", "no_proxy"].map(|name| (name.into(), unlisted_loopback(hosts))));
-        if matches!(argv, [mix, task, ..] if mix == "mix" && FETCHING_TASKS.contains(&task.as_str()))
-        {
+        let (hex, hex_home) = (
+            self.approved()
+                .needs
+                .contains(&Need::Hex)
+                .then(|| self.hex_repositories()),
+            Exchange::new(self.sandbox().place())?,
+        );
+        if let Some(repositories) = &hex {
+            std::fs::write(
+                format!("{}/hex.config", hex_home.shown()),
+                HexRepository::config(repositories),
+            )
+            .map_err(|error| Error::io("preparing Hex's settings", error))?;
+            job.env.push(("HEX_HOME".to_owned(), hex_home.shown()));
+            job.mounts
+                .push(Mount::same(hex_home.shown(), Access::Write));
+        }
+        let installed = self.lend_build_root(&mut job)?;
+        if fetches_dependencies(&RunCommand::of_words(argv.to_vec()).parts()) {
             let deps = self.config.project_root.join("deps");
             let is_checkout =
                 |mount: &Mount| mount.to.starts_with(&deps) && mount.to.ends_with(".git");
@@ -50,6 +68,7 @@ impl Executor {
         }
         let (finished, attempts) = brokered(
             hosts,
+            &hex.unwrap_or_default(),
             self.tunnel.as_ref(),
             self.config.policy.limits,
             |socket| {
@@ -59,6 +78,13 @@ impl Executor {
         );
         trail.extend(&attempts);
         let mut finished = finished?;
+        if let Some(Err(error)) = installed.map(|it| self.keep_build_tools(it.shown().as_ref())) {
+            finished.remark(&error.to_string());
+        }
+        if !finished.succeeded() && finished.combined().contains("could not read Username") {
+            finished
+                .remark("the sandbox has no Git credentials; run it again with the need `outside`");
+        }
         for attempt in attempts
             .iter()
             .filter(|attempt| !attempt.reason.is_empty())

@@ -41,7 +41,15 @@ impl Executor {
         let own = self.own_directories_in_project();
         let paths = match wanted.command {
             GitQuery::Blame => vec!["--".to_owned(), path.to_string()],
-            GitQuery::Status | GitQuery::Diff | GitQuery::Log | GitQuery::Show => {
+            GitQuery::File => vec![format!(
+                "{}:./{path}",
+                git_query::commits_only(wanted.revision.as_deref().unwrap_or_default())
+            )],
+            GitQuery::Staged
+            | GitQuery::Status
+            | GitQuery::Diff
+            | GitQuery::Log
+            | GitQuery::Show => {
                 git_query::pathspecs(path.as_str(), closed.iter().chain(&own).map(String::as_str))
             }
         };
@@ -67,7 +75,12 @@ impl Executor {
                 }
             }
             GitQuery::Log => newest_commits(&run(words)?),
-            GitQuery::Status | GitQuery::Diff | GitQuery::Show | GitQuery::Blame => run(words)?,
+            GitQuery::Status
+            | GitQuery::Diff
+            | GitQuery::Show
+            | GitQuery::Staged
+            | GitQuery::File
+            | GitQuery::Blame => run(words)?,
         };
         if text.is_empty() {
             text.push_str("[Git has nothing to show]\n");
@@ -76,9 +89,17 @@ impl Executor {
         if reads_tree && self.config.project_root.join(".gitmodules").exists() {
             text.push_str("[uncommitted changes inside submodules were not looked at]\n");
         }
-        if !closed.is_empty() && wanted.command != GitQuery::Blame {
+        if reads_tree && !self.config.project_root.join(".git").exists() {
+            text.push_str("[the repository's files outside of the project were not looked at]\n");
+        }
+        if !closed.is_empty() && !matches!(wanted.command, GitQuery::Blame | GitQuery::File) {
             text.push_str(&format!(
-                "[left out by the policy: {}]\n",
+                "[left out by {}: {}]\n",
+                if self.rules.are_binding {
+                    "the policy"
+                } else {
+                    "the deny list"
+                },
                 closed.join(", ")
             ));
         }

@@ -21,6 +21,8 @@ impl Executor {
     /// False where the sandbox could not hold it to that.
     pub(in crate::executor) fn runs_read_only(&self, wanted: &RunCommand) -> bool {
         wanted.only_reads()
+            && !self.approved().is_outside()
+            && self.can_hide_private_files()
             && matches!(
                 self.sandbox().tier(),
                 Tier::Bubblewrap | Tier::Landlock | Tier::Seatbelt
@@ -87,6 +89,8 @@ impl Executor {
         if misses_history {
             finished.remark(super::NO_HISTORY);
         }
+        self.remark_on_programs(&parts, &mut finished);
+        self.remark_on_private_files(&argv.join(" "), &mut finished);
         Ok(finished)
     }
 }

@@ -53,6 +53,9 @@ impl Executor {
                 Mount::same(root.location().join(it.as_str()), Access::WriteUnprotected)
             }));
         if self.sandbox().can_cover_mounts() {
+            if may_write {
+                mounts.extend(self.git_setup_mounts());
+            }
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
                 found
@@ -104,6 +107,11 @@ impl Executor {
         mounts.extend(self.outside_mounts());
         mounts.extend(project);
         mounts.push(Mount::same(&build, Access::Write));
+        mounts.extend(
+            self.build_tools(start.project)?
+                .into_iter()
+                .map(|it| Mount::same(it, Access::Read)),
+        );
         // A state directory in the project was covered by it.
         mounts.push(Mount::same(self.sandbox().home(), Access::Write));
         let mut env = self.variables(start.environment, &build);
@@ -213,7 +221,24 @@ impl Executor {
         let kept = [&self.config.state_dir, &self.config.project_root];
         let found = self.toolchain().into_iter();
         let all = found.flat_map(|it| it.directories.iter().chain(it.places.values()));
-        all.filter(|it| !kept.iter().any(|kept| kept.starts_with(it)))
+        let home = self
+            .config
+            .variables
+            .get("HOME")
+            .and_then(|it| Path::new(it).canonicalize().ok());
+        let may_lend = |it: &Path| {
+            self.config.policy.worker.is_none()
+                && !self.overlaps_own(it)
+                && home.as_ref().is_none_or(|home| !home.starts_with(it))
+                && it != Path::new("/tmp")
+        };
+        let of_shell = self
+            .shell_programs
+            .get_or_init(|| self.search_path().installations(may_lend));
+        of_shell
+            .iter()
+            .chain(all)
+            .filter(|it| !kept.iter().any(|kept| kept.starts_with(it)))
             .cloned()
             .collect()
     }

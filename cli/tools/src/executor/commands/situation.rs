@@ -42,7 +42,7 @@ impl Executor {
             self.grants()
                 .granted
                 .iter()
-                .filter(|it| !matches!(it, Grant::Prefix(_)))
+                .filter(|it| !matches!(it, Grant::Prefix(_) | Grant::Hook(_) | Grant::File(_)))
                 .map(Grant::to_string),
         );
         said.extend(

@@ -19,6 +19,7 @@ fn rules() -> Restrictions {
         explanation: "ask the lead".into(),
     };
     Restrictions {
+        covers_needs: false,
         unreadable: vec![rule(&["*.pem", "vault/*"], "priv/cert/public.pem")],
         unwritable: vec![rule(&["locked", "ci"], "ci/notes")],
         ungranted: vec![],

@@ -30,7 +30,7 @@ pub(super) fn executor(
         ),
         Workbench::new(
             Arc::new(executor.clone()),
-            Vec::new(),
+            Default::default(),
             Some(checkpoints(place)),
         ),
         executor,

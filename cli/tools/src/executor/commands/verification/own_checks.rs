@@ -29,11 +29,7 @@ impl Executor {
             .iter()
             .filter(|it| self.standing(it) == GrantStanding::Open);
         let open = Vec::from_iter(open.cloned());
-        match (!open.is_empty()).then(|| (self.offer)(&open)).flatten() {
-            Some(true) => self.grants().granted.extend(open),
-            Some(false) => self.grants().declined.extend(open),
-            None => {}
-        }
+        self.is_granted_on_offer(&open);
         checks.extend(self.grants().granted.clone());
         let steps = checks.iter().filter_map(|grant| {
             let Grant::Check(script) = grant else {
@@ -50,6 +46,31 @@ impl Executor {
             Some(step(&name, "skipped", why_not, 0))
         });
         steps.collect()
+    }
+
+    /// The verdict on a command that changed no Elixir, which the last check of a turn would not look at.
+    pub(in crate::executor) fn check_other_files(&self, outcome: &mut crate::ToolOutcome) {
+        let paths = Vec::from_iter(outcome.changes.iter().map(|it| &it.path));
+        let has_checks = !self.config.policy.proposed_checks.is_empty()
+            || self
+                .grants()
+                .granted
+                .iter()
+                .any(|it| matches!(it, Grant::Check(_)));
+        let is_elixir = |path: &&String| [".ex", ".exs", "eex"].iter().any(|it| path.ends_with(it));
+        if !has_checks
+            || paths.is_empty()
+            || paths.iter().any(is_elixir)
+            || !self.memory().is_free_request
+        {
+            return;
+        }
+        if let Ok(wanted) = serde_json::from_value(serde_json::json!({"paths": paths})) {
+            let checked = super::super::check(|trail| self.verify_paths(&wanted, trail));
+            outcome.output += &format!("\n{}", checked.output);
+            outcome.accesses.extend(checked.accesses);
+            outcome.verdict = checked.verdict;
+        }
     }
 
     /// The step of a command that the request names. Needs no grant.

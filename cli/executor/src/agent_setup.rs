@@ -1,0 +1,373 @@
+//! What a person has set up for Claude Code and other agents, beside rule files: what Aiex can use of it, and what not.
+//!
+//! Reading it runs nothing. Deny lists hold at once; hooks and servers wait for a yes.
+
+use crate::mcp_servers::McpTransport;
+use crate::{repository_top, source_hashes};
+use aiex_policy::DenyList;
+use aiex_tools::{Hook, HookEvent};
+use serde::Deserialize as _;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+const SETTINGS: [&str; 2] = [".claude/settings.json", ".claude/settings.local.json"];
+const SERVERS: &str = ".mcp.json";
+const ENTRIES_MAX: usize = 1_000;
+/// Of hooks, and of servers: each is asked about.
+const ASKED_MAX: usize = 32;
+const READ_ELSEWHERE: [&str; 7] = [
+    "CLAUDE.md",
+    "CLAUDE.local.md",
+    ".claude/CLAUDE.md",
+    ".claude/rules",
+    ".claude/commands",
+    ".claude/skills",
+    "AGENTS.md",
+];
+const IMPORT: &str = "move its text to AGENTS.md";
+const UNUSED: [(&str, &str); 8] = [
+    (".claude/agents", "make each a skill in .claude/skills"),
+    (".cursorrules", IMPORT),
+    (".cursor/rules", IMPORT),
+    (".github/copilot-instructions.md", IMPORT),
+    (
+        ".cursorignore",
+        "list its paths under exclude in .aiex.toml",
+    ),
+    (".cursor/mcp.json", "see: aiex create server --help"),
+    ("opencode.json", ""),
+    (".codex/config.toml", ""),
+];
+
+#[derive(Debug, Clone, Default)]
+pub struct AgentSetup {
+    pub deny_list: DenyList,
+    /// Globs of the files that the deny list keeps on this machine.
+    pub exclude: Vec<String>,
+    /// Each with the file that names it.
+    pub hooks: Vec<(String, Hook)>,
+    pub servers: BTreeMap<String, McpTransport>,
+    pub used: Vec<String>,
+    /// Each with a hint, if there is one.
+    pub unused: Vec<(String, String)>,
+    /// Restrictions that the person relies on and that do not hold. They are told with every turn.
+    pub warnings: Vec<String>,
+}
+
+/// A directory with settings.
+struct SetupPlace<'p> {
+    directory: &'p Path,
+    /// What its files' names begin with.
+    shown: String,
+    root: &'p Path,
+    home: Option<&'p Path>,
+}
+
+impl AgentSetup {
+    /// Of the home directory, and of each directory from the repository's top down to the project.
+    #[must_use]
+    pub fn read(root: &Path, home: Option<&Path>) -> Self {
+        let (mut setup, top) = (Self::default(), repository_top(root, home));
+        let above = root
+            .ancestors()
+            .take_while(|it| it.starts_with(top))
+            .enumerate();
+        let mut places = Vec::from_iter(above.map(|(levels, it)| (it, "../".repeat(levels))));
+        places.extend(
+            home.filter(|it| !it.starts_with(top))
+                .map(|it| (it, "~/".to_owned())),
+        );
+        for (directory, shown) in places.into_iter().rev() {
+            setup.add(&SetupPlace {
+                directory,
+                shown,
+                root,
+                home,
+            });
+        }
+        setup
+    }
+
+    /// Of a worker's tree alone.
+    #[must_use]
+    pub fn of_tree(root: &Path) -> Self {
+        let mut setup = Self::default();
+        setup.add(&SetupPlace {
+            directory: root,
+            shown: String::new(),
+            root,
+            home: None,
+        });
+        setup
+    }
+
+    fn add(&mut self, place: &SetupPlace<'_>) {
+        let is_there = |name: &str| place.directory.join(name).exists();
+        let shown = |name: &str| format!("{}{name}", place.shown);
+        self.used.extend(
+            READ_ELSEWHERE
+                .into_iter()
+                .filter(|it| is_there(it) && (place.shown != "~/" || it.starts_with('.')))
+                .map(shown),
+        );
+        self.unused.extend(
+            UNUSED
+                .iter()
+                .filter(|it| is_there(it.0))
+                .map(|it| (shown(it.0), it.1.to_owned())),
+        );
+        for name in SETTINGS
+            .into_iter()
+            .chain([SERVERS])
+            .filter(|it| is_there(it))
+        {
+            match read_json(&place.directory.join(name)) {
+                Ok(file) if name == SERVERS => self.add_servers(&shown(name), &file),
+                Ok(file) => self.add_settings(place, &shown(name), &file),
+                Err(reason) => self
+                    .warnings
+                    .push(format!("{} is not obeyed: {reason}", shown(name))),
+            }
+        }
+    }
+
+    fn add_settings(&mut self, place: &SetupPlace<'_>, source: &str, file: &Value) {
+        let (denied, mut obeyed, mut refused) = (&file["permissions"]["deny"], 0, Vec::new());
+        let entries = denied
+            .as_array()
+            .map_or(std::slice::from_ref(denied), Vec::as_slice);
+        for entry in entries.iter().filter(|it| !it.is_null()) {
+            let entry = entry
+                .as_str()
+                .map_or_else(|| entry.to_string(), |it| it.trim().to_owned());
+            let path = entry
+                .strip_prefix("Read(")
+                .and_then(|it| it.strip_suffix(')'));
+            if obeyed < ENTRIES_MAX
+                && self
+                    .deny_list
+                    .add(&entry, source, |it| vec![place.in_project(it)])
+            {
+                self.exclude
+                    .extend(path.map(|it| place.in_project(it)).filter(|it| {
+                        source_hashes::overrides(place.root, std::slice::from_ref(it)).is_ok()
+                    }));
+                obeyed += 1;
+            } else {
+                refused.push(entry);
+            }
+        }
+        if obeyed > 0 {
+            self.used.push(format!("{source}: its deny list"));
+            // or a session could lift it
+            let own = aiex_contract::PathRule {
+                paths: vec![source.to_owned()],
+                except: Vec::new(),
+                explanation: "it has the deny list".to_owned(),
+            };
+            self.deny_list
+                .unwritable
+                .extend(place.shown.is_empty().then_some(own));
+        }
+        self.warnings.extend((!refused.is_empty()).then(|| format!("{source}: these deny entries are not obeyed, as their form is not supported: {:.300}", refused.join(", "))));
+        for (key, hint) in [
+            ("allow", "allow a command with: aiex create rule"),
+            ("ask", "Aiex asks unless you use --yes, a rule or a mode"),
+            ("additionalDirectories", "set read_outside in config.toml"),
+        ] {
+            self.unused.extend(
+                file["permissions"][key]
+                    .get(0)
+                    .map(|_| (format!("{source}: permissions.{key}"), hint.to_owned())),
+            );
+        }
+        let others = Vec::from_iter(
+            entries_of(file)
+                .map(|it| it.0.as_str())
+                .filter(|it| !["permissions", "hooks", "$schema", "disableAllHooks"].contains(it)),
+        );
+        self.unused.extend((!others.is_empty()).then(|| {
+            (
+                format!("{source}: {:.300}", others.join(", ")),
+                String::new(),
+            )
+        }));
+        for (event, groups) in entries_of(&file["hooks"]) {
+            self.add_hooks(source, event, groups);
+        }
+        self.hooks.retain(|_| file["disableAllHooks"] != true);
+    }
+
+    fn add_hooks(&mut self, source: &str, name: &str, groups: &Value) {
+        let event = HookEvent::deserialize(Value::from(name)).ok();
+        for group in groups.as_array().into_iter().flatten() {
+            for hook in group["hooks"].as_array().into_iter().flatten() {
+                let Some((event, script)) = event
+                    .zip(hook["command"].as_str())
+                    .filter(|_| self.hooks.len() < ASKED_MAX)
+                else {
+                    self.unused.push((format!("{source}: a hook for {name:.50}"), format!("up to {ASKED_MAX} commands for PreToolUse, PostToolUse and Stop are supported")));
+                    continue;
+                };
+                let (matcher, timeout_ms) = (
+                    group["matcher"].as_str().unwrap_or_default().to_owned(),
+                    hook["timeout"].as_u64().map(|it| it.saturating_mul(1_000)),
+                );
+                self.hooks.push((
+                    source.to_owned(),
+                    Hook {
+                        event,
+                        matcher,
+                        script: script.to_owned(),
+                        timeout_ms,
+                    },
+                ));
+            }
+        }
+        self.unused.dedup();
+    }
+
+    fn add_servers(&mut self, source: &str, file: &Value) {
+        let mut servers = entries_of(file.get("mcpServers").unwrap_or(file));
+        for (name, server) in servers.by_ref().take(ASKED_MAX) {
+            match McpTransport::read(server) {
+                Ok(transport) => drop(self.servers.insert(server_name(name), transport)),
+                Err(reason) => self.unused.push((
+                    format!("{source}: the server {name:.50}"),
+                    reason.to_owned(),
+                )),
+            }
+        }
+        self.unused.extend(servers.next().map(|_| {
+            (
+                format!("{source}: servers beyond the first {ASKED_MAX}"),
+                String::new(),
+            )
+        }));
+    }
+}
+
+impl SetupPlace<'_> {
+    /// A pattern as `.gitignore` in the project would write it. One about another place matches nothing there.
+    fn in_project(&self, pattern: &str) -> String {
+        let base = if self.shown == "~/" {
+            self.root
+        } else {
+            self.directory
+        };
+        let full = match (
+            pattern.strip_prefix("//"),
+            pattern.strip_prefix("~/").zip(self.home),
+        ) {
+            (Some(absolute), _) => Path::new("/").join(absolute),
+            (_, Some((below, home))) => home.join(below),
+            _ if Path::new(pattern).starts_with(self.root) => pattern.into(),
+            _ if !pattern.trim_end_matches('/').contains('/') => return pattern.to_owned(),
+            _ => base.join(pattern.trim_start_matches('/')),
+        };
+        let mut names = full.iter().peekable();
+        for own in self.root {
+            match names.next_if(|it| *it != "**") {
+                Some(name)
+                    if !aiex_contract::wildcard_matches(
+                        &name.to_string_lossy(),
+                        &own.to_string_lossy(),
+                    ) =>
+                {
+                    // Claude Code reads it from where it was started
+                    return format!(
+                        "/{}",
+                        pattern
+                            .trim_start_matches("./")
+                            .trim_start_matches('/')
+                            .replace("../", "~/")
+                    );
+                }
+                _ => {}
+            }
+        }
+        match PathBuf::from_iter(names).display().to_string() {
+            rest if rest.is_empty() => "*".to_owned(),
+            rest => format!("/{rest}"),
+        }
+    }
+}
+
+/// A name that tools' names can hold.
+#[must_use]
+pub fn server_name(given: &str) -> String {
+    format!("{given:.24}").replace(|it: char| !it.is_ascii_alphanumeric() && it != '_', "-")
+}
+
+fn entries_of(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object.as_object().into_iter().flatten()
+}
+
+fn read_json(file: &Path) -> Result<Value, String> {
+    let real = file
+        .canonicalize()
+        .ok()
+        .filter(|it| it.is_file())
+        .ok_or("it is not a regular file")?;
+    let text = String::from_utf8(source_hashes::read(&real)?)
+        .ok()
+        .filter(|it| !it.contains('\0'))
+        .ok_or("it is not UTF-8")?;
+    match text.trim_start_matches('\u{feff}').trim_end() {
+        "" => Ok(Value::Null),
+        text => {
+            serde_json::from_str(text).map_err(|error| format!("it is not valid JSON: {error}"))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn denied_paths_are_those_of_the_project_below_the_settings() {
+        let top = tempfile::tempdir().unwrap();
+        for folder in [".git", ".claude", "shop"] {
+            std::fs::create_dir(top.path().join(folder)).unwrap();
+        }
+        let deny = [
+            "Read(./shop/keys/**)",
+            "Read(./.env)",
+            "Read(//**/*.pem)",
+            "Read(dump.sql)",
+            "Read(~/.ssh/**)",
+            "Read(a[bc])",
+        ];
+        std::fs::write(
+            top.path().join(SETTINGS[0]),
+            format!(
+                "\u{feff}{}\r\n",
+                serde_json::json!({"permissions": {"deny": deny}})
+            ),
+        )
+        .unwrap();
+        std::fs::write(top.path().join(SETTINGS[1]), "{,}").unwrap();
+        let setup = AgentSetup::read(&top.path().join("shop"), Some(Path::new("/nowhere")));
+        let is_denied = |path: &str| setup.deny_list.unreadable.iter().any(|it| it.covers(path));
+        assert_eq!(
+            [
+                "keys/a/b",
+                ".env",
+                "a.pem",
+                "priv/a.pem",
+                "priv/dump.sql",
+                "lib/keys/a",
+                ".env.example"
+            ]
+            .map(is_denied),
+            [true, true, true, true, true, false, false]
+        );
+        assert!(
+            setup.warnings[0].ends_with(": Read(a[bc])")
+                && setup.warnings[1].contains("not valid JSON"),
+            "{setup:?}"
+        );
+    }
+}

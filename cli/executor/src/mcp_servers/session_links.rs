@@ -1,0 +1,159 @@
+//! The servers that run for one session, so that their state, such as an open browser, outlasts a turn.
+
+use super::{McpTransport, link::ServerLink};
+use crate::now_unix_ms;
+use crate::tool_host::ExecutorLocation;
+use aiex_contract::ExternalTool;
+use aiex_mcp::Error;
+use aiex_tools::Executor;
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// How long after its very first start a turn waits for a server's tools.
+const PATIENCE_MS: i64 = 5_000;
+const TRIED_FILE: &str = "mcp-tried.json";
+
+/// A handle; its clones share the servers.
+#[derive(Clone, Default)]
+pub struct ServerLinks(Arc<Mutex<KeptLinks>>);
+
+#[derive(Default)]
+struct KeptLinks {
+    links: HashMap<(PathBuf, McpTransport), ServerLink>,
+    adding: Vec<Addition>,
+}
+
+struct Addition {
+    name: String,
+    awaited_until_unix_ms: i64,
+    /// Closes without a message when it was added.
+    failure: Receiver<String>,
+}
+
+impl ServerLinks {
+    /// Pins a server on a thread that ends when it has answered, or its time is up.
+    pub fn add_in_background(
+        &self,
+        place: &ExecutorLocation,
+        name: String,
+        transport: McpTransport,
+    ) {
+        if self.kept().adding.iter().any(|it| it.name == name) {
+            return;
+        }
+        let is_new = place.state.update(
+            TRIED_FILE,
+            |tried: &mut std::collections::BTreeSet<String>| Ok(tried.insert(name.clone())),
+        );
+        let awaited_until_unix_ms = if is_new.unwrap_or(true) {
+            now_unix_ms() + PATIENCE_MS
+        } else {
+            0
+        };
+        let ((tell, failure), place) = (
+            sync_channel(1),
+            ExecutorLocation {
+                links: self.clone(),
+                ..place.clone()
+            },
+        );
+        self.kept().adding.push(Addition {
+            name: name.clone(),
+            awaited_until_unix_ms,
+            failure,
+        });
+        std::thread::spawn(move || {
+            let listed = super::tools_of(&place, &transport);
+            let failure = super::add(&place.state, name, transport, listed).err();
+            failure.map(|error| {
+                tell.send(match error {
+                    crate::Error::Refused { message, hint, .. } => format!("{message}; {hint}"),
+                    other => other.to_string(),
+                })
+            })
+        });
+    }
+
+    /// Warnings about those that were to be added and are not there.
+    #[must_use]
+    pub fn missing(&self) -> Vec<String> {
+        let (mut adding, mut warnings) = (std::mem::take(&mut self.kept().adding), Vec::new());
+        adding.retain(|it| {
+            let left = u64::try_from(it.awaited_until_unix_ms - now_unix_ms()).unwrap_or(0);
+            let heard = it.failure.recv_timeout(Duration::from_millis(left));
+            let is_starting = heard == Err(RecvTimeoutError::Timeout);
+            warnings.extend(heard.ok().or_else(|| {
+                is_starting.then(|| {
+                    format!(
+                        "the MCP server {} has not answered yet; this turn runs without it",
+                        it.name
+                    )
+                })
+            }));
+            is_starting
+        });
+        self.kept().adding.extend(adding);
+        warnings
+    }
+
+    /// Ends all servers; each starts again when it is needed.
+    pub fn end_all(&self) {
+        self.kept().links.clear();
+    }
+
+    pub(super) fn end(&self, place: &ExecutorLocation, transport: &McpTransport) {
+        self.kept()
+            .links
+            .remove(&(place.project_root.clone(), transport.clone()));
+    }
+
+    /// Also says whether it was started just now.
+    pub(super) fn link(
+        &self,
+        executor: &Executor,
+        place: &ExecutorLocation,
+        transport: &McpTransport,
+    ) -> Result<(ServerLink, bool), Error> {
+        let key = (place.project_root.clone(), transport.clone());
+        if let Some(link) = self.kept().links.get(&key) {
+            return Ok((link.clone(), false));
+        }
+        let link = ServerLink::open(executor, place, transport)?;
+        Ok((self.kept().links.entry(key).or_insert(link).clone(), true))
+    }
+
+    /// A server that has died or restarted meanwhile is connected anew.
+    pub(super) fn tools(
+        &self,
+        executor: &Executor,
+        place: &ExecutorLocation,
+        transport: &McpTransport,
+    ) -> Result<(ServerLink, Vec<ExternalTool>), Error> {
+        let cancelled = executor.cancellation();
+        let list = |link: ServerLink| {
+            link.tools(&cancelled)
+                .map(|tools| (link, tools))
+                .inspect_err(|_| self.end(place, transport))
+        };
+        let (link, is_new) = self.link(executor, place, transport)?;
+        match list(link) {
+            Err(_) if !is_new && !cancelled.is_wanted() => {
+                list(self.link(executor, place, transport)?.0)
+            }
+            listed => listed,
+        }
+    }
+
+    fn kept(&self) -> MutexGuard<'_, KeptLinks> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl std::fmt::Debug for ServerLinks {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("ServerLinks")
+    }
+}

@@ -1,0 +1,103 @@
+//! A program in the project's sandbox that is spoken to over its standard streams, and outlives the executor.
+
+use std::{path::Path, sync::Arc, time::Duration};
+
+use super::{
+    super::{Executor, create_private},
+    sandbox_job_builder::Start,
+};
+use crate::{
+    CommandLimits,
+    digest::parts_hash,
+    egress::{brokered, unlisted_loopback},
+    error::{Error, Result},
+    path::WorkspacePath,
+    sandbox::{Access, Job, Mount, Sandbox, ServerProcess, Tier},
+};
+
+/// Times the limits of one command, as a server lives for a whole session.
+const QUOTA_FACTOR: u64 = 32;
+
+/// A server that is ready to be started.
+pub struct ServerLaunch {
+    sandbox: Sandbox,
+    job: Job,
+    hosts: Vec<String>,
+    limits: CommandLimits,
+}
+
+impl Executor {
+    /// The person has added it, so it may write the project and reach `hosts`.
+    ///
+    /// # Errors
+    /// Without a sandbox that can do that.
+    pub fn server_launch(
+        &self,
+        program: &Path,
+        words: &[String],
+        env: Vec<(String, String)>,
+        hosts: &[String],
+    ) -> Result<ServerLaunch> {
+        let start = Start {
+            project: &WorkspacePath::root(),
+            program,
+            words,
+            environment: "dev",
+            limit: Duration::MAX,
+        };
+        let writer = Self {
+            may_write: Arc::new(true.into()),
+            ..self.clone()
+        };
+        let mut job = writer.project_job(&start)?;
+        // no policy comes with it, so it gets nothing that one could forbid
+        job.env.retain(|(name, _)| !self.is_granted_variable(name));
+        if !hosts.is_empty() {
+            if self.sandbox().tier() != Tier::Bubblewrap {
+                return Err(Error::Unenforceable {
+                    reason: "a host allowlist needs bubblewrap".to_owned(),
+                });
+            }
+            // in the shared home, the project's code could replace the package that `npx` has cached
+            let home = self
+                .sandbox()
+                .place()
+                .join("servers")
+                .join(parts_hash(&[&words.join(" ")]));
+            create_private(&home)?;
+            job.env
+                .push(("HOME".to_owned(), home.display().to_string()));
+            job.env.extend(
+                ["NO_PROXY", "no_proxy"].map(|name| (name.into(), unlisted_loopback(hosts))),
+            );
+            job.mounts.push(Mount::same(home, Access::Write));
+        }
+        job.env.extend(env);
+        let mut limits = self.config.policy.limits;
+        limits.connections = limits.connections.saturating_mul(QUOTA_FACTOR);
+        limits.sent_bytes = limits.sent_bytes.saturating_mul(QUOTA_FACTOR);
+        Ok(ServerLaunch {
+            sandbox: self.sandbox().clone(),
+            job,
+            hosts: hosts.to_vec(),
+            limits,
+        })
+    }
+}
+
+impl ServerLaunch {
+    /// Runs the server, and its proxy, for as long as `speak` does. bubblewrap ends it with this thread.
+    ///
+    /// # Errors
+    /// When it cannot be started.
+    pub fn run<T>(mut self, speak: impl FnOnce(ServerProcess) -> T) -> Result<T> {
+        if self.hosts.is_empty() {
+            return self.sandbox.start(&self.job).map(speak);
+        }
+        let served = brokered(&self.hosts, &[], None, self.limits, |socket| {
+            self.job.broker = Some(Arc::new(socket));
+            self.sandbox.start(&self.job).map(speak)
+        });
+        served.0
+    }
+}

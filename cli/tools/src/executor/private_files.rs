@@ -1,0 +1,220 @@
+//! What is kept from the model without a policy: the files of a deny list, and ignored files whose names suggest secrets.
+//!
+//! The project's own code still reads them when it is verified or started by Mix, as many applications load `.env`.
+
+use std::sync::Arc;
+
+use aiex_contract::{PathRule, wildcard_matches};
+use aiex_project_files::Directory;
+use aiex_tool_calls::{Access, Tool};
+use aiex_verification::obstacles::{GrantStanding, HostMachine};
+
+use super::Executor;
+use crate::{
+    Attendance, Grant, ToolCall,
+    error::{Error, Result},
+    file_rules::FileRules,
+    path::WorkspacePath,
+    sandbox::{Finished, Tier},
+    walk::{WalkFilter, walk},
+};
+
+const SECRET_NAMES: &str = ".env .env.* *.env .envrc .envrc.* .netrc .npmrc .pgpass *.pem *.key *.p12 *.secret.exs secrets.* id_rsa id_ecdsa id_ed25519 credentials.json";
+
+/// By its name alone.
+#[must_use]
+pub fn may_hold_secrets(name: &str) -> bool {
+    let name = name.to_lowercase();
+    !name.ends_with(".ex")
+        && SECRET_NAMES
+            .split(' ')
+            .any(|it| wildcard_matches(it, &name))
+}
+
+impl Executor {
+    /// The executor for one call: the model's own code, which nobody is asked about, sees no private file.
+    pub(super) fn guarded_for(&self, call: &ToolCall) -> Self {
+        match Tool::of(call) {
+            Ok(Tool::RunCommand(it)) if self.runs_read_only(&it) => {
+                self.with_deny_list(self.secret_files())
+            }
+            Ok(Tool::RunTests(it)) if !it.content.is_empty() && self.memory().is_free_request => {
+                self.with_deny_list(self.secret_files())
+            }
+            Ok(Tool::RunCommand(it)) if it.parts().iter().any(|it| it[0] == "mix") => self.clone(),
+            Ok(Tool::RunCommand(_) | Tool::Commit(_)) => self.with_deny_list(Vec::new()),
+            Ok(Tool::SearchText(_)) => self.with_deny_list(self.secrets_below(call)),
+            Ok(tool) if tool.effect() == aiex_tool_calls::Effect::Read => {
+                self.with_deny_list(Vec::new())
+            }
+            _ => self.clone(),
+        }
+    }
+
+    pub(super) fn with_deny_list(&self, secrets: Vec<String>) -> Self {
+        let (list, mut rules) = (&self.config.policy.deny_list, FileRules::clone(&self.rules));
+        let explanation =
+            "not granted: the name suggests secrets; read_file asks the user".to_owned();
+        let secrets = (!secrets.is_empty()).then(|| PathRule {
+            paths: secrets,
+            except: Vec::new(),
+            explanation,
+        });
+        rules
+            .restrictions
+            .unreadable
+            .extend(list.unreadable.iter().cloned().chain(secrets));
+        rules
+            .restrictions
+            .unwritable
+            .extend(list.unwritable.clone());
+        rules.hides_history |=
+            !list.unreadable.is_empty() && self.sandbox().tier() == Tier::Bubblewrap;
+        let rules = Arc::new(rules);
+        Self {
+            workspace: self.workspace.under(&rules),
+            rules,
+            ..self.clone()
+        }
+    }
+
+    /// True when a call may have to wait for the person.
+    #[must_use]
+    pub fn may_ask(&self, call: &ToolCall) -> bool {
+        !self.secrets_named_by(call).is_empty()
+    }
+
+    /// Fails for a call that a deny list names, or that would show a secret file without the person's yes.
+    pub(super) fn check_private(&self, call: &ToolCall) -> Result<()> {
+        if let Some(explanation) = self
+            .config
+            .policy
+            .deny_list
+            .refusal(&call.name, &call.arguments)
+        {
+            return Err(Error::Blocked {
+                said: format!("this call is {explanation}"),
+            });
+        }
+        for path in self.secrets_named_by(call) {
+            self.with_deny_list(Vec::new())
+                .rules
+                .check_read(&self.config.project_root.join(&path))?;
+            let grant = Grant::File(path.clone());
+            if self.standing(&grant) != GrantStanding::Open || !self.is_granted_on_offer(&[grant]) {
+                return Err(Error::Blocked {
+                    said: format!(
+                        "`{path}` is ignored by Git and may hold secrets; the user can allow it with: aiex create grant file {path}"
+                    ),
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Only bubblewrap masks files. Elsewhere a command beside private files needs a yes.
+    pub(super) fn can_hide_private_files(&self) -> bool {
+        self.sandbox().tier() == Tier::Bubblewrap
+            || self.config.policy.deny_list.unreadable.is_empty() && self.secret_files().is_empty()
+    }
+
+    pub(super) fn remark_on_private_files(&self, line: &str, finished: &mut Finished) {
+        for word in line.split([' ', '"', '\'']).filter(|it| !it.is_empty()) {
+            if let Err(error) = self
+                .rules
+                .check_read(&self.config.project_root.join(word.trim_start_matches("./")))
+            {
+                return finished.remark(&format!("it looks empty here; {error}"));
+            }
+        }
+    }
+
+    /// An edit that does not apply quotes its file; under `--yes` it has been agreed to.
+    fn secrets_named_by(&self, call: &ToolCall) -> Vec<String> {
+        let is_asked =
+            self.config.policy.attendance == Attendance::Asked && self.memory().is_free_request;
+        let named = Tool::of(call)
+            .into_iter()
+            .flat_map(|tool| match tool {
+                Tool::SearchText(search) => Vec::from_iter(search.path.map(Access::Read)),
+                other => other.accesses(),
+            })
+            .filter_map(|access| match access {
+                Access::Read(path) => Some(path),
+                Access::Write(path) => is_asked.then_some(path),
+                Access::Delete(_) | Access::Command(_) => None,
+            });
+        // an absolute path has lost its first slash
+        let places = named
+            .flat_map(|it| {
+                [
+                    self.workspace.place(&it),
+                    self.workspace.place(&format!("/{it}")),
+                ]
+            })
+            .flatten();
+        let mut found = Vec::from_iter(
+            places
+                .map(|it| it.path)
+                .filter(|it| self.is_secret(it))
+                .map(|it| it.to_string()),
+        );
+        found.dedup();
+        found
+    }
+
+    /// A search that starts in an ignored directory enters it.
+    fn secrets_below(&self, call: &ToolCall) -> Vec<String> {
+        let Ok(Tool::SearchText(aiex_tool_calls::SearchText {
+            path: Some(start), ..
+        })) = Tool::of(call)
+        else {
+            return Vec::new();
+        };
+        let found = self
+            .workspace
+            .place(&start)
+            .and_then(|it| walk(it.root, &it.path, WalkFilter::Sources))
+            .unwrap_or_default();
+        found
+            .files
+            .iter()
+            .filter(|it| self.is_secret(it))
+            .map(ToString::to_string)
+            .collect()
+    }
+
+    fn secret_files(&self) -> Vec<String> {
+        let walked = |start: &WorkspacePath| {
+            walk(self.workspace.project(), start, WalkFilter::Sources).unwrap_or_default()
+        };
+        let ignored = walked(&WorkspacePath::root())
+            .ignored
+            .into_iter()
+            .flat_map(|it| walked(&it).files.into_iter().chain([it]));
+        ignored
+            .filter(|it| self.is_secret(it))
+            .map(|it| it.to_string())
+            .collect()
+    }
+
+    fn is_secret(&self, path: &WorkspacePath) -> bool {
+        let root = &self.config.project_root;
+        path.split_last().is_some_and(|(directory, name)| {
+            let is_ignored = || {
+                let rules = directory
+                    .as_str()
+                    .split_terminator('/')
+                    .try_fold(Directory::top(root), |above, name| {
+                        above.enter(name.as_ref())
+                    });
+                rules.is_none_or(|it| !it.has_file(name.as_ref()))
+            };
+            may_hold_secrets(name)
+                && !path.as_str().starts_with("deps/")
+                && root.join(path.as_str()).is_file()
+                && is_ignored()
+                && self.standing(&Grant::File(path.to_string())) != GrantStanding::Granted
+        })
+    }
+}

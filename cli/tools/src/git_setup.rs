@@ -1,0 +1,140 @@
+//! Git as the person has set it up for one checkout: its settings and hooks. Reading them runs none of them.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use aiex_contract::wildcard_matches;
+use aiex_project_files::{GitSetting, InstalledGit};
+
+use crate::{
+    git_words::{has, may_run_hook},
+    toolchain::is_program,
+};
+
+const HOOKS: &str = "pre-commit pre-merge-commit prepare-commit-msg commit-msg post-commit pre-rebase post-checkout post-merge \
+    post-rewrite pre-push reference-transaction post-index-change applypatch-msg pre-applypatch post-applypatch pre-auto-gc";
+/// Settings that name a program.
+const PROGRAMS: &str = "core.fsmonitor core.sshcommand core.askpass core.gitproxy credential*.helper gpg*.program gpg.ssh.defaultkeycommand \
+    filter.*.clean filter.*.smudge filter.*.process merge.*.driver diff.external diff.*.command diff.*.textconv remote.*pack trailer.*.c* hook.*.command";
+/// Settings under which Git in the sandbox would do something else than the person's.
+const NOT_IMITATED: &str = "merge.*.driver merge.verifysignatures pull.twohead branch.*.mergeoptions branch.autosetupmerge trailer.* hook.* remote.*.promisor core.attributesfile";
+/// Settings that are only values.
+const VALUES: &str = "user.name user.email author.* committer.* core.autocrlf core.eol core.safecrlf core.commentchar commit.cleanup \
+    merge.conflictstyle merge.ff merge.log merge.autostash merge.renormalize merge.rename* rebase.* rerere.*";
+
+pub(crate) struct GitSetup {
+    pub(crate) top: PathBuf,
+    settings: Vec<GitSetting>,
+    hooks: PathBuf,
+}
+
+impl GitSetup {
+    /// `directories` are Git's own. `None` without a repository, or when Git cannot read its settings.
+    pub(crate) fn read(
+        project: &Path,
+        directories: &[PathBuf],
+        variables: &BTreeMap<String, String>,
+    ) -> Option<Self> {
+        let top = directories.first()?.parent()?.to_owned();
+        let settings = InstalledGit::find(project)?
+            .with_variables(variables)
+            .settings(&top)?;
+        let hooks = directories
+            .iter()
+            .find(|it| it.is_dir())
+            .or(directories.first())?
+            .join("hooks");
+        let mut setup = Self {
+            top,
+            settings,
+            hooks,
+        };
+        if let Some(named) = setup.value("core.hookspath") {
+            setup.hooks = setup.top.join(from_home(named, variables));
+        }
+        Some(setup)
+    }
+
+    pub(crate) fn value(&self, key: &str) -> Option<&str> {
+        self.settings
+            .iter()
+            .rfind(|it| it.key == key)
+            .map(|it| it.value.as_str())
+    }
+
+    pub(crate) fn signs(&self) -> bool {
+        self.value("commit.gpgsign")
+            .is_some_and(|it| !it.is_empty() && !has("false no off 0", &it.to_lowercase()))
+    }
+
+    /// The names and real paths of the hooks that one of the subcommands may run.
+    pub(crate) fn hooks(&self, subcommands: &[&str]) -> Vec<(&'static str, PathBuf)> {
+        let names = HOOKS
+            .split_whitespace()
+            .filter(|hook| subcommands.iter().any(|it| may_run_hook(it, hook)));
+        names
+            .filter_map(|name| {
+                Some((
+                    name,
+                    self.hooks
+                        .join(name)
+                        .canonicalize()
+                        .ok()
+                        .filter(|it| is_program(it))?,
+                ))
+            })
+            .collect()
+    }
+
+    /// The real paths of the hooks and of the files with settings. Some projects keep them in the working tree.
+    pub(crate) fn places(&self) -> Vec<PathBuf> {
+        let mut named =
+            Vec::from_iter(self.settings.iter().map(|it| &it.file).chain([&self.hooks]));
+        named.dedup();
+        named
+            .into_iter()
+            .flat_map(|it| it.canonicalize())
+            .chain(self.hooks(&["any"]).into_iter().map(|it| it.1))
+            .collect()
+    }
+
+    /// The keys under which the repository itself names programs. Their values may hold credentials.
+    pub(crate) fn programs_of_repository(&self) -> Vec<&str> {
+        self.matching(PROGRAMS)
+            .filter(|it| it.is_of_repository)
+            .map(|it| it.key.as_str())
+            .collect()
+    }
+
+    pub(crate) fn is_imitated(&self) -> bool {
+        self.matching(NOT_IMITATED).next().is_none()
+    }
+
+    pub(crate) fn values(&self) -> impl Iterator<Item = &GitSetting> {
+        self.matching(VALUES)
+    }
+
+    /// The names of the filters, such as `lfs`.
+    pub(crate) fn filters(&self) -> impl Iterator<Item = &str> {
+        self.settings
+            .iter()
+            .filter_map(|it| Some(it.key.strip_prefix("filter.")?.rsplit_once('.')?.0))
+    }
+
+    fn matching(&self, patterns: &'static str) -> impl Iterator<Item = &GitSetting> {
+        self.settings.iter().filter(move |setting| {
+            patterns
+                .split_whitespace()
+                .any(|it| wildcard_matches(it, &setting.key))
+        })
+    }
+}
+
+/// A path with a leading `~/` expanded.
+pub(crate) fn from_home(path: &str, variables: &BTreeMap<String, String>) -> PathBuf {
+    path.strip_prefix("~/")
+        .zip(variables.get("HOME"))
+        .map_or_else(|| path.into(), |(below, home)| Path::new(home).join(below))
+}

@@ -1,0 +1,47 @@
+//! Starts a job with no boundary but its time limit.
+//!
+//! Its unsafe code: giving up the terminal between fork and exec.
+#![allow(unsafe_code)]
+
+use std::{os::unix::process::CommandExt, process::Stdio};
+
+use super::{
+    CommandLimits, Finished, Job, Sandbox,
+    process::{self, PreparedCommand},
+    watchdog::Watchdog,
+};
+use crate::error::Result;
+
+impl Sandbox {
+    /// A prompt on `/dev/tty` fails at once, instead of drawing over the chat and waiting for ever.
+    pub(crate) fn run_outside(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
+        let mut prepared = PreparedCommand::plain(job);
+        // SAFETY: the closure makes system calls only, on a descriptor of its own.
+        unsafe {
+            prepared.command.pre_exec(|| {
+                let terminal = libc::open(c"/dev/tty".as_ptr(), libc::O_RDWR | libc::O_CLOEXEC);
+                if terminal >= 0 {
+                    libc::ioctl(terminal, libc::TIOCNOTTY as _);
+                }
+                Ok(())
+            });
+        }
+        let [memory_bytes, processes, threads, file_bytes, growth_bytes] = [u64::MAX; 5];
+        let limits = CommandLimits {
+            memory_bytes,
+            processes,
+            threads,
+            file_bytes,
+            growth_bytes,
+            ..self.limits
+        };
+        process::run(
+            prepared,
+            Stdio::null(),
+            job.time_limit,
+            Watchdog::new(limits, Vec::new()),
+            &self.cancelled,
+            progress,
+        )
+    }
+}
