@@ -4,8 +4,10 @@ use crate::approval::{GRANT_QUESTION, confirmed};
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use crate::present::plan::one_line;
+use crate::rulings::{self, Door};
+use aiex_contract::ErrorCode;
 use aiex_executor::grants::ProjectGrants;
-use aiex_executor::mcp_servers::{self, McpTransport};
+use aiex_executor::mcp_servers::{self, McpTransport, ServerLinks};
 use aiex_tools::Grant;
 use std::collections::BTreeMap;
 
@@ -42,7 +44,8 @@ pub(crate) fn inventory(workplace: &Workplace) -> (Vec<String>, Vec<(String, Str
                 what,
                 "another server has this name; see: aiex list servers".to_owned(),
             )),
-            None => unused.push((what, format!("to use it: aiex create server {name}"))),
+            None if answer_about(workplace, name, transport) == Some(true) => unused.push((what, format!("it is approved, but has not answered; try it with aiex create server {name}, or: aiex remove server {name}"))),
+None => unused.push((what, format!("to use it: aiex create server {name}"))),
         }
     }
     (used, unused)
@@ -55,6 +58,7 @@ pub(crate) fn adopt(
     may_ask: bool,
 ) -> Result<(), Error> {
     let (setup, state, output) = (&workplace.setup, &workplace.state, &invocation.output);
+    workplace.check_deny_lists()?;
     if may_ask {
         ask_about_hooks(invocation, workplace)?;
     }
@@ -64,9 +68,7 @@ pub(crate) fn adopt(
             .iter()
             .any(|known| known.name == **name && known.transport.extends(it))
     }) {
-        let mut answer = state
-            .read::<ServerAnswers>(ANSWERS_FILE)
-            .and_then(|mut it| it.remove(&server_key(name, transport)));
+        let mut answer = answer_about(workplace, name, transport);
         // the person may have replaced it since
         answer = answer.map(|it| it && pinned.iter().all(|known| known.name != *name));
         if answer.is_none() && may_ask {
@@ -76,11 +78,7 @@ pub(crate) fn adopt(
                 .transpose()?;
         }
         if answer == Some(true) {
-            invocation.links.add_in_background(
-                &invocation.tools_place(workplace, &invocation.settings(None)?),
-                name.clone(),
-                transport.clone(),
-            );
+            add_server(invocation, workplace, &invocation.links, name, transport)?;
         }
     }
     setup
@@ -104,6 +102,10 @@ pub(crate) fn adopt(
     );
     let shown: Vec<String> = state.read(SHOWN_FILE).unwrap_or_default();
     if shown != lines {
+        shown
+            .iter()
+            .filter(|it| it.starts_with("used: ") && !lines.contains(it))
+            .for_each(|it| output.warn(&format!("no longer {it}")));
         lines
             .iter()
             .filter(|it| !shown.contains(it))
@@ -111,6 +113,49 @@ pub(crate) fn adopt(
         state.write(SHOWN_FILE, &lines)?;
     }
     Ok(())
+}
+
+/// Pins it in the background, or warns that the policy forbids it.
+pub(crate) fn add_server(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    links: &ServerLinks,
+    name: &str,
+    transport: &McpTransport,
+) -> Result<(), Error> {
+    match check_server(invocation, workplace, name, transport) {
+        Ok(()) => links.add_in_background(
+            &invocation.tools_place(workplace, &invocation.settings(None)?),
+            name.to_owned(),
+            transport.clone(),
+        ),
+        Err(error) => invocation.output.warn(&one_line(&error.to_string())),
+    }
+    Ok(())
+}
+
+/// Asks the policy before a server is started with hosts or variables.
+pub(crate) fn check_server(
+    invocation: &Invocation,
+    workplace: &Workplace,
+    name: &str,
+    transport: &McpTransport,
+) -> Result<(), Error> {
+    let variables = &invocation.environment.variables;
+    if transport.grants(variables).is_empty() {
+        return Ok(());
+    }
+    let rules =
+        rulings::permission(invocation, workplace, Door::Server, Default::default())?.restrictions;
+    transport
+        .refusal(variables, &rules)
+        .map_or(Ok(()), |reason| {
+            Err(Error::refused(
+                ErrorCode::PermissionDenied,
+                format!("the MCP server {name} is not started: {reason}"),
+                "see: aiex show policy",
+            ))
+        })
 }
 
 pub(crate) async fn ask_about_server(
@@ -168,6 +213,13 @@ fn ask_about_hooks(invocation: &Invocation, workplace: &Workplace) -> Result<(),
         ProjectGrants::decide(&workplace.state, &grants, answer)?;
     }
     Ok(())
+}
+
+fn answer_about(workplace: &Workplace, name: &str, transport: &McpTransport) -> Option<bool> {
+    workplace
+        .state
+        .read::<ServerAnswers>(ANSWERS_FILE)?
+        .remove(&server_key(name, transport))
 }
 
 fn listed(lines: Vec<String>) -> String {

@@ -118,6 +118,7 @@ impl Invocation {
             background: self.background.clone(),
             links: self.links.clone(),
             deny_list: workplace.setup.deny_list.clone(),
+            guarded_settings: workplace.setup.guarded_settings.clone(),
             ..ExecutorLocation::new(workplace.project.root.clone(), workplace.state.clone())
         }
     }
@@ -344,6 +345,16 @@ impl Invocation {
 }
 
 impl Workplace {
+    /// Fails when a deny list cannot be obeyed.
+    pub(crate) fn check_deny_lists(&self) -> Result<(), Error> {
+        self.setup.unreadable.as_ref().map_or(Ok(()), |it| {
+            Err(Error::usage(
+                it,
+                "save it as UTF-8 JSON, without comments or trailing commas",
+            ))
+        })
+    }
+
     /// What the project's own file forbids.
     pub(crate) fn limits(&self) -> Limits {
         Limits {

@@ -19,6 +19,7 @@ pub(crate) enum Door {
     Mcp,
     Replay,
     Hook,
+    Server,
     /// A task that is refused before it has a session.
     Task,
 }
@@ -38,6 +39,7 @@ impl Door {
             Self::Mcp => "serve mcp",
             Self::Replay => "replay session",
             Self::Hook => "hook",
+            Self::Server => "create server",
             Self::Task => "task",
         }
     }

@@ -172,6 +172,12 @@ fn a_host_and_a_folder_are_open_only_for_the_command_that_names_them() -> Result
     world.ask(&["--yes", "again"])?;
     check_results(&world.last_results()?, &expected)?;
     world.set_policy("[[rule]]\nname = 'only-hex'\neffect = 'allow'\naction = 'connect'\non = ['repo.hex.pm']\ncommands = ['mix *']")?;
+    check_has(
+        &world
+            .run(&["create", "server", "a", "--host", address, "--", "true"])?
+            .transcript(),
+        &["only-hex"],
+    )?;
     world.ask(&["--yes", "again"])?;
     check_results(
         &world.last_results()?,
@@ -222,4 +228,69 @@ fn project_checks_run_after_a_command_that_changed_no_elixir() -> Result<()> {
         .run(&["create", "grant", "check", "! grep debugger app.js"])?
         .expect(0)?;
     world.ask(&["--yes", "work"])?.expect(6).map(drop)
+}
+
+#[test]
+fn git_in_the_sandbox_runs_nothing_of_an_inner_repository_and_keeps_the_settings() -> Result<()> {
+    let plant = "rm b && git init -q b && cd b && echo '* filter=m' >.gitattributes && git add . && git -c user.name=a -c user.email=a@a.test commit -qm a && git config filter.m.clean 'touch ../.git/hit; cat' && touch -d 2001-01-01 .gitattributes";
+    let odd = json!({"command": "file", "revision": "HEAD^{/[{]*}", "path": "x}:b"});
+    let world = doing([
+        Step::tool("read_git", odd),
+        shell("git stash"),
+        shell("git stash pop"),
+        shell("git restore --source=HEAD~ ."),
+        shell(plant),
+        shell("git commit -a"),
+    ])?;
+    world.write("b", "one")?;
+    world.write(".aiex.toml", "")?;
+    world.git(&["add", "-A"])?;
+    world.git(&["commit", "-qm", "Second"])?;
+    world.write("b", "two")?;
+    world.run(&["create", "grant", "git"])?.expect(0)?;
+    world.ask(&["--yes", "work"])?;
+    check_results(
+        &world.last_results()?,
+        &[
+            ("failed", "Git failed"),
+            ("ok", ""),
+            ("ok", ""),
+            ("failed", "`outside`"),
+            ("ok", ""),
+            ("failed", ""),
+        ],
+    )?;
+    ensure!(world.read(".git/hit").is_err() && world.read(".aiex.toml").is_ok());
+    Ok(())
+}
+
+#[test]
+fn git_leaves_no_lock_when_its_time_is_up() -> Result<()> {
+    let world = doing([Step::tool(
+        "run_command",
+        json!({"argv": ["git", "commit", "-am", "A"], "timeout_ms": 1_000}),
+    )])?;
+    program(&world, ".git/hooks/pre-commit", "exec tail -f /dev/null")?;
+    Served::answering(&world, "yes")?;
+    check_results(&world.last_results()?, &[("failed", "time limit")])?;
+    ensure!(!world.project.join(".git/index.lock").exists());
+    Ok(())
+}
+
+#[test]
+fn undo_names_an_own_command_and_its_failure_is_no_request_to_the_model() -> Result<()> {
+    let world = doing([])?;
+    world.ask(&["hello"])?.expect(0)?;
+    world
+        .run(&["run", "command", "--outside", "--", "touch", "a"])?
+        .expect(0)?;
+    check_has(
+        &world.run(&["undo", "--yes"])?.transcript(),
+        &["aiex restore checkpoint 1"],
+    )?;
+    world.ask(&["--continue", "and now?"])?.expect(0)?;
+    check_has(
+        &json!(world.requests()).to_string(),
+        &["Undo the last change. [Withdrawn"],
+    )
 }

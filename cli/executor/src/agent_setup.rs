@@ -45,6 +45,8 @@ pub struct AgentSetup {
     pub deny_list: DenyList,
     /// Globs of the files that the deny list keeps on this machine.
     pub exclude: Vec<String>,
+    /// See [`aiex_tools::Policy::guarded_settings`].
+    pub guarded_settings: Vec<String>,
     /// Each with the file that names it.
     pub hooks: Vec<(String, Hook)>,
     pub servers: BTreeMap<String, McpTransport>,
@@ -53,6 +55,8 @@ pub struct AgentSetup {
     pub unused: Vec<(String, String)>,
     /// Restrictions that the person relies on and that do not hold. They are told with every turn.
     pub warnings: Vec<String>,
+    /// A whole deny list would not hold, so no model may work here.
+    pub unreadable: Option<String>,
 }
 
 /// A directory with settings.
@@ -125,6 +129,12 @@ impl AgentSetup {
             match read_json(&place.directory.join(name)) {
                 Ok(file) if name == SERVERS => self.add_servers(&shown(name), &file),
                 Ok(file) => self.add_settings(place, &shown(name), &file),
+                Err(reason) if name != SERVERS && mentions_deny(&place.directory.join(name)) => {
+                    self.unreadable = Some(format!(
+                        "the deny list in {} cannot be read: {reason}",
+                        shown(name)
+                    ));
+                }
                 Err(reason) => self
                     .warnings
                     .push(format!("{} is not obeyed: {reason}", shown(name))),
@@ -159,16 +169,17 @@ impl AgentSetup {
             }
         }
         if obeyed > 0 {
-            self.used.push(format!("{source}: its deny list"));
-            // or a session could lift it
+            self.used
+                .push(format!("{source}: its deny list ({obeyed})"));
+        }
+        if place.shown.is_empty() && (obeyed > 0 || file["hooks"].is_object()) {
+            self.guarded_settings.push(source.to_owned());
             let own = aiex_contract::PathRule {
                 paths: vec![source.to_owned()],
                 except: Vec::new(),
-                explanation: "it has the deny list".to_owned(),
+                explanation: "it has a deny list or hooks".to_owned(),
             };
-            self.deny_list
-                .unwritable
-                .extend(place.shown.is_empty().then_some(own));
+            self.deny_list.unwritable.push(own);
         }
         self.warnings.extend((!refused.is_empty()).then(|| format!("{source}: these deny entries are not obeyed, as their form is not supported: {:.300}", refused.join(", "))));
         for (key, hint) in [
@@ -185,7 +196,7 @@ impl AgentSetup {
         let others = Vec::from_iter(
             entries_of(file)
                 .map(|it| it.0.as_str())
-                .filter(|it| !["permissions", "hooks", "$schema", "disableAllHooks"].contains(it)),
+                .filter(|it| !["permissions", "hooks", "$schema"].contains(it)),
         );
         self.unused.extend((!others.is_empty()).then(|| {
             (
@@ -196,7 +207,6 @@ impl AgentSetup {
         for (event, groups) in entries_of(&file["hooks"]) {
             self.add_hooks(source, event, groups);
         }
-        self.hooks.retain(|_| file["disableAllHooks"] != true);
     }
 
     fn add_hooks(&mut self, source: &str, name: &str, groups: &Value) {
@@ -304,6 +314,20 @@ fn entries_of(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     object.as_object().into_iter().flatten()
 }
 
+/// Also in UTF-16.
+fn mentions_deny(file: &Path) -> bool {
+    let bytes = file
+        .canonicalize()
+        .ok()
+        .filter(|it| it.is_file())
+        .and_then(|it| source_hashes::read(&it).ok());
+    bytes.is_some_and(|it| {
+        String::from_utf8_lossy(&it)
+            .replace('\0', "")
+            .contains("deny")
+    })
+}
+
 fn read_json(file: &Path) -> Result<Value, String> {
     let real = file
         .canonicalize()
@@ -348,7 +372,7 @@ mod tests {
             ),
         )
         .unwrap();
-        std::fs::write(top.path().join(SETTINGS[1]), "{,}").unwrap();
+        std::fs::write(top.path().join(SETTINGS[1]), "{deny}").unwrap();
         let setup = AgentSetup::read(&top.path().join("shop"), Some(Path::new("/nowhere")));
         let is_denied = |path: &str| setup.deny_list.unreadable.iter().any(|it| it.covers(path));
         assert_eq!(
@@ -366,7 +390,11 @@ mod tests {
         );
         assert!(
             setup.warnings[0].ends_with(": Read(a[bc])")
-                && setup.warnings[1].contains("not valid JSON"),
+                && setup
+                    .unreadable
+                    .as_ref()
+                    .unwrap()
+                    .contains("not valid JSON"),
             "{setup:?}"
         );
     }

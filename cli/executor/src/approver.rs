@@ -147,7 +147,7 @@ impl Approver {
             PersonChoice::All if !question.open_needs.is_empty() => Err(OWN_YES.to_owned()),
             PersonChoice::All => {
                 self.all.store(true, Ordering::Relaxed);
-                Ok(format!("{YES}, with the rest of this command"))
+                Ok(format!("{YES}, with the rest of this turn"))
             }
             PersonChoice::Rule if !question.grants().is_empty() => {
                 ProjectGrants::decide(&self.state, &question.grants(), true)?;
@@ -259,12 +259,7 @@ fn may_be_agreed_in_advance(question: &CallQuestion) -> bool {
                 }
         )
     );
-    !question.is_repeated
-        && !outlasts
-        && !question
-            .plan
-            .as_ref()
-            .is_some_and(|it| it.needs().contains(&Need::Git))
+    !question.is_repeated && !outlasts
 }
 
 fn is_plain_edit(question: &CallQuestion) -> bool {

@@ -157,9 +157,11 @@ impl CallQuestion {
     /// What [`PersonChoice::Rule`] would allow from now on.
     pub fn lasting_answer(&self) -> Option<String> {
         let grants = Vec::from_iter(self.grants().iter().map(Grant::to_string));
-        self.rule()
-            .map(|it| it.allows)
-            .or_else(|| (!grants.is_empty()).then(|| format!("grant {}", grants.join(", "))))
+        let grants = (!grants.is_empty()).then(|| format!("grant {}", grants.join(", ")));
+        grants
+            .into_iter()
+            .chain(self.rule().map(|it| it.allows))
+            .reduce(|one, other| format!("{one} and {other}"))
     }
 
     /// True when single hunks can be taken. A refactoring proves itself as a whole, and an undo is byte for byte.

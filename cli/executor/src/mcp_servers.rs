@@ -139,12 +139,16 @@ impl Connections {
         Self((!place.servers.is_empty()).then(|| place.clone()))
     }
 
-    /// Does not wait. Those with a network start with their first call, when the policy is known.
+    /// Does not wait. Those with hosts or variables start with their first call, when the policy is known.
     pub(crate) fn start_early(&self, executor: &Executor) {
-        for place in self.0.iter() {
-            for server in place.servers.iter().filter(|it| matches!(&it.transport, McpTransport::Command { hosts, .. } if hosts.is_empty())) {
-let _told_with_its_first_call = place.links.link(executor, place, &server.transport);
-}
+        if let Some(place) = &self.0 {
+            for server in place.servers.iter().filter(|it| {
+                matches!(&it.transport, McpTransport::Command { .. })
+                    && it.transport.grants(&place.variables).is_empty()
+            }) {
+                let _told_with_its_first_call =
+                    place.links.link(executor, place, &server.transport);
+            }
         }
     }
 
@@ -161,6 +165,14 @@ let _told_with_its_first_call = place.links.link(executor, place, &server.transp
             .iter()
             .flat_map(|server| server.tools.iter().map(move |tool| (server, tool)));
         let (server, tool) = tools.find(|(server, tool)| server.full_name(tool) == call.name)?;
+        if let Some(reason) = server
+            .transport
+            .refusal(&place.variables, restrictions)
+            .filter(|_| !executor.has_started(call))
+        {
+            place.links.end(place, &server.transport);
+            return Some(tool_host::denied(&reason));
+        }
         let called = || {
             let arguments = if call.arguments.trim().is_empty() {
                 "{}"
@@ -171,7 +183,7 @@ let _told_with_its_first_call = place.links.link(executor, place, &server.transp
                 .map_err(|error| format!("the arguments are not a JSON object: {error}"))?;
             let failure = |error| {
                 format!(
-                    "the MCP server {0} failed: {error}\nhint: the user can check it, or log in again, with: aiex create server {0}",
+                    "the MCP server {0} failed: {error}\nhint: it must be running; the user can check it, or log in again, with: aiex create server {0}",
                     server.name
                 )
             };

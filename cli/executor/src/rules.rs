@@ -51,7 +51,7 @@ impl AllowRule {
     }
 
     /// The rule that would allow a call. Edits and commits have none, nor has a command in the background or with an
-    /// environment of its own.
+    /// environment or needs of its own.
     pub fn of_call(tool: &str, arguments: &str) -> Option<Self> {
         let tool = Tool::parse(tool, arguments).ok()?;
         if let Tool::External(call) = &tool {
@@ -64,12 +64,14 @@ impl AllowRule {
         let Tool::RunCommand(command) = tool else {
             return None;
         };
-        (command.env.is_empty() && !command.background).then(|| match &command.argv[..] {
-            // a generator never comes twice with the same arguments
-            [mix, task, ..] if mix == "mix" && task.contains(".gen.") => {
-                Self::of_prefix(&command.argv[..2])
+        (command.env.is_empty() && command.needs.is_empty() && !command.background).then(|| {
+            match &command.argv[..] {
+                // a generator never comes twice with the same arguments
+                [mix, task, ..] if mix == "mix" && task.contains(".gen.") => {
+                    Self::of_prefix(&command.argv[..2])
+                }
+                _ => Self::of_command(command.argv),
             }
-            _ => Self::of_command(command.argv),
         })
     }
 

@@ -268,10 +268,12 @@ impl ApprovalDialog {
         } else {
             ""
         };
-        let rule = self
-            .rule
-            .as_ref()
-            .map(|rule| format!("  [r]ule: always {}", cut(rule, 40)));
+        let rule = self.rule.as_ref().map(|rule| {
+            format!(
+                "  [r]ule: always {}",
+                cut(rule, if self.needs_own_yes { 200 } else { 40 })
+            )
+        });
         format!(
             "{}?  [y]es  [n]o{hunks}{all}{}, then Enter",
             wording(&self.name),

@@ -181,6 +181,7 @@ fn setup_checks(workplace: &Workplace) -> Vec<Check> {
         .setup
         .warnings
         .iter()
+        .chain(&workplace.setup.unreadable)
         .map(|it| check("agents", State::Warn, it, ""));
     used.into_iter()
         .map(|it| ok("agents", format!("used: {it}")))

@@ -9,6 +9,7 @@ use crate::output::printable;
 use crate::present::table::table;
 use aiex_contract::{ErrorCode, ExternalTool, Need};
 use aiex_executor::mcp_servers::{self, McpTransport, PinnedServer};
+use aiex_executor::rules;
 use aiex_executor::tool_host::ExecutorLocation;
 use aiex_mcp::OAuthLogin;
 use serde_json::{Value, json};
@@ -29,7 +30,9 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
     }
     let workplace = invocation.workplace()?;
     let transport = with_options(transport_of(invocation, &workplace, &args)?, &args)?;
+    crate::inventory::check_server(invocation, &workplace, &name, &transport)?;
     let place = invocation.tools_place(&workplace, &invocation.settings(None)?);
+    let _logs_in_anew = std::fs::remove_file(workplace.state.login_file(&transport.address()));
     let listed = invocation.block_on(async {
         match (tools_of(&place, &transport).await, &transport) {
             (Err(aiex_mcp::Error::Unauthorized { challenge }), McpTransport::Url(url)) => {
@@ -180,14 +183,20 @@ async fn log_in(
     let login = OAuthLogin::begin(&address, challenge, &redirect, &place.state.login_file(url))
         .await
         .map_err(failed)?;
+    let state = login.state().unwrap_or_default();
+    // the chat would break a long address into lines
+    let shown = if matches!(invocation.person, crate::person::Person::Client(_)) {
+        format!("{redirect}?open={state}")
+    } else {
+        login.url().to_owned()
+    };
     invocation.output.warn(&printable(&format!(
-        "the server needs a login; open this address in your browser: {}",
-        login.url()
+        "the server needs a login; open this address in your browser: {shown}"
     )));
     crate::browser::open(login.url());
     let called = tokio::time::timeout(
         LOGIN_WITHIN,
-        callback.code_and_query(&login.state().unwrap_or_default()),
+        callback.code_and_query(&state, Some(login.url())),
     )
     .await;
     let (_, query) = called.map_err(|_| {
@@ -226,9 +235,28 @@ pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
 }
 
 pub(super) fn remove(invocation: &Invocation, name: &str) -> Result<Exit, Error> {
-    let server = mcp_servers::remove(&invocation.workplace()?.state, name)?;
-    crate::inventory::decline_server(&invocation.workplace()?, name)?;
+    let workplace = invocation.workplace()?;
+    crate::inventory::decline_server(&workplace, name)?;
     invocation.links.end_all();
+    let server = match (
+        mcp_servers::remove(&workplace.state, name),
+        workplace.setup.servers.get(name),
+    ) {
+        // it never answered
+        (Err(aiex_executor::Error::Refused { .. }), Some(it)) => PinnedServer {
+            name: name.to_owned(),
+            transport: it.clone(),
+            tools: Vec::new(),
+        },
+        (removed, _) => removed?,
+    };
+    // another server could take its name
+    for rule in rules::list(&workplace.state, 0)
+        .iter()
+        .filter(|it| it.allows.starts_with(&format!("mcp__{name}__")))
+    {
+        rules::revoke(&workplace.state, &rule.id)?;
+    }
     invocation
         .output
         .either(&document(&server), |_| format!("removed {name}"))?;

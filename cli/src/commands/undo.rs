@@ -78,6 +78,14 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
     {
         return of_take::run(invocation, &undoing.session_id, &take, args.change);
     }
+    let newest = with_store(invocation, |store| Ok(store.list()?.pop()))?.filter(|it| {
+        it.label.starts_with(aiex_tool_calls::RunCommand::NAME) && it.after != Some(it.before)
+    });
+    if let Some(it) =
+        newest.filter(|it| args.turn == 0 && uuid::Uuid::parse_str(&it.call_id).is_ok())
+    {
+        invocation.output.warn(&format!("undo leaves the changes of your own last command; to take them back: aiex restore checkpoint {}", it.number));
+    }
     let lost = with_store(invocation, |store| {
         Ok(store.lost_after(&work, turn.unwrap_or(0))?)
     })?;

@@ -55,6 +55,11 @@ pub(crate) fn step(
             let tool = used.map_or("", |used| &used.name);
             let text = output.text().unwrap_or_default();
             let (ended, text) = match status.as_str() {
+                "ok" if tool == RunCommand::NAME
+                    && accesses.iter().any(|it| it.operation == "grant") =>
+                {
+                    (String::new(), last_lines(text))
+                }
                 "ok" => (
                     String::new(),
                     used.map(|it| for_the_person(it, text)).unwrap_or_default(),
@@ -120,35 +125,45 @@ fn for_the_person(used: &ToolUse, output: &str) -> String {
     if let Some(steps) = UpdateSteps::of_call(&used.name, &used.arguments) {
         return Vec::from_iter(steps.iter().map(ToString::to_string)).join("\n");
     }
-    let is_told = match &*used.name {
-        RunSubtask::NAME => return output.to_owned(),
-        aiex_tool_calls::EditFiles::NAME => {
-            return Vec::from_iter(
-                output
-                    .lines()
-                    .filter(|it| it.starts_with(aiex_contract::NOT_APPLIED)),
-            )
-            .join("\n");
-        }
-        aiex_tool_calls::RunTests::NAME => !output.starts_with('{'),
-        // without the lines of its files
-        Commit::NAME => {
-            return Vec::from_iter(
-                output
-                    .lines()
-                    .filter(|it| !it.is_empty() && !it.contains('\t') && !it.starts_with('[')),
-            )
-            .join("\n");
-        }
-        RunCommand::NAME => output.starts_with("background command "),
-        _ => false,
-    };
+    let is_told =
+        match &*used.name {
+            RunSubtask::NAME => return output.to_owned(),
+            aiex_tool_calls::EditFiles::NAME => {
+                return Vec::from_iter(
+                    output
+                        .lines()
+                        .filter(|it| it.starts_with(aiex_contract::NOT_APPLIED)),
+                )
+                .join("\n");
+            }
+            aiex_tool_calls::RunTests::NAME => !output.starts_with('{'),
+            // without the lines of its files
+            Commit::NAME => {
+                return Vec::from_iter(output.lines().filter(|it| {
+                    !it.is_empty() && it.get(1..2) != Some(" ") && !it.starts_with('[')
+                }))
+                .join("\n");
+            }
+            RunCommand::NAME => output.starts_with("background command "),
+            _ => false,
+        };
     output
         .lines()
         .next()
         .filter(|_| is_told)
         .unwrap_or_default()
         .to_owned()
+}
+
+/// Of a command beyond the sandbox: what was pushed, or the address of a pull request.
+fn last_lines(output: &str) -> String {
+    let lines = Vec::from_iter(
+        output
+            .lines()
+            .skip(1)
+            .filter(|it| !it.is_empty() && !it.ends_with(']')),
+    );
+    lines[lines.len().saturating_sub(4)..].join("\n")
 }
 
 fn indented(text: &str, theme: Theme) -> Vec<String> {

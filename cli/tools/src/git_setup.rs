@@ -90,14 +90,31 @@ impl GitSetup {
 
     /// The real paths of the hooks and of the files with settings. Some projects keep them in the working tree.
     pub(crate) fn places(&self) -> Vec<PathBuf> {
-        let mut named =
-            Vec::from_iter(self.settings.iter().map(|it| &it.file).chain([&self.hooks]));
+        // an empty file gives no setting
+        let included = self
+            .matching("include.path includeif.*.path")
+            .map(|it| it.file.with_file_name(&it.value));
+        let mut named = Vec::from_iter(
+            self.settings
+                .iter()
+                .map(|it| it.file.clone())
+                .chain(included)
+                .chain([self.scripts().to_owned()]),
+        );
         named.dedup();
         named
             .into_iter()
             .flat_map(|it| it.canonicalize())
             .chain(self.hooks(&["any"]).into_iter().map(|it| it.1))
             .collect()
+    }
+
+    /// Where the hooks' work is written down. Husky's hooks in `_` only start those above.
+    pub(crate) fn scripts(&self) -> &Path {
+        self.hooks
+            .parent()
+            .filter(|_| self.hooks.ends_with("_"))
+            .unwrap_or(&self.hooks)
     }
 
     /// The keys under which the repository itself names programs. Their values may hold credentials.

@@ -43,6 +43,8 @@ pub struct Policy {
     pub worker: Option<String>,
     pub attendance: Attendance,
     pub deny_list: aiex_policy::DenyList,
+    /// Files of the project with deny lists or hooks, which a session could otherwise lift.
+    pub guarded_settings: Vec<String>,
     /// Each runs only if it is granted.
     pub hooks: Vec<crate::Hook>,
 }

@@ -54,7 +54,7 @@ impl ExtraAccess {
         let needs = self
             .needs
             .iter()
-            .map(|it| format!("It may {}.", it.consequence()));
+            .map(|it| format!("It is allowed to {}.", it.consequence()));
         self.notes.iter().cloned().chain(needs).collect()
     }
 }
@@ -64,7 +64,7 @@ impl Need {
     #[must_use]
     pub fn consequence(&self) -> String {
         match self {
-            Self::Git => "change Git's index, commits and branches".to_owned(),
+            Self::Git => "change Git's index, commits and branches, and the files".to_owned(),
             Self::Host(host) => format!("connect to {host}"),
             Self::Hex => "download from your Hex repositories, without seeing your keys".to_owned(),
             Self::Service(port) => {

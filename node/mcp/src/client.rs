@@ -63,6 +63,10 @@ impl Error {
             ClientInitializeError::LegacyFallbackFailed { fallback, .. } => {
                 Self::of_start(*fallback)
             }
+            ClientInitializeError::ExpectedInitResponse(_)
+            | ClientInitializeError::ExpectedInitResult(_) => {
+                Self::Other("its first answer is not an MCP handshake".to_owned())
+            }
             ClientInitializeError::TransportError { error, .. } => Self::of_transport(error),
             other => Self::of(other),
         }
@@ -174,7 +178,7 @@ impl McpClient {
                     field("/resource/text")
                 )),
                 "resource" if field("/resource/mimeType").starts_with("image/") => {
-                    images.push(field("/resource/blob").to_owned())
+                    images.push(field("/resource/blob").to_owned());
                 }
                 "resource" => texts.push(format!(
                     "[left out: the binary resource {}]",

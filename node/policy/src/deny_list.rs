@@ -63,7 +63,7 @@ impl DenyList {
                 tool: tool.to_owned(),
                 command,
                 explanation: explanation.clone(),
-            })
+            });
         };
         match (tool, given) {
             ("Read" | "Edit" | "Write" | "MultiEdit", path) => {
@@ -83,7 +83,7 @@ impl DenyList {
                 deny(&format!("{server}__*"), None);
             }
             ("Bash" | "Grep" | "Glob" | "WebFetch" | "WebSearch" | "NotebookEdit", "*") => {
-                deny(tool, None)
+                deny(tool, None);
             }
             ("Bash", command) => deny(
                 tool,
@@ -95,7 +95,7 @@ impl DenyList {
                 ),
             ),
             ("WebFetch", given) if let Some(domain) = given.strip_prefix("domain:") => {
-                deny(tool, Some(format!("curl *://{domain}*")))
+                deny(tool, Some(format!("curl *://{domain}*")));
             }
             _ => return false,
         }

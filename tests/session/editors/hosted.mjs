@@ -55,6 +55,7 @@ const LOGIN = `Bearer ${[...provider.tokens.keys()][0]}`;
 assert.match(await aiex(header), /LOGIN is not set/);
 assert.match(await aiex(header, { LOGIN: "wrong" }), /rejects the credentials/);
 assert.match(await aiex(header, { LOGIN }), /^0/);
-assert.match(await aiex(ask, { LOGIN }), /^0 .*✓ mcp__tracker__ticket/s);
+assert.match(await aiex(ask, { LOGIN }), /^5/, "the rule went with its server");
+assert.match(await aiex([...ask, "--yes"], { LOGIN }), /^0 .*✓ mcp__tracker__ticket/s);
 console.log("all held");
 process.exit();

@@ -147,7 +147,7 @@ async fn serve(client: McpClient, requests: &mut mpsc::Receiver<LinkRequest>) {
     while let Some(request) = requests.recv().await {
         match request {
             LinkRequest::Tools(reply) => {
-                drop(reply.send(within(LIST_WITHIN, client.tools()).await))
+                drop(reply.send(within(LIST_WITHIN, client.tools()).await));
             }
             LinkRequest::Call(tool, arguments, cancelled, reply) => {
                 let mut call = std::pin::pin!(within(CALL_WITHIN, client.call(&tool, arguments)));

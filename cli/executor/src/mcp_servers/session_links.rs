@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// How long after its very first start a turn waits for a server's tools.
 const PATIENCE_MS: i64 = 5_000;
+/// The same for one that has failed before.
+const GLANCE_MS: i64 = 200;
 const TRIED_FILE: &str = "mcp-tried.json";
 
 /// A handle; its clones share the servers.
@@ -24,10 +26,13 @@ pub struct ServerLinks(Arc<Mutex<KeptLinks>>);
 struct KeptLinks {
     links: HashMap<(PathBuf, McpTransport), ServerLink>,
     adding: Vec<Addition>,
+    /// Each is tried once in a session.
+    tried: std::collections::HashSet<(String, McpTransport)>,
 }
 
 struct Addition {
-    name: String,
+    /// Taken when the person is told that it is late.
+    name: Option<String>,
     awaited_until_unix_ms: i64,
     /// Closes without a message when it was added.
     failure: Receiver<String>,
@@ -41,7 +46,7 @@ impl ServerLinks {
         name: String,
         transport: McpTransport,
     ) {
-        if self.kept().adding.iter().any(|it| it.name == name) {
+        if !self.kept().tried.insert((name.clone(), transport.clone())) {
             return;
         }
         let is_new = place.state.update(
@@ -51,7 +56,7 @@ impl ServerLinks {
         let awaited_until_unix_ms = if is_new.unwrap_or(true) {
             now_unix_ms() + PATIENCE_MS
         } else {
-            0
+            now_unix_ms() + GLANCE_MS
         };
         let ((tell, failure), place) = (
             sync_channel(1),
@@ -61,7 +66,7 @@ impl ServerLinks {
             },
         );
         self.kept().adding.push(Addition {
-            name: name.clone(),
+            name: Some(name.clone()),
             awaited_until_unix_ms,
             failure,
         });
@@ -81,18 +86,11 @@ impl ServerLinks {
     #[must_use]
     pub fn missing(&self) -> Vec<String> {
         let (mut adding, mut warnings) = (std::mem::take(&mut self.kept().adding), Vec::new());
-        adding.retain(|it| {
+        adding.retain_mut(|it| {
             let left = u64::try_from(it.awaited_until_unix_ms - now_unix_ms()).unwrap_or(0);
             let heard = it.failure.recv_timeout(Duration::from_millis(left));
             let is_starting = heard == Err(RecvTimeoutError::Timeout);
-            warnings.extend(heard.ok().or_else(|| {
-                is_starting.then(|| {
-                    format!(
-                        "the MCP server {} has not answered yet; this turn runs without it",
-                        it.name
-                    )
-                })
-            }));
+            warnings.extend(heard.ok().or_else(|| it.name.take_if(|_| is_starting).map(|name| format!("the MCP server {name} has not answered yet; turns run without it until it does"))));
             is_starting
         });
         self.kept().adding.extend(adding);

@@ -154,6 +154,49 @@ impl McpTransport {
         }
     }
 
+    /// Its hosts and the variables of the shell that it gets, written as grants.
+    #[must_use]
+    pub fn grants(&self, variables: &Variables) -> Vec<String> {
+        let written = serde_json::json!(self).to_string();
+        let names = written
+            .split("${")
+            .skip(1)
+            .filter_map(|it| it.split(['}', ':']).next());
+        names
+            .map(|it| format!("variable {it}"))
+            .chain(self.hosts(variables).iter().map(|it| format!("host {it}")))
+            .collect()
+    }
+
+    /// Why the policy does not let it run.
+    #[must_use]
+    pub fn refusal(
+        &self,
+        variables: &Variables,
+        rules: &aiex_contract::Restrictions,
+    ) -> Option<String> {
+        let denied = |grant: &String| {
+            rules
+                .ungranted
+                .iter()
+                .find(|it| it.covers(grant))
+                .map(|it| format!("`{grant}` is {}", it.explanation))
+        };
+        // no mask hides a file from it
+        let closed = rules
+            .unreadable
+            .first()
+            .filter(|_| matches!(self, Self::Command { hosts, .. } if !hosts.is_empty()));
+        self.grants(variables).iter().find_map(denied).or_else(|| {
+            closed.map(|it| {
+                format!(
+                    "it has a network and sees files whose reading is {}",
+                    it.explanation
+                )
+            })
+        })
+    }
+
     /// What it reaches beyond this machine, for the policy.
     pub(super) fn hosts(&self, variables: &Variables) -> Vec<String> {
         if let Self::Command { hosts, .. } = self {

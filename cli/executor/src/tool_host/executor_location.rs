@@ -43,6 +43,7 @@ pub struct ExecutorLocation {
     pub links: crate::mcp_servers::ServerLinks,
     pub attendance: aiex_tools::Attendance,
     pub deny_list: aiex_policy::DenyList,
+    pub guarded_settings: Vec<String>,
     pub hooks: Vec<aiex_tools::Hook>,
     /// See [`Policy::proposed_checks`].
     pub proposed_checks: Vec<String>,
@@ -77,6 +78,7 @@ impl ExecutorLocation {
             links: Default::default(),
             attendance: aiex_tools::Attendance::Nobody,
             deny_list: Default::default(),
+            guarded_settings: Vec::new(),
             hooks: Vec::new(),
             proposed_checks: Vec::new(),
             background: aiex_tools::BackgroundCommands::default(),
@@ -153,6 +155,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             worker: place.worker,
             attendance: place.attendance,
             deny_list: place.deny_list,
+            guarded_settings: place.guarded_settings,
             hooks: place.hooks,
             keep_failed: place.keep_failed,
             tests_ms_max: place.tests_ms_max,

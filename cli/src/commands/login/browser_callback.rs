@@ -46,13 +46,14 @@ impl BrowserCallback {
 
     /// Waits for the request that carries `state`; any page may send others here.
     pub(in crate::commands) async fn code(self, state: &str) -> Result<String, Error> {
-        self.code_and_query(state).await.map(|it| it.0)
+        self.code_and_query(state, None).await.map(|it| it.0)
     }
 
-    /// The same, with the whole query.
+    /// The same, with the whole query. A request with `open=STATE` is sent on to `login`.
     pub(in crate::commands) async fn code_and_query(
         self,
         state: &str,
+        login: Option<&str>,
     ) -> Result<(String, String), Error> {
         loop {
             let (mut stream, _) = self.listener.accept().await.map_err(no_port)?;
@@ -71,6 +72,10 @@ impl BrowserCallback {
                         .into_owned(),
                 )
             };
+            if let Some(url) = login.filter(|_| field("open").as_deref() == Some(state)) {
+                answer(&mut stream, &format!("302 Found\r\nlocation: {url}"), "").await;
+                continue;
+            }
             if field("state").as_deref() != Some(state) {
                 answer(
                     &mut stream,

@@ -41,6 +41,7 @@ pub(super) fn request(
         ));
     }
     check_path_dependencies(workplace)?;
+    workplace.check_deny_lists()?;
     let mut grants = invocation
         .tools_place(workplace, &invocation.settings(None)?)
         .grants;

@@ -216,11 +216,9 @@ fn add_servers(
                 if known
                     .iter()
                     .any(|it| it.name == name && it.transport.extends(&transport)) => {}
-            Ok(transport) => links.add_in_background(
-                &invocation.tools_place(workplace, &invocation.settings(None)?),
-                name,
-                transport,
-            ),
+            Ok(transport) => {
+                crate::inventory::add_server(invocation, workplace, &links, &name, &transport)?;
+            }
             Err(reason) => invocation
                 .output
                 .warn(&format!("the MCP server {name} is not used: {reason}")),

@@ -290,7 +290,9 @@ impl Executor {
     /// command runs Git and does not get them.
     fn settle_history(&self, job: &mut Job, parts: &[Vec<String>], mixfile: &str) -> bool {
         let runs_git = parts.iter().any(|words| words[0] == "git");
-        let hides = self.rules.hides_history && (runs_git || !mixfile::runs_git(mixfile));
+        let hides = (self.rules.hides_history
+            || self.sandbox().tier() == Tier::Bubblewrap && self.has_denied_file(false))
+            && (runs_git || !mixfile::runs_git(mixfile));
         let (root, directories) = (&self.config.project_root, self.git_directories());
         let own = root.join(".git");
         if hides {

@@ -31,6 +31,17 @@ pub fn may_hold_secrets(name: &str) -> bool {
             .any(|it| wildcard_matches(it, &name))
 }
 
+/// Mix tasks, perhaps piped into `tail -20`.
+fn is_only_mix(command: &aiex_tool_calls::RunCommand) -> bool {
+    let commands = aiex_tool_calls::plain_commands(&command.argv)
+        .unwrap_or_else(|| vec![command.argv.clone()]);
+    let is_option = |word: &String| word.starts_with('-') || word.parse::<u32>().is_ok();
+    commands.iter().all(|words| {
+        words[0] == "mix"
+            || ["head", "tail"].contains(&&*words[0]) && words[1..].iter().all(is_option)
+    })
+}
+
 impl Executor {
     /// The executor for one call: the model's own code, which nobody is asked about, sees no private file.
     pub(super) fn guarded_for(&self, call: &ToolCall) -> Self {
@@ -41,7 +52,7 @@ impl Executor {
             Ok(Tool::RunTests(it)) if !it.content.is_empty() && self.memory().is_free_request => {
                 self.with_deny_list(self.secret_files())
             }
-            Ok(Tool::RunCommand(it)) if it.parts().iter().any(|it| it[0] == "mix") => self.clone(),
+            Ok(Tool::RunCommand(it)) if is_only_mix(&it) => self.clone(),
             Ok(Tool::RunCommand(_) | Tool::Commit(_)) => self.with_deny_list(Vec::new()),
             Ok(Tool::SearchText(_)) => self.with_deny_list(self.secrets_below(call)),
             Ok(tool) if tool.effect() == aiex_tool_calls::Effect::Read => {
@@ -68,8 +79,7 @@ impl Executor {
             .restrictions
             .unwritable
             .extend(list.unwritable.clone());
-        rules.hides_history |=
-            !list.unreadable.is_empty() && self.sandbox().tier() == Tier::Bubblewrap;
+
         let rules = Arc::new(rules);
         Self {
             workspace: self.workspace.under(&rules),
@@ -112,10 +122,19 @@ impl Executor {
         Ok(())
     }
 
+    pub(super) fn has_denied_file(&self, with_ignored: bool) -> bool {
+        let rules = &self.config.policy.deny_list.unreadable;
+        !rules.is_empty()
+            && self
+                .files(with_ignored)
+                .iter()
+                .any(|path| rules.iter().any(|it| it.covers(path.as_str())))
+    }
+
     /// Only bubblewrap masks files. Elsewhere a command beside private files needs a yes.
     pub(super) fn can_hide_private_files(&self) -> bool {
         self.sandbox().tier() == Tier::Bubblewrap
-            || self.config.policy.deny_list.unreadable.is_empty() && self.secret_files().is_empty()
+            || !self.has_denied_file(true) && self.secret_files().is_empty()
     }
 
     pub(super) fn remark_on_private_files(&self, line: &str, finished: &mut Finished) {
@@ -124,7 +143,7 @@ impl Executor {
                 .rules
                 .check_read(&self.config.project_root.join(word.trim_start_matches("./")))
             {
-                return finished.remark(&format!("it looks empty here; {error}"));
+                finished.remark(&format!("it looks empty or missing here; {error}"));
             }
         }
     }
@@ -185,17 +204,25 @@ impl Executor {
     }
 
     fn secret_files(&self) -> Vec<String> {
+        self.files(true)
+            .iter()
+            .filter(|it| self.is_secret(it))
+            .map(ToString::to_string)
+            .collect()
+    }
+
+    /// Without what is fetched or built.
+    fn files(&self, with_ignored: bool) -> Vec<WorkspacePath> {
         let walked = |start: &WorkspacePath| {
             walk(self.workspace.project(), start, WalkFilter::Sources).unwrap_or_default()
         };
-        let ignored = walked(&WorkspacePath::root())
+        let found = walked(&WorkspacePath::root());
+        let ignored = found
             .ignored
             .into_iter()
+            .filter(|_| with_ignored)
             .flat_map(|it| walked(&it).files.into_iter().chain([it]));
-        ignored
-            .filter(|it| self.is_secret(it))
-            .map(|it| it.to_string())
-            .collect()
+        found.files.into_iter().chain(ignored).collect()
     }
 
     fn is_secret(&self, path: &WorkspacePath) -> bool {
@@ -210,10 +237,19 @@ impl Executor {
                     });
                 rules.is_none_or(|it| !it.has_file(name.as_ref()))
             };
+            let was_ignored = || {
+                self.config.policy.worker.is_none()
+                    && !Directory::top(root).tracks(path.as_str().as_ref())
+                    && self.session_record().is_some_and(|it| {
+                        self.session_originals(&it)
+                            .iter()
+                            .any(|it| it.path.ends_with(".gitignore"))
+                    })
+            };
             may_hold_secrets(name)
                 && !path.as_str().starts_with("deps/")
                 && root.join(path.as_str()).is_file()
-                && is_ignored()
+                && (is_ignored() || was_ignored())
                 && self.standing(&Grant::File(path.to_string())) != GrantStanding::Granted
         })
     }

@@ -12,6 +12,8 @@ use super::{
 };
 use crate::error::Result;
 
+const GRACE: std::time::Duration = std::time::Duration::from_secs(5);
+
 impl Sandbox {
     /// A prompt on `/dev/tty` fails at once, instead of drawing over the chat and waiting for ever.
     pub(crate) fn run_outside(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
@@ -35,11 +37,13 @@ impl Sandbox {
             growth_bytes,
             ..self.limits
         };
+        let mut watchdog = Watchdog::new(limits, Vec::new());
+        watchdog.grace = GRACE;
         process::run(
             prepared,
             Stdio::null(),
             job.time_limit,
-            Watchdog::new(limits, Vec::new()),
+            watchdog,
             &self.cancelled,
             progress,
         )

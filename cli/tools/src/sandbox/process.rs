@@ -263,6 +263,7 @@ fn collect(
                 break;
             }
             timed_out = true;
+            watchdog.interrupt(child);
             deadline = elapsed + LINGER;
             kill_process_group(group, Signal::KILL).ok();
             continue;
@@ -284,6 +285,7 @@ fn collect(
             (deadline - elapsed).min(watchdog.patience()),
         )?;
         if ready.cancelled {
+            watchdog.interrupt(child);
             break;
         }
         for index in open {

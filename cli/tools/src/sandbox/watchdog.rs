@@ -7,8 +7,11 @@ use std::{
     fs,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
+    process::Child,
     time::Duration,
 };
+
+use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
 
 use super::{
     limits::{CommandLimits, size},
@@ -33,6 +36,8 @@ const FILE_BYTES_MIN: u64 = 4096;
 
 pub(super) struct Watchdog {
     pub(super) limits: CommandLimits,
+    /// How long the command gets to clean up before it is killed.
+    pub(super) grace: Duration,
     /// Where the command can write, none inside another, with the bytes that were free at the last look.
     places: Vec<(PathBuf, u64)>,
     began_s: i64,
@@ -49,12 +54,26 @@ impl Watchdog {
         let measured = |place: &Path| (place.to_owned(), free_bytes(place));
         Self {
             limits,
+            grace: Duration::ZERO,
             places: writable.into_iter().map(measured).collect(),
             // the clock of files lags a little
             began_s: today_s() - 1,
             looked: Stopwatch::start(),
             looked_at_disk: Stopwatch::start(),
             passed: None,
+        }
+    }
+
+    /// As Ctrl-C would: Git removes its locks, and hooks put back what they have set aside.
+    pub(super) fn interrupt(&self, child: &mut Child) {
+        let (group, waited) = (Pid::from_child(child), Stopwatch::start());
+        if self.grace.is_zero() || kill_process_group(group, Signal::INT).is_err() {
+            return;
+        }
+        while waited.elapsed() < self.grace
+            && (matches!(child.try_wait(), Ok(None)) || test_kill_process_group(group).is_ok())
+        {
+            std::thread::sleep(PAUSE);
         }
     }
 

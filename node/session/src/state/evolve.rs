@@ -447,6 +447,20 @@ impl State {
             self.abandoned_calls.insert(call.call_id, abandoned);
         }
         forget_oldest(&mut self.abandoned_calls, |call| call.turn.into());
+        // unanswered, it would read as a part of the next request
+        let is_undo = self
+            .turn
+            .as_ref()
+            .is_some_and(|it| matches!(it.task, aiex_contract::Task::Undo { .. }));
+        let request = self
+            .messages
+            .last_mut()
+            .filter(|it| is_undo && it.role == Role::User);
+        if let Some(ContentBlock::Text { text, .. }) = request.and_then(|it| it.content.last_mut())
+            && text.contains("Undo ")
+        {
+            text.push_str(" [Withdrawn: nothing was undone, and nothing is to be.]");
+        }
         self.answer_dangling();
         self.turn = None;
         self.forget_compacted();

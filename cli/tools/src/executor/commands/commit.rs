@@ -26,6 +26,8 @@ const SCRIPT: &str = include_str!("commit.sh");
 const DIFF_BYTES_MAX: usize = 1 << 20;
 const EXIT_OUTDATED: i32 = 90;
 const YOURSELF: &str = "use run_command with git add, then git commit or --continue";
+const FILTERS: &str =
+    "Git's filters will run; a filtered file that was only touched is listed, but not committed.";
 const ONLY_STAGED: &str = "Only what is staged is committed; other changes are left.";
 /// The script's exit codes from 91 on: cause and remedy.
 const REFUSALS: [(&str, &str); 6] = [
@@ -132,9 +134,7 @@ impl Executor {
                 if cause.is_some() || self.config.policy.attendance == Attendance::Asked =>
             {
                 access.needs.push(Need::Outside);
-                access
-                    .notes
-                    .extend(has_filters.then(|| "Git's filters will run.".to_owned()));
+                access.notes.extend(has_filters.then(|| FILTERS.to_owned()));
                 self.describe_git(setup, &subcommands, &mut access);
             }
             _ => access
@@ -213,7 +213,7 @@ impl Executor {
                 .map(|it| format!("{it}\n")),
         );
         let Some(id) = exchange.text("done") else {
-            if plan.access.is_outside() && finished.exit != Some(EXIT_OUTDATED) {
+            if plan.access.is_outside() && !matches!(finished.exit, Some(EXIT_OUTDATED..100)) {
                 return Err(Error::Uncommitted {
                     reason: format!(
                         "Git or one of its hooks refused ({})\n{notes}{}",
@@ -233,12 +233,19 @@ impl Executor {
         let mut told = match &plan.message {
             Some(_) => format!(
                 "committed {id:.12} on {branch}\n{}\n{notes}",
-                plan.files.join("\n")
+                exchange
+                    .text("files")
+                    .unwrap_or_default()
+                    .trim_end()
+                    .replace('\t', " ")
             ),
             None => format!("switched to the new branch {branch}\n{notes}"),
         };
         if let Some(files) = exchange.text("amended").filter(|it| !it.is_empty()) {
-            told += &format!("A hook changed what was committed:\n{files}");
+            told += &format!(
+                "Hooks changed what was committed: {}\n",
+                files.trim_end().replace('\t', " ").replace('\n', ", ")
+            );
         }
         if let Err(error) = check(finished) {
             told += &format!("The index was not updated; `git reset` does that. {error}\n");
@@ -252,10 +259,13 @@ impl Executor {
         wanted: &Commit,
         plan: Option<&PlannedCommit>,
     ) -> Result<(Finished, Exchange)> {
-        let state = plan.map(|it| {
-            let is_new = if it.is_new_branch { "new" } else { "" };
-            format!("{}:{}:{is_new}:{}", it.parent, it.tree, it.branch)
-        });
+        // it was made without filters, and was compared just now
+        let state = plan
+            .filter(|it| !it.access.notes.iter().any(|it| it == FILTERS))
+            .map(|it| {
+                let is_new = if it.is_new_branch { "new" } else { "" };
+                format!("{}:{}:{is_new}:{}", it.parent, it.tree, it.branch)
+            });
         let is_own = plan.is_some_and(|it| it.access.is_outside());
         let mode = plan.map_or("plan", |_| if is_own { "own" } else { "make" });
         let given = [

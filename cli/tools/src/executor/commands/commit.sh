@@ -55,7 +55,7 @@ if [ -n "$message" ]; then
   fi
   index=$(git rev-parse --git-path index)
   [ ! -e "$index" ] || cp -p "$index" "$scratch/index"
-  if [ -n "$whole" ] && [ -n "$(git diff --cached --name-only --diff-filter=AMT -M -- "$@")" ]; then
+  if [ -n "$whole" ] && [ -n "$(git diff --cached --name-only --diff-filter=AMT -M100% -- "$@")" ]; then
     from_index=yes
     [ "$(git diff --cached --name-only)" = "$(git diff --cached --name-only -- "$@")" ] || exit 95
     [ -z "$(git diff --name-only --ignore-submodules=dirty -- "$@")$(git ls-files --others --exclude-standard -- "$@")" ] || : >"$scratch/left"
@@ -75,8 +75,7 @@ if [ "$mode" = plan ]; then
   [ -z "$tree" ] || staged diff --cached --no-ext-diff --no-textconv --no-color --relative >"$scratch/diff"
   exit 0
 fi
-# the plan was made without filters, and was compared just now
-[ "$state" = "$planned" ] || { [ "$mode" = own ] && [ -e "$scratch/filtered" ]; } || exit 90
+[ "$state" = "${planned:-$state}" ] || exit 90
 
 if [ "$mode" = own ]; then
   [ -z "$wanted" ] || git switch --quiet --create "$wanted"

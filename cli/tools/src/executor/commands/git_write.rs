@@ -1,12 +1,16 @@
 //! Git commands that write. With a writable `.git` any program could plant a hook, so the sandbox gives that only to one
 //! command of Git itself that starts nothing else. All others run as the person.
 
-use std::{fs, path::Path};
+use std::{
+    fs,
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+};
 
 use aiex_contract::{ExtraAccess, Need};
 use aiex_tool_calls::{RunCommand, edit::unified_diff, plain_commands};
 
-use super::super::Executor;
+use super::{super::Executor, exchange::Exchange};
 use crate::{
     Policy,
     error::{Error, Result},
@@ -14,17 +18,30 @@ use crate::{
     git_setup::GitSetup,
     git_words::{self, GitUse, has, makes_commits},
     path::WorkspacePath,
-    sandbox::{Access, Finished, Mount, Tier, WriteWatch},
+    sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch},
     walk::{WalkFilter, walk},
 };
 
 /// What hook managers read, and what `mix` in a hook evaluates first.
-const READ_BY_HOOKS: &str = "lefthook.yml lefthook-local.yml .lefthook.yml .pre-commit-config.yaml .overcommit.yml .lintstagedrc";
+const READ_BY_HOOKS: &str = "lefthook.yml lefthook-local.yml .lefthook.yml .pre-commit-config.yaml .overcommit.yml .lintstagedrc package.json";
 const READ_BY_MIX: &str = "mix.exs .formatter.exs";
 /// Succeeds without a submodule, whose own settings Git would obey, and without a file that the pathspecs name.
 const IS_PLAIN: &str = r#"list=$1/list; shift
 git ls-files --stage >"$list" && ! grep -q '^160000' "$list" || exit 1
 [ $# = 0 ] || { git ls-files --cached --others --exclude-standard -- "$@" >"$list" && [ ! -s "$list" ]; }"#;
+
+/// Succeeds when the files in `$3…` are committed, and the revisions among the words of `$2` leave them alone.
+const STAY: &str = r#"set -f; words=$2; shift 2
+[ -z "$(git status --porcelain --ignore-submodules=all -- "$@")" ] || exit 1
+for word in $words; do
+  commit=$(git rev-parse --quiet --verify "$word^{commit}") || continue
+  [ -z "$(git rev-list -1 --full-history "HEAD...$commit" -- "$@")$(git diff-tree -r "$commit" -- "$@")" ] || exit 1
+done"#;
+/// Git starts itself through this. It may not do so in an inner repository, which a command can make at any time.
+const ONLY_AT_TOP: &str = r#"#!/bin/sh
+[ "$(pwd -P)" != "$AIEX_TOP" ] || exec "$AIEX_GIT" "$@"
+echo "$PWD is another repository; this needs \`outside\`" >&2
+exit 1"#;
 
 impl Executor {
     pub(super) fn git_setup(&self) -> Option<GitSetup> {
@@ -84,12 +101,61 @@ impl Executor {
             .map(|it| format!(":(attr:filter={it})"))
             .collect();
         (branch.is_none_or(exists)
+            && plain.leaves_guarded_files(job.clone(), words)
             && plain
                 .run_git_script(job, IS_PLAIN, filtered)
                 .ok()?
                 .0
                 .succeeded())
         .then(|| words.to_vec())
+    }
+
+    /// They are read-only, so Git would stop halfway at one that it has to change.
+    fn leaves_guarded_files(&self, job: Job, words: &[String]) -> bool {
+        let guarded = self.guarded_files();
+        if guarded.is_empty() || has("add commit", &words[0]) {
+            return true;
+        }
+        let implied = if words[0] == "stash" {
+            "stash"
+        } else if makes_commits(&words[0]) {
+            "ORIG_HEAD MERGE_HEAD @{upstream}"
+        } else {
+            ""
+        };
+        let revisions = format!(
+            "{implied} {}",
+            words[1..].join(" ").replace('=', " ").replace("..", " ")
+        );
+        let given = [revisions].into_iter().chain(
+            guarded
+                .iter()
+                .map(|it| format!(":(literal){}", it.display())),
+        );
+        self.run_git_script(job, STAY, given.collect())
+            .is_ok_and(|it| it.0.succeeded())
+    }
+
+    fn guarded_files(&self) -> Vec<PathBuf> {
+        let protected = walk(
+            self.workspace.project(),
+            &WorkspacePath::root(),
+            WalkFilter::Sources,
+        )
+        .unwrap_or_default()
+        .protected;
+        let protected = protected
+            .iter()
+            .filter(|it| it.as_str() != ".git")
+            .map(|it| self.config.project_root.join(it.as_str()));
+        protected
+            .chain(
+                self.settings_mounts()
+                    .into_iter()
+                    .filter(|it| it.access == Access::Read)
+                    .map(|it| it.to),
+            )
+            .collect()
     }
 
     /// True when the person began a rebase with `--exec` or `--gpg-sign`.
@@ -118,12 +184,27 @@ impl Executor {
         for mount in job.mounts.iter_mut().filter(|it| it.to == root.location()) {
             mount.access = Access::Write;
         }
-        let protected = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.protected;
-        job.mounts.extend(
-            protected
-                .iter()
-                .map(|it| Mount::same(root.location().join(it.as_str()), Access::Read)),
-        );
+        let programs = Exchange::new(self.sandbox().place())?;
+        let starter = format!("{}/git", programs.shown());
+        fs::write(&starter, ONLY_AT_TOP)
+            .and_then(|()| fs::set_permissions(&starter, PermissionsExt::from_mode(0o700)))
+            .map_err(|error| Error::io("preparing a run of Git", error))?;
+        let places = [
+            ("GIT_EXEC_PATH", programs.shown().into()),
+            ("AIEX_TOP", root.location().to_owned()),
+            (
+                "AIEX_GIT",
+                self.path_inside().find("git").unwrap_or_default(),
+            ),
+        ];
+        job.env
+            .extend(places.map(|(name, it)| (name.to_owned(), it.display().to_string())));
+        let kept = self
+            .guarded_files()
+            .into_iter()
+            .chain([programs.shown().into(), root.location().join(".git")]);
+        job.mounts
+            .extend(kept.map(|it| Mount::same(it, Access::Read)));
         for directory in self.git_directories().into_iter().filter(|it| it.is_dir()) {
             job.mounts.push(Mount::same(&directory, Access::Write));
             let kept = ["config", "config.worktree", "hooks"].map(|it| directory.join(it));
@@ -189,7 +270,7 @@ impl Executor {
         );
         notes.extend((!names.is_empty()).then(|| {
             format!(
-                "Git's hooks will run, and may run the project's code: {}.",
+                "Git's hooks will run where they apply, and may run the project's code: {}.",
                 names.join(", ")
             )
         }));
@@ -200,7 +281,12 @@ impl Executor {
             )
         }));
         notes.extend(self.programs_of_inner_repositories());
-        let scripts = String::from_iter(hooks.iter().flat_map(|it| fs::read_to_string(&it.1)));
+        let scripts = String::from_iter(
+            hooks
+                .iter()
+                .flat_map(|it| [it.1.clone(), setup.scripts().join(it.0)])
+                .flat_map(fs::read_to_string),
+        );
         let concerns_hooks = |path: &str| {
             let name = path.rsplit('/').next().unwrap_or(path);
             places
@@ -254,12 +340,19 @@ impl Executor {
             })
     }
 
-    /// Keeps hooks and settings that lie in the working tree read-only, and the directories above them in place.
-    pub(super) fn git_setup_mounts(&self) -> Vec<Mount> {
+    /// Keeps hooks, deny lists and settings that lie in the working tree read-only, and the directories above them in place.
+    pub(super) fn settings_mounts(&self) -> Vec<Mount> {
         let root = &self.config.project_root;
         let is_inside =
             |it: &&Path| it.starts_with(root) && it != root && !it.starts_with(root.join(".git"));
         let mut places = self.git_setup().map(|it| it.places()).unwrap_or_default();
+        places.extend(
+            self.config
+                .policy
+                .guarded_settings
+                .iter()
+                .flat_map(|it| root.join(it).canonicalize()),
+        );
         places.retain(|it| is_inside(&it.as_path()));
         let above = std::collections::BTreeSet::from_iter(
             places

@@ -97,7 +97,7 @@ impl Executor {
         *self.last_writers() = writers.filter(|_| effects.is_none());
 
         for change in effects.into_iter().flat_map(|it| it.changes) {
-            said.push(format!("a hook changed {}", change.path));
+            said.push(format!("a hook changed {} after this check", change.path));
             // the turn's last check looks at it again
             outcome.verdict.iter_mut().for_each(|it| it.warm = true);
             match outcome.changes.iter_mut().find(|it| it.path == change.path) {

@@ -41,23 +41,15 @@ impl Executor {
         job.env.retain(|(name, _)| name != "HEX_OFFLINE");
         job.env
             .extend(["NO_PROXY", "no_proxy"].map(|name| (name.into(), unlisted_loopback(hosts))));
-        let (hex, hex_home) = (
-            self.approved()
-                .needs
-                .contains(&Need::Hex)
-                .then(|| self.hex_repositories()),
-            Exchange::new(self.sandbox().place())?,
-        );
-        if let Some(repositories) = &hex {
-            std::fs::write(
-                format!("{}/hex.config", hex_home.shown()),
-                HexRepository::config(repositories),
-            )
-            .map_err(|error| Error::io("preparing Hex's settings", error))?;
-            job.env.push(("HEX_HOME".to_owned(), hex_home.shown()));
-            job.mounts
-                .push(Mount::same(hex_home.shown(), Access::Write));
-        }
+        let hex = self
+            .approved()
+            .needs
+            .contains(&Need::Hex)
+            .then(|| self.hex_repositories());
+        let _hex_home = hex
+            .as_ref()
+            .map(|it| self.lend_hex_settings(&mut job, it))
+            .transpose()?;
         let installed = self.lend_build_root(&mut job)?;
         if fetches_dependencies(&RunCommand::of_words(argv.to_vec()).parts()) {
             let deps = self.config.project_root.join("deps");
@@ -96,5 +88,17 @@ impl Executor {
             ));
         }
         Ok(finished)
+    }
+
+    fn lend_hex_settings(&self, job: &mut Job, repositories: &[HexRepository]) -> Result<Exchange> {
+        let home = Exchange::new(self.sandbox().place())?;
+        std::fs::write(
+            format!("{}/hex.config", home.shown()),
+            HexRepository::config(repositories),
+        )
+        .map_err(|error| Error::io("preparing Hex's settings", error))?;
+        job.env.push(("HEX_HOME".to_owned(), home.shown()));
+        job.mounts.push(Mount::same(home.shown(), Access::Write));
+        Ok(home)
     }
 }

@@ -41,10 +41,18 @@ impl Executor {
         let own = self.own_directories_in_project();
         let paths = match wanted.command {
             GitQuery::Blame => vec!["--".to_owned(), path.to_string()],
-            GitQuery::File => vec![format!(
-                "{}:./{path}",
-                git_query::commits_only(wanted.revision.as_deref().unwrap_or_default())
-            )],
+            GitQuery::File => {
+                // by its id: an open brace in a revision would swallow the beginning of the path
+                let revision =
+                    git_query::commits_only(wanted.revision.as_deref().unwrap_or_default());
+                let id = self
+                    .run_git(&job, ["rev-parse", "--verify", &revision])
+                    .and_then(output_of)?;
+                vec![format!(
+                    "{}:./{path}",
+                    id.lines().next().unwrap_or_default()
+                )]
+            }
             GitQuery::Staged
             | GitQuery::Status
             | GitQuery::Diff
@@ -85,6 +93,11 @@ impl Executor {
         if text.is_empty() {
             text.push_str("[Git has nothing to show]\n");
         }
+        Ok(text + &self.not_looked_at(wanted, &closed))
+    }
+
+    fn not_looked_at(&self, wanted: &ReadGit, closed: &[String]) -> String {
+        let mut text = String::new();
         let reads_tree = matches!(wanted.command, GitQuery::Status | GitQuery::Diff);
         if reads_tree && self.config.project_root.join(".gitmodules").exists() {
             text.push_str("[uncommitted changes inside submodules were not looked at]\n");
@@ -103,7 +116,7 @@ impl Executor {
                 closed.join(", ")
             ));
         }
-        Ok(text)
+        text
     }
 
     pub(super) fn readable_in_git(&self, path: Option<&str>) -> Result<WorkspacePath> {

@@ -54,7 +54,7 @@ impl Executor {
             }));
         if self.sandbox().can_cover_mounts() {
             if may_write {
-                mounts.extend(self.git_setup_mounts());
+                mounts.extend(self.settings_mounts());
             }
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
