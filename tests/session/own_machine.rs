@@ -77,7 +77,7 @@ fn git_gets_the_least_that_will_do_and_the_audit_log_says_so() -> Result<()> {
 #[test]
 fn a_commit_is_signed_and_filtered_and_shows_the_hook_that_the_session_changed() -> Result<()> {
     let edit =
-        json!({"path": "tools/hooks/pre-commit", "edits": [{"old": "TODO", "new": "FIXME"}]});
+        json!({"path": "tools/hooks/pre-commit", "edits": [{"old": "DRAFT", "new": "SECRET"}]});
     let commit = || Step::tool("commit", json!({"message": "Notes"}));
     let world = doing([
         shell("echo >tools/hooks/pre-commit || mv tools old"),
@@ -88,7 +88,7 @@ fn a_commit_is_signed_and_filtered_and_shows_the_hook_that_the_session_changed()
     program(
         &world,
         "tools/hooks/pre-commit",
-        "! git show :a.md | grep TODO",
+        "! git show :a.md | grep DRAFT",
     )?;
     let key = world.home.path().join("key").display().to_string();
     run_to_end(
@@ -107,13 +107,13 @@ fn a_commit_is_signed_and_filtered_and_shows_the_hook_that_the_session_changed()
         world.git(&["config", "--global", name, value])?;
     }
     world.write(".gitattributes", "a.md filter=loud\n")?;
-    world.write("a.md", "todo\n")?;
+    world.write("a.md", "draft\n")?;
     let questions = Served::answering(&world, "yes")?;
     check_results(
         &world.last_results()?,
         &[
             ("failed", "Read-only"),
-            ("failed", "TODO"),
+            ("failed", "DRAFT"),
             ("ok", ""),
             ("ok", "committed"),
         ],
@@ -126,7 +126,10 @@ fn a_commit_is_signed_and_filtered_and_shows_the_hook_that_the_session_changed()
             "changed what they run: tools/hooks/pre-commit",
         ],
     )?;
-    check_has(&world.git(&["show", "--format=raw"])?, &["gpgsig", "+TODO"])?;
+    check_has(
+        &world.git(&["show", "--format=raw"])?,
+        &["gpgsig", "+DRAFT"],
+    )?;
     ensure!(world.git(&["status", "--short"])?.is_empty());
     Ok(())
 }
@@ -142,7 +145,7 @@ fn under_yes_a_commit_takes_what_is_staged_and_names_the_hooks_that_it_skips() -
         world
             .cli()?
             .command(["ask", "--yes", "--model", "scripted", "commit"])?
-            .env("TZ", "XXX-3"),
+            .env("TZ", "MSK-3"),
     )?;
     check_has(
         &ran.transcript(),
@@ -279,7 +282,7 @@ fn git_leaves_no_lock_when_its_time_is_up() -> Result<()> {
 
 #[test]
 fn undo_names_an_own_command_and_its_failure_is_no_request_to_the_model() -> Result<()> {
-    let world = doing([])?;
+    let world = doing([Step::text("Hello.")])?;
     world.ask(&["hello"])?.expect(0)?;
     world
         .run(&["run", "command", "--outside", "--", "touch", "a"])?

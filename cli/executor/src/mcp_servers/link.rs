@@ -18,11 +18,16 @@ const CALL_WITHIN: Duration = Duration::from_secs(120);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 const WAITING_MAX: usize = 16;
 
-type Reply<T> = SyncSender<Result<T, Error>>;
+type AnswerSender<T> = SyncSender<Result<T, Error>>;
 
 enum LinkRequest {
-    Tools(Reply<Vec<ExternalTool>>),
-    Call(String, Map<String, Value>, Cancellation, Reply<McpAnswer>),
+    Tools(AnswerSender<Vec<ExternalTool>>),
+    Call(
+        String,
+        Map<String, Value>,
+        Cancellation,
+        AnswerSender<McpAnswer>,
+    ),
 }
 
 #[derive(Debug, Clone)]
@@ -122,7 +127,7 @@ impl ServerLink {
 
     fn ask<T>(
         &self,
-        request: impl FnOnce(Reply<T>) -> LinkRequest,
+        request: impl FnOnce(AnswerSender<T>) -> LinkRequest,
         cancelled: &Cancellation,
     ) -> Result<T, Error> {
         let (reply, answered) = sync_channel(1);
