@@ -70,7 +70,7 @@ check: ## all formatters, linters and type checkers; changes no file
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,platforms,installed_programs} \
 		cli/tools/src/executor/commands/*.sh tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
-	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs
+	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
