@@ -57,7 +57,14 @@ fn mix_test_runs_inside_and_leaves_no_build_in_the_tree() {
 /// Each probe prints what it reached; the control lines prove that the probe itself works.
 #[test]
 fn nothing_outside_is_reached() {
-    let project = Project::new();
+    let mut project = Project::new();
+    // the directories on the `PATH` are lent, and some may be in the home
+    let path = crate::project::variable("PATH").unwrap();
+    project.search(
+        path.split(':')
+            .find(|it| std::path::Path::new(it).join("mix").exists())
+            .unwrap(),
+    );
     project.put(".git/config", "[core]\n");
     project.put("deps/inner/.git/config", "[core]\n");
     fs::write(project.outside("secret"), "s3cret").unwrap();
