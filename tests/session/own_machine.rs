@@ -243,6 +243,8 @@ fn git_in_the_sandbox_runs_nothing_of_an_inner_repository_and_keeps_the_settings
         shell("git stash pop"),
         shell("git restore --source=HEAD~ ."),
         shell(plant),
+        shell("git status"),
+        Step::text("Done."),
         shell("git commit -a"),
     ])?;
     world.write("b", "one")?;
@@ -259,12 +261,35 @@ fn git_in_the_sandbox_runs_nothing_of_an_inner_repository_and_keeps_the_settings
             ("ok", ""),
             ("ok", ""),
             ("failed", "`outside`"),
+            ("ok", "its filter.m.clean; it was renamed"),
             ("ok", ""),
-            ("failed", ""),
         ],
     )?;
+    // as if a test had made it
+    std::fs::rename(
+        world.project.join("b/.git-disabled"),
+        world.project.join("b/.git"),
+    )?;
+    world.ask(&["--yes", "--continue", "commit"])?;
+    ensure!(
+        world
+            .last_results()?
+            .last()
+            .is_some_and(|it| it.0 == "failed")
+    );
     ensure!(world.read(".git/hit").is_err() && world.read(".aiex.toml").is_ok());
     Ok(())
+}
+
+#[test]
+fn a_question_names_the_programs_of_an_inner_repository() -> Result<()> {
+    let world = doing([shell("git push")])?;
+    world.git(&["init", "-q", "inner"])?;
+    world.git(&["-C", "inner", "config", "core.sshCommand", "true"])?;
+    check_has(
+        &Served::answering(&world, "yes")?[0]["preview"].to_string(),
+        &["inner/.git name programs: core.sshcommand"],
+    )
 }
 
 #[test]

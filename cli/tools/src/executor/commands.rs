@@ -15,6 +15,7 @@ mod git_changes;
 mod git_write;
 mod hooks;
 mod ignore_rules;
+mod inner_repositories;
 mod installed_docs;
 mod machine;
 mod mix;
@@ -53,7 +54,7 @@ use crate::{
     sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch},
 };
 use aiex_graph::mix_file::read_mix_file;
-use aiex_verification::obstacles;
+use aiex_verification::obstacles::{self, HostMachine as _};
 use changed_files::{Effects, Sources};
 pub use checkup::CheckupLine;
 use exchange::Exchange;
@@ -136,7 +137,7 @@ impl Executor {
         let finished = match &access.needs {
             needs if needs.contains(&Need::Outside) => self.run_outside(wanted, &line),
             needs if needs.contains(&Need::Git) => self.run_writing_git(wanted, watch.as_ref()),
-            _ => self.run_checked(wanted, watch.as_ref(), &mut trail),
+            _ => self.run_sandboxed(wanted, watch.as_ref(), &mut trail),
         };
         self.memory().verified.suite = tree
             .flatten()
@@ -202,6 +203,26 @@ impl Executor {
 
     fn last_writers(&self) -> MutexGuard<'_, Option<Writers>> {
         self.writers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn run_sandboxed(
+        &self,
+        wanted: &RunCommand,
+        watch: Option<&WriteWatch>,
+        trail: &mut AccessLog,
+    ) -> Result<Finished> {
+        let before = (self.config.policy.worker.is_none() && !self.has_network())
+            .then(|| self.inner_repositories())
+            .flatten();
+        let mut finished = self.run_checked(wanted, watch, trail)?;
+        if let Some(before) = before {
+            self.disable_planted(
+                &before,
+                downloads::fetches_dependencies(&wanted.parts()),
+                &mut finished,
+            );
+        }
+        Ok(finished)
     }
 
     fn run_checked(

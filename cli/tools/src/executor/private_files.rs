@@ -106,6 +106,11 @@ impl Executor {
                 said: format!("this call is {explanation}"),
             });
         }
+        let has_own_test = matches!(Tool::of(call), Ok(Tool::RunTests(it)) if !it.content.is_empty())
+            && self.memory().is_free_request;
+        if has_own_test && !self.can_hide_private_files() {
+            return Err(Error::Blocked { said: "this sandbox cannot hide the project's private files from `content`; write the test to a file, and run that".to_owned() });
+        }
         for path in self.secrets_named_by(call) {
             self.with_deny_list(Vec::new())
                 .rules
@@ -125,10 +130,10 @@ impl Executor {
     pub(super) fn has_denied_file(&self, with_ignored: bool) -> bool {
         let rules = &self.config.policy.deny_list.unreadable;
         !rules.is_empty()
-            && self
-                .files(with_ignored)
-                .iter()
-                .any(|path| rules.iter().any(|it| it.covers(path.as_str())))
+            && self.files(with_ignored).is_none_or(|all| {
+                all.iter()
+                    .any(|path| rules.iter().any(|it| it.covers(path.as_str())))
+            })
     }
 
     /// Only bubblewrap masks files. Elsewhere a command beside private files needs a yes.
@@ -203,26 +208,38 @@ impl Executor {
             .collect()
     }
 
+    /// Where not all files can be listed, every name that suggests secrets counts.
     fn secret_files(&self) -> Vec<String> {
-        self.files(true)
-            .iter()
-            .filter(|it| self.is_secret(it))
-            .map(ToString::to_string)
-            .collect()
+        match self.files(true) {
+            Some(all) => all
+                .iter()
+                .filter(|it| self.is_secret(it))
+                .map(ToString::to_string)
+                .collect(),
+            None => SECRET_NAMES.split(' ').map(str::to_owned).collect(),
+        }
     }
 
-    /// Without what is fetched or built.
-    fn files(&self, with_ignored: bool) -> Vec<WorkspacePath> {
+    /// Without what is fetched or built. `None` when the list is incomplete.
+    fn files(&self, with_ignored: bool) -> Option<Vec<WorkspacePath>> {
+        let root = self.workspace.project();
         let walked = |start: &WorkspacePath| {
-            walk(self.workspace.project(), start, WalkFilter::Sources).unwrap_or_default()
+            walk(root, start, WalkFilter::Sources)
+                .ok()
+                .filter(|it| !it.truncated)
         };
-        let found = walked(&WorkspacePath::root());
-        let ignored = found
-            .ignored
-            .into_iter()
-            .filter(|_| with_ignored)
-            .flat_map(|it| walked(&it).files.into_iter().chain([it]));
-        found.files.into_iter().chain(ignored).collect()
+        let mut found = walked(&WorkspacePath::root())?;
+        while with_ignored && let Some(path) = found.ignored.pop() {
+            let is_open = root.open_directory(&path).is_ok();
+            let inside = if is_open {
+                walked(&path)?
+            } else {
+                Default::default()
+            };
+            found.ignored.extend(inside.ignored);
+            found.files.extend(inside.files.into_iter().chain([path]));
+        }
+        Some(found.files)
     }
 
     fn is_secret(&self, path: &WorkspacePath) -> bool {
