@@ -68,7 +68,7 @@ check: ## all formatters, linters and type checkers; changes no file
 	tests/setup check cargo clippy --workspace --all-targets --locked -- -D warnings
 	@tests/source_times after $(CARGO_TARGET_DIR)
 	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,platforms,installed_programs} \
-		cli/tools/src/executor/commands/*.sh tests/console/with_clock node/console/assets/renew .ci/run
+		cli/tools/src/executor/commands/*.sh packaging/ci/* tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js

@@ -16,6 +16,8 @@ pub(crate) enum Exit {
     Unreachable,
     /// A change, or a test, could not be checked on this machine.
     NotChecked,
+    /// A task ended with a question.
+    NeedsAnswer,
     Interrupted,
 }
 
@@ -32,6 +34,7 @@ impl Exit {
             Self::VerificationFailed => 6,
             Self::Unreachable => 7,
             Self::NotChecked => 8,
+            Self::NeedsAnswer => 9,
             Self::Interrupted => 130,
         }
     }

@@ -421,6 +421,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
                 root: self.workplace.project.root,
                 exclude: self.workplace.settings.exclude,
                 person: self.workplace.person,
+                radar_names: self.workplace.settings.radar_names,
             }),
             approve_here: self.approve_here,
             asks_for_grants: attendance(person, self.yes) != aiex_tools::Attendance::Nobody,

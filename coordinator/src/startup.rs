@@ -42,7 +42,7 @@ pub(crate) use peer_port::PeerPort;
 pub const FOUNDER: NodeId = NodeId(1);
 /// The newest kind of entry and request that this program knows. Raised by the first change of a release
 /// that older ones cannot read, and never by two: the next two releases must get into a cluster of this one.
-pub const FEATURE_LEVEL: u32 = 4;
+pub const FEATURE_LEVEL: u32 = 5;
 /// From this feature level on, every node authenticates its gossip, is named by its certificate and applies records of changes.
 pub const SECURITY_LEVEL: u32 = 3;
 /// Longest that a founder waits for the groups that it has just made.

@@ -96,7 +96,7 @@ token = "file:/etc/aiex/workers/forge-{{ $number }}"
 {{- $_ := set $container "image" ($pool.image | default $container.image) -}}
 metadata:
   labels: {{ merge (include "aiex.selector" (list $root $component) | fromYaml) ($pool.labels | default dict) | toJson }}
-  annotations: {{ $pool.annotations | default dict | toJson }}
+  annotations: {{ merge (deepCopy ($pool.annotations | default dict)) (dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "false" "karpenter.sh/do-not-disrupt" "true") | toJson }}
 spec:
   {{- include "aiex.pod" $scope | nindent 2 }}
   {{- range $key, $value := pick $pool "runtimeClassName" "affinity" }}

@@ -78,6 +78,7 @@ async fn run(agent: &Agent, writers: u64, time: Duration) -> anyhow::Result<u64>
 
 async fn write(agent: Agent, writer: u64, until: Instant) -> anyhow::Result<u64> {
     let principal = Principal {
+        teams: Vec::new(),
         user: "ana".to_owned(),
         roles: vec![AccessRole::Developer],
         scopes: Vec::new(),

@@ -37,7 +37,7 @@ const LEFT_OUT: [(&str, &str); 2] = [
     ),
     (
         "skip_serializing_if = \"crate::is_default\"",
-        "TemplateInfo.source SessionSummary.cost ClusterStatus.problems",
+        "TemplateInfo.source SessionSummary.cost SessionSummary.task_state SessionSummary.task_result ClusterStatus.problems",
     ),
 ];
 

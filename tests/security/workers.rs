@@ -3,6 +3,9 @@
 mod databases;
 mod deaths;
 mod forge;
+mod pull_requests;
+mod random_histories;
+mod results;
 mod seeds;
 
 use crate::security::harness::{Company, WITHIN, Words, assert_has, items, text};
@@ -171,7 +174,7 @@ fn secrets_stay_conflicts_write_nothing_and_a_take_can_be_undone() -> Result<()>
         &said,
         "not sent (the policy makes it unreadable): payroll.csv",
     );
-    ana.ends(0, "show worker --wait")?;
+    ana.ends(8, "show worker --wait")?;
     assert_has(
         &ana.ends(1, "ask --continue more")?,
         "the session is on a worker",

@@ -41,6 +41,10 @@ fn a_change_comes_with_callers_findings_verdict_untested_lines_and_remarks() -> 
             "price.ex:12 makes atoms.",
         ],
     )?;
+    check_has(
+        &json!(world.requests()).to_string(),
+        &["`tests` passed", "called at lib/shop/order.ex:8"],
+    )?;
     let mut changed = world.files()?;
     changed.retain(|path, content| files.get(path) != Some(content) && path != ".git/aiex-project");
     ensure!(

@@ -4,6 +4,7 @@
 //! Blocking; processes that share a store take turns.
 
 mod authors;
+mod described_change;
 mod draft;
 mod error;
 mod history;
@@ -22,6 +23,7 @@ mod tests;
 mod tree;
 
 pub use authors::{Author, Authors, Evidence};
+pub use described_change::DescribedChange;
 pub use error::Error;
 pub use history::{Checkpoint, Checkpoints, Config};
 pub use ignored_files::{BegunCommand, Overwritten};

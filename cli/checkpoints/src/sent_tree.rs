@@ -34,6 +34,43 @@ impl Checkpoints<'_> {
             .and_then(|it| it.content()))
     }
 
+    /// The same tree with other contents at some paths; `None` removes one. Only a file's content is replaced.
+    pub fn with_contents(
+        &mut self,
+        tree: ObjectId,
+        contents: &[(PathBuf, Option<Vec<u8>>)],
+    ) -> Result<ObjectId, Error> {
+        let mut draft = crate::draft::Draft::of(&self.objects, tree)?;
+        for (path, bytes) in contents {
+            let mut bytes = bytes.clone();
+            let mode = match draft.get(&self.objects, path)? {
+                Some(TreeEntry::File { mode, content }) => {
+                    // Git stores LF where a checkout may have CR LF
+                    if let Some(text) = bytes
+                        .as_deref()
+                        .and_then(|it| str::from_utf8(it).ok())
+                        .filter(|it| !it.contains('\r'))
+                        && self.content(content)?.ends_with(b"\r\n")
+                    {
+                        bytes = Some(text.replace('\n', "\r\n").into());
+                    }
+                    mode
+                }
+                Some(TreeEntry::Symlink { .. }) if bytes.is_none() => 0,
+                None => 0o644,
+                Some(_) => continue,
+            };
+            let content = bytes.as_ref().map(|it| self.objects.put(it)).transpose()?;
+            draft.set(
+                &self.objects,
+                path,
+                content.map(|content| TreeEntry::File { mode, content }),
+            )?;
+        }
+        let tree = draft.store(&mut self.objects)?;
+        self.check_received(tree).map(|()| tree)
+    }
+
     /// The text files in which two trees differ.
     pub fn changed_texts(
         &self,

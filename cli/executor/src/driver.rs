@@ -337,7 +337,7 @@ impl<F: Frontend> Driver<F> {
     ) -> Result<(), Error> {
         aiex_contract::background::WORKER.clone_into(&mut self.calls.own_name);
         self.host.executor.note_session_changes(&changes);
-        let known = crate::footprint::UncommittedChanges::of(&tree.root, &tree.exclude, changes)?;
+        let known = crate::footprint::UnmergedChanges::of(&tree.root, &tree.exclude, changes)?;
         // all workers of a session have one footprint
         let config = Config {
             executor_id: self.config.session_id.clone(),

@@ -1,4 +1,4 @@
-//! The uncommitted changes of a working tree, as the conflict radar is told of them.
+//! The unmerged changes of a working tree, as the conflict radar is told of them.
 
 use crate::Error;
 use crate::source_hashes::{is_source, overrides};
@@ -29,11 +29,12 @@ const OTHER_ENDINGS: [&str; 9] = [
 /// The second round has the texts; a third is for a node that lost them meanwhile.
 const ROUNDS_MAX: usize = 3;
 
-/// What differs from Git's `HEAD`.
+/// What differs from the commit at which the branch left the shared ones.
 #[derive(Debug, Clone)]
-pub struct UncommittedChanges {
+pub struct UnmergedChanges {
     files: BTreeMap<String, Arc<FootprintEntry>>,
     excluded: Override,
+    commits: Arc<aiex_tools::UnmergedCommits>,
     /// Changed files that are too large or no UTF-8 text, or whose text is the same.
     pub skipped: BTreeSet<String>,
 }
@@ -43,7 +44,7 @@ pub fn is_in_repository(root: &Path) -> bool {
     root.ancestors().any(|it| it.join(".git").exists())
 }
 
-impl UncommittedChanges {
+impl UnmergedChanges {
     /// Asks Git, in the sandbox.
     ///
     /// # Errors
@@ -56,14 +57,19 @@ impl UncommittedChanges {
         let mut all = Self::of(root, exclude, Vec::new())?;
         blocking(move || {
             let (mut count, mut of_other_types) = (0, Vec::new());
-            let read = executor.changes_since("HEAD", |path| {
-                let counts = all.counts(path);
-                count += usize::from(counts);
-                of_other_types.extend((!counts && all.is_included(path)).then(|| path.to_owned()));
-                counts && count <= FOOTPRINT_FILES_MAX
-            });
-            let (changes, others) =
-                read.map_err(|it| Error::refused(ErrorCode::Conflict, it.to_string(), it.hint()))?;
+            let refused = |it: aiex_tools::Error| {
+                Error::refused(ErrorCode::Conflict, it.to_string(), it.hint())
+            };
+            all.commits = executor.unmerged_commits().map_err(refused)?.into();
+            let read =
+                executor.changes_since(all.commits.base.as_deref().unwrap_or("HEAD"), |path| {
+                    let counts = all.counts(path);
+                    count += usize::from(counts);
+                    of_other_types
+                        .extend((!counts && all.is_included(path)).then(|| path.to_owned()));
+                    counts && count <= FOOTPRINT_FILES_MAX
+                });
+            let (changes, others) = read.map_err(refused)?;
             check_size(count, 0)?;
             all.skipped.extend(others.into_iter().chain(of_other_types));
             all.apply(changes);
@@ -79,6 +85,7 @@ impl UncommittedChanges {
     ) -> Result<Self, Error> {
         let mut all = Self {
             files: BTreeMap::new(),
+            commits: Arc::default(),
             excluded: overrides(root, exclude)?,
             skipped: BTreeSet::new(),
         };
@@ -115,7 +122,20 @@ impl UncommittedChanges {
                     .map(aiex_tool_calls::content_hash)
                     .unwrap_or_default()
             };
-            let digest = format!("{:.16}-{:.16}", hash(&before), hash(&after));
+            let mut versions = self
+                .commits
+                .versions
+                .get(&path)
+                .cloned()
+                .unwrap_or_default();
+            versions.retain(|it| it.len() <= FOOTPRINT_TEXT_BYTES_MAX);
+            versions.truncate(aiex_proto::conflicts::FOOTPRINT_VERSIONS_MAX);
+            let digest = format!(
+                "{:.16}-{:.16}-{}",
+                hash(&before),
+                hash(&after),
+                versions.len()
+            );
             self.files.insert(
                 path.clone(),
                 Arc::new(FootprintEntry {
@@ -123,6 +143,7 @@ impl UncommittedChanges {
                     digest,
                     before,
                     after,
+                    versions,
                 }),
             );
         }
@@ -141,8 +162,12 @@ impl UncommittedChanges {
         let texts = self
             .files
             .values()
-            .flat_map(|it| it.before.iter().chain(&it.after));
+            .flat_map(|it| it.before.iter().chain(&it.after).chain(&it.versions));
         check_size(self.files.len(), texts.map(String::len).sum())?;
+        request.branch.clone_from(&self.commits.branch);
+        request
+            .open_branches
+            .clone_from(&self.commits.open_branches);
         for _ in 0..ROUNDS_MAX {
             request.files = Vec::from_iter(self.files.values().map(|it| {
                 if wanted.contains(&it.path) {
@@ -213,9 +238,9 @@ fn check_size(files: usize, bytes: usize) -> Result<(), Error> {
     Err(Error::refused(
         ErrorCode::LimitReached,
         format!(
-            "{files} files have uncommitted changes; the limits are {FOOTPRINT_FILES_MAX} files and {} MiB",
+            "{files} files have changes that are not merged; the limits are {FOOTPRINT_FILES_MAX} files and {} MiB",
             FOOTPRINT_BYTES_MAX >> 20
         ),
-        "commit some changes, or list generated files under exclude in .aiex.toml",
+        "fetch the remote, or list generated files under exclude in .aiex.toml",
     ))
 }

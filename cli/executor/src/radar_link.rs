@@ -2,7 +2,7 @@
 
 mod told;
 
-use crate::footprint::{UncommittedChanges, is_in_repository};
+use crate::footprint::{UnmergedChanges, is_in_repository};
 use crate::tool_host::ToolHost;
 use crate::{Config, Error, SubtaskTree, tasks};
 use aiex_client::Client;
@@ -47,7 +47,7 @@ struct FootprintReporter {
     tree: SubtaskTree,
     request: ReportFootprintRequest,
     /// Git is asked again when `HEAD` has moved.
-    known: Option<(Option<Head>, Result<UncommittedChanges, String>)>,
+    known: Option<(Option<Head>, Result<UnmergedChanges, String>)>,
 }
 
 impl RadarLink {
@@ -68,11 +68,12 @@ impl RadarLink {
         host: &ToolHost,
         config: &Config,
         tree: SubtaskTree,
-        known: Option<UncommittedChanges>,
+        known: Option<UnmergedChanges>,
     ) -> Self {
         let request = ReportFootprintRequest {
             session_id: config.session_id.clone(),
             project: tree.project.clone(),
+            shows_name: tree.radar_names,
             executor_id: config.executor_id.clone(),
             workspace_id: config.workspace_id.clone(),
             ..Default::default()
@@ -198,7 +199,7 @@ impl FootprintReporter {
             known
         } else {
             written.clear();
-            let read = UncommittedChanges::read(
+            let read = UnmergedChanges::read(
                 Arc::clone(&self.executor),
                 &self.tree.root,
                 &self.tree.exclude,

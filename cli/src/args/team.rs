@@ -111,7 +111,7 @@ pub(crate) enum RequestWhat {
 fn subject(text: &str) -> Result<String, String> {
     match text.split_once(':') {
         _ if text.is_empty() => Err("name a user, or a role as role:lead".to_owned()),
-        Some(("user" | "role", _)) => Ok(text.to_owned()),
+        Some(("user" | "role" | "team", _)) => Ok(text.to_owned()),
         _ => Ok(format!("user:{text}")),
     }
 }

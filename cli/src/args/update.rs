@@ -81,6 +81,9 @@ pub(crate) struct ReviewChanges {
     /// Skip the review by a model
     #[arg(long, conflicts_with = "model")]
     pub(crate) no_model: bool,
+    /// Print Markdown for a comment on a pull request
+    #[arg(long)]
+    pub(crate) markdown: bool,
     #[command(flatten)]
     pub(crate) asked: TurnOptions,
 }

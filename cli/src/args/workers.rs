@@ -10,7 +10,7 @@ pub(crate) struct InBackground {
     #[arg(long, short, conflicts_with_all = ["dry_run", "accept_edits", "allow_unchecked"])]
     pub(crate) background: bool,
     /// Run the task this many times; 'aiex take session' takes the one that passes the most tests
-    #[arg(long, value_name = "N", requires = "background", conflicts_with_all = ["branch", "pull_request"], value_parser = clap::value_parser!(u8).range(2..=8))]
+    #[arg(long, value_name = "N", requires = "background", conflicts_with_all = ["branch", "pull_request", "add_to"], value_parser = clap::value_parser!(u8).range(2..=8))]
     pub(crate) best_of: Option<u8>,
     #[command(flatten)]
     pub(crate) terms: WorkerOptions,
@@ -33,6 +33,21 @@ pub(crate) struct WorkerOptions {
     /// Publish your untracked files, too; by default the worker gets them, but the branch does not
     #[arg(long)]
     pub(crate) include_untracked: bool,
+    /// Send this ignored file too, such as config/test.secret.exs; it is never committed
+    #[arg(long, value_name = "FILE")]
+    pub(crate) include_ignored: Vec<std::path::PathBuf>,
+    /// The pull request's target; defaults to the remote branch that HEAD comes from
+    #[arg(long, value_name = "BRANCH")]
+    pub(crate) base: Option<String>,
+    /// Add commits to this open pull request
+    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["base", "branch"])]
+    pub(crate) add_to: Option<u64>,
+    /// Let this team's members read and pick up the task; in CI, your team by default
+    #[arg(long, value_name = "NAME")]
+    pub(crate) team: Option<String>,
+    /// Call this URL when the task ends or waits for an approval
+    #[arg(long, value_name = "URL")]
+    pub(crate) webhook: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -80,6 +95,9 @@ pub(crate) struct TakeSession {
     /// Merge this --best-of attempt instead of the best one
     #[arg(long)]
     pub(crate) this_attempt: bool,
+    /// Also bring the uncommitted work that was sent with the task, for another checkout
+    #[arg(long)]
+    pub(crate) with_sent_work: bool,
     #[command(flatten)]
     pub(crate) change: ChangeOptions,
 }
@@ -113,7 +131,7 @@ pub(crate) struct PublishSession {
 pub(crate) struct ShowWorker {
     #[command(flatten)]
     pub(crate) session: SessionId,
-    /// Wait until the work has ended; exit 1 if it failed
+    /// Wait until the work has ended; exit 6 if its checks failed, 8 if unchecked, 9 if it needs an answer, 1 if it broke off
     #[arg(long, short)]
     pub(crate) wait: bool,
 }

@@ -150,6 +150,7 @@ async fn caller(client: &Client) -> Result<Participant, Error> {
     Ok(Participant {
         user: known.user,
         roles: known.roles,
+        teams: known.teams,
     })
 }
 

@@ -65,7 +65,7 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
         away if away.background => super::send_session::ask(invocation, order, &away),
         away if away.terms == Default::default() => turn::run(invocation, order),
         _ => Err(Error::usage(
-            "--pool, --approve-each, --branch and --pull-request apply only to background tasks",
+            "options such as --pool, --branch and --pull-request apply only to background tasks",
             "add --background",
         )),
     }

@@ -9,7 +9,7 @@ use crate::person::Person;
 use aiex_proto::v1::{SetClusterRequest, ShowClusterRequest};
 
 /// The highest level that a feature of this program needs.
-pub(super) const NEWEST: u32 = aiex_contract::background::WORKERS_LEVEL;
+pub(super) const NEWEST: u32 = aiex_contract::background::RESULTS_LEVEL;
 
 /// Without a terminal or a yes, the node refuses the feature and names the command that raises the level.
 pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Error> {
@@ -37,12 +37,19 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
     let level = invocation
         .call(async |client| Ok(client.show_cluster(ShowClusterRequest::default()).await?))?
         .feature_level;
+    let is_task = matches!(command, Command::Send(_))
+        || matches!(command, Command::Ask(args) if args.away.background);
+    let needed = if is_task {
+        NEWEST
+    } else {
+        aiex_contract::PLANS_LEVEL
+    };
     let preview = format!(
-        "This needs feature level {NEWEST}, and your private node is at level {level}.\nAfter raising it, the earlier release can no longer open the node's data."
+        "This needs feature level {needed}, and your private node is at level {level}.\nAfter raising it, the earlier release can no longer open the node's data."
     );
-    if level < NEWEST && confirm(invocation, LEVEL_QUESTION, &preview)? {
+    if level < needed && confirm(invocation, LEVEL_QUESTION, &preview)? {
         let request = SetClusterRequest {
-            feature_level: Some(NEWEST),
+            feature_level: Some(needed),
             paused: None,
         };
         invocation.call(async |client| Ok(client.set_cluster(request).await?))?;

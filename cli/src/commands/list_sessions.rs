@@ -49,7 +49,7 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
             .map(|session| {
                 [
                     session.session_id.clone(),
-                    session.state.clone(),
+                    session.shown_state().to_owned(),
                     session.turns.to_string(),
                     time(session.updated_unix_ms, &zone),
                     match session.preview.as_str() {

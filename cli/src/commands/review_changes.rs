@@ -1,6 +1,7 @@
 //! `aiex review changes`: a diff with what the code graph, the tests and a model say of it.
 
 pub(super) mod checks;
+mod markdown;
 mod remarks;
 mod report;
 mod text;
@@ -73,7 +74,16 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewChanges) -> Result<Exit,
         report.not_done.push("no tests were run".to_owned());
     }
     output.rest();
-    output.either(&report, |theme| text::whole(&report, theme))?;
+    output.either(&report, |theme| {
+        if args.markdown {
+            markdown::whole(
+                &report,
+                aiex_project_files::Head::of(&workplace.project.root).and_then(|it| it.commit),
+            )
+        } else {
+            text::whole(&report, theme)
+        }
+    })?;
     Ok(report.exit())
 }
 

@@ -1,6 +1,7 @@
 //! `aiex send session [ID]` and `aiex ask --background TEXT`
 
 mod checkout;
+pub(super) mod origin;
 mod own_work;
 
 use crate::args::workers::{InBackground, SendSession, WorkerOptions};
@@ -8,7 +9,7 @@ use crate::environment::now_unix_ms;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Where, Workplace};
-use crate::output::printable;
+use crate::output::{Output, printable};
 use crate::session_calls::request_id;
 use crate::session_history::summary;
 use crate::turn::{Order, check_project, send_sources};
@@ -26,6 +27,8 @@ use std::time::Duration;
 
 /// Readings of the files while calls keep ending.
 const READINGS_MAX: usize = 5;
+/// Paths that a take can name as missing.
+pub(super) const UNCOMMITTED_MAX: usize = 2_000;
 const CALL_POLL: Duration = Duration::from_millis(200);
 
 type SentSession = (
@@ -150,22 +153,18 @@ async fn send(
         &workplace.project.root,
         invocation.checkpoints(workplace),
     );
-    let hold = BackgroundChange::Hold {
-        pool: request.pool.clone(),
-        elixir: request.elixir.clone(),
-    };
+
+    let ignored: std::collections::BTreeSet<std::path::PathBuf> =
+        request.terms.ignored.iter().map(Into::into).collect();
     for _ in 0..READINGS_MAX {
-        let mut held = link.change(hold.clone()).await?;
-        while held.is_call_running {
-            output.progress("waiting for a tool call to finish");
-            tokio::time::sleep(CALL_POLL).await;
-            held = link.change(hold.clone()).await?;
-        }
+        let held = hold(output, link, &request, options).await?;
         output.progress("sending the files");
         let created = own_work::created_by_session(link).await?;
         let mut store = Checkpoints::open(&config, now_unix_ms())?;
-        let (tree, left) = checkout::read(&mut store, workplace, &held.restrictions)?;
-        let includes = |path: &std::path::Path| options.include_untracked || created.contains(path);
+        let (tree, left) = checkout::read(&mut store, workplace, &held.restrictions, &ignored)?;
+        let includes = |path: &std::path::Path| {
+            (options.include_untracked || created.contains(path)) && !ignored.contains(path)
+        };
         let own = own_work::read(root, &request, &store.files(tree)?, &includes)?;
         if request.publish.is_some() {
             if !held.follows_senders_git {
@@ -173,17 +172,14 @@ async fn send(
             }
             // Git must have read the same bytes
             if !own.checkout.changes.is_empty()
-                && checkout::read(&mut store, workplace, &held.restrictions)?.0 != tree
+                && checkout::read(&mut store, workplace, &held.restrictions, &ignored)?.0 != tree
             {
                 continue;
             }
         }
         request.checkout = Some(own.checkout.clone());
-        request.dependencies = dependencies::send(link, root, &held.restrictions).await?;
-        // a map names the functions of all files
-        if held.restrictions.unreadable.is_empty() && workplace.settings.exclude.is_empty() {
-            aiex_worker::test_maps::send(link, &workplace.state.tools_dir()).await?;
-        }
+        request.terms.uncommitted = origin::uncommitted(&own, request.remote.as_ref());
+        send_seeds(output, workplace, link, &mut request, &held.restrictions).await?;
         link.upload(&store, None, tree).await?;
         drop(store);
         (request.tree, request.workspace_id) = (
@@ -209,6 +205,86 @@ async fn send(
     ))
 }
 
+/// Waits until no call is running.
+async fn hold(
+    output: &Output,
+    link: &WorkerLink,
+    request: &WorkerRequest,
+    options: &WorkerOptions,
+) -> Result<BackgroundStatus, Error> {
+    loop {
+        let held = link
+            .change(BackgroundChange::Hold {
+                pool: request.pool.clone(),
+                elixir: request.elixir.clone(),
+            })
+            .await?;
+        if !held.gives_results && (options.add_to.is_some() || options.team.is_some()) {
+            return Err(Error::refused(
+                ErrorCode::Conflict,
+                "--add-to and --team need nodes of 0.4.0 at feature level 5",
+                "once all nodes and workers are upgraded: aiex set cluster --feature-level 5",
+            ));
+        }
+        if !held.is_call_running {
+            return Ok(held);
+        }
+        output.progress("waiting for a tool call to finish");
+        tokio::time::sleep(CALL_POLL).await;
+    }
+}
+
+async fn send_seeds(
+    output: &Output,
+    workplace: &Workplace,
+    link: &WorkerLink,
+    request: &mut WorkerRequest,
+    rules: &aiex_contract::Restrictions,
+) -> Result<(), Error> {
+    let (root, terms) = (&workplace.project.root, &request.terms);
+    request.dependencies = dependencies::send(link, root, rules).await?;
+    // a map names the functions of all files
+    if rules.unreadable.is_empty() && workplace.settings.exclude.is_empty() {
+        aiex_worker::test_maps::send(link, &workplace.state.tools_dir()).await?;
+    }
+    if !terms.head.is_empty()
+        && let Err(error) = aiex_worker::history::send(
+            link,
+            root,
+            &terms.head,
+            rules.unreadable.is_empty() && !terms.hides_files,
+        )
+        .await
+    {
+        output.warn(&printable(&format!("Git's history was not sent: {error}")));
+    }
+    Ok(())
+}
+
+fn tell_terms(output: &Output, request: &WorkerRequest) {
+    let opens =
+        request.publish.is_some_and(|it| it.pull_request) && request.terms.pull_request.is_none();
+    let base = request
+        .remote
+        .as_ref()
+        .filter(|it| opens && !it.branch.is_empty());
+    let lines = [
+        base.map(|it| format!("the pull request's base is {}", it.branch)),
+        request
+            .terms
+            .team
+            .as_ref()
+            .map(|it| format!("the team {it} can read the task and pick it up")),
+        (!request.terms.has_result).then(|| {
+            "below feature level 5, the task does not end with the whole suite".to_owned()
+        }),
+    ];
+    lines
+        .iter()
+        .flatten()
+        .for_each(|it| output.note(&printable(it)));
+}
+
 fn report(
     invocation: &Invocation,
     workplace: &Workplace,
@@ -227,6 +303,9 @@ fn report(
         own,
         status.work().is_some_and(|it| it.request.publish.is_some()),
     );
+    if let Some(work) = status.work().filter(|it| it.known_executors.is_empty()) {
+        tell_terms(output, &work.request);
+    }
     document["uncommitted"] = json!(Vec::from_iter(own.checkout.changes.keys()));
     document["untracked"] = json!(Vec::from_iter(
         own.untracked.iter().map(|it| it.to_string_lossy())
@@ -244,7 +323,7 @@ fn report(
         count => format!("sent {count} attempts:\n{}", attempts.join("\n")),
     })?;
     output.note(&if status.phase.is_at_rest() { "no turn is running; start one with: aiex ask --background --continue TEXT".to_owned() } else {
-        format!("follow it:       aiex watch session {id}\nget its changes: aiex take session {id} --wait")
+        format!("follow it:       aiex watch session {id}\nits result:      aiex show worker {id} --wait\nget its changes: aiex take session {id} --wait")
     });
     Ok(Exit::Done)
 }

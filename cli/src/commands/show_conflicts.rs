@@ -12,7 +12,7 @@ use crate::theme::Theme;
 use crate::{session_history, turn};
 use aiex_client::Client;
 use aiex_display::one_line;
-use aiex_executor::footprint::{UncommittedChanges, is_in_repository, or_unsupported};
+use aiex_executor::footprint::{UnmergedChanges, is_in_repository, or_unsupported};
 use aiex_executor::tool_host;
 use aiex_proto::v1::{
     ConflictReport, ReportFootprintRequest, ShowConflictsRequest, TreeConflict, WhoAmIRequest,
@@ -92,7 +92,7 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
     }
     let executor =
         tool_host::open(invocation.tools_place(&workplace, &invocation.settings(None)?))?;
-    let changes = UncommittedChanges::read(
+    let changes = UnmergedChanges::read(
         Arc::new(executor),
         &project.root,
         &workplace.settings.exclude,
@@ -111,7 +111,9 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
             .await?
             .0,
         with_details: true,
-        files: Vec::new(),
+        is_kept: true,
+        shows_name: workplace.settings.radar_names,
+        ..Default::default()
     };
     Ok(changes.report(client, request, Default::default()).await?)
 }
@@ -142,7 +144,7 @@ fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {
     if lists
         .iter()
         .flat_map(|it| it.1)
-        .any(|it| it.other.is_none())
+        .any(|it| it.other.is_none() && it.user.is_empty())
     {
         end += "\nThe other user's name and changes are hidden until they share their session with you (aiex share session).";
     }
@@ -152,7 +154,10 @@ fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {
 
 fn entry(label: &str, it: &TreeConflict, theme: Theme) -> String {
     let place = theme.place(&one_line(&format!("{}:{}", it.path, it.line)));
-    let mut lines = vec![format!("{label} in {place}"), one_line(&it.message)];
+    let mut lines = vec![
+        format!("{label} in {place}"),
+        one_line(&(it.message.clone() + &it.provenance())),
+    ];
     if let Some(other) = &it.other {
         lines.push(one_line(&format!("{}: {}", other.user, other.title)));
         let when = time(other.reported_unix_ms, &time_zone());

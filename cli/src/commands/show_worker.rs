@@ -5,15 +5,17 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::output::{Output, printable};
+use crate::present::verification_line::ladder;
 use crate::session_hints::naming;
 use aiex_contract::background::{
-    BackgroundChange, BackgroundPhase as Phase, BackgroundStatus, PublishTerms,
+    BackgroundChange, BackgroundPhase as Phase, BackgroundStatus, PublishTerms, TaskResult,
 };
 use aiex_worker::WorkerLink;
 use std::time::{Duration, Instant};
 
 /// Each look leaves an audit record, so a long wait looks less often.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
+const FILES_NAMED_MAX: usize = 20;
 const PAUSE_MAX: Duration = Duration::from_secs(3);
 
 pub(super) fn run(invocation: &Invocation, args: &ShowWorker) -> Result<Exit, Error> {
@@ -26,7 +28,14 @@ pub(super) fn run(invocation: &Invocation, args: &ShowWorker) -> Result<Exit, Er
         )
         .await
     })?;
-    print(&invocation.output, &id, &status).map(|exit| if args.wait { exit } else { Exit::Done })
+    print(&invocation.output, &id, &status).and_then(|exit| {
+        let is_allowed = exit == Exit::NotChecked && invocation.settings(None)?.allow_unchecked;
+        Ok(if args.wait && !is_allowed {
+            exit
+        } else {
+            Exit::Done
+        })
+    })
 }
 
 pub(super) fn publish(invocation: &Invocation, args: &PublishSession) -> Result<Exit, Error> {
@@ -65,7 +74,7 @@ pub(super) async fn look(
         if !waits || status.phase.is_at_rest() {
             return Ok(status);
         }
-        let now = text(&link.session_id, &status);
+        let now = text(&link.session_id, &status, output.side_theme);
         if std::mem::replace(&mut told, now) != told {
             output.note(&told);
         }
@@ -74,14 +83,14 @@ pub(super) async fn look(
 }
 
 fn print(output: &Output, id: &str, status: &BackgroundStatus) -> Result<Exit, Error> {
-    output.either(&status.document(id), |_| text(id, status))?;
-    Ok(
-        if matches!(status.phase, Phase::Failed | Phase::Cancelled) {
-            Exit::Failed
-        } else {
-            Exit::Done
-        },
-    )
+    output.either(&status.document(id), |theme| text(id, status, theme))?;
+    Ok(match (status.phase, status.result()) {
+        (Phase::Failed | Phase::Cancelled, _) => Exit::Failed,
+        (_, Some(TaskResult::Failed)) => Exit::VerificationFailed,
+        (_, Some(TaskResult::Unchecked)) => Exit::NotChecked,
+        (_, Some(TaskResult::NeedsAnswer)) => Exit::NeedsAnswer,
+        (_, Some(TaskResult::Passed | TaskResult::Unchanged) | None) => Exit::Done,
+    })
 }
 
 pub(super) fn headline(status: &BackgroundStatus) -> String {
@@ -93,7 +102,11 @@ pub(super) fn headline(status: &BackgroundStatus) -> String {
         Phase::WaitingForApproval => "waiting",
         Phase::Publishing => "publishing",
         Phase::Recalled => "stopped",
-        Phase::Done if status.work().is_some_and(|it| it.tree == it.request.tree) => {
+        Phase::Done if status.result() == Some(TaskResult::Passed) => "done, passed",
+        Phase::Done if status.result() == Some(TaskResult::Failed) => "done, failed",
+        Phase::Done if status.result() == Some(TaskResult::Unchecked) => "done, unchecked",
+        Phase::Done if status.result() == Some(TaskResult::NeedsAnswer) => "done, needs an answer",
+        Phase::Done if status.work().is_some_and(|it| it.tree == it.base()) => {
             "done, without changes"
         }
         Phase::Done => "done",
@@ -109,16 +122,43 @@ pub(super) fn headline(status: &BackgroundStatus) -> String {
     }
 }
 
-fn text(id: &str, status: &BackgroundStatus) -> String {
+fn text(id: &str, status: &BackgroundStatus, theme: crate::theme::Theme) -> String {
     let mut lines = vec![headline(status)];
+    if let Some(work) = status.work().filter(|_| status.phase.is_at_rest()) {
+        if let Some((_, report)) = work.present_report() {
+            lines.extend(
+                report
+                    .verdict
+                    .applies()
+                    .then(|| ladder(&report.verdict, theme)),
+            );
+            let more = report.file_count - report.files.len().min(FILES_NAMED_MAX);
+            lines.extend(
+                report
+                    .files
+                    .iter()
+                    .take(FILES_NAMED_MAX)
+                    .map(|it| format!("  changed {}", it.escape_debug())),
+            );
+            lines.extend((more > 0).then(|| format!("  and {more} more")));
+        }
+        lines.extend(
+            (!work.answer().is_empty()).then(|| format!("\n{}\n", printable(work.answer().trim()))),
+        );
+        let earlier = if status.phase == Phase::Done {
+            ""
+        } else {
+            "from an earlier turn: "
+        };
+        lines.extend(
+            work.publication
+                .iter()
+                .map(|it| format!("{earlier}{}", printable(&it.line()))),
+        );
+    }
     lines.extend(
-        status
-            .work()
-            .and_then(|it| it.publication.as_ref())
-            .map(|it| it.line()),
+        (!status.hint.is_empty())
+            .then(|| naming(&printable(&status.hint), id).replace("; or ", "\nor ")),
     );
-    lines.extend(
-        (!status.hint.is_empty()).then(|| naming(&status.hint, id).replace("; or ", "\nor ")),
-    );
-    printable(&lines.join("\n")).into_owned()
+    lines.join("\n")
 }

@@ -4,6 +4,7 @@
 
 mod attempts;
 mod merge;
+mod sent_work;
 pub(super) mod undo;
 
 use super::checkpoints::with_store;
@@ -23,7 +24,7 @@ use crate::turn::check_project;
 use aiex_checkpoints::Checkpoint;
 use aiex_client::Client;
 use aiex_contract::background::{
-    BackgroundChange, BackgroundEvent, BackgroundPhase, BackgroundStatus,
+    BackgroundChange, BackgroundEvent, BackgroundPhase, BackgroundStatus, TaskResult,
 };
 use aiex_contract::{ErrorCode, Event, Verdict};
 use aiex_proto::v1::WhoAmIRequest;
@@ -39,9 +40,10 @@ pub(super) fn run(invocation: &Invocation, args: &TakeSession) -> Result<Exit, E
     );
     let (id, status) = invocation
         .call(async |client| choose(invocation, &workplace, client, named, args).await)?;
+    let is_repeated = status.phase == BackgroundPhase::Local;
     let merge = PlannedMerge::of(invocation, &id, &status, args)?;
     let not_kept = not_kept(invocation, &id)?;
-    let mut document = json!({"session_id": id, "state": status.phase, "reason": status.reason, "changes": merge.diffs, "conflicts": merge.conflicted, "not_kept": not_kept, "dry_run": args.change.dry_run});
+    let mut document = json!({"session_id": id, "state": status.phase, "reason": status.reason, "changes": merge.diffs, "conflicts": merge.conflicted, "not_kept": not_kept, "missing_sent_work": merge.missing, "dry_run": args.change.dry_run});
     if args.change.dry_run {
         return output
             .either(&document, |theme| {
@@ -50,11 +52,13 @@ pub(super) fn run(invocation: &Invocation, args: &TakeSession) -> Result<Exit, E
             .map(|()| Exit::Done);
     }
     agree(invocation, &merge, args)?;
+    if !is_repeated {
+        check_unchanged(invocation, &id, &merge)?;
+    }
     let step = merge.carry_out(invocation, &id)?;
-    invocation.call(async |client| {
-        WorkerLink::new(client.clone(), id.clone()).change(BackgroundChange::Take { tree: merge.trees[1].into() }).await?;
-        leave_note(&client, &id, "I merged the worker's files into my own, which may have changed meanwhile. Tools run on my machine again.".to_owned()).await
-    })?;
+    if !is_repeated {
+        tell_session(invocation, &id, &merge)?;
+    }
     workplace.state.remember_session(&id)?;
     if output.text {
         output.result(&checkpoint_diff::summary(&merge.diffs))?;
@@ -93,6 +97,52 @@ pub(super) fn run(invocation: &Invocation, args: &TakeSession) -> Result<Exit, E
     )
 }
 
+fn tell_session(invocation: &Invocation, id: &str, merge: &PlannedMerge) -> Result<(), Error> {
+    const NOTE: &str = "I merged the worker's files into my own, which may have changed meanwhile. Tools run on my machine again.";
+    invocation.call(async |client| {
+        WorkerLink::new(client.clone(), id.to_owned())
+            .change(BackgroundChange::Take {
+                tree: merge.trees[1].into(),
+            })
+            .await?;
+        leave_note(&client, id, NOTE.to_owned()).await.map(drop)
+    })
+}
+
+/// Everything for which the session would refuse the take after the files are written.
+async fn check_allowed(client: &Client, id: &str, status: &BackgroundStatus) -> Result<(), Error> {
+    if summary(client, id).await?.state == "archived" {
+        return Err(Error::refused(
+            ErrorCode::Conflict,
+            "nothing was merged: the session is archived",
+            "first run: aiex unarchive session",
+        ));
+    }
+    let me = client.who_am_i(WhoAmIRequest {}).await?;
+    if !(me.actions.contains_key("session.write")
+        && status.is_open_to(&aiex_contract::Participant {
+            user: me.user,
+            roles: me.roles,
+            teams: me.teams,
+        }))
+    {
+        let team = if status.may_pick_up.is_empty() {
+            ""
+        } else {
+            "; its team can once it has ended"
+        };
+        return Err(Error::refused(
+            ErrorCode::PermissionDenied,
+            format!(
+                "only {} can take this session back from its worker{team}",
+                status.driver
+            ),
+            "see its changes with --dry-run",
+        ));
+    }
+    Ok(())
+}
+
 fn agree(invocation: &Invocation, merge: &PlannedMerge, args: &TakeSession) -> Result<(), Error> {
     let output = &invocation.output;
     if !(args.change.yes
@@ -122,23 +172,22 @@ async fn choose(
 ) -> Result<(String, BackgroundStatus), Error> {
     check_project(&summary(&client, &id).await?, workplace)?;
     let link = WorkerLink::new(client, id.clone());
-    let status = look(&invocation.output, &link, args.wait).await?;
+    let mut status = look(&invocation.output, &link, args.wait).await?;
+    if let Some(taken) = status.state.taken.take() {
+        invocation
+            .output
+            .note("this task was taken before; its changes are merged again");
+        status.state = *taken;
+    }
     let work = status.work().ok_or_else(|| {
         Error::refused(
             ErrorCode::Conflict,
             "the session is not on a worker",
-            "it was never sent to a background worker, or its changes were already merged; see: aiex list sessions",
+            "it was never sent to a background worker, or a node before 0.4.0 has merged its changes; see: aiex list sessions",
         )
     })?;
-    if !args.change.dry_run && link.client.who_am_i(WhoAmIRequest {}).await?.user != status.driver {
-        return Err(Error::refused(
-            ErrorCode::PermissionDenied,
-            format!(
-                "only {} can take this session back from its worker",
-                status.driver
-            ),
-            "see its changes with --dry-run",
-        ));
+    if !args.change.dry_run {
+        check_allowed(&link.client, &id, &status).await?;
     }
     if !args.change.dry_run && workplace.limits().read_only && work.tree != work.request.tree {
         return Err(Error::refused(
@@ -147,14 +196,22 @@ async fn choose(
             "read_only is set in .aiex.toml",
         ));
     }
-    if !(work.request.attempts.is_empty() || args.this_attempt || args.now) {
-        return attempts::best(
+    if !(work.request.attempts.is_empty()
+        || args.this_attempt
+        || args.now
+        || status.phase == BackgroundPhase::Local)
+    {
+        let (id, status) = attempts::best(
             &invocation.output,
             &link.client,
             &work.request.attempts,
             args.wait,
         )
-        .await;
+        .await?;
+        if !args.change.dry_run {
+            check_allowed(&link.client, &id, &status).await?;
+        }
+        return Ok((id, status));
     }
     match status {
         status if status.phase.is_at_rest() || args.change.dry_run => Ok((id, status)),
@@ -257,8 +314,38 @@ fn conclude(
             obstacle
                 .otherwise("the changes were merged; with --allow-unchecked this is not an error"),
         ),
+        _ if status.result() == Some(TaskResult::Failed) => Error::refused(
+            ErrorCode::VerificationFailed,
+            format!(
+                "the changes were merged, but the task's result is failed: {}",
+                printable(
+                    status
+                        .work()
+                        .and_then(|it| it.present_report())
+                        .map_or("", |it| it.1.why())
+                )
+            ),
+            "continue with: aiex ask --continue TEXT",
+        ),
         _ => return Ok(Exit::Done),
     };
     output.failure(error.code(), &error.to_string(), error.hint());
     Ok(error.exit())
+}
+
+/// The person may have read the diff for a long time.
+fn check_unchanged(invocation: &Invocation, id: &str, merge: &PlannedMerge) -> Result<(), Error> {
+    if invocation
+        .call(async |client| Ok(WorkerLink::new(client, id.to_owned()).status().await?))?
+        .state
+        .work
+        .is_none_or(|it| it.tree != String::from(merge.trees[1]))
+    {
+        return Err(Error::refused(
+            ErrorCode::Conflict,
+            "nothing was merged: the task has changed meanwhile",
+            "run aiex take session again",
+        ));
+    }
+    Ok(())
 }

@@ -4,7 +4,7 @@ use super::diff::painted;
 use crate::error::Error;
 use crate::output::printable;
 use crate::theme::Theme;
-use aiex_checkpoints::{Checkpoints, ObjectId, PathChange, TreeEntry};
+use aiex_checkpoints::{Checkpoints, ObjectId, PathChange};
 use aiex_tool_calls::edit::unified_diff;
 use serde::Serialize;
 
@@ -83,62 +83,15 @@ fn heading(it: &PathDiff) -> String {
 }
 
 pub(crate) fn of_path(store: &Checkpoints<'_>, change: &PathChange) -> Result<PathDiff, Error> {
-    let path = change.path.display().to_string();
-    let (before, after) = (
-        FileVersion::of(store, change.before.as_ref())?,
-        FileVersion::of(store, change.after.as_ref())?,
-    );
-    let (verb, detail) = match (&change.before, &change.after) {
-        (None, _) => (Change::Created, after.kind),
-        (_, None) => (Change::Deleted, before.kind),
-        _ if before.kind != after.kind => (
-            Change::Changed,
-            format!("{} to {}", before.kind, after.kind),
-        ),
-        _ if before.mode != after.mode => (
-            Change::Changed,
-            format!("mode {:o} to {:o}", before.mode, after.mode),
-        ),
-        _ => (Change::Changed, after.kind),
-    };
+    let (path, it) = (change.path.display().to_string(), store.describe(change)?);
     Ok(PathDiff {
-        diff: unified_diff(&path, before.text.as_deref(), after.text.as_deref()),
-        detail: if detail == "text" {
-            String::new()
-        } else {
-            format!("({detail})")
+        diff: unified_diff(&path, it.before.as_deref(), it.after.as_deref()),
+        detail: it.detail,
+        change: match (&change.before, &change.after) {
+            (None, _) => Change::Created,
+            (_, None) => Change::Deleted,
+            _ => Change::Changed,
         },
-        change: verb,
         path,
     })
-}
-
-#[derive(Default)]
-struct FileVersion {
-    kind: String,
-    mode: u32,
-    text: Option<String>,
-}
-
-impl FileVersion {
-    fn of(store: &Checkpoints<'_>, entry: Option<&TreeEntry>) -> Result<Self, Error> {
-        let (kind, mode, text) = match entry {
-            None | Some(TreeEntry::LeftOut) => return Ok(Self::default()),
-            Some(TreeEntry::Symlink { target }) => {
-                (format!("link to {}", target.display()), 0, None)
-            }
-            Some(TreeEntry::Directory { mode, .. }) => ("directory".to_owned(), *mode, None),
-            Some(TreeEntry::File { mode, content }) => {
-                let text = String::from_utf8(store.content(*content)?)
-                    .ok()
-                    .filter(|text| !text.contains('\0'));
-                (
-                    text.as_ref().map_or("binary", |_| "text").to_owned(),
-                    *mode,
-                    text,
-                )
-            }
-        };
-        Ok(Self { kind, mode, text })
-    }
 }

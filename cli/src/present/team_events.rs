@@ -27,6 +27,9 @@ pub(crate) fn line(event: &Event, theme: Theme) -> Option<String> {
             format!("no longer shared with {}", name(with))
         }
         Event::Background(event) => event.line()?,
+        Event::TurnSteered {
+            request_id, text, ..
+        } if request_id.starts_with(aiex_contract::background::FEEDBACK) => text.clone(),
         Event::TurnSteered { text, .. } => format!("steered: {text}"),
         Event::ApprovalRequested { terms, .. } => format!("this needs {}", needed(terms)),
         Event::ApprovalGiven { by, reason, .. } => format!(

@@ -35,6 +35,7 @@ mod search;
 mod test_report;
 mod text_stream;
 mod toolchain;
+mod unmerged_commits;
 mod walk;
 
 pub use aiex_contract::{
@@ -57,6 +58,7 @@ pub use executor::{
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use policy::{Attendance, OutsideDirectory, Policy};
 pub use sandbox::CommandLimits;
+pub use unmerged_commits::UnmergedCommits;
 
 /// The directory of the test maps, in the state directory.
 pub const TEST_MAPS: &str = "test-maps";

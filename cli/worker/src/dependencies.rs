@@ -71,3 +71,38 @@ fn add_to(hasher: &mut blake3::Hasher, top: &Path, path: &Path) -> std::io::Resu
     }
     Ok(())
 }
+
+/// The hashes of the dependencies' Elixir and Erlang sources, by their line in `mix.lock` and their path.
+pub(crate) type SourceHashes = BTreeMap<(String, std::path::PathBuf), blake3::Hash>;
+
+pub(crate) fn source_hashes(root: &Path) -> SourceHashes {
+    let lock = std::fs::read_to_string(root.join("mix.lock")).unwrap_or_default();
+    let lines = BTreeMap::from_iter(
+        lock.lines()
+            .filter_map(|it| Some((it.split('"').nth(1)?, it))),
+    );
+    let sources = archive::list(root, Path::new("deps"))
+        .into_iter()
+        .filter(|it| {
+            it.extension().is_some_and(|it| it == "ex" || it == "erl")
+                && !root.join(it).is_symlink()
+        });
+    // a parser that Mix generates may be written again
+    let written = sources.filter(|it| {
+        ["yrl", "xrl"]
+            .iter()
+            .all(|from| !root.join(it).with_extension(from).exists())
+    });
+    written
+        .filter_map(|path| {
+            let hash = blake3::hash(&std::fs::read(root.join(&path)).ok()?);
+            Some((
+                (
+                    (*lines.get(path.iter().nth(1)?.to_str()?)?).to_owned(),
+                    path,
+                ),
+                hash,
+            ))
+        })
+        .collect()
+}

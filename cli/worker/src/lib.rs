@@ -4,10 +4,16 @@
 
 mod archive;
 pub mod dependencies;
+mod fetching;
 mod file_times;
+mod following;
 mod forge_jobs;
+pub mod history;
 mod leftovers;
 mod link;
+mod publishing;
+mod pull_text;
+mod report;
 mod seeds;
 mod tasks;
 pub mod test_maps;

@@ -80,7 +80,7 @@ impl WorkerLink {
         Ok(())
     }
 
-    /// Gives the tree that was sent and the newest one, both checked.
+    /// Gives the tree from which the changes count and the newest one, both checked.
     ///
     /// The newest packs come first, in batches of doubling size, because the sender still has the oldest.
     pub async fn download(
@@ -89,7 +89,17 @@ impl WorkerLink {
         status: &BackgroundStatus,
     ) -> Result<[ObjectId; 2], Error> {
         let work = status.work().cloned().unwrap_or_default();
-        let trees = [tree_id(&work.request.tree)?, tree_id(&work.tree)?];
+        self.download_trees(store, status, [work.base(), &work.tree])
+            .await
+    }
+
+    pub(crate) async fn download_trees(
+        &self,
+        store: &mut Checkpoints<'_>,
+        status: &BackgroundStatus,
+        [one, other]: [&str; 2],
+    ) -> Result<[ObjectId; 2], Error> {
+        let trees = [tree_id(one)?, tree_id(other)?];
         let (mut older, mut count) = (status.state.packs.as_slice(), 1_usize);
         loop {
             match trees

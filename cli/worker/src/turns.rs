@@ -3,7 +3,7 @@
 use crate::tasks;
 use crate::worker::WorkerRun;
 use aiex_checkpoints::ObjectId;
-use aiex_contract::background::{BackgroundStatus, WorkerNews};
+use aiex_contract::background::{BackgroundStatus, WorkerJob, WorkerNews};
 use aiex_contract::{ErrorCode, Event, ToolOutcome};
 use aiex_executor::tool_host::{ExecutorLocation, Limits};
 use aiex_executor::{
@@ -16,7 +16,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::time::Duration;
 
-const ON_A_WORKER: &str = "\n[This runs on a new worker. The project's files are as you left them. There is no Git repository, and ignored files and background commands from before are gone.]\n";
+const ON_A_WORKER: &str = "\n[This runs on a new worker. The project's files are as you left them. Git can only read, and ignored files and background commands from before are gone.]\n";
 const IN_A_POD: &str = "[A database on localhost is new, too, and has no rows from before.]\n";
 /// A network plugin may need a moment to apply the policy to a new pod.
 const CLOSED_PORT_TRIES: u32 = 10;
@@ -32,12 +32,37 @@ struct WorkerFrontend<'r> {
 }
 
 impl WorkerRun {
-    pub(crate) async fn run_turns(&self) -> Result<(), Error> {
+    pub(crate) async fn run_turns(&mut self) -> Result<(), Error> {
         self.check_network()?;
         let [base, tree] = self.link.download(&mut self.store()?, &self.status).await?;
-        let (seed, place) = (self.restore([base, tree]).await?, self.location()?);
-        let mut host = self.leftovers.start_tools(&place).await?;
+        let sent = self
+            .link
+            .download_trees(
+                &mut self.store()?,
+                &self.status,
+                [&self.work.request.tree, &self.work.tree],
+            )
+            .await?;
+        let (seed, place) = (self.restore(sent).await?, self.location()?);
+        self.receive_history().await?;
+        let host = self.leftovers.start_tools(&place).await?;
         self.compile(&host.executor, &seed).await?;
+        let built = self.store()?.ignored_beside(tree)?;
+        (self.built, self.dependencies) =
+            (built, crate::dependencies::source_hashes(&self.trees.root));
+        self.serve_turns(host, &place, [base, tree]).await
+    }
+
+    async fn serve_turns(
+        &self,
+        host: aiex_executor::tool_host::ToolHost,
+        place: &ExecutorLocation,
+        [base, tree]: [ObjectId; 2],
+    ) -> Result<(), Error> {
+        let mut warm = Some(host);
+        let has_work = |it: &BackgroundStatus| {
+            it.needs == Some(WorkerJob::Tools) || it.is_turn_running && it.needs.is_none()
+        };
         let (mut frontend, mut latest) = (
             WorkerFrontend {
                 run: self,
@@ -50,15 +75,24 @@ impl WorkerRun {
         loop {
             latest.mark_unchanged();
             let status = self.link.tell(WorkerNews::Ready).await?;
-            if !status.is_turn_running {
+            if !has_work(&status) {
                 while latest
                     .changed()
                     .await
                     .map_err(|it| Error::internal(it.to_string()))
-                    .map(|()| !latest.borrow().is_turn_running)?
+                    .map(|()| !has_work(&latest.borrow()))?
                 {}
                 continue;
             }
+            if !status.is_turn_running {
+                warm = None;
+                frontend.tree = self.report(place, &status).await?;
+                continue;
+            }
+            let host = match warm.take() {
+                Some(host) => host,
+                None => self.leftovers.start_tools(place).await?,
+            };
             let changes = self.store()?.changed_texts(base, frontend.tree)?;
             let mut driver = Driver::attach(
                 self.link.client.clone(),
@@ -73,6 +107,7 @@ impl WorkerRun {
                     root: self.trees.root.clone(),
                     exclude: self.limits()?.exclude,
                     person: PersonalPlaces::default(),
+                    radar_names: self.limits()?.radar_names,
                 },
                 changes,
             )?;
@@ -85,7 +120,6 @@ impl WorkerRun {
                     workspace_id: self.sync().await?,
                 })
                 .await?;
-            host = self.leftovers.start_tools(&place).await?;
         }
     }
 
@@ -113,6 +147,10 @@ impl WorkerRun {
             matches!(it, Grant::Check(_))
                 || self.launch.is_private && matches!(it, Grant::Service(_) | Grant::Variable(_))
         });
+        // they run nothing that the project's tests could not, and a program's task has nobody to ask
+        if !self.launch.is_private {
+            grants.extend(self.limits()?.checks.into_iter().map(Grant::Check));
+        }
         grants.extend(self.launch.services.iter().copied().map(Grant::Service));
         grants.extend(self.launch.variables.iter().cloned().map(Grant::Variable));
         Ok(ExecutorLocation {

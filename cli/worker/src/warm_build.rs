@@ -140,6 +140,18 @@ impl WorkerRun {
             let next = "send it to a pool that has the project's Elixir version";
             return Err(unfit(line.trim_start_matches("** (Mix) "), next));
         }
+        if !is_built
+            && self.work.tree == self.work.request.tree
+            && let Some(cause) = self.why_unloadable(executor, &rules)
+        {
+            return Err(Error::refused(
+                ErrorCode::Conflict,
+                format!(
+                    "Mix cannot load the project on the worker, so no model was called: {cause}"
+                ),
+                "send an ignored file with --include-ignored PATH, ask an operator for a variable in the pool, or repair mix.exs or the configuration without --background",
+            ));
+        }
         self.tell_compiled(is_built, &said, began).await?;
         // Mix cannot see a poisoned build, so none is saved once the model has changed a file here
         let is_due = seed.used != Some(0) || began.elapsed() > WARM_COMPILE_MAX;
@@ -154,6 +166,32 @@ impl WorkerRun {
                 .await?;
         }
         Ok(())
+    }
+
+    /// Asks Mix to read `mix.exs` and the configuration, and no more.
+    fn why_unloadable(
+        &self,
+        executor: &Executor,
+        rules: &aiex_contract::Restrictions,
+    ) -> Option<String> {
+        let arguments = json!({"argv": ["sh", "-c", "MIX_ENV=test mix loadconfig"]}).to_string();
+        let outcome = executor.execute_restricted(
+            &ToolCall {
+                call_id: request_id(),
+                name: "run_command".to_owned(),
+                arguments,
+            },
+            rules,
+        );
+        let error = &outcome.output[outcome
+            .output
+            .find("** (")
+            .filter(|_| outcome.status != ToolStatus::Ok)?..];
+        Some(format!(
+            "{:.400}",
+            self.without_variables(error.lines().next()?)
+                .replace(&format!("{}/", self.trees.root.display()), "")
+        ))
     }
 
     async fn tell_compiled(&self, is_built: bool, said: &str, began: Instant) -> Result<(), Error> {

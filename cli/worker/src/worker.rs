@@ -23,7 +23,7 @@ pub(crate) struct WorkerRun {
     pub(crate) launch: WorkerLaunch,
     pub(crate) link: WorkerLink,
     pub(crate) executor_id: String,
-    /// Both as of the claim.
+    /// Both as of the claim, or of the last step at the forge.
     pub(crate) status: BackgroundStatus,
     pub(crate) work: SentWork,
     pub(crate) latest: watch::Receiver<BackgroundStatus>,
@@ -31,6 +31,10 @@ pub(crate) struct WorkerRun {
     pub(crate) state: ProjectState,
     pub(crate) variables: Variables,
     pub(crate) leftovers: crate::Leftovers,
+    /// As after the first compile.
+    pub(crate) dependencies: crate::dependencies::SourceHashes,
+    /// The ignored paths that the first compile wrote.
+    pub(crate) built: std::collections::BTreeSet<std::path::PathBuf>,
 }
 
 /// Of `.aiex.toml`, which the sender has checked.
@@ -41,6 +45,7 @@ pub(crate) struct ProjectLimits {
     pub(crate) read_only: bool,
     pub(crate) deny_tools: Vec<String>,
     pub(crate) checks: Vec<String>,
+    pub(crate) radar_names: bool,
 }
 
 /// Runs until the job is done, or the node no longer wants this worker. The caller then ends the process.
@@ -75,6 +80,7 @@ pub async fn serve(
         .change(BackgroundChange::Claim {
             executor_id: executor_id.clone(),
             job: launch.job,
+            gives_results: true,
         })
         .await?;
     link.epoch = status.state.epoch;
@@ -88,6 +94,8 @@ pub async fn serve(
         state: ProjectState::open(&launch.directory.join("state"))?,
         work: status.work().cloned().unwrap_or_default(),
         link: link.clone(),
+        built: Default::default(),
+        dependencies: Default::default(),
         launch,
         executor_id,
         status,
@@ -100,6 +108,10 @@ pub async fn serve(
         replaced = tasks::report(&link, answers) => return unless_released(replaced),
         ended = tokio::task::spawn_blocking(move || runtime.block_on(run.do_job())) => ended.map_err(|it| Error::internal(it.to_string()))?,
     };
+    tell_end(&link, ended).await
+}
+
+async fn tell_end(link: &WorkerLink, ended: Result<(), Error>) -> Result<(), Error> {
     let news = match &ended {
         Ok(()) => return Ok(()),
         Err(
@@ -136,9 +148,8 @@ fn unless_released(refusal: Error) -> Result<(), Error> {
 impl WorkerRun {
     async fn do_job(mut self) -> Result<(), Error> {
         match self.launch.job {
-            WorkerJob::Fetch => self.fetch().await,
             WorkerJob::Tools => self.run_turns().await,
-            WorkerJob::Publish => self.publish().await,
+            WorkerJob::Fetch | WorkerJob::Publish => self.serve_forge().await,
         }
     }
 

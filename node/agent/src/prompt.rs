@@ -114,7 +114,14 @@ impl PromptInput {
             call_id,
             model: model.to_owned(),
             task,
-            workspace_id: turn.workspace_id.clone(),
+            // others' commits may have come in since the turn began
+            workspace_id: state
+                .background
+                .work
+                .as_ref()
+                .filter(|it| it.follows > 0)
+                .map_or(&turn.workspace_id, |it| &it.request.workspace_id)
+                .clone(),
             earlier: Arc::clone(earlier),
             messages: conversation.messages,
             turn_begins: conversation.turn_begins.unwrap_or_default(),

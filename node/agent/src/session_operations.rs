@@ -165,6 +165,11 @@ pub fn participant<A: Marker>(permit: &Permit<A>) -> Participant {
     let principal = permit.principal();
     Participant {
         user: principal.user.clone(),
+        teams: if principal.worker_of().is_some() {
+            Vec::new()
+        } else {
+            principal.teams.clone()
+        },
         roles: principal
             .roles
             .iter()

@@ -2,6 +2,7 @@
 
 pub(crate) mod copies;
 pub(crate) mod intake;
+mod pull_requests;
 pub(crate) mod report;
 
 use crate::services::Services;
@@ -31,22 +32,13 @@ pub struct RadarMemory {
 }
 
 impl RadarMemory {
-    /// Empties the footprint of a session's worker, whose changes are now in a checkout.
+    /// Empties the footprint of a session's worker, whose changes were taken, merged or given up.
     pub(crate) fn clear_worker(&self, session: SessionId) {
         self.board.send_modify(|board| {
-            let found = board
-                .trees()
-                .find(|it| it.key.executor_id == session.to_string())
-                .cloned();
-            if let Some(it) = found {
-                let empty = aiex_radar::LiveTree {
-                    key: it.key.clone(),
-                    session: it.session,
-                    reported_unix_ms: now_unix_ms(),
-                    ..Default::default()
-                };
-                board.put(Arc::new(empty), false);
-            }
+            board.clear(
+                |it| it.key.executor_id == session.to_string(),
+                now_unix_ms(),
+            );
         });
     }
 
@@ -109,6 +101,10 @@ async fn live_summary(
 }
 
 pub(crate) async fn sweep_regularly(services: Arc<Services>) {
+    tokio::join!(sweep(&services), pull_requests::follow(&services));
+}
+
+async fn sweep(services: &Services) {
     let radar = &services.radar;
     loop {
         tokio::time::sleep(SWEEP_EVERY).await;
@@ -119,7 +115,7 @@ pub(crate) async fn sweep_regularly(services: Arc<Services>) {
             .clear();
         radar.board.send_modify(|board| board.expire(now_unix_ms()));
         let sessions = Vec::from_iter(radar.board.borrow().trees().filter_map(|it| it.session));
-        let looks = sessions.into_iter().map(|it| live_summary(&services, it));
+        let looks = sessions.into_iter().map(|it| live_summary(services, it));
         // a shard that does not answer is asked again next time
         stream::iter(looks)
             .buffer_unordered(SWEPT_AT_ONCE)

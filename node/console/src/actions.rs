@@ -2,6 +2,7 @@
 
 use crate::problem::{Fetched, PageError};
 use crate::routes::PageUrl;
+use crate::task_actions;
 use crate::viewer::Viewer;
 use aiex_contract::SessionChange;
 use aiex_proto::v1;
@@ -12,6 +13,10 @@ pub(crate) async fn run(viewer: &Viewer, form: &PageUrl) -> Fetched<String> {
     let request_id = uuid::Uuid::now_v7().to_string();
     let session = match (&form.segments()[..], form.get("do")) {
         (["cluster"], what) => return operate(viewer, what, form.get("node").to_owned()).await,
+        (["sessions", "new"], "start") => task_actions::start(viewer, form).await?,
+        (&["sessions", id], "ask" | "publish" | "cancel") => {
+            task_actions::go_on(viewer, form, id).await?
+        }
         (&["sessions", id], "fork") => {
             let wanted = v1::ForkSessionRequest {
                 request_id,
@@ -69,7 +74,10 @@ fn change(form: &PageUrl, request_id: String) -> Fetched<SessionChange> {
         },
         "unarchive" => SessionChange::Unarchive,
         "share" => SessionChange::Share {
-            with: if with.starts_with("role:") || with.starts_with("user:") {
+            with: if ["role:", "user:", "team:"]
+                .iter()
+                .any(|it| with.starts_with(it))
+            {
                 with
             } else {
                 format!("user:{with}")

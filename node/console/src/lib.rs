@@ -12,6 +12,7 @@ mod pages;
 mod problem;
 mod routes;
 mod sign_in;
+mod task_actions;
 mod viewer;
 
 pub use assets::assets;

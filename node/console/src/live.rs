@@ -22,6 +22,7 @@ const HEARTBEAT: Duration = Duration::from_secs(8);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// Longer than a look at a cluster that is electing leaders.
 const PATIENCE: Duration = Duration::from_secs(6);
+const CLOCK_PAUSE: Duration = Duration::from_millis(700);
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The pause grows with the number of streams, so that a node renders at most 40 pages a second for them.
 const PAUSE_PER_STREAM: Duration = Duration::from_millis(25);
@@ -56,6 +57,8 @@ pub type Revisions = [u64; Topic::ALL.len()];
 pub(crate) enum Follows {
     Topics(&'static [Topic]),
     Session(String, u64),
+    /// A task at work: the reply that is being written is in no log.
+    Clock,
 }
 
 struct LivePage {
@@ -158,6 +161,7 @@ impl LivePage {
                     .map(|it| it.map(|update| update.is_ok()).boxed());
             }
             Follows::Session(..) => {}
+            Follows::Clock => return sleep(CLOCK_PAUSE).await,
         }
         let wait = match self.viewer.me.expires_unix_ms {
             _ if must_retry => RETRY_AFTER,

@@ -8,11 +8,13 @@ mod code;
 mod conflicts;
 pub(crate) mod downloads;
 mod event_window;
+pub(crate) mod new_task;
 mod overview;
 mod runbooks;
 mod session;
 mod sessions;
 mod spend;
+mod task;
 mod timeline;
 mod usage;
 
@@ -94,6 +96,7 @@ async fn choose(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
         ["approvals"] => approvals::list(viewer, url).await,
         ["approvals", id] => approvals::page(viewer, url, id).await,
         ["sessions"] => sessions::page(viewer, url).await,
+        ["sessions", "new"] => new_task::page(viewer, url).await,
         ["sessions", id] => session::page(viewer, url, id).await,
         ["sessions", id, "changes"] => changes::page(viewer, url, id).await,
         ["sessions", id, "conflicts"] => conflicts::page(viewer, id).await,

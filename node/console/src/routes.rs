@@ -134,7 +134,7 @@ fn failed(viewer: &Viewer, url: &PageUrl, error: &PageError) -> Response {
     let mut page = pages::ConsolePage::of_error(error);
     page.body = html! {
         (page.body)
-        @if !url.get("text").is_empty() { div.card { h2 { "Your text was not sent" } pre.text { (url.get("text")) } } }
+        @if url.get("do") == "start" { (pages::new_task::form(url, &Default::default())) } @else if !url.get("text").is_empty() { div.card { h2 { "Your text was not sent" } pre.text { (url.get("text")) } } }
     };
     (page.status, layout::document(viewer, url, &page)).into_response()
 }

@@ -88,6 +88,7 @@ impl Viewer {
         Participant {
             user: self.me.user.clone(),
             roles: self.me.roles.clone(),
+            teams: self.me.teams.clone(),
         }
     }
 
@@ -188,7 +189,13 @@ calls! {
     conflicts_client::ConflictsClient {
         show_conflicts(ShowConflictsRequest.session_id) -> v1::ConflictReport;
     }
+    workers_client::WorkersClient {
+        show_worker(ShowWorkerRequest.session_id) -> v1::WorkerStatus;
+        update_worker(UpdateWorkerRequest) -> v1::WorkerStatus;
+        get_pack(GetPackRequest.session_id) -> v1::TreePack;
+    }
     sessions_client::SessionsClient {
+        create(CreateSessionRequest) -> v1::SessionSummary;
         update(UpdateSessionRequest) -> v1::UpdateSessionReply;
         fork(ForkSessionRequest) -> v1::SessionSummary;
         archive(ArchiveSessionRequest) -> v1::SessionSummary;

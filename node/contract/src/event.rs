@@ -375,7 +375,9 @@ impl Event {
             Event::ModelCallIntended { shown, .. } => {
                 shown.iter().any(|shown| shown.text.is_large())
             }
-            Event::Background(BackgroundEvent::PackStored { pack }) => pack.is_large(),
+            Event::Background(
+                BackgroundEvent::PackStored { pack } | BackgroundEvent::Checked { diff: pack, .. },
+            ) => pack.is_large(),
             Event::CallPlanned { plan, .. } => plan.is_large(),
             Event::TurnStarted { task, .. } => task.images().iter().any(|it| it.data.is_large()),
             _ => false,
@@ -397,7 +399,9 @@ impl Event {
             Event::ModelCallIntended { shown, .. } => {
                 shown.iter_mut().map(|shown| &mut shown.text).collect()
             }
-            Event::Background(BackgroundEvent::PackStored { pack }) => vec![pack],
+            Event::Background(
+                BackgroundEvent::PackStored { pack } | BackgroundEvent::Checked { diff: pack, .. },
+            ) => vec![pack],
             Event::CallPlanned { plan, .. } => vec![plan],
             Event::TurnStarted {
                 task: Task::Ask { options, .. },

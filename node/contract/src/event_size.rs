@@ -1,5 +1,6 @@
 //! About how much memory an event or a message takes, for the limits of queues and pages.
 
+use crate::background::BackgroundEvent;
 use crate::event::{Content, Event};
 use crate::message::{ContentBlock, Message};
 
@@ -22,7 +23,9 @@ impl Event {
                     .flat_map(|change| change.before.iter().chain(&change.after));
                 size(output) + changed.map(size).sum::<usize>() + accesses.len() * SMALL_BYTES
             }
-            Self::Background(crate::background::BackgroundEvent::PackStored { pack }) => size(pack),
+            Self::Background(
+                BackgroundEvent::PackStored { pack } | BackgroundEvent::Checked { diff: pack, .. },
+            ) => size(pack),
             Self::CallPlanned { plan, .. } => size(plan),
             Self::ToolCallIntended { arguments, .. } => arguments.len(),
             Self::NoteAdded { text, .. } | Self::TurnSteered { text, .. } => text.len(),

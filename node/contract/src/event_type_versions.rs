@@ -1,5 +1,6 @@
 //! The stored names of event types, with the version of their form.
 
+use crate::background::{BackgroundEvent, RESULTS_LEVEL};
 use crate::event::Event;
 
 /// Every event type and the schema version this build writes.
@@ -58,6 +59,10 @@ impl Event {
     /// The feature level from which every node of a cluster can read it.
     pub fn feature_level(&self) -> u32 {
         match self {
+            Event::SessionShared { with, .. } if with.starts_with("team:") => RESULTS_LEVEL,
+            Event::Background(
+                BackgroundEvent::BranchFollowed { .. } | BackgroundEvent::Checked { .. },
+            ) => RESULTS_LEVEL,
             Event::SessionShared { .. }
             | Event::ToolsOffered { .. }
             | Event::TurnSteered { .. }

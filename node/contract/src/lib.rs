@@ -12,11 +12,13 @@ mod error_code;
 mod event;
 mod event_size;
 mod event_type_versions;
+pub mod forge_text;
 mod front_matter;
 mod ids;
 mod known_models;
 mod mentions;
 mod message;
+mod moved_files;
 mod needs;
 mod own_calls;
 mod refactoring;
@@ -51,6 +53,7 @@ pub use ids::{Seq, SessionId, TurnNumber};
 pub use known_models::{KNOWN_MODELS, KnownModel, ModelDescription};
 pub use mentions::{MENTIONS_MAX, mentioned};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
+pub use moved_files::pair_moves;
 pub use needs::{ExtraAccess, NEEDS_TERM, Need};
 pub use own_calls::{
     JOINED_EDIT, JOINED_EDITS_TERM, NOT_APPLIED, NOTICE, RETRYING, is_bookkeeping,

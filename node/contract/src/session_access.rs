@@ -33,6 +33,7 @@ pub struct Participant {
     pub user: String,
     /// Their roles in the cluster: "lead".
     pub roles: Vec<String>,
+    pub teams: Vec<String>,
 }
 
 impl Participant {
@@ -46,13 +47,17 @@ impl Participant {
     /// Every subject that means this person.
     pub fn subjects(&self) -> Vec<String> {
         let roles = self.roles.iter().map(|role| format!("role:{role}"));
-        roles.chain([format!("user:{}", self.user)]).collect()
+        roles
+            .chain(self.teams.iter().map(|team| format!("team:{team}")))
+            .chain([format!("user:{}", self.user)])
+            .collect()
     }
 
-    /// True when a subject, `user:NAME` or `role:NAME`, means this person.
+    /// True when a subject, `user:NAME`, `role:NAME` or `team:NAME`, means this person.
     pub fn is(&self, subject: &str) -> bool {
         match subject.split_once(':') {
             Some(("user", name)) => name == self.user,
+            Some(("team", name)) => self.teams.iter().any(|team| team == name),
             Some(("role", name)) => self.roles.iter().any(|role| role == name),
             _ => false,
         }

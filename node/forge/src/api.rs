@@ -16,6 +16,8 @@ pub(crate) struct ForgeApi<'a> {
     /// The repository's resource.
     url: String,
     pub(crate) owner: String,
+    pub(crate) name: String,
+    pub(crate) root: String,
 }
 
 impl<'a> ForgeApi<'a> {
@@ -26,6 +28,9 @@ impl<'a> ForgeApi<'a> {
         let default = match repository.kind {
             ForgeKind::Github if origin == "https://github.com" => {
                 "https://api.github.com".to_owned()
+            }
+            ForgeKind::Github if origin.ends_with(".ghe.com") => {
+                origin.replacen("://", "://api.", 1)
             }
             ForgeKind::Github => format!("{origin}/api/v3"),
             ForgeKind::Gitlab => format!("{origin}/api/v4"),
@@ -63,6 +68,8 @@ impl<'a> ForgeApi<'a> {
                 .build()
                 .map_err(|error| transport_failure(repository, &error))?,
             url: format!("{}/{resource}", api.as_str().trim_end_matches('/')),
+            root: api.as_str().trim_end_matches('/').to_owned(),
+            name: name.rsplit('/').next().unwrap_or_default().to_owned(),
             owner: name.split('/').next().unwrap_or_default().to_owned(),
         })
     }
@@ -75,6 +82,44 @@ impl<'a> ForgeApi<'a> {
     pub(crate) async fn post(&self, path: &str, body: &Value) -> Result<Value, Error> {
         self.send(self.client.post(format!("{}{path}", self.url)).json(body))
             .await
+    }
+
+    pub(crate) async fn post_to(&self, url: &str, body: &Value) -> Result<Value, Error> {
+        self.send(self.client.post(url).json(body)).await
+    }
+
+    pub(crate) async fn update(&self, path: &str, body: &Value) -> Result<Value, Error> {
+        let method = if self.repository.kind == ForgeKind::Gitlab {
+            reqwest::Method::PUT
+        } else {
+            reqwest::Method::PATCH
+        };
+        self.send(
+            self.client
+                .request(method, format!("{}{path}", self.url))
+                .json(body),
+        )
+        .await
+    }
+
+    /// GitHub only. Gives `data`.
+    pub(crate) async fn graphql(&self, query: &str, variables: Value) -> Result<Value, Error> {
+        let url = format!("{}/graphql", self.root.trim_end_matches("/v3"));
+        let answer = self
+            .post_to(
+                &url,
+                &serde_json::json!({"query": query, "variables": variables}),
+            )
+            .await?;
+        let Some(cause) = answer["errors"][0]["message"].as_str() else {
+            return Ok(answer["data"].clone());
+        };
+        let message = format!("{url} refused: {}", self.repository.quote(cause));
+        Err(if cause.contains("rate limit") {
+            Error::rate_limited(message, None)
+        } else {
+            Error::refused(message)
+        })
     }
 
     pub(crate) fn unexpected(&self, problem: &str) -> Error {
@@ -103,13 +148,15 @@ impl<'a> ForgeApi<'a> {
         }
         let cause = self.repository.quote(&error_text(&body));
         let message = format!(
-            "cannot open a pull request at {}: HTTP {status}: {cause}",
+            "the API of {} answered HTTP {status}: {cause}",
             self.repository.url
         );
         Err(match status.as_u16() {
             status if is_transient(status) => Error::unreachable(message),
             // GitHub reports rate limits as 403.
-            403 if cause.contains("rate limit") => Error::unreachable(message),
+            403 | 429 if status == 429 || cause.contains("rate limit") => {
+                Error::rate_limited(message, seconds_to_wait(response.headers()))
+            }
             300..=399 | 401..=404 => Error::refused(message).with_remedy(CHECK_TOKEN),
             _ => Error::refused(message),
         })
@@ -151,4 +198,28 @@ fn transport_failure(repository: &ForgeRepository, error: &reqwest::Error) -> Er
     } else {
         Error::unreachable(message)
     }
+}
+
+fn seconds_to_wait(headers: &reqwest::header::HeaderMap) -> Option<u64> {
+    let number = |name: &str| headers.get(name)?.to_str().ok()?.parse::<u64>().ok();
+    let reset = ["x-ratelimit", "ratelimit"]
+        .iter()
+        .find(|it| number(&format!("{it}-remaining")) == Some(0))
+        .and_then(|it| number(&format!("{it}-reset")));
+    number("retry-after").or(reset.map(|it| it.saturating_sub(now_unix_s()) + 1))
+}
+
+pub(crate) fn now_unix_s() -> u64 {
+    std::time::UNIX_EPOCH
+        .elapsed()
+        .unwrap_or_default()
+        .as_secs()
+}
+
+pub(crate) fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+pub(crate) fn string(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
 }

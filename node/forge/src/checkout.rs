@@ -1,6 +1,6 @@
 //! Writes the files of a branch, tag or commit to a directory.
 
-use crate::git::{ScratchGit, check_object_id, create_directory, listed};
+use crate::git::{ScratchGit, check_object_id, create_directory, listed, records, text};
 use crate::{Error, ForgeRepository};
 use std::path::Path;
 
@@ -10,6 +10,15 @@ pub struct Fetched {
     pub commit: String,
     /// The reference if it is a branch, else the default branch.
     pub branch: String,
+    pub submodules: Vec<Submodule>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Submodule {
+    pub path: String,
+    pub commit: String,
+    /// Absolute.
+    pub url: String,
 }
 
 impl ForgeRepository {
@@ -50,9 +59,56 @@ impl ForgeRepository {
             [],
         )?;
         Ok(Fetched {
+            submodules: self.submodules(&git, &commit)?,
             commit,
             branch: branch.or(default).unwrap_or_default().to_owned(),
         })
+    }
+
+    fn submodules(&self, git: &ScratchGit, commit: &str) -> Result<Vec<Submodule>, Error> {
+        let settings = git
+            .local(&[
+                "config",
+                "-z",
+                "--list",
+                "--no-includes",
+                "--blob",
+                &format!("{commit}:.gitmodules"),
+            ])
+            .unwrap_or_default();
+        let settings = Vec::from_iter(records(&settings).map(text));
+        let url_of = |path: &str| {
+            let name = settings
+                .iter()
+                .find_map(|it| it.strip_suffix(&format!(".path\n{path}")))?;
+            let url = settings
+                .iter()
+                .find_map(|it| it.strip_prefix(&format!("{name}.url\n")))?;
+            if url.starts_with('.') {
+                Some(
+                    url::Url::parse(&format!("{}/", self.url))
+                        .ok()?
+                        .join(url)
+                        .ok()?
+                        .into(),
+                )
+            } else {
+                Some(url.to_owned())
+            }
+        };
+        let entries = git.local(&["ls-tree", "-r", "-z", commit])?;
+        Ok(records(&entries)
+            .filter_map(|entry| {
+                let (commit, path) = str::from_utf8(entry.strip_prefix(b"160000 commit ")?)
+                    .ok()?
+                    .split_once('\t')?;
+                Some(Submodule {
+                    url: url_of(path).unwrap_or_default(),
+                    commit: commit.to_owned(),
+                    path: path.to_owned(),
+                })
+            })
+            .collect())
     }
 
     fn unknown_reference(&self, reference: &str) -> Error {

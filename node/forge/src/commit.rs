@@ -31,6 +31,7 @@ pub struct BranchPlan {
     pub done: TreeCommit,
     /// A name, an email address, or `Name <address>`.
     pub author: String,
+    pub committer: String,
     pub at_unix_s: i64,
     pub allows_ci_changes: bool,
 }
@@ -40,6 +41,8 @@ pub struct BranchPlan {
 pub struct Committed {
     /// `None` if the task changed nothing.
     pub head: Option<String>,
+    /// The commit of its files in any case.
+    pub own: String,
     /// New files of the task that are in no commit, because Git ignores them.
     pub ignored: Vec<PathBuf>,
 }
@@ -63,52 +66,61 @@ impl ForgeRepository {
     ) -> Result<Committed, Error> {
         let git = ScratchGit::open(self, git_dir)?;
         let ([sent, done], ignored) = tree::write(&git, base, plan)?;
+
+        let mut head = base.to_owned();
+        if sent != git.tree_of(base)? {
+            head = commit_tree(&git, plan, &sent, &head, &plan.sent.message)?;
+        }
         if done == sent {
             return Ok(Committed {
                 head: None,
+                own: head,
                 ignored,
             });
-        }
-        let mut head = base.to_owned();
-        if sent != text(&git.local(&["rev-parse", &format!("{base}^{{tree}}")])?) {
-            head = commit_tree(&git, plan, &sent, &head, &plan.sent.message)?;
         }
         head = commit_tree(&git, plan, &done, &head, &plan.done.message)?;
         if !plan.allows_ci_changes {
             ci_files::check_unchanged(&git, base, &head)?;
         }
         Ok(Committed {
-            head: Some(head),
+            head: Some(head.clone()),
+            own: head,
             ignored,
         })
     }
 }
 
-fn commit_tree(
+pub(crate) fn commit_tree(
     git: &ScratchGit,
     plan: &BranchPlan,
     tree: &str,
     parent: &str,
     message: &str,
 ) -> Result<String, Error> {
-    let author = plan.author.replace(char::is_control, " ");
-    let email = author
-        .split([' ', '<', '>'])
-        .rfind(|word| word.contains('@'));
-    let name = author
-        .split(['<', '@'])
-        .next()
-        .filter(|name| name.contains(char::is_alphanumeric));
+    let ([name, email], [committer, committer_email]) =
+        (identity(&plan.author), identity(&plan.committer));
     let date = format!("@{} +0000", plan.at_unix_s.max(0));
     let mut command = git.command(&["commit-tree", "-p", parent, tree]);
     command.envs([
-        ("GIT_AUTHOR_NAME", name.unwrap_or(DEFAULT_NAME)),
-        ("GIT_AUTHOR_EMAIL", email.unwrap_or(DEFAULT_EMAIL)),
+        ("GIT_AUTHOR_NAME", &name),
+        ("GIT_AUTHOR_EMAIL", &email),
         ("GIT_AUTHOR_DATE", &date),
-        ("GIT_COMMITTER_NAME", DEFAULT_NAME),
-        ("GIT_COMMITTER_EMAIL", DEFAULT_EMAIL),
+        ("GIT_COMMITTER_NAME", &committer),
+        ("GIT_COMMITTER_EMAIL", &committer_email),
         ("GIT_COMMITTER_DATE", &date),
     ]);
     let message = format!("{}\n", message.replace('\0', "").trim());
     Ok(text(&git.run(&mut command, message.as_bytes())?))
+}
+
+fn identity(given: &str) -> [String; 2] {
+    let given = given.replace(char::is_control, " ");
+    let email = given
+        .split([' ', '<', '>'])
+        .rfind(|word| word.contains('@'));
+    let name = given
+        .split(['<', '@'])
+        .next()
+        .filter(|name| name.contains(char::is_alphanumeric));
+    [name.unwrap_or(DEFAULT_NAME), email.unwrap_or(DEFAULT_EMAIL)].map(str::to_owned)
 }

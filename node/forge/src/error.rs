@@ -20,6 +20,10 @@ pub struct Error {
 pub enum ForgeFailure {
     /// A retry may succeed.
     Unreachable,
+    /// Try again after this long.
+    RateLimited(std::time::Duration),
+    /// Somebody pushed meanwhile.
+    Moved,
     Refused,
     /// CI files changed.
     NeedsApproval,
@@ -39,6 +43,23 @@ impl Error {
             kind: ForgeFailure::Unreachable,
             message,
             hint: retry_after("check that the Git host is up and reachable"),
+        }
+    }
+
+    pub(crate) fn rate_limited(message: String, seconds: Option<u64>) -> Self {
+        Self {
+            kind: ForgeFailure::RateLimited(std::time::Duration::from_secs(
+                seconds.unwrap_or(60).max(1),
+            )),
+            message,
+            hint: retry_after("wait for the rate limit to end"),
+        }
+    }
+
+    pub(crate) fn with_hint(self, hint: &str) -> Self {
+        Self {
+            hint: hint.to_owned(),
+            ..self
         }
     }
 
@@ -77,7 +98,7 @@ pub(crate) fn refuse_any(
 }
 
 pub(crate) fn is_transient(status: u16) -> bool {
-    matches!(status, 408 | 429 | 500..)
+    matches!(status, 408 | 500..)
 }
 
 pub(crate) fn list(paths: &[PathBuf]) -> String {

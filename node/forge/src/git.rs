@@ -168,10 +168,37 @@ impl<'a> ScratchGit<'a> {
 
     /// Fetches a commit or a tag object without history, and gives the commit.
     pub(crate) fn fetch(&self, id: &str) -> Result<String, Error> {
+        self.fetch_to(id, 1)
+    }
+
+    /// The same with its recent history.
+    pub(crate) fn fetch_deep(&self, id: &str) -> Result<String, Error> {
+        self.fetch_to(id, crate::history::COMMITS_MAX)
+    }
+
+    /// False also for a commit that was not fetched.
+    pub(crate) fn contains(&self, commit: &str, ancestor: &str) -> bool {
+        self.local(&[
+            "merge-base",
+            "--is-ancestor",
+            "--end-of-options",
+            ancestor,
+            commit,
+        ])
+        .is_ok()
+    }
+
+    pub(crate) fn tree_of(&self, commit: &str) -> Result<String, Error> {
+        Ok(text(
+            &self.local(&["rev-parse", &format!("{commit}^{{tree}}")])?,
+        ))
+    }
+
+    fn fetch_to(&self, id: &str, depth: usize) -> Result<String, Error> {
         check_object_id(id)?;
         self.remote(
             &format!("fetch {id} from"),
-            &["fetch", "--quiet", "--no-tags", "--depth=1"],
+            &["fetch", "--quiet", "--no-tags", &format!("--depth={depth}")],
             &[id],
         )
         .map_err(|mut error| {
@@ -203,6 +230,7 @@ impl<'a> ScratchGit<'a> {
             .iter()
             .find_map(|label| stderr.split_once(label)?.1.get(..3)?.parse().ok());
         match status {
+            Some(429) => Error::rate_limited(message, None),
             Some(status) if is_transient(status) => Error::unreachable(message),
             Some(300..=399) => Error::refused(message)
                 .with_remedy("redirects are not followed: use the repository's current URL"),

@@ -1,13 +1,19 @@
 //! Checks out repositories, pushes branches and opens pull requests at GitHub, GitLab and Gitea or Forgejo.
 //!
-//! It holds the forge's token, so it runs no project code. Every step can be repeated. It needs Git 2.32 or later.
+//! It holds the forge's token, so it runs no project code. Every step can be repeated. It needs Git 2.32 or later,
+//! and 2.38 to merge.
 
 mod api;
+mod branch;
 mod checkout;
 mod ci_files;
 mod commit;
 mod error;
+mod feedback;
 mod git;
+mod github_app;
+pub mod history;
+mod incoming;
 mod pull_request;
 mod push;
 mod remote;
@@ -16,10 +22,13 @@ mod sender;
 mod staging;
 mod tree;
 
-pub use checkout::Fetched;
+pub use branch::{BranchQuery, BranchSite};
+pub use checkout::{Fetched, Submodule};
 pub use commit::{BranchPlan, Committed, TreeCommit};
 pub use error::{Error, ForgeFailure};
-pub use pull_request::PullRequest;
+pub use feedback::PullFeedback;
+pub use incoming::{Combined, IncomingWork};
+pub use pull_request::{FoundPull, PullRequest, PullState};
 pub use remote::{repository_url, without_credentials};
 pub use repository::{ForgeKind, ForgeRepository};
 pub use sender::{Sender, UncommittedWork};

@@ -108,6 +108,7 @@ impl Sender<'_> {
             settings: git.settings()?,
             rule_files: git.rule_files(&prefix)?,
             obstacle: None,
+            hidden_edits: git.edited(&(&unwatched & self.sent))?,
         };
         Ok(UncommittedWork {
             checkout,
@@ -214,6 +215,22 @@ impl<'a> IndexCopy<'a> {
             (path_from(path), entry)
         });
         Ok(entries.collect())
+    }
+
+    /// Those of these unwatched files that differ from the index.
+    fn edited(&self, paths: &BTreeSet<PathBuf>) -> Result<Vec<String>, Error> {
+        if paths.is_empty() {
+            return Ok(Vec::new());
+        }
+        for flag in ["--no-skip-worktree", "--no-assume-unchanged"] {
+            self.run(&["update-index", flag, "-z", "--stdin"], &terminated(paths))?;
+        }
+        let listed = self.run(&["ls-files", "-z", "--modified"], &[])?;
+        Ok(records(&listed)
+            .filter(|it| paths.contains(&path_from(it)))
+            .take(CHANGES_MAX)
+            .map(text)
+            .collect())
     }
 
     fn settings(&self) -> Result<BTreeMap<String, String>, Error> {

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 pub(crate) const SUBMODULE_MODE: &str = "160000";
 /// The entry by which `update-index` removes a path.
-const NO_ENTRY: &str = "0 0000000000000000000000000000000000000000";
+pub(crate) const NO_ENTRY: &str = "0 0000000000000000000000000000000000000000";
 
 const NOT_AS_COMMITTED: &str = "the task did not get their committed version (sparse checkout, skip-worktree or assume-unchanged)";
 

@@ -134,7 +134,8 @@ impl PolicyInForce {
                 .any(|team| teams.teams_of(other).any(|it| it == team))
     }
 
-    fn teams_of(&self, user: &str) -> std::vec::IntoIter<String> {
+    /// The first is [`Self::team_of`].
+    pub fn teams_of(&self, user: &str) -> std::vec::IntoIter<String> {
         let teams = self.teams.borrow();
         Vec::from_iter(teams.teams_of(user).map(str::to_owned)).into_iter()
     }

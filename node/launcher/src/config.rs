@@ -27,6 +27,7 @@ pub struct Config {
     pub silence_ms: u64,
     pub life_ms_max: u64,
     pub seed_bytes_max: u64,
+    pub forge_poll_ms: u64,
     pub webhook_secret: Option<String>,
     pub forge_template: Option<PathBuf>,
     pub pool: Vec<PoolConfig>,
@@ -57,10 +58,45 @@ pub struct ForgeConfig {
     pub url: String,
     pub kind: ForgeKind,
     pub api_url: Option<String>,
+    /// With `app_id`, the private key of that GitHub App.
     pub token: String,
+    pub app_id: Option<String>,
+    /// `Name <address>`.
+    pub committer: Option<String>,
+    pub branch_prefix: Option<String>,
     /// Empty: everybody.
     #[serde(default)]
     pub teams: Vec<String>,
+}
+
+impl ForgeConfig {
+    /// Whether a pull request of the repository at `url` is open.
+    ///
+    /// # Errors
+    /// Why the forge did not say.
+    pub async fn is_open(
+        &self,
+        url: String,
+        token: secrecy::SecretString,
+        number: u64,
+    ) -> Result<bool, String> {
+        let repository = aiex_forge::ForgeRepository {
+            kind: self.kind,
+            url,
+            api_url: self.api_url.clone(),
+            token,
+        };
+        let pull = async {
+            repository
+                .signed_in(self.app_id.as_deref())
+                .await?
+                .pull_request(number)
+                .await
+        };
+        pull.await
+            .map(|it| it.state == aiex_forge::PullState::Open)
+            .map_err(|it| it.message)
+    }
 }
 
 impl Default for Config {
@@ -81,6 +117,7 @@ impl Default for Config {
             silence_ms: 15_000,
             life_ms_max: 6 * 3_600_000,
             seed_bytes_max: 2 << 30,
+            forge_poll_ms: 300_000,
             webhook_secret: None,
             forge_template: None,
             pool: vec![PoolConfig {
@@ -106,6 +143,23 @@ impl Config {
     pub fn check(&self) -> Result<(), String> {
         let has_pods = self.kind() == LauncherKind::Kubernetes;
         let flaws = [
+            (
+                self.forge_poll_ms < 1_000,
+                "workers.forge_poll_ms is below 1000",
+            ),
+            (
+                self.forge
+                    .iter()
+                    .any(|it| it.app_id.is_some() && it.kind != ForgeKind::Github),
+                "workers.forge.app_id is only for the kind github",
+            ),
+            (
+                self.forge
+                    .iter()
+                    .flat_map(|it| &it.committer)
+                    .any(|it| !it.contains('@')),
+                "workers.forge.committer is not \"Name <address>\"",
+            ),
             (
                 self.running_max.min(self.team_running_max) == 0,
                 "workers.running_max or workers.team_running_max is 0",

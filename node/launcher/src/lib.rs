@@ -41,6 +41,8 @@ pub enum LaunchState {
     /// Another node's child, one that never started, or no answer from Kubernetes.
     Unknown,
     Pending(String),
+    /// In a queue of Kubernetes, for as long as that takes.
+    Queued,
     Running,
     Ended(String),
 }

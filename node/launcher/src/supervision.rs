@@ -93,7 +93,7 @@ pub fn next_step(
         .is_some_and(|it| it.untold_end.is_some() && !it.request.webhook.is_empty());
     // after 0, 1, 5, 21, … seconds
     if is_untold
-        && session.phase.is_at_rest()
+        && (session.phase.is_at_rest() || is_told_of_waiting(session))
         && session.idle_ms >= (4_u64.saturating_pow(row.webhook_failures) / 3).saturating_mul(1_000)
     {
         return Step::Notify;
@@ -159,6 +159,15 @@ pub fn next_step(
     }
 }
 
+/// An approval that was given in advance takes less than a second.
+fn is_told_of_waiting(session: &BackgroundStatus) -> bool {
+    session.phase == aiex_contract::background::BackgroundPhase::WaitingForApproval
+        && session.idle_ms >= QUEUE_TOLD_AFTER_MS
+        && session
+            .work()
+            .is_some_and(|it| it.request.terms.tells_of_waiting)
+}
+
 /// For a worker that is needed.
 fn watch(
     worker: &Launched,
@@ -179,6 +188,19 @@ fn watch(
             format!("it did not respond for {} s", config.silence_ms / 1_000)
         }
         _ if has_reported => return SupervisorStep::Nothing,
+        // the time to start counts from the end of the queue
+        LaunchState::Queued if age_ms > config.start_ms_max / 10 => {
+            return SupervisorStep::Move(RowStage::Launched(Launched {
+                at_unix_ms: worker.at_unix_ms.saturating_add_unsigned(age_ms),
+                ..worker.clone()
+            }));
+        }
+        LaunchState::Queued => {
+            return SupervisorStep::Tell {
+                reason: "the Kubernetes Job is waiting in its queue".to_owned(),
+                is_queued: true,
+            };
+        }
         LaunchState::Pending(reason) if age_ms > config.start_ms_max => {
             return SupervisorStep::GiveUp {
                 cause: format!(

@@ -157,3 +157,18 @@ async fn a_closed_address_where_nothing_listens_is_refused() {
     let _listener = socket.listen(1).unwrap();
     assert_eq!(check().await, Ok(address));
 }
+
+#[test]
+fn time_in_a_queue_does_not_count_against_the_start() {
+    let day = 86_400_000;
+    assert!(matches!(
+        step(0, |_| {}, &LaunchState::Queued, 1),
+        SupervisorStep::Tell {
+            is_queued: true,
+            ..
+        }
+    ));
+    assert!(
+        matches!(step(0, |_| {}, &LaunchState::Queued, day), SupervisorStep::Move(RowStage::Launched(it)) if it.at_unix_ms == day)
+    );
+}

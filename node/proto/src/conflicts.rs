@@ -9,7 +9,25 @@ pub const FOOTPRINT_BYTES_MAX: usize = 24 << 20;
 /// One text.
 pub const FOOTPRINT_TEXT_BYTES_MAX: usize = 512 << 10;
 
+/// Earlier versions of one file.
+pub const FOOTPRINT_VERSIONS_MAX: usize = 16;
+
 impl TreeConflict {
+    /// Whose work it is, as far as they allow, and how old; to follow a sentence.
+    pub fn provenance(&self) -> String {
+        let age = match self.age_hours {
+            None => return String::new(),
+            Some(0) => "within the last hour".to_owned(),
+            Some(hours @ ..48) => format!("{hours} h ago"),
+            Some(hours) => format!("{} days ago", hours / 24),
+        };
+        match (&*self.user, &*self.branch) {
+            ("", _) => format!(" (seen {age})"),
+            (user, "") => format!(" ({user}, seen {age})"),
+            (user, branch) => format!(" ({user} on {branch}, seen {age})"),
+        }
+    }
+
     /// Says where and what, but not who.
     pub fn sentence(&self) -> String {
         format!("{}:{}: {}", self.path, self.line, self.message)

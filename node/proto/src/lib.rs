@@ -6,6 +6,7 @@
 pub mod code;
 pub mod conflicts;
 mod file_list;
+mod task_words;
 
 /// Version 1 of the contract.
 #[allow(clippy::all, clippy::pedantic, unreachable_pub)]

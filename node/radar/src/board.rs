@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const IDLE_MS_MAX: i64 = 24 * 3_600_000;
+const BRANCH_IDLE_MS_MAX: i64 = 14 * IDLE_MS_MAX;
 /// Trees and bytes of text, of one person and of all. Beyond them the oldest reports are dropped.
 const OF_USER_MAX: (usize, usize) = (256, 64 << 20);
 const OF_ALL_MAX: (usize, usize) = (8192, 256 << 20);
@@ -21,6 +22,7 @@ pub struct TreeKey {
 
 /// The last report of a working tree.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct LiveTree {
     pub key: TreeKey,
     /// Random. Stands for the key in ids, as a hash of the key could be guessed.
@@ -31,6 +33,41 @@ pub struct LiveTree {
     /// By path, what the client calls the versions that the footprint has.
     pub digests: BTreeMap<String, String>,
     pub footprint: Footprint,
+    /// Set when it has commits, or an open pull request.
+    pub branch: String,
+    pub shows_name: bool,
+    /// The same for all attempts of one `--best-of`.
+    pub attempt_of: Option<String>,
+}
+
+impl TreeKey {
+    /// A checkout has a key for each of its branches with commits.
+    pub fn new(project: &str, user: &str, checkout: &str, branch: &str) -> Self {
+        Self {
+            project: project.to_owned(),
+            user: user.to_owned(),
+            executor_id: format!("{checkout}\n{branch}").trim_end().to_owned(),
+        }
+    }
+
+    pub fn is_same_checkout(&self, other: &Self) -> bool {
+        (&self.project, &self.user, self.executor_id.lines().next())
+            == (
+                &other.project,
+                &other.user,
+                other.executor_id.lines().next(),
+            )
+    }
+}
+
+impl LiveTree {
+    /// False for the same checkout, the same session, and attempts of one task.
+    pub fn can_meet(&self, other: &Self) -> bool {
+        self.key.project == other.key.project
+            && !self.key.is_same_checkout(&other.key)
+            && (self.session.is_none() || self.session != other.session)
+            && (self.attempt_of.is_none() || self.attempt_of != other.attempt_of)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -95,13 +132,39 @@ impl FootprintBoard {
             .collect()
     }
 
+    /// Replaces footprints by empty ones, so that the other nodes hear of it.
+    pub fn clear(&mut self, is_over: impl Fn(&LiveTree) -> bool, now_unix_ms: i64) {
+        for it in Vec::from_iter(
+            self.trees()
+                .filter(|it| !it.footprint.is_empty() && is_over(it))
+                .cloned(),
+        ) {
+            self.put(
+                Arc::new(LiveTree {
+                    key: it.key.clone(),
+                    pseudonym: it.pseudonym,
+                    reported_unix_ms: now_unix_ms.max(it.reported_unix_ms + 1),
+                    ..Default::default()
+                }),
+                false,
+            );
+        }
+    }
+
     pub fn forget(&mut self, is_over: impl Fn(&LiveTree) -> bool) {
         self.revision += self.trees.extract_if(.., |_, it| is_over(&it.tree)).count() as u64;
     }
 
-    /// Forgets the trees that nobody has worked in for a day.
+    /// Forgets the trees that nobody has worked in for a day, and branches after two weeks.
     pub fn expire(&mut self, now_unix_ms: i64) {
-        self.forget(|it| now_unix_ms - it.reported_unix_ms > IDLE_MS_MAX);
+        self.forget(|it| {
+            now_unix_ms - it.reported_unix_ms
+                > if it.branch.is_empty() {
+                    IDLE_MS_MAX
+                } else {
+                    BRANCH_IDLE_MS_MAX
+                }
+        });
     }
 
     fn evict(&mut self, counts: impl Fn(&TreeKey) -> bool, (trees_max, bytes_max): (usize, usize)) {

@@ -146,6 +146,8 @@ type ChangedLine<'f> = (&'f FootprintFile, u32);
 
 /// Merges two footprints on trial. Gives the most urgent collision for each file and name.
 pub fn compare(ours: &Footprint, theirs: &Footprint) -> Vec<Collision> {
+    let parted = ours.since_common(theirs);
+    let [ours, theirs] = parted.as_ref().map_or([ours, theirs], <[_; 2]>::each_ref);
     let mut found = Vec::new();
     for (origin, file) in &ours.files {
         if let Some(other) = theirs.files.get(origin) {

@@ -1,7 +1,7 @@
-//! What one working tree has changed since its last commit.
+//! What one working tree has changed since it left the shared branch.
 
 use crate::file_facts::{ChangeFacts, FunctionKey};
-use crate::renames;
+
 use aiex_contract::FileChange;
 use aiex_graph::CodeGraph;
 use serde::{Deserialize, Serialize};
@@ -18,6 +18,9 @@ const EXCERPT_LINE_CHARS_MAX: usize = 240;
 pub struct Footprint {
     /// By the path before the change, which a moved file has no longer.
     pub(crate) files: BTreeMap<String, Arc<FootprintFile>>,
+    /// By path, the texts that its commits wrote, the newest first.
+    #[serde(default)]
+    pub versions: Arc<BTreeMap<String, Vec<String>>>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,7 +37,8 @@ impl Footprint {
             before: it.before.as_deref().map(normalized),
             after: it.after.as_deref().map(normalized),
         });
-        let mut changes = renames::pair(plain.filter(|it| it.before != it.after).collect());
+        let mut changes =
+            aiex_contract::pair_moves(plain.filter(|it| it.before != it.after).collect());
         let known = |origin: &String| earlier.files.get(origin);
         let is_due = |(origin, change): &(&String, &FileChange<String>)| {
             known(origin).is_none_or(|it| it.change != **change)
@@ -57,7 +61,48 @@ impl Footprint {
                 .keys()
                 .filter_map(|origin| Some((origin.clone(), Arc::clone(known(origin)?)))),
         );
-        Self { files }
+        Self {
+            files,
+            versions: Arc::default(),
+        }
+    }
+
+    /// Two checkouts of one branch, or a branch and one made from it, part at their newest common version of a file.
+    pub(crate) fn since_common(&self, other: &Self) -> Option<[Self; 2]> {
+        let common = BTreeMap::from_iter(
+            self.versions
+                .keys()
+                .chain(other.versions.keys())
+                .filter_map(|path| {
+                    let files = [self.at(path)?, other.at(path)?];
+                    let [ours, theirs] =
+                        [(self, files[0]), (other, files[1])].map(|(side, file)| {
+                            Vec::from_iter(
+                                side.versions
+                                    .get(path)
+                                    .into_iter()
+                                    .flatten()
+                                    .map(|it| normalized(it))
+                                    .chain([file.after().to_owned(), file.before().to_owned()]),
+                            )
+                        });
+                    let text = ours.into_iter().find(|it| theirs.contains(it))?;
+                    files
+                        .iter()
+                        .any(|it| it.before() != text)
+                        .then_some((path, text))
+                        .filter(|it| !it.1.is_empty())
+                }),
+        );
+        (!common.is_empty()).then(|| {
+            [self, other].map(|side| {
+                let changes = side.changes().into_iter().map(|it| FileChange {
+                    before: common.get(&it.path).cloned().or(it.before),
+                    ..it
+                });
+                Self::new(changes.collect(), &CodeGraph::default(), side)
+            })
+        })
     }
 
     /// The changes that it was made of: a move is a deletion and a new file.
@@ -94,6 +139,7 @@ impl Footprint {
         self.files
             .values()
             .map(|it| it.before().len() + it.after().len())
+            .chain(self.versions.values().flatten().map(String::len))
             .sum()
     }
 

@@ -1,4 +1,4 @@
-//! The conflict radar: merges the uncommitted changes of two working trees on trial, and names what would break.
+//! The conflict radar: merges the unmerged changes of two working trees on trial, and names what would break.
 //!
 //! Not here: who may be told, and how footprints travel.
 
@@ -6,7 +6,7 @@ mod board;
 mod compare;
 mod file_facts;
 mod footprint;
-mod renames;
+
 #[cfg(test)]
 mod tests;
 mod trial_merge;

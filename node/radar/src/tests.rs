@@ -257,3 +257,25 @@ fn the_board_keeps_the_latest_reports_within_its_limits() {
     board.expire(24 * 3_600_000 + 309);
     assert_eq!(board.trees().count(), 1);
 }
+
+#[test]
+fn a_branch_that_was_made_from_another_parts_at_their_common_version() {
+    let branch = |now| Footprint {
+        versions: Arc::new(
+            [(
+                "lib/price.ex".to_owned(),
+                vec![PRICE.replace("a + b", "b + a")],
+            )]
+            .into(),
+        ),
+        ..footprint(&[price("a + b", now)])
+    };
+    let conflicts =
+        |one: &Footprint, other: &Footprint| compare(one, other).len() + compare(other, one).len();
+    assert_eq!(conflicts(&branch("b + a"), &branch("1")), 0);
+    assert_eq!(
+        conflicts(&footprint(&[price("a + b", "b + a")]), &branch("1")),
+        0
+    );
+    assert_eq!(conflicts(&branch("2"), &branch("1")), 2);
+}

@@ -75,6 +75,9 @@ pub struct Principal {
     #[serde(default)]
     pub scopes: Vec<String>,
     pub token_id: String,
+    /// Filled in for calls of the client contract.
+    #[serde(skip)]
+    pub teams: Vec<String>,
 }
 
 /// A worker's only scope begins so, and ends with its session's id. It names no action.

@@ -241,6 +241,7 @@ pub fn verify(
     }
     record.still_valid(now_unix_ms)?;
     Ok(Principal {
+        teams: Vec::new(),
         user: record.user.clone(),
         roles: record.roles.clone(),
         scopes: record.scopes.clone(),

@@ -10,39 +10,45 @@ use std::process::Command;
 
 const SECRET: &str = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz";
 
-struct WithForge {
-    company: Company,
-    gitea: Gitea,
+pub(super) struct WithForge {
+    pub(super) company: Company,
+    pub(super) gitea: Gitea,
     secrets: tempfile::TempDir,
-    _model: ScriptedModel,
+    pub(super) model: ScriptedModel,
 }
 
 impl WithForge {
     fn start() -> Result<Self> {
+        Self::of(
+            1,
+            Script::default()
+                .with_conversation(
+                    "workflow",
+                    [
+                        write(".gitea/workflows/ci.yml", "on: push\n"),
+                        Step::text("Done."),
+                    ],
+                )
+                .with_conversation("", [write("fixed.txt", "fixed\n"), Step::text("Done.")]),
+        )
+    }
+
+    pub(super) fn of(nodes: usize, script: Script) -> Result<Self> {
         let (gitea, secrets) = (Gitea::start()?, tempfile::tempdir()?);
         std::fs::write(secrets.path().join("forge"), &gitea.token)?;
         std::fs::write(secrets.path().join("webhook"), SECRET)?;
         let settings = format!(
-            "webhook_secret = \"file:{0}/webhook\"\n[[workers.forge]]\nurl = \"{1}/acme\"\nkind = \"gitea\"\ntoken = \"file:{0}/forge\"",
+            "forge_poll_ms = 1000\nsilence_ms = 8000\nwebhook_secret = \"file:{0}/webhook\"\n[[workers.forge]]\nurl = \"{1}/acme\"\nkind = \"gitea\"\ntoken = \"file:{0}/forge\"",
             secrets.path().display(),
             gitea.url
         );
-        let script = Script::default()
-            .with_conversation(
-                "workflow",
-                [
-                    write(".gitea/workflows/ci.yml", "on: push\n"),
-                    Step::text("Done."),
-                ],
-            )
-            .with_conversation("", [write("fixed.txt", "fixed\n"), Step::text("Done.")]);
-        let (company, _model) = start_without_mix(1, script, &settings)?;
+        let (company, model) = start_without_mix(nodes, script, &settings)?;
         let remote = format!("remote add origin {}.git", gitea.create_repository("shop")?);
         let all = Self {
             company,
             gitea,
             secrets,
-            _model,
+            model,
         };
         for line in ["init -b main", &remote, "add .", "commit -m First"] {
             all.git(line)?;
@@ -56,7 +62,7 @@ impl WithForge {
         all.git("push origin main").map(|_| all)
     }
 
-    fn git(&self, line: &str) -> Result<String> {
+    pub(super) fn git(&self, line: &str) -> Result<String> {
         self.gitea.git(
             &self.company.project,
             &Vec::from_iter(
@@ -65,7 +71,23 @@ impl WithForge {
         )
     }
 
-    fn count(&self, what: &str) -> Result<usize> {
+    pub(super) fn api(&self, method: &str, path: &str, body: Value) -> Result<Value> {
+        self.gitea
+            .api(method, &format!("/repos/acme/shop/{path}"), body)
+    }
+
+    pub(super) fn push(&self, branch: &str) -> Result<String> {
+        for line in [
+            "add -A",
+            "commit -m More",
+            &format!("push origin HEAD:refs/heads/{branch}"),
+        ] {
+            self.git(line)?;
+        }
+        self.git("rev-parse HEAD")
+    }
+
+    pub(super) fn count(&self, what: &str) -> Result<usize> {
         Ok(items(
             &self
                 .gitea
@@ -88,9 +110,11 @@ fn a_refusal_loses_nothing_and_killed_publishers_leave_one_branch_and_one_pull_r
     std::fs::write(&token, "0".repeat(40))?;
     let id = ask(person, "--pull-request --include-untracked workflow")?;
     assert_has(&person.ends(1, "show worker --wait")?, "token");
+    assert!(forge.model.requests().is_empty());
     std::fs::write(&token, &forge.gitea.token)?;
+    ask(person, "--continue workflow")?;
     assert_has(
-        &person.ends(1, "publish session")?,
+        &person.ends(1, "show worker --wait")?,
         ".gitea/workflows/ci.yml",
     );
     let watching = Background::start(&mut person.command(["attach", "session", "--json"])?)?;
@@ -98,7 +122,7 @@ fn a_refusal_loses_nothing_and_killed_publishers_leave_one_branch_and_one_pull_r
     let _publishing =
         Background::start(&mut person.command(["publish", "session", "--allow-ci-changes"])?)?;
     for step in [
-        "executor_assigned",
+        r#""job":"publish""#,
         "publish_intended",
         "opening the pull request",
     ] {
@@ -202,8 +226,9 @@ fn a_task_over_http_is_made_once_streams_and_calls_its_webhook() -> Result<()> {
     assert_eq!(status, 403);
     let other = ask(
         &company.admin.clone().with_token(Some(&token)),
-        "--approve-each work",
+        &format!("--approve-each --webhook http://{address}/ work"),
     )?;
+    assert_has(&receiver.line_with("task.waiting")?, &other);
     assert_has(
         &curl(&format!("/{other}"), &["-X", "DELETE"])?,
         r#""state":"cancelled""#,

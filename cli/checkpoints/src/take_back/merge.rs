@@ -43,10 +43,11 @@ impl Checkpoints<'_> {
     ) -> Result<Plan, Error> {
         self.check_received(base)?;
         self.check_received(theirs)?;
-        let changes = Vec::from_iter(self.changes(base, theirs)?.into_iter().map(alone));
+        let mut changes = Vec::from_iter(self.changes(base, theirs)?.into_iter().map(alone));
         let present =
             self.present_with(None, &changes.iter().map(|it| it.path.clone()).collect())?;
         let (mut ours, mut plan) = (Draft::of(&self.objects, present)?, Plan::default());
+        self.follow_moves([base, present, theirs], &mut changes, choose)?;
         for change in &changes {
             let now = ours.get(&self.objects, &change.path)?;
             if now == Some(TreeEntry::LeftOut) {
@@ -73,6 +74,95 @@ impl Checkpoints<'_> {
                 ..self.next(label, "", base)?
             })?
             .number)
+    }
+
+    /// Rewrites their changes, so that an edit of one side meets the file where the other has moved it.
+    fn follow_moves(
+        &mut self,
+        [base, present, theirs]: [ObjectId; 3],
+        changes: &mut [PathChange],
+        choose: ChooseSide<'_>,
+    ) -> Result<(), Error> {
+        let (mut ours, their_moves) = (
+            Draft::of(&self.objects, present)?,
+            self.moves(base, theirs)?,
+        );
+        let place_of = BTreeMap::from_iter(
+            changes
+                .iter()
+                .enumerate()
+                .map(|(at, it)| (it.path.clone(), at)),
+        );
+        for (from, to) in &their_moves {
+            let (now, mut is_free) = (ours.get(&self.objects, from)?, true);
+            for above in to.ancestors() {
+                is_free &= ours
+                    .get(&self.objects, above)?
+                    .is_none_or(|it| above != to && it.entries().is_some());
+            }
+            if let (Some(&old), Some(&new), Some(TreeEntry::File { .. }), true) =
+                (place_of.get(from), place_of.get(to), &now, is_free)
+            {
+                let edit = PathChange {
+                    before: changes[old].before.clone(),
+                    ..changes[new].clone()
+                };
+                changes[new].after = self.merge_path(&edit, &now, choose)?;
+                changes[old].before = now;
+            }
+        }
+        for (from, to) in self.moves(base, present)? {
+            match (place_of.get(&from), place_of.get(&to)) {
+                (Some(&old), Some(&new)) if their_moves.get(&from) == Some(&to) => {
+                    changes[new].before = changes[old].before.clone();
+                }
+                (Some(&old), None) => {
+                    let theirs = their_moves.get(&from).map_or("deleted".to_owned(), |it| {
+                        format!("moved to {}", it.display())
+                    });
+                    let conflict = MergeConflict {
+                        path: to.clone(),
+                        line: None,
+                        ours: format!("moved here from {}", from.display()),
+                        theirs,
+                    };
+                    match changes[old].after {
+                        Some(TreeEntry::File { .. }) => changes[old].path = to,
+                        None if choose(conflict) == MergeSide::Theirs => {
+                            changes[old] = PathChange {
+                                before: ours.get(&self.objects, &to)?,
+                                after: None,
+                                path: to,
+                            };
+                        }
+                        _ => {}
+                    }
+                }
+                _ => {}
+            }
+        }
+        changes.sort_by(|one, other| one.path.cmp(&other.path));
+        Ok(())
+    }
+
+    /// The new path of each text file that was moved.
+    fn moves(
+        &self,
+        before: ObjectId,
+        after: ObjectId,
+    ) -> Result<BTreeMap<PathBuf, PathBuf>, Error> {
+        if self
+            .changes(before, after)?
+            .iter()
+            .all(|it| it.after.is_some())
+        {
+            return Ok(BTreeMap::new());
+        }
+        let paired = aiex_contract::pair_moves(self.changed_texts(before, after)?).into_iter();
+        Ok(paired
+            .filter(|(from, it)| *from != it.path)
+            .map(|(from, it)| (from.into(), it.path.into()))
+            .collect())
     }
 
     fn merge_path(

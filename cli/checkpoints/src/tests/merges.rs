@@ -86,7 +86,18 @@ fn lost<'p>(base: &Picture, side: &'p Picture, merged: &Picture) -> Vec<&'p Path
         }))
     };
     side.keys()
-        .filter(|path| !(&lines(side, path) - &lines(base, path)).is_subset(&lines(merged, path)))
+        .filter(|path| {
+            let added = &lines(side, path) - &lines(base, path);
+            // the other side may have moved the file
+            let elsewhere = merged.keys().filter(|it| {
+                base.contains_key(*path)
+                    && merged.get(*it) != base.get(*it)
+                    && merged.get(*it) != side.get(*it)
+            });
+            !elsewhere
+                .chain([*path])
+                .any(|it| added.is_subset(&lines(merged, it)))
+        })
         .collect()
 }
 
@@ -211,4 +222,22 @@ fn a_forbidden_change_is_put_back_and_a_file_that_stayed_is_not_replaced() {
         .unwrap();
     assert_eq!(followed, (base, vec![".env".into(), "locked".into()]));
     assert_eq!(worker.read("locked").unwrap(), "old");
+}
+
+#[test]
+fn an_edit_follows_a_move_of_either_side() {
+    for (mine, theirs) in [("new", "a"), ("a", "new"), ("new", "new")] {
+        let (home, text) = (Project::new(), "1\n2\n3\n4\n5\n6\n");
+        home.write("a", text);
+        let (worker, base) = send(&home);
+        for (side, path, line) in [(&home, mine, "1"), (&worker, theirs, "6")] {
+            std::fs::remove_file(side.config.root.join("a")).unwrap();
+            side.write(path, &text.replace(line, "x"));
+        }
+        let (trees, mut store) = (back(&worker, &home, base), home.at(0));
+        let plan = store.plan_merge(trees, &mut |it| panic!("{it:?}")).unwrap();
+        store.carry_out(&plan, "", "").unwrap();
+        assert_eq!(home.read("new").unwrap(), "x\n2\n3\n4\n5\nx\n");
+        assert!(!home.config.root.join("a").exists());
+    }
 }

@@ -28,6 +28,8 @@ pub struct SubtaskTree {
     pub root: PathBuf,
     pub exclude: Vec<String>,
     pub person: PersonalPlaces,
+    /// The conflict radar may name this user and branch to colleagues.
+    pub radar_names: bool,
 }
 
 /// The session that the output of a `run_subtask` call names.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const FILE: &str = "conflicts.json";
 const NAMED_MAX: usize = 5;
 const SESSIONS_MAX: usize = 8;
-const FOR_MODEL: &str = "Your change was made. This working tree conflicts with other uncommitted work; say so in your answer, and undo nothing for it:";
+const FOR_MODEL: &str = "Your change was made. This working tree conflicts with other unmerged work; say so in your answer, and undo nothing for it:";
 
 /// Ids of conflicts that were told.
 #[derive(Default, Clone, PartialEq, Serialize, Deserialize)]
@@ -64,7 +64,12 @@ impl ToldConflicts {
                     .other
                     .as_ref()
                     .map(|other| format!(" ({}: {})", other.user, other.title));
-                format!("{word} in {}{}", it.sentence(), who.unwrap_or_default())
+                format!(
+                    "{word} in {}{}{}",
+                    it.sentence(),
+                    who.unwrap_or_default(),
+                    it.provenance()
+                )
             })
         });
         let new = Vec::from_iter(skipped.iter().filter(|it| !known.contains(*it)));

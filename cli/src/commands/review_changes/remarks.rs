@@ -24,7 +24,7 @@ pub(super) fn ask(
     reviewed: &Reviewed,
     report: &mut ChangesReport,
 ) -> Result<(), Error> {
-    match answer(invocation, args, request(args, reviewed, report)) {
+    match answer(invocation, args, reviewed, report) {
         Ok(Ok(text)) => report.remarks = Some(text),
         Err(Error::Interrupted) => return Err(Error::Interrupted),
         Ok(Err(why)) => report
@@ -38,7 +38,12 @@ pub(super) fn ask(
 }
 
 /// What Git has, the model reads itself, so that the policy can keep files from it.
-fn request(args: &ReviewChanges, reviewed: &Reviewed, report: &ChangesReport) -> String {
+fn request(
+    args: &ReviewChanges,
+    reviewed: &Reviewed,
+    report: &ChangesReport,
+    evidence: &str,
+) -> String {
     let changes = if args.is_of_session() {
         let mut diff = String::from_iter(report.files.iter().map(|it| it.diff.as_str()));
         if diff.len() > DIFF_BYTES_MAX {
@@ -57,7 +62,7 @@ fn request(args: &ReviewChanges, reviewed: &Reviewed, report: &ChangesReport) ->
         )
     };
     format!(
-        "Review of the changes {}\n\n{changes}\n\n{REQUEST}",
+        "Review of the changes {}\n\n{changes}\n\nWhat Aiex has run and found:\n{evidence}\n{REQUEST}",
         reviewed.scope
     )
 }
@@ -65,7 +70,8 @@ fn request(args: &ReviewChanges, reviewed: &Reviewed, report: &ChangesReport) ->
 fn answer(
     invocation: &Invocation,
     args: &ReviewChanges,
-    text: String,
+    reviewed: &Reviewed,
+    report: &ChangesReport,
 ) -> Result<Result<String, String>, Error> {
     let named = invocation.settings(args.asked.model.as_deref())?.model;
     if named.is_none()
@@ -86,6 +92,7 @@ fn answer(
     invocation
         .output
         .progress("a model is reviewing the changes");
+    let text = request(args, reviewed, report, &evidence(invocation, report)?);
     let state = invocation.workplace()?.state;
     let last_session = state.last_session();
     let ask = Ask {
@@ -128,4 +135,21 @@ fn answer(
         .as_str()
         .unwrap_or("it gave no answer");
     Ok(text.map(str::to_owned).ok_or_else(|| why.to_owned()))
+}
+
+/// Without the files that the policy or a deny list keeps from the model.
+fn evidence(invocation: &Invocation, report: &ChangesReport) -> Result<String, Error> {
+    let workplace = invocation.workplace()?;
+    let closed = invocation
+        .call(async |client| {
+            crate::turn::send_sources(&client, &workplace, &invocation.output).await
+        })?
+        .1;
+    let denied = &workplace.setup.deny_list.unreadable;
+    let is_closed = |path: &str| closed.covers(path) || denied.iter().any(|it| it.covers(path));
+    let hides = closed != Default::default() || !denied.is_empty();
+    Ok(super::markdown::evidence(
+        report,
+        hides.then_some(&is_closed),
+    ))
 }

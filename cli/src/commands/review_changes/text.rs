@@ -99,7 +99,7 @@ fn file(file: &ReviewedFile, theme: Theme) -> String {
     lines.join("\n")
 }
 
-fn callers(function: &ChangedFunction) -> String {
+pub(super) fn callers(function: &ChangedFunction) -> String {
     let (change, all) = (function.change.as_str(), &function.callers);
     if all.is_empty() {
         return format!("{change}; no direct call was found");
@@ -119,7 +119,7 @@ fn callers(function: &ChangedFunction) -> String {
 }
 
 /// `3-5, 9`.
-fn ranges(lines: &[u32]) -> String {
+pub(super) fn ranges(lines: &[u32]) -> String {
     let runs = lines
         .chunk_by(|one, next| one + 1 == *next)
         .map(|run| match run {

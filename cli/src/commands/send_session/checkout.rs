@@ -8,9 +8,9 @@ use crate::project::read_small;
 use crate::session_calls::request_id;
 use aiex_analysis::{MIX_FILE, read_mix_file};
 use aiex_checkpoints::{Checkpoints, ObjectId};
-use aiex_contract::background::{PublishTerms, RemoteSource, StandingApproval, WorkerRequest};
+use aiex_contract::background::{PublishTerms, StandingApproval, WorkerRequest};
 use aiex_contract::{ErrorCode, Restrictions};
-use aiex_project_files::{Directory, Head, InstalledGit};
+use aiex_project_files::Directory;
 use aiex_tools::Grant;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -46,10 +46,12 @@ pub(super) fn request(
         .tools_place(workplace, &invocation.settings(None)?)
         .grants;
     grants.retain(|it| !matches!(it, Grant::Need(_) | Grant::Hook(_) | Grant::File(_)));
-    let publish = (options.branch || options.pull_request).then_some(PublishTerms {
-        pull_request: options.pull_request,
-        allows_ci_changes: false,
-    });
+    let publish = (options.branch || options.pull_request || options.add_to.is_some()).then_some(
+        PublishTerms {
+            pull_request: options.pull_request || options.add_to.is_some(),
+            allows_ci_changes: false,
+        },
+    );
     Ok(WorkerRequest {
         request_id: request_id(),
         pool: options.pool.clone().unwrap_or_default(),
@@ -65,7 +67,9 @@ pub(super) fn request(
         },
         project_file: read_limited(&root.join(PROJECT_FILE))?.unwrap_or_default(),
         grants: serde_json::json!(grants),
-        remote: remote(workplace, publish.is_some())?,
+        remote: super::origin::remote(workplace, publish.is_some(), options.base.as_ref())?,
+        terms: super::origin::terms(invocation, workplace, options)?,
+        webhook: options.webhook.clone().unwrap_or_default(),
         publish,
         ..Default::default()
     })
@@ -75,6 +79,7 @@ pub(super) fn read(
     store: &mut Checkpoints<'_>,
     workplace: &Workplace,
     rules: &Restrictions,
+    ignored: &std::collections::BTreeSet<std::path::PathBuf>,
 ) -> Result<(ObjectId, Vec<LeftBehind>), Error> {
     let root = &workplace.project.root;
     let (top, excluded) = (
@@ -105,10 +110,11 @@ pub(super) fn read(
         } else if above.any(|it| excluded.matched(it, it != path).is_ignore()) {
             Some("excluded by .aiex.toml")
         } else {
-            (aiex_tools::may_hold_secrets(&name) && !top.tracks(path)).then_some("may hold secrets")
+            (aiex_tools::may_hold_secrets(&name) && !top.tracks(path) && !ignored.contains(path))
+                .then_some("may hold secrets")
         }
     };
-    let tree = store.tree_to_send(&Default::default(), &|path| why_not(path).is_some())?;
+    let tree = store.tree_to_send(ignored, &|path| why_not(path).is_some())?;
     let left = store
         .left_out(tree)?
         .into_iter()
@@ -197,52 +203,4 @@ fn elixir_version(root: &Path, top: &Path) -> Option<String> {
                 .map(str::to_owned)
         })
     })
-}
-
-/// A project with a remote is named `HOST/PATH#SUBDIRECTORY`.
-fn remote(workplace: &Workplace, is_published: bool) -> Result<Option<RemoteSource>, Error> {
-    let (root, name) = (&workplace.project.root, &workplace.project.name);
-    let (address, subdirectory) = name.split_once('#').unwrap_or((name, ""));
-    let Some(Head {
-        commit: Some(commit),
-        branch,
-    }) = Head::of(root).filter(|_| !address.contains('@'))
-    else {
-        return Ok(None);
-    };
-    // it reads only references and commits, so no program that the repository's configuration names is run
-    let words = [
-        "for-each-ref",
-        "--format=%(refname:lstrip=3)",
-        "--contains=HEAD",
-        "refs/remotes/origin",
-    ];
-    let pushed = InstalledGit::find(root)
-        .and_then(|git| git.command(root).args(words).output().ok())
-        .filter(|it| it.status.success())
-        .map(|it| String::from_utf8_lossy(&it.stdout).into_owned());
-    // CI checks out a commit without any branch
-    if is_published && branch.is_some() && pushed.as_deref() == Some("") {
-        return Err(Error::refused(
-            ErrorCode::Conflict,
-            format!(
-                "the commit {commit:.12} is not on the remote origin, so no branch can start from it"
-            ),
-            "push it first: git push origin HEAD",
-        ));
-    }
-    let branch = branch
-        .filter(|it| {
-            pushed
-                .iter()
-                .flat_map(|it| it.lines())
-                .any(|line| line == it)
-        })
-        .unwrap_or_default();
-    Ok(Some(RemoteSource {
-        repository: format!("ssh://{address}"),
-        commit,
-        branch,
-        subdirectory: subdirectory.to_owned(),
-    }))
 }

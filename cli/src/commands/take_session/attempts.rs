@@ -36,6 +36,11 @@ pub(super) async fn best(
             Event::TurnStarted { .. } => Some(0),
             _ => None,
         });
+        let last = work
+            .present_report()
+            .map(|it| passed_tests(&it.1.verdict))
+            .filter(|it| *it > 0)
+            .or(last);
         output.note(&format!(
             "{id}  passed tests: {}  {}",
             last.unwrap_or(0),
@@ -44,7 +49,7 @@ pub(super) async fn best(
         ranked.push((
             (
                 work.tree != work.request.tree,
-                status.phase == BackgroundPhase::Done && work.unverified.is_none(),
+                status.phase == BackgroundPhase::Done && status.reason.is_empty(),
                 last,
             ),
             id.clone(),

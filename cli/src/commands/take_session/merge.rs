@@ -10,7 +10,7 @@ use crate::present::checkpoint_diff::{self, PathDiff};
 use aiex_checkpoints::{Checkpoint, MergeConflict, MergeSide, ObjectId, Plan};
 use aiex_contract::ErrorCode;
 use aiex_contract::background::BackgroundStatus;
-use aiex_worker::WorkerLink;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -20,6 +20,8 @@ pub(super) struct PlannedMerge {
     pub(super) plan: Plan,
     pub(super) diffs: Vec<PathDiff>,
     pub(super) conflicted: BTreeSet<String>,
+    /// Sent work that this checkout lacks, and that the merge does not bring.
+    pub(super) missing: Vec<String>,
 }
 
 impl PlannedMerge {
@@ -35,15 +37,12 @@ impl PlannedMerge {
             None => (args.markers || args.change.dry_run).then_some(MergeSide::Markers),
         };
         let mut answers = BTreeMap::new();
+        let (trees, missing) =
+            super::sent_work::trees(invocation, id, status, args.with_sent_work)?;
         // the store is not held while the person reads, so each round of answers is followed by a new plan
         loop {
             let mut conflicts = Vec::new();
             let merge = with_store(invocation, |store| {
-                let trees = invocation.call(async |client| {
-                    Ok(WorkerLink::new(client, id.to_owned())
-                        .download(store, status)
-                        .await?)
-                })?;
                 let plan = store.plan_merge(trees, &mut |conflict| {
                     let side = answers.get(&conflict).copied().or(by_flag);
                     conflicts.push(conflict);
@@ -65,6 +64,7 @@ impl PlannedMerge {
                     plan,
                     diffs,
                     conflicted,
+                    missing: missing.clone(),
                 })
             })?;
             if let Some(blocked) = merge.plan.left.first().filter(|_| by_flag.is_none()) {

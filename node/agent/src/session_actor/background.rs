@@ -15,6 +15,7 @@ use aiex_session::{
 use aiex_tool_calls::{RunCommand, needs_approval};
 use tokio::sync::oneshot;
 
+const UNATTENDED: &str = "This runs unattended, on a worker. Aiex commits and publishes your changes, so do not use Git to write. All tests and project checks run when you end. Your last message is the summary that reviewers read. If you cannot go on without a decision, change nothing and end your message with the question.";
 const HOLD_MS: i64 = 30_000;
 const IN_ADVANCE: &str = "approved in advance, when the session was sent to a background worker";
 
@@ -97,6 +98,14 @@ impl SessionActor {
             idle_ms: since(self.state.updated_at_unix_ms),
             is_call_running: self.is_call_running(),
             follows_senders_git: true,
+            check_refusal: self.check_refusal(),
+            answer_so_far: self
+                .model_call
+                .as_ref()
+                .filter(|_| by.is_some_and(|it| !it.is_worker()))
+                .and_then(super::ModelCall::said_so_far)
+                .unwrap_or_default()
+                .to_owned(),
             restrictions: self.worker_restrictions(),
             open_turn: if is_ready {
                 self.state.open_turn()
@@ -131,12 +140,28 @@ impl SessionActor {
                     .map(|it| &it.request.workspace_id),
             ),
             BackgroundChange::News {
-                news: WorkerNews::Fetched { workspace_id, .. },
+                news:
+                    WorkerNews::Fetched { workspace_id, .. } | WorkerNews::Followed { workspace_id, .. },
                 ..
             } => (None, Some(&*workspace_id)),
             _ => return Ok(()),
         };
         if let Some(prompt) = prompt {
+            if let aiex_contract::Task::Ask { options, .. } = &mut prompt.task {
+                UNATTENDED.clone_into(&mut options.situation);
+                if let Some(work) = self
+                    .state
+                    .background
+                    .work
+                    .as_ref()
+                    .filter(|_| options.must_pass.is_empty())
+                {
+                    options.must_pass.clone_from(&work.request.terms.must_pass);
+                }
+            }
+            if prompt.model.is_empty() && self.is_sent() {
+                prompt.model.clone_from(&self.state.last_model);
+            }
             prompt.model = self.dependencies.model_for(&prompt.task, &prompt.model)?;
         }
         if let Some((enforcer, id)) = self
@@ -150,6 +175,40 @@ impl SessionActor {
                 .await?;
         }
         Ok(())
+    }
+
+    /// No model is paid before the forge has accepted the token and a worker has loaded the project.
+    pub(super) fn awaits_worker(&self) -> bool {
+        self.state.background.work.as_ref().is_some_and(|work| {
+            work.request.terms.has_result
+                && self
+                    .state
+                    .turn
+                    .as_ref()
+                    .is_some_and(|it| it.model_calls == 0)
+                && (work.is_follow_due || self.attached_worker().is_none())
+        })
+    }
+
+    fn check_refusal(&self) -> Option<String> {
+        let work = self
+            .state
+            .background
+            .work
+            .as_ref()
+            .filter(|it| it.is_check_due)?;
+        let arguments = serde_json::json!({"paths": [], "must_pass": work.request.terms.must_pass});
+        let ruling = self.dependencies.enforcer.as_ref()?.decide(
+            self.state.access.driver(&self.state.owner),
+            &self.state.project,
+            Deed::of_call(aiex_tool_calls::Verify::NAME, &arguments.to_string()),
+        );
+        (!matches!(ruling.decision, PolicyDecision::Allow)).then(|| {
+            format!(
+                "the policy does not let the checks run unattended: {}",
+                ruling.explanation()
+            )
+        })
     }
 
     pub(super) const fn is_sent(&self) -> bool {

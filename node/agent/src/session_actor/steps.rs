@@ -100,6 +100,7 @@ impl SessionActor {
     /// True when the next step can be decided at once.
     async fn take(&mut self, step: Step) -> Result<bool, Error> {
         match step {
+            Step::CallModel { .. } if self.awaits_worker() => Ok(false),
             Step::CallModel { call_id } => {
                 if !self.calls_model(&call_id) {
                     self.begin_model_call(call_id);

@@ -47,7 +47,7 @@ impl SessionActor {
     /// Calls run in their order, so the first open one tells.
     fn is_working(&self, turn: &Turn) -> bool {
         let Some(call) = turn.open_tool_calls.first() else {
-            return true;
+            return !self.awaits_worker();
         };
         let has_terms = self.state.access.approvals.contains_key(&call.call_id);
         let is_asked_about = call.approval.is_none() && (has_terms || needs_approval(&call.name));

@@ -177,6 +177,7 @@ impl World {
 /// A permit of a developer; `lea` is a lead.
 pub(super) fn permit<A: Marker>(user: &str, action: A) -> Permit<A> {
     let principal = Principal {
+        teams: Vec::new(),
         user: user.to_owned(),
         roles: vec![if user == "lea" {
             AccessRole::Lead

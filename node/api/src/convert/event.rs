@@ -1,7 +1,7 @@
 //! Events and frames, to and from the wire.
 
 use aiex_agent::{DeltaKind, ExecutorInfo, Incoming, Outgoing, Presence, Prompt};
-use aiex_contract::background::BackgroundEvent::PackStored;
+use aiex_contract::background::BackgroundEvent::{Checked, PackStored};
 use aiex_governance::Refusal;
 use aiex_proto::v1;
 use aiex_session::{Content, Event, Recorded, Task};
@@ -16,6 +16,16 @@ pub(crate) fn event_to_wire(recorded: &Recorded) -> Result<v1::SessionEvent, Ref
                 size_bytes: event.text_bytes() as u64,
             };
             serde_json::to_string(&Event::Background(PackStored { pack }))
+        }
+        event @ Event::Background(Checked { report, diff }) => {
+            let diff = aiex_contract::Content::Blob {
+                hash: diff.hash(),
+                size_bytes: event.text_bytes() as u64,
+            };
+            serde_json::to_string(&Event::Background(Checked {
+                report: report.clone(),
+                diff,
+            }))
         }
         event => serde_json::to_string(event),
     }

@@ -168,6 +168,7 @@ impl Admin for AdminService {
         });
         let console = &self.services.console;
         Ok(Response::new(v1::WhoAmIReply {
+            teams: principal.teams.clone(),
             actions: actions.collect(),
             expires_unix_ms: record.expires_unix_ms,
             is_for_console: record.parent.is_some(),

@@ -14,7 +14,7 @@ use aiex_session::SessionId;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-const NO_FOOTPRINT: &str = "no uncommitted changes are on record for this session; they are kept for a day, and only for the latest session in each Git working tree";
+const NO_FOOTPRINT: &str = "no changes are on record for this session; they are kept for a day, and only for the latest session in each Git working tree";
 
 /// Serves `aiex.v1.Conflicts`.
 pub(crate) struct ConflictService(pub(crate) SessionService);
@@ -71,7 +71,7 @@ impl ConflictService {
         mut given: ReportFootprintRequest,
     ) -> Result<ConflictReport, Refusal> {
         let (services, user) = (Arc::clone(&self.0.services), &reader.principal().user);
-        let session = self.driven(reader, &given.session_id).await?;
+        let (session, attempt_of) = self.driven(reader, &given.session_id).await?.unzip();
         intake::check_limits(&given)?;
         let closed = match closed_files(&services, user, &given.project) {
             Ok(closed) => closed,
@@ -80,11 +80,7 @@ impl ConflictService {
         given
             .files
             .retain(|file| !closed.iter().any(|rule| rule.covers(&file.path)));
-        let key = TreeKey {
-            project: given.project.clone(),
-            user: user.clone(),
-            executor_id: given.executor_id.clone(),
-        };
+        let key = TreeKey::new(&given.project, user, &given.executor_id, &given.branch);
         let earlier = services.radar.board.borrow().get(&key);
         let earlier = earlier.unwrap_or_else(|| {
             Arc::new(LiveTree {
@@ -109,28 +105,38 @@ impl ConflictService {
             .check_workspace(user, &given.workspace_id)
             .await?;
         let updated = computing(move || {
+            let (is_kept, open) = (given.is_kept, std::mem::take(&mut given.open_branches));
             let mut tree = LiveTree {
                 session,
+                branch: given.branch.clone(),
+                shows_name: given.shows_name,
+                attempt_of: attempt_of.flatten(),
                 ..Arc::unwrap_or_clone(earlier)
             };
             intake::update(&services, &mut tree, given)?;
             let tree = Arc::new(tree);
-            if session.is_some() {
-                services
-                    .radar
-                    .board
-                    .send_modify(|board| board.put(Arc::clone(&tree), false));
+            if session.is_some() || is_kept {
+                let is_over = |it: &LiveTree| {
+                    it.key != tree.key
+                        && it.key.is_same_checkout(&tree.key)
+                        && !open.contains(&it.branch)
+                };
+                services.radar.board.send_modify(|board| {
+                    board.clear(is_over, tree.reported_unix_ms);
+                    board.put(Arc::clone(&tree), false);
+                });
             }
             Ok::<_, Refusal>(tree)
         });
         report::of_tree(&self.0, reader, updated.await??, with_details).await
     }
 
+    /// With its `--best-of`.
     async fn driven(
         &self,
         reader: &Permit<SessionRead>,
         id: &str,
-    ) -> Result<Option<SessionId>, Refusal> {
+    ) -> Result<Option<(SessionId, Option<String>)>, Refusal> {
         if id.is_empty() && reader.principal().worker_of().is_none() {
             return Ok(None);
         }
@@ -143,6 +149,6 @@ impl ConflictService {
                 "omit the session id to check for conflicts without reporting changes",
             ));
         }
-        Ok(Some(session))
+        Ok(Some((session, summary.task.and_then(|it| it.attempt_of))))
     }
 }

@@ -376,6 +376,17 @@ impl SessionService {
             preview: String::new(),
             awaited_calls: Vec::new(),
             cost: cost_to_wire(&summary.spending),
+            task_state: summary
+                .task
+                .as_ref()
+                .and_then(|it| serde_json::json!(it.phase()).as_str().map(str::to_owned))
+                .unwrap_or_default(),
+            task_result: summary
+                .task
+                .as_ref()
+                .and_then(|it| it.result())
+                .map_or("", |it| it.as_str())
+                .to_owned(),
         }
     }
 

@@ -92,9 +92,9 @@ impl Workers for WorkerService {
             .await
             .map_err(Refusal::from)?;
         match events.first().map(|it| &it.event) {
-            Some(Event::Background(BackgroundEvent::PackStored { pack })) => {
-                Ok(Response::new(TreePack { pack: pack.shown() }))
-            }
+            Some(Event::Background(
+                BackgroundEvent::PackStored { pack } | BackgroundEvent::Checked { diff: pack, .. },
+            )) => Ok(Response::new(TreePack { pack: pack.shown() })),
             _ => Err(Refusal::invalid(
                 format!("session event {seq} contains no stored files"),
                 "the ShowWorker call lists the events that contain files",
@@ -135,16 +135,41 @@ impl Workers for WorkerService {
             Caller::of(&request),
             request.into_inner(),
         );
-        let (_, project) = self.open(&permit, &wanted.session_id).await?;
-        Ok(Response::new(
+        let session = self.0.readable(&permit, &wanted.session_id).await?;
+        let summary = self
+            .0
+            .services
+            .agent
+            .summary(&permit, session)
+            .await
+            .map_err(Refusal::from)?;
+        let of = |user| {
             seeds::get(
                 &self.0.services,
                 &caller,
-                seeds::key(&permit.principal().user, &project, &wanted.name),
-                wanted,
+                seeds::key(user, &summary.project, &wanted.name),
+                wanted.clone(),
             )
-            .await?,
-        ))
+        };
+        let (user, is_of_team) = (
+            &permit.principal().user,
+            summary
+                .access
+                .members
+                .keys()
+                .any(|it| it.starts_with("team:")),
+        );
+        let own = of(user).await?;
+        // who picks up a task needs the dependencies that were sent with it
+        let borrows = !own.exists
+            && is_of_team
+            && *user != summary.owner
+            && permit.principal().worker_of().is_some();
+        Ok(Response::new(if borrows {
+            of(&summary.owner).await?
+        } else {
+            own
+        }))
     }
 
     async fn open_tunnel(

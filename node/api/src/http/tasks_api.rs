@@ -9,7 +9,7 @@ use crate::workers::{check_request, project_of};
 use aiex_contract::Task;
 use aiex_contract::background::{
     BackgroundChange, BackgroundPrompt, BackgroundStatus, PublishTerms, RemoteSource,
-    StandingApproval, WorkerRequest,
+    StandingApproval, TaskTerms, WorkerRequest,
 };
 use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
@@ -66,6 +66,32 @@ struct NewTask {
     /// A URL that is called when the task has ended.
     #[serde(default)]
     webhook: String,
+    /// Also call it when an approval is awaited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    webhook_on_waiting: bool,
+    /// Shell commands that the result depends on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    must_pass: Vec<String>,
+    /// The target of the pull request; by default `ref` if that is a branch.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    base: String,
+    /// The number of an open pull request to add to, in place of `ref`, `base` and `deliver`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pull_request: Option<u64>,
+    /// The team whose members can pick the task up; by default the caller's.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    team: String,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TaskFollowUp {
+    text: String,
+    #[serde(default)]
+    model: String,
+    /// By default those of the earlier turns.
+    #[serde(default)]
+    must_pass: Vec<String>,
 }
 
 #[derive(Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -98,7 +124,19 @@ pub(super) fn routes() -> Vec<HttpRoute<TaskEndpoint>> {
     let events = async |State(it): Endpoint, Path(id): Path<String>, headers: HeaderMap| {
         it.events(headers, id).await.unwrap_or_else(refused)
     };
+    let follow_up =
+        async |State(it): Endpoint, Path(id): Path<String>, headers: HeaderMap, body: Body| {
+            it.follow_up(&headers, id, body)
+                .await
+                .unwrap_or_else(refused)
+        };
     vec![
+        HttpRoute::post(
+            "/aiex/v1/tasks/{id}/turns",
+            "Continue a task, once for each Idempotency-Key",
+            follow_up,
+        )
+        .taking(schema_for!(TaskFollowUp).to_value()),
         HttpRoute::post(
             "/aiex/v1/tasks",
             "Create a task, once for each Idempotency-Key",
@@ -127,34 +165,7 @@ impl TaskEndpoint {
             .authenticate(bearer(headers)?, Action::SessionCreate)
             .await?;
         ceiling(&principal, Action::SessionCreate)?;
-        let invalid =
-            |message: String| Refusal::invalid(message, "docs/workers.md describes the request");
-        let bytes = tokio::time::timeout(BODY_WITHIN, axum::body::to_bytes(body, BODY_BYTES_MAX))
-            .await
-            .ok()
-            .and_then(Result::ok);
-        let bytes = bytes.ok_or_else(|| {
-            invalid(format!(
-                "the body is incomplete, or over the limit of {BODY_BYTES_MAX} bytes"
-            ))
-        })?;
-        let task: NewTask =
-            serde_json::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes))
-                .map_err(|error| {
-                    invalid(format!("the task in the request cannot be parsed: {error}"))
-                })?;
-        if task.text.trim().is_empty() {
-            return Err(invalid("the task's text is empty".to_owned()));
-        }
-        let key = match headers.get("idempotency-key").map(|it| it.to_str()) {
-            None => uuid::Uuid::now_v7().to_string(),
-            Some(Ok(key)) if (1..=KEY_BYTES_MAX).contains(&key.len()) => key.to_owned(),
-            Some(_) => {
-                return Err(invalid(format!(
-                    "the Idempotency-Key is not 1 to {KEY_BYTES_MAX} ASCII characters"
-                )));
-            }
-        };
+        let (task, key) = read::<NewTask>(headers, body, |it| &it.text).await?;
         let (title, mut request) = (
             Task::ask(task.text.clone()).headline(),
             task.into_request(format!("task:{key}")),
@@ -187,6 +198,23 @@ impl TaskEndpoint {
             }),
         )
         .await
+    }
+
+    async fn follow_up(
+        &self,
+        headers: &HeaderMap,
+        id: String,
+        body: Body,
+    ) -> Result<Response, Refusal> {
+        self.status(headers, &id, None).await?;
+        let (turn, key) = read::<TaskFollowUp>(headers, body, |it| &it.text).await?;
+        let prompt = BackgroundPrompt {
+            request_id: format!("turn:{key}"),
+            task: asking(turn.text, turn.must_pass),
+            model: turn.model,
+        };
+        self.answer(headers, id, Some(BackgroundChange::Ask { prompt }))
+            .await
     }
 
     async fn answer(
@@ -324,18 +352,69 @@ impl NewTask {
                 commit: self.reference,
                 ..Default::default()
             }),
-            publish: (self.deliver != TaskDelivery::None).then_some(PublishTerms {
-                pull_request: self.deliver == TaskDelivery::PullRequest,
-                allows_ci_changes: false,
-            }),
+            publish: (self.deliver != TaskDelivery::None || self.pull_request.is_some()).then_some(
+                PublishTerms {
+                    pull_request: self.deliver == TaskDelivery::PullRequest
+                        || self.pull_request.is_some(),
+                    allows_ci_changes: false,
+                },
+            ),
             prompt: Some(BackgroundPrompt {
                 request_id: request_id.clone(),
-                task: Task::ask(self.text),
+                task: asking(self.text, self.must_pass),
                 model: self.model,
             }),
             webhook: self.webhook,
+            terms: TaskTerms {
+                base: self.base,
+                pull_request: self.pull_request,
+                team: Some(self.team),
+                tells_of_waiting: self.webhook_on_waiting,
+                ..TaskTerms::default()
+            },
             request_id,
             ..Default::default()
         }
+    }
+}
+
+fn asking(text: String, must_pass: Vec<String>) -> Task {
+    Task::Ask {
+        text,
+        options: aiex_contract::AskOptions {
+            must_pass,
+            ..Default::default()
+        },
+    }
+}
+
+/// A request's body, and its idempotency key.
+async fn read<T: serde::de::DeserializeOwned>(
+    headers: &HeaderMap,
+    body: Body,
+    text: fn(&T) -> &str,
+) -> Result<(T, String), Refusal> {
+    let invalid =
+        |message: String| Refusal::invalid(message, "docs/tasks.md describes the request");
+    let bytes = tokio::time::timeout(BODY_WITHIN, axum::body::to_bytes(body, BODY_BYTES_MAX))
+        .await
+        .ok()
+        .and_then(Result::ok);
+    let bytes = bytes.ok_or_else(|| {
+        invalid(format!(
+            "the body is incomplete, or over the limit of {BODY_BYTES_MAX} bytes"
+        ))
+    })?;
+    let task = serde_json::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes))
+        .map_err(|error| invalid(format!("the task in the request cannot be parsed: {error}")))?;
+    if text(&task).trim().is_empty() {
+        return Err(invalid("the task's text is empty".to_owned()));
+    }
+    match headers.get("idempotency-key").map(|it| it.to_str()) {
+        None => Ok((task, uuid::Uuid::now_v7().to_string())),
+        Some(Ok(key)) if (1..=KEY_BYTES_MAX).contains(&key.len()) => Ok((task, key.to_owned())),
+        Some(_) => Err(invalid(format!(
+            "the Idempotency-Key is not 1 to {KEY_BYTES_MAX} ASCII characters"
+        ))),
     }
 }

@@ -73,6 +73,7 @@ async fn admit(
         )
     })?;
     principal.admit_worker_to(path);
+    principal.teams = services.security.policy.teams_of(&principal.user).collect();
     ceiling(&principal, action)?;
     Ok((principal, action))
 }

@@ -16,8 +16,13 @@ const DIGEST_BYTES_MAX: usize = 64;
 
 pub(crate) fn check_limits(report: &ReportFootprintRequest) -> Result<(), Refusal> {
     let is_name = |it: &String| (1..=NAME_BYTES_MAX).contains(&it.len());
-    let is_named = |it: &FootprintEntry| is_name(&it.path) && it.digest.len() <= DIGEST_BYTES_MAX;
+    let is_named = |it: &FootprintEntry| {
+        is_name(&it.path)
+            && it.digest.len() <= DIGEST_BYTES_MAX
+            && it.versions.len() <= aiex_proto::conflicts::FOOTPRINT_VERSIONS_MAX
+    };
     if !(is_name(&report.project)
+        && report.branch.len() <= NAME_BYTES_MAX
         && is_name(&report.executor_id)
         && report.files.iter().all(is_named))
     {
@@ -31,7 +36,7 @@ pub(crate) fn check_limits(report: &ReportFootprintRequest) -> Result<(), Refusa
     let mut texts = report
         .files
         .iter()
-        .flat_map(|it| it.before.iter().chain(&it.after));
+        .flat_map(|it| it.before.iter().chain(&it.after).chain(&it.versions));
     if report.files.len() > FOOTPRINT_FILES_MAX
         || texts.any(|it| it.len() > FOOTPRINT_TEXT_BYTES_MAX)
     {
@@ -85,6 +90,14 @@ pub(crate) fn update(
             .into_iter()
             .map(|it| (it.path.clone(), it)),
     );
+    let versions = BTreeMap::from_iter(report.files.iter().filter_map(|it| {
+        let texts = if has_text(it) {
+            &it.versions
+        } else {
+            tree.footprint.versions.get(&it.path)?
+        };
+        (!texts.is_empty()).then(|| (it.path.clone(), texts.clone()))
+    }));
     let changes = Vec::from_iter(report.files.into_iter().filter_map(|it| {
         if has_text(&it) {
             Some(FileChange {
@@ -99,7 +112,12 @@ pub(crate) fn update(
     let texts = changes
         .iter()
         .flat_map(|it| it.before.iter().chain(&it.after));
-    if texts.map(String::len).sum::<usize>() > FOOTPRINT_BYTES_MAX {
+    if texts
+        .chain(versions.values().flatten())
+        .map(String::len)
+        .sum::<usize>()
+        > FOOTPRINT_BYTES_MAX
+    {
         return Err(too_large());
     }
     let workspace = Some(&report.workspace_id).filter(|it| !it.is_empty());
@@ -111,7 +129,7 @@ pub(crate) fn update(
     );
     let project = index.as_ref().map_or(&no_project, |it| it.graph());
     tree.footprint = Footprint::new(changes, project, &tree.footprint);
-    tree.digests = digests;
+    (tree.footprint.versions, tree.digests) = (versions.into(), digests);
     Ok(())
 }
 
@@ -127,6 +145,6 @@ fn too_large() -> Refusal {
             FOOTPRINT_BYTES_MAX >> 20,
             FOOTPRINT_TEXT_BYTES_MAX >> 10
         ),
-        "commit some of the changes",
+        "fetch the remote, or merge some of the changes",
     )
 }

@@ -91,9 +91,7 @@ fn compare_with_team(
     ours: &LiveTree,
     closed: &[PathRule],
 ) -> Vec<ComparedTree> {
-    let is_other = |it: &&Arc<LiveTree>| {
-        it.key.project == ours.key.project && it.key != ours.key && it.session != ours.session
-    };
+    let is_other = |it: &&Arc<LiveTree>| it.can_meet(ours);
     let others = Vec::from_iter(
         services
             .radar
@@ -174,6 +172,7 @@ fn to_wire(ours: &LiveTree, others: &[ComparedTree], with_details: bool) -> Conf
             Urgency::Overlap => &mut report.overlaps,
             Urgency::Caller => &mut report.callers,
         };
+        let named = tree.shows_name.then_some(tree);
         list.push(TreeConflict {
             id: id[..16].to_owned(),
             kind: it.kind.as_str().to_owned(),
@@ -182,6 +181,12 @@ fn to_wire(ours: &LiveTree, others: &[ComparedTree], with_details: bool) -> Conf
             name: it.name.clone(),
             message: it.message(),
             other,
+            age_hours: u32::try_from(
+                (aiex_governance::now_unix_ms() - tree.reported_unix_ms) / 3_600_000,
+            )
+            .ok(),
+            user: named.map(|it| it.key.user.clone()).unwrap_or_default(),
+            branch: named.map(|it| it.branch.clone()).unwrap_or_default(),
         });
     }
     report

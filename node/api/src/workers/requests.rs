@@ -4,7 +4,8 @@ use super::rows;
 use crate::services::Services;
 use aiex_agent::PolicyEnforcer as _;
 use aiex_contract::background::{
-    BackgroundChange, BackgroundStatus, RemoteSource, WORKERS_LEVEL, WorkerNews, WorkerRequest,
+    BackgroundChange, BackgroundStatus, RESULTS_LEVEL, RemoteSource, WORKERS_LEVEL, WorkerNews,
+    WorkerRequest,
 };
 use aiex_contract::{Obstacle, Participant};
 use aiex_governance::Refusal;
@@ -22,36 +23,27 @@ pub(super) async fn change_here(
     mut change: BackgroundChange,
 ) -> Result<BackgroundStatus, Refusal> {
     use BackgroundChange::{Ask, Hold, Look, News, Publish, Send, StorePack};
+    let mut picks_up = false;
     if matches!(
         change,
         Hold { .. } | StorePack { .. } | Send { .. } | Ask { .. } | Publish { .. }
     ) {
         let before = services.agent.background(None, session, Look).await?;
         // anybody else is refused by the session
-        if before.driver == principal.user && !person.is_worker() {
-            check_enabled(services)?;
-            match &mut change {
-                Hold { pool, elixir } => {
-                    _ = services
-                        .workers
-                        .config
-                        .pool_for(pool, elixir)
-                        .map_err(refusal)?;
-                }
-                Send { request, .. } => {
-                    check_request(services, &principal.user, &before.project, request).await?;
-                }
-                Publish { .. } if let Some(work) = before.work() => drop(project_of(
-                    services,
-                    &principal.user,
-                    work.request.remote.as_ref(),
-                )?),
-                _ => {}
-            }
+        if before.is_open_to(&person) && !person.is_worker() {
+            check_change(services, &principal.user, &before, &mut change).await?;
             if !matches!(change, Hold { .. } | StorePack { .. }) {
-                rows::announce(services, session, principal).await?;
+                picks_up = before.driver != principal.user;
+                rows::announce(services, session, principal, picks_up).await?;
             }
         }
+    }
+    if let News {
+        news: WorkerNews::Submodule { url },
+        ..
+    } = &change
+    {
+        check_submodule(services, &principal.user, session, url).await?;
     }
     let is_routine = matches!(
         change,
@@ -61,17 +53,53 @@ pub(super) async fn change_here(
         }
     );
     let is_taken = matches!(change, BackgroundChange::Take { .. });
-    let status = services
+    let mut status = services
         .agent
         .background(Some(person), session, change)
         .await?;
+    if picks_up && status.driver == principal.user {
+        rows::announce(services, session, principal, false).await?;
+    }
+    status.gives_results = gives_results(services);
     if is_taken {
-        services.radar.clear_worker(session);
+        let attempts = status
+            .state
+            .taken
+            .iter()
+            .flat_map(|it| &it.work)
+            .flat_map(|it| &it.request.attempts);
+        for session in attempts.flat_map(|it| it.parse()).chain([session]) {
+            services.radar.clear_worker(session);
+        }
     }
     if !is_routine {
         services.workers.wake.notify_one();
     }
     Ok(status)
+}
+
+async fn check_change(
+    services: &Services,
+    user: &str,
+    before: &BackgroundStatus,
+    change: &mut BackgroundChange,
+) -> Result<(), Refusal> {
+    check_enabled(services)?;
+    match change {
+        BackgroundChange::Hold { pool, elixir } => services
+            .workers
+            .config
+            .pool_for(pool, elixir)
+            .map(drop)
+            .map_err(refusal),
+        BackgroundChange::Send { request, .. } => {
+            check_request(services, user, &before.project, request).await
+        }
+        BackgroundChange::Publish { .. } if let Some(work) = before.work() => {
+            project_of(services, user, work.request.remote.as_ref()).map(drop)
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Also fills in the pool.
@@ -105,6 +133,7 @@ pub(crate) async fn check_request(
     {
         remote.repository = url;
     }
+    complete_terms(services, user, request)?;
     if !request.webhook.is_empty() {
         let checked = webhook(services, user, project, &request.webhook).await;
         checked.map_err(|(cause, hint)| {
@@ -112,6 +141,99 @@ pub(crate) async fn check_request(
         })?;
     }
     Ok(())
+}
+
+fn gives_results(services: &Services) -> bool {
+    services.coordinator.table().feature_level >= RESULTS_LEVEL
+}
+
+fn complete_terms(
+    services: &Services,
+    user: &str,
+    request: &mut WorkerRequest,
+) -> Result<(), Refusal> {
+    if let Some(flaw) = request
+        .prompt
+        .as_ref()
+        .and_then(|it| it.task.ask_options()?.flaw())
+    {
+        return Err(Refusal::invalid(
+            flaw,
+            "docs/tasks.md describes the request",
+        ));
+    }
+    let (terms, policy) = (&mut request.terms, &services.security.policy);
+    terms.has_result = gives_results(services);
+    if terms.team.as_deref() == Some("") {
+        terms.team = policy.team_of(user).filter(|_| terms.has_result);
+    }
+    if let Some(team) = terms
+        .team
+        .as_ref()
+        .filter(|team| !policy.teams_of(user).any(|it| it == **team))
+    {
+        return Err(Refusal::new(
+            ErrorCode::PermissionDenied,
+            format!("you are not a member of the team {team:.64}"),
+            "see: aiex list teams",
+        ));
+    }
+    if !terms.has_result && (terms.pull_request.is_some() || terms.team.is_some()) {
+        return Err(Refusal::new(
+            ErrorCode::Conflict,
+            format!(
+                "a team's task, and adding to a pull request, need feature level {RESULTS_LEVEL}"
+            ),
+            format!(
+                "once all nodes and workers are upgraded: aiex set cluster --feature-level {RESULTS_LEVEL}"
+            ),
+        ));
+    }
+    Ok(())
+}
+
+/// The policy's rules about that repository's files would not match inside this one.
+async fn check_submodule(
+    services: &Services,
+    user: &str,
+    session: SessionId,
+    url: &str,
+) -> Result<(), Refusal> {
+    let inner = project_of(
+        services,
+        user,
+        Some(&RemoteSource {
+            repository: url.to_owned(),
+            ..Default::default()
+        }),
+    )?;
+    let outer = services
+        .agent
+        .background(None, session, BackgroundChange::Look)
+        .await?
+        .restrictions
+        .unreadable;
+    let rules = services
+        .security
+        .policy
+        .decide(
+            user,
+            &inner,
+            Deed::of_call("run_command", r#"{"argv": ["true"]}"#),
+        )
+        .restrictions
+        .unreadable;
+    if rules
+        .iter()
+        .all(|it| outer.contains(it) && it.paths.iter().all(|path| !path.contains('/')))
+    {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        ErrorCode::PermissionDenied,
+        format!("the policy makes files of {inner} unreadable"),
+        "see: aiex show policy",
+    ))
 }
 
 /// The name that a checkout of the repository has as a project, if the user may work on it.

@@ -44,15 +44,16 @@ pub(super) fn team_of(services: &Services, user: &str) -> String {
         .unwrap_or_else(|| format!("user:{user}"))
 }
 
-/// Writes the session's row before the event that asks for work.
+/// Writes the session's row before the event that asks for work. One who `may_lose` a race for the task replaces nobody yet.
 pub(super) async fn announce(
     services: &Services,
     session: SessionId,
     sender: &Principal,
+    may_lose: bool,
 ) -> Result<(), Refusal> {
     // the supervisor writes the same row several times as a worker starts or ends
     for _ in 0..ANNOUNCE_ATTEMPTS_MAX {
-        if try_announce(services, session, sender).await? {
+        if try_announce(services, session, sender, may_lose).await? {
             return Ok(());
         }
     }
@@ -63,6 +64,7 @@ async fn try_announce(
     services: &Services,
     session: SessionId,
     sender: &Principal,
+    may_lose: bool,
 ) -> Result<bool, Refusal> {
     let all = list(services).await?;
     let known = all.iter().find(|it| it.session == session).cloned();
@@ -79,6 +81,17 @@ async fn try_announce(
             "wait until some background sessions have ended, or cancel them",
         ));
     }
+    if let Some(stored) = known.as_ref().filter(|_| may_lose) {
+        return stored
+            .try_replace(
+                services,
+                Some(WorkerRow {
+                    asked_unix_ms: now_unix_ms(),
+                    ..stored.row.clone()
+                }),
+            )
+            .await;
+    }
     let stored = known.unwrap_or(StoredRow {
         session,
         row: WorkerRow::default(),
@@ -87,7 +100,7 @@ async fn try_announce(
     let row = WorkerRow {
         user: sender.user.clone(),
         team: team_of(services, &sender.user),
-        sender_token_id: sender.token_id.clone(),
+        sender_token_id: services.tokens.origin_of(&sender.token_id).await?,
         asked_unix_ms: now_unix_ms(),
         stage: stored.row.stage.clone(),
         ..WorkerRow::default()

@@ -215,11 +215,13 @@ impl<'s> Supervised<'s> {
     async fn give_up(&self, cause: String) -> Result<(), Refusal> {
         tracing::warn!(session = %self.stored.session, cause, "stopped trying to run a session on a background worker");
         let remedy = match self.status.needs {
-            Some(WorkerJob::Fetch) => "once this is fixed, create the task again",
+            Some(WorkerJob::Fetch) if !self.status.is_turn_running => {
+                "once this is fixed, create the task again"
+            }
             Some(WorkerJob::Publish) => {
                 "the files are kept: once this is fixed, run aiex publish session"
             }
-            Some(WorkerJob::Tools) | None => NOTHING_LOST,
+            Some(WorkerJob::Fetch | WorkerJob::Tools) | None => NOTHING_LOST,
         };
         self.tell(WorkerNews::GaveUp {
             failure: Obstacle {
@@ -313,6 +315,17 @@ impl<'s> Supervised<'s> {
                 kind: json!(known.kind),
                 url,
                 api_url: known.api_url.clone(),
+                app_id: known.app_id.clone(),
+                committer: known.committer.clone(),
+                branch_prefix: known.branch_prefix.clone(),
+                scope: Some(known.url.clone()),
+                console_url: self
+                    .services
+                    .console
+                    .url
+                    .clone()
+                    .filter(|_| self.services.console.enabled)
+                    .map(String::from),
                 token: (parts.secret)(&known.token)?.expose_secret().to_owned(),
             });
         }
@@ -372,7 +385,12 @@ impl<'s> Supervised<'s> {
         else {
             return Ok(());
         };
-        let body = json!({"type": "task.ended", "timestamp": jiff::Timestamp::now().to_string(), "data": self.status.document(&session.to_string())});
+        let kind = if self.status.phase.is_at_rest() {
+            "task.ended"
+        } else {
+            "task.waiting"
+        };
+        let body = json!({"type": kind, "timestamp": jiff::Timestamp::now().to_string(), "data": self.status.document(&session.to_string())});
         let id = format!("{session}-{}", work.untold_end.unwrap_or(0));
         let sent = match webhook(
             self.services,
@@ -393,7 +411,14 @@ impl<'s> Supervised<'s> {
             Err(_) if row.webhook_failures + 1 < WEBHOOK_TRIES_MAX => {
                 self.write(|row| row.webhook_failures += 1).await
             }
-            sent => self.tell(WorkerNews::Notified { error: sent.err() }).await,
+            sent => {
+                self.tell(WorkerNews::Notified {
+                    error: sent.err(),
+                    about: work.untold_end,
+                })
+                .await?;
+                self.write(|row| row.webhook_failures = 0).await
+            }
         }
     }
 }

@@ -134,7 +134,9 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                 }
                 (conflicts)
                 (plan(pending))
-                p { "It runs on the machine of " b { (person(access.driver(&session.owner))) } "." }
+                @if session.task_state.is_empty() {
+                    p { "It runs on the machine of " b { (person(access.driver(&session.owner))) } "." }
+                } @else { p { "It runs on a worker." } }
                 @if viewer.may("session.write") && access.waits_for(&session.owner, &pending.call.call_id, &viewer.person()) {
                     input type="hidden" name="call" value=(pending.call.call_id);
                     input type="hidden" name="plan" value=[digest];

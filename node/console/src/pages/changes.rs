@@ -1,4 +1,4 @@
-//! What a session or one turn changed: every file is listed, and one is shown.
+//! What a session or one turn changed: every file is listed, and one is shown. A task shows its whole diff.
 
 use super::ConsolePage;
 use super::event_window::EventWindow;
@@ -8,15 +8,26 @@ use crate::html::widgets::{card, field};
 use crate::problem::Fetched;
 use crate::routes::PageUrl;
 use crate::viewer::Viewer;
+use aiex_contract::background::DeliveredFile;
 use aiex_contract::{Content, Event, FileChange};
 use aiex_display::one_line;
+use aiex_proto::v1;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
 const EVENTS: usize = 2000;
+/// Of the patches on one page of a task's diff.
+const PAGE_BYTES: usize = 128 << 10;
+const PAGE_FILES: usize = 300;
 
 pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<ConsolePage> {
     let wanted: u32 = url.number("turn");
+    if wanted == 0
+        && url.get("at").is_empty()
+        && let Some(page) = of_task(viewer, url, id).await?
+    {
+        return Ok(page);
+    }
     let is_first = |it: &Event| matches!(it, Event::TurnStarted { turn, .. } if *turn == wanted);
     let window = EventWindow::read(viewer, id, url.number("at"), EVENTS, is_first).await?;
     let files = by_file(&window, wanted);
@@ -42,6 +53,60 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
         } @else { p.card { "No file was changed in this part of the session." } }
     };
     Ok(ConsolePage::new("Changes", body))
+}
+
+/// From the trees, so with binary files, modes and the commits of others.
+async fn of_task(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Option<ConsolePage>> {
+    let session = viewer
+        .read_events(v1::ReadEventsRequest {
+            session_id: id.to_owned(),
+            last: Some(1),
+            ..Default::default()
+        })
+        .await?
+        .summary
+        .unwrap_or_default();
+    let Some(seq) = super::task::status(viewer, &session)
+        .await?
+        .and_then(|it| Some(it.work()?.present_report()?.0))
+    else {
+        return Ok(None);
+    };
+    let stored = viewer
+        .get_pack(v1::GetPackRequest {
+            session_id: id.to_owned(),
+            seq,
+        })
+        .await?;
+    let Ok(files) = serde_json::from_str::<Vec<DeliveredFile>>(&stored.pack) else {
+        return Ok(None);
+    };
+    let (first, mut bytes) = (
+        files
+            .iter()
+            .position(|it| it.path == url.get("file"))
+            .unwrap_or(0),
+        0,
+    );
+    let shown = Vec::from_iter(files[first..].iter().take(PAGE_FILES).take_while(|it| {
+        bytes += it.hunks.len();
+        bytes - it.hunks.len() < PAGE_BYTES
+    }));
+    let body = html! {
+        div { small { (link(&session)) } h1 { "Changes in " (crate::html::format::counted(files.len(), "file")) } }
+        @if first > 0 { p { a href=(url.with("file", "")) { "From the first file" } } }
+        @for it in &shown {
+            details.call open {
+                summary { code { (one_line(&it.path)) } " " small { (one_line(&it.change)) } @if !it.hunks.is_empty() { " " (line_counts(&it.hunks)) } }
+                @if !it.hunks.is_empty() { (diff(&it.path, &it.hunks)) }
+            }
+        }
+        div.row {
+            @if let Some(next) = files.get(first + shown.len()) { a.button.primary href=(url.with("file", &next.path)) { "Next files" } }
+            a.button href={ "/console/sessions/" (id) } { "Back to the task" }
+        }
+    };
+    Ok(Some(ConsolePage::new("Changes", body)))
 }
 
 /// Changes that follow one another are joined, unless somebody else edited the file between them. Turn 0 means all.

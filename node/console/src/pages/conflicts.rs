@@ -68,7 +68,7 @@ pub(super) async fn page(viewer: &Viewer, id: &str) -> Fetched<ConsolePage> {
 }
 
 fn sentence(it: &TreeConflict) -> Markup {
-    html! { p { code { (one_line(&it.path)) ":" (it.line) } ": " (one_line(&it.message)) } }
+    html! { p { code { (one_line(&it.path)) ":" (it.line) } ": " (one_line(&it.message)) (one_line(&it.provenance())) } }
 }
 
 fn with_other_side(it: &TreeConflict) -> Markup {

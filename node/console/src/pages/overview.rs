@@ -42,7 +42,7 @@ pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
         "You spent"
     };
     let body = html! {
-        (heading("Overview", html! { small { (today().strftime("%A %-d %B, UTC")) } }))
+        (heading("Overview", html! { small { (today().strftime("%A %-d %B, UTC")) } (super::new_task::button(viewer)) }))
         @if let Some(Ok(status)) = &status { (cluster::health(status)) }
         dl.card.figures {
             (figure_of("Waiting for you", &inbox, waiting))

@@ -3,7 +3,7 @@
 use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::timeline::{step_cost, timeline};
-use super::{approvals, changes, conflicts, sessions};
+use super::{approvals, changes, conflicts, sessions, task};
 use crate::html::format::{counted, number, percent, person};
 use crate::html::widgets::{action, card, select};
 use crate::live::Follows;
@@ -29,20 +29,21 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
     let drives = viewer.may("session.write") && access.driver(&session.owner) == viewer.me.user;
     let owns = viewer.may("session.write") && session.owner == viewer.me.user;
     let conflicts = conflicts::card(viewer, id).await;
+    let task = task::status(viewer, session).await?.filter(|_| at == 0);
+    let tools = tools(
+        viewer,
+        session,
+        at,
+        is_in_turn && (owns || drives) && task.is_none(),
+    );
     let body = html! {
         div.row.top {
             div { small { (session.project) } div.row { h1 { (title) } (sessions::state_pill(session)) } }
-            form.row.end method="post" {
-                input type="hidden" name="at" value=(at);
-                input type="hidden" name="turn" value=(session.turns);
-                // not in the place of Stop, where a late click would hit it
-                @if owns && session.state == "idle" { (action("archive", "Archive")) }
-                a.button href="#end" { "Go to end" }
-                @if viewer.may("session.export") { a.button href={ "/console/sessions/" (id) "/export" } { "Export" } }
-                @if viewer.may("session.fork") { (action("fork", if at == 0 { "Fork" } else { "Fork here" })) }
-                @if is_in_turn && (owns || drives) { (action("stop", "Stop")) }
-                @if owns && session.state == "archived" { (action("unarchive", "Unarchive")) }
-            }
+            @if task.is_none() { (tools) }
+        }
+        @if let Some(status) = &task {
+            (task::card(viewer, session, status, pending.first().map(|it| approvals::url_of(session, it).to_string())))
+            (tools)
         }
         div.work {
             div.card.stack {
@@ -72,14 +73,39 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                 (card("Cost by step", cost(&window, at)))
                 (card(if window.before > 0 { "Files changed in these steps" } else { "Changed files" }, files(&window, viewer)))
                 (card("People", people(session, &access, url, owns)))
-                (card("Continue in a terminal", html! { code.command { "aiex attach session " (id) } }))
+                (card("Continue in a terminal", html! { code.command { "aiex " @if task.is_some() { "take" } @else { "attach" } " session " (id) } }))
             }
         }
     };
     Ok(ConsolePage {
-        follows: (at == 0).then(|| Follows::Session(id.to_owned(), session.head_seq)),
+        follows: (at == 0).then(|| {
+            if task.is_some_and(|it| it.is_turn_running && it.needs.is_some()) {
+                Follows::Clock
+            } else {
+                Follows::Session(id.to_owned(), session.head_seq)
+            }
+        }),
         ..ConsolePage::new(&title, body)
     })
+}
+
+fn tools(viewer: &Viewer, session: &v1::SessionSummary, at: u64, may_stop: bool) -> Markup {
+    let owns = viewer.may("session.write") && session.owner == viewer.me.user;
+    let is_idle =
+        session.state == "idle" && session.task_state.is_empty() == session.task_result.is_empty();
+    html! {
+        form.row.end method="post" {
+            input type="hidden" name="at" value=(at);
+            input type="hidden" name="turn" value=(session.turns);
+            // not in the place of Stop, where a late click would hit it
+            @if owns && is_idle { (action("archive", "Archive")) }
+            a.button href="#end" { "Go to end" }
+            @if viewer.may("session.export") { a.button href={ "/console/sessions/" (session.session_id) "/export" } { "Export" } }
+            @if viewer.may("session.fork") { (action("fork", if at == 0 { "Fork" } else { "Fork here" })) }
+            @if may_stop { (action("stop", "Stop")) }
+            @if owns && session.state == "archived" { (action("unarchive", "Unarchive")) }
+        }
+    }
 }
 
 fn cost(window: &EventWindow, at: u64) -> Markup {

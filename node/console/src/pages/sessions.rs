@@ -47,15 +47,15 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
     });
     let columns = [
         "Session",
-        "Owner",
+        "Owner?",
         "Project?",
-        "State?",
+        "State",
         ">Changed?",
         ">Cost",
     ];
     let body = html! {
-        (heading("Sessions", ""))
-        form.filters id="filters" hx-morph-skip {
+        (heading("Sessions", super::new_task::button(viewer)))
+        form.filters.terse id="filters" hx-morph-skip {
             (field(url, "Search", "q", "search"))
             (field(url, "Owner", "person", "text"))
             (field(url, "Project", "project", "text"))
@@ -91,7 +91,8 @@ pub(super) fn name(viewer: &Viewer, session: &v1::SessionSummary) -> Markup {
 }
 
 pub(super) fn state_pill(session: &v1::SessionSummary) -> Markup {
-    html! { @if session.awaited_calls.is_empty() { span.pill { (session.state) } } @else { span.pill.warn { "waiting for you" } } }
+    html! { @if session.awaited_calls.is_empty() { @let state = session.shown_state();
+    span.pill.fine[state == "passed"].bad[["failed", "error"].contains(&state)].warn[["unchecked", "needs an answer"].contains(&state)] { (state) } } @else { span.pill.warn { "waiting for you" } } }
 }
 
 /// Of one day, or of all for none. Unknown is not zero.

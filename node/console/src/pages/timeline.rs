@@ -3,7 +3,7 @@
 use super::changes::hunks;
 use super::event_window::EventWindow;
 use crate::html::code::{block, diff, line_counts};
-use crate::html::format::{dollars, person, time};
+use crate::html::format::{counted, dollars, person, time};
 use crate::html::markdown::markdown;
 use crate::html::widgets::{CHECK, WARNING, icon};
 use aiex_contract::{ErrorCode, Event, Recorded, TurnEnd, Usage, Verdict, text_of};
@@ -14,6 +14,7 @@ const FIELD_BYTES_MAX: usize = 8 << 10;
 /// Of a call that only read, or whose diff says more.
 const FOLDED_BYTES_MAX: usize = 1 << 10;
 const HTML_BYTES_MAX: usize = 64 << 10;
+const FOLDED_MIN: usize = 3;
 const FILES_SHOWN_MAX: usize = 5;
 
 /// Also returns the last event that is not shown; 0 when all are.
@@ -30,12 +31,58 @@ pub(super) fn timeline(window: &EventWindow) -> (Markup, u64) {
             before = recorded.seq;
             break;
         }
-        entries.push((recorded.seq, entry));
+        entries.push((recorded, entry));
     }
-    (
-        html! { @for (seq, entry) in entries.iter().rev() { li id={ "e" (seq) } { (entry) } } },
-        before,
-    )
+    entries.reverse();
+    let list = |run: &[(&Recorded, Markup)]| html! { @for (it, entry) in run { li id={ "e" (it.seq) } { (entry) } } };
+    let runs = html! {
+        @for run in entries.chunk_by(|one, next| is_routine(&one.0.event) && is_routine(&next.0.event)) {
+            @let reads = run.iter().filter(|it| matches!(it.0.event, Event::ToolCallFinished { .. })).count();
+            @if run.len() < FOLDED_MIN { (list(run)) } @else {
+                li id={ "r" (run[0].0.seq) } { details {
+                    summary { @if reads > 0 { (counted(reads, "read")) } @else { (counted(run.len(), "routine step")) } }
+                    ol.talk { (list(run)) }
+                } }
+            }
+        }
+    };
+    (runs, before)
+}
+
+/// Calls that only read, replies without words, and what a worker says of itself.
+fn is_routine(event: &Event) -> bool {
+    use aiex_contract::background::BackgroundEvent as Step;
+    match event {
+        Event::ModelReplied { content, .. } => text_of(content).trim().is_empty(),
+        Event::ToolCallFinished {
+            status,
+            changes,
+            accesses,
+            verdict: None,
+            ..
+        } => {
+            status == "ok"
+                && changes.is_empty()
+                && accesses
+                    .iter()
+                    .all(|it| ["read", "list", "search"].contains(&&*it.operation))
+        }
+        Event::ApprovalDecided {
+            granted: true,
+            reason,
+            ..
+        } => reason.starts_with("approved in advance"),
+        // "not kept", "not published", "was not fetched"
+        Event::Background(Step::Waiting { reason, .. }) => !reason.contains("not "),
+        Event::Background(step) => matches!(
+            step,
+            Step::WorkerRequested { .. }
+                | Step::SourceFetched { .. }
+                | Step::ExecutorAssigned { .. }
+                | Step::ExecutorReleased { .. }
+        ),
+        _ => false,
+    }
 }
 
 pub(super) fn step_cost(usage: &Usage) -> String {
@@ -56,6 +103,9 @@ fn entry(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
     let remark = |text: String| html! { small { (at) " · " (one_line(&format!("{:.2000}", text.trim_end_matches([':', ' '])))) } };
     Some(match &recorded.event {
         Event::TurnStarted { turn, task, .. } => said(&format!(" · turn {turn}"), &task.asked()),
+        Event::TurnSteered { text, .. } if recorded.actor == "node" => html! {
+            details { summary { "What the model was told of the pull request" } (field(text, plain)) }
+        },
         Event::TurnSteered { text, .. } => said(" · steering", text),
         Event::NoteAdded { text, .. } => said(" · note", text),
         Event::ModelReplied {
@@ -209,7 +259,7 @@ fn call(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
     })
 }
 
-fn steps(verdict: &Verdict) -> Markup {
+pub(super) fn steps(verdict: &Verdict) -> Markup {
     html! {
         @if let Some(obstacle) = verdict.obstacle() {
             p.title.warn { (icon(WARNING)) " " b { "This change could not be checked: " } (format!("{:.500}", visible(&obstacle.cause))) }

@@ -1,8 +1,8 @@
 //! What people, workers and nodes ask of a session about its worker, and the one answer that all of them get.
 
 use super::{
-    BackgroundPrompt, BackgroundState, Publication, PublishTerms, SentWork, WorkerJob,
-    WorkerRequest,
+    BackgroundPrompt, BackgroundState, FollowedBranch, Publication, PublishTerms, SentWork,
+    TaskReport, TaskResult, WorkerJob, WorkerRequest,
 };
 use crate::{Event, Obstacle, Restrictions, Seq};
 use serde::{Deserialize, Serialize};
@@ -42,6 +42,9 @@ pub enum BackgroundChange {
     Claim {
         executor_id: String,
         job: WorkerJob,
+        /// False from a worker before 0.4.0.
+        #[serde(default)]
+        gives_results: bool,
     },
     /// From the worker of this epoch, or from the node about it.
     News {
@@ -73,6 +76,22 @@ pub enum WorkerNews {
     Synced {
         workspace_id: String,
     },
+    /// `feedback` is for the model.
+    Followed {
+        followed: Box<FollowedBranch>,
+        workspace_id: String,
+        feedback: String,
+    },
+    /// Refused unless the driver may read all of that repository.
+    Submodule {
+        url: String,
+    },
+    /// Of the tree after this many turns.
+    Checked {
+        turn: u32,
+        report: Box<TaskReport>,
+        diff: String,
+    },
     Committed {
         commit: String,
     },
@@ -88,6 +107,7 @@ pub enum WorkerNews {
     },
     Notified {
         error: Option<String>,
+        about: Option<Seq>,
     },
 }
 
@@ -136,6 +156,15 @@ pub struct BackgroundStatus {
     pub is_call_running: bool,
     /// The node passes on [`WorkerRequest::checkout`]; one before 0.4.0 drops it.
     pub follows_senders_git: bool,
+    /// A task that is sent now gets a result.
+    pub gives_results: bool,
+    pub turns: u32,
+    /// The subjects who may continue the task when it is at rest, beside its driver.
+    pub may_pick_up: Vec<String>,
+    /// Why the policy does not let the tests run unasked.
+    pub check_refusal: Option<String>,
+    /// The reply that the model is writing.
+    pub answer_so_far: String,
     pub is_attached: bool,
     /// Since the worker was last heard, and since the last event.
     pub silent_ms: u64,
@@ -151,13 +180,31 @@ impl BackgroundStatus {
         self.state.work.as_deref()
     }
 
+    pub fn result(&self) -> Option<TaskResult> {
+        self.state.standing.as_ref()?.result()
+    }
+
+    pub fn is_open_to(&self, person: &crate::Participant) -> bool {
+        self.driver == person.user
+            || self.phase.is_at_rest() && self.may_pick_up.iter().any(|it| person.is(it))
+    }
+
     /// What `aiex show worker --json`, the tasks API and webhooks say.
     pub fn document(&self, session_id: &str) -> Value {
         let published = self.work().and_then(|it| it.publication.as_ref());
+        let report = self
+            .work()
+            .and_then(SentWork::present_report)
+            .map(|it| &it.1);
         json!({
-            "session_id": session_id, "state": self.phase, "reason": self.reason, "hint": self.hint, "epoch": self.state.epoch,
+            "session_id": session_id, "state": self.phase,
+            "result": self.result(),
+            "answer": self.work().map(SentWork::answer),
+            "verdict": report.map(|it| &it.verdict),
+            "files": report.map(|it| &it.files),
+            "draft": published.map(|it| it.is_draft), "reason": self.reason, "hint": self.hint, "epoch": self.state.epoch,
             "pool": self.work().map(|it| &it.request.pool),
-            "has_changes": self.work().is_some_and(|it| it.tree != it.request.tree),
+            "has_changes": self.work().is_some_and(|it| it.tree != it.base()),
             "branch": published.map(|it| &it.branch), "commit": published.map(|it| &it.commit),
             "pull_request": published.and_then(|it| it.pull_request.as_ref()),
         })

@@ -1,6 +1,6 @@
 //! What happens to a session on its way to a worker and back.
 
-use super::{Publication, PublishTerms, WorkerJob, WorkerRequest};
+use super::{FollowedBranch, Publication, PublishTerms, TaskReport, WorkerJob, WorkerRequest};
 use crate::{Content, Obstacle};
 use serde::{Deserialize, Serialize};
 
@@ -47,6 +47,14 @@ pub enum BackgroundEvent {
     TreeSaved {
         tree: String,
     },
+    BranchFollowed {
+        followed: Box<FollowedBranch>,
+    },
+    /// `diff` is the JSON of a list of [`super::DeliveredFile`]. Clients get it as they get a pack.
+    Checked {
+        report: Box<TaskReport>,
+        diff: Content,
+    },
     Failed {
         failure: Obstacle,
     },
@@ -68,6 +76,8 @@ pub enum BackgroundEvent {
     /// The webhook was called; with an error when it was given up.
     Notified {
         error: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        about: Option<crate::Seq>,
     },
 }
 
@@ -85,6 +95,8 @@ impl BackgroundEvent {
             Self::ToolCallStarted { .. } => "tool_call_started",
             Self::TreeSaved { .. } => "tree_saved",
             Self::Failed { .. } => "failed",
+            Self::BranchFollowed { .. } => "branch_followed",
+            Self::Checked { .. } => "checked",
             Self::Recalled => "recalled",
             Self::SessionTaken { .. } => "session_taken",
             Self::PublishRequested { .. } => "publish_requested",
@@ -102,6 +114,12 @@ impl BackgroundEvent {
             }
             Self::SourceFetched { commit, .. } => format!("fetched commit {commit:.12}"),
             Self::Waiting { reason, .. } => reason.clone(),
+            Self::BranchFollowed { followed } if !followed.news.is_empty() => followed.news.clone(),
+            Self::Checked { report, .. } => {
+                format!("result: {}; {}", report.result().as_str(), report.why())
+                    .trim_end_matches([';', ' '])
+                    .to_owned()
+            }
             Self::ExecutorAssigned { epoch, .. } => format!("worker {epoch} started"),
             Self::ExecutorReleased { epoch, reason } => format!("worker {epoch} ended: {reason}"),
             Self::Failed { failure } => format!("{}; {}", failure.cause, failure.remedy),
@@ -112,7 +130,9 @@ impl BackgroundEvent {
             Self::Published { publication: None } => {
                 "nothing was published: no file has changed".to_owned()
             }
-            Self::Notified { error: Some(error) } => {
+            Self::Notified {
+                error: Some(error), ..
+            } => {
                 format!("the webhook was not delivered: {error}")
             }
             Self::PackStored { .. }
@@ -122,7 +142,8 @@ impl BackgroundEvent {
             | Self::Recalled
             | Self::PublishRequested { .. }
             | Self::PublishIntended { .. }
-            | Self::Notified { error: None } => return None,
+            | Self::BranchFollowed { .. }
+            | Self::Notified { error: None, .. } => return None,
         })
     }
 }

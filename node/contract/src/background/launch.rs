@@ -34,5 +34,12 @@ pub struct ForgeAccess {
     pub kind: serde_json::Value,
     pub url: String,
     pub api_url: Option<String>,
+    /// With `app_id`, the private key of a GitHub App.
     pub token: String,
+    pub app_id: Option<String>,
+    pub committer: Option<String>,
+    pub branch_prefix: Option<String>,
+    /// The URL below which the token may be used.
+    pub scope: Option<String>,
+    pub console_url: Option<String>,
 }

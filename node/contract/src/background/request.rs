@@ -35,6 +35,44 @@ pub struct WorkerRequest {
     pub webhook: String,
     /// All sessions of a `--best-of`.
     pub attempts: Vec<String>,
+    #[serde(skip_serializing_if = "TaskTerms::is_empty")]
+    pub terms: TaskTerms,
+}
+
+/// The parts of a request that a node before 0.4.0 drops.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TaskTerms {
+    /// Set by the node, from [`super::RESULTS_LEVEL`] on.
+    pub has_result: bool,
+    /// Set by the session: it was sent in the middle of a turn.
+    pub is_in_turn: bool,
+    /// Of the last turn that named any.
+    pub must_pass: Vec<String>,
+    /// The target of a pull request, if the sender named one.
+    pub base: String,
+    /// An open pull request to add to.
+    pub pull_request: Option<u64>,
+    /// The team that may pick it up. The node fills in an empty name with the sender's team.
+    pub team: Option<String>,
+    /// The webhook is also called when an approval is awaited.
+    pub tells_of_waiting: bool,
+    /// `Name <address>`, until another person takes over.
+    pub author: String,
+    /// The sender's checkout, its commit, and its paths that differ from that.
+    pub checkout_id: String,
+    pub head: String,
+    pub uncommitted: Vec<String>,
+    /// Ignored files that travel.
+    pub ignored: Vec<String>,
+    /// Some files are kept from the worker, so Git's history goes without contents.
+    pub hides_files: bool,
+}
+
+impl TaskTerms {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// The calls that the sender approves in advance. Approvals that the policy requires always wait for people.
@@ -69,6 +107,9 @@ pub struct SenderCheckout {
     pub settings: BTreeMap<String, String>,
     /// The files of attributes and ignore rules that apply from outside of the project.
     pub rule_files: BTreeMap<String, String>,
+    /// Sent files with edits that `skip-worktree` or `assume-unchanged` hides from Git.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub hidden_edits: Vec<String>,
     /// Why nothing can be published from this checkout.
     pub obstacle: Option<crate::Obstacle>,
 }
@@ -93,7 +134,9 @@ pub struct BackgroundPrompt {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WorkerJob {
+    /// Gets the repository; before a turn of a published task, also what has happened at the forge.
     Fetch,
+    /// Runs a turn's tools, and checks the result.
     Tools,
     Publish,
 }

@@ -16,9 +16,10 @@ const BRANCH: &str = "aiex/s1";
 fn pull_request() -> PullRequest {
     PullRequest {
         branch: BRANCH.into(),
-        target: String::new(),
+        target: "main".into(),
         title: "Fix it".into(),
-        body: "Done.\n/merge".into(),
+        sections: vec![("result".into(), "Done.".into())],
+        is_draft: Some(true),
     }
 }
 

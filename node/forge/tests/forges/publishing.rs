@@ -104,6 +104,7 @@ impl Project {
             sent: state(format!("{name}-sent")),
             done: state(name.to_owned()),
             author: "ann@example.test".into(),
+            committer: "Bot <bot@example.test>".into(),
             at_unix_s: 1000,
             allows_ci_changes: false,
         };
@@ -114,9 +115,8 @@ impl Project {
         Ok(self.repository.commit(&self.path("git"), plan)?.head)
     }
 
-    fn push(&self, commit: &str, branch: &str, replaceable: &[String]) -> Result<(), Error> {
-        self.repository
-            .push(&self.path("git"), commit, branch, replaceable)
+    fn push(&self, commit: &str, branch: &str) -> Result<(), Error> {
+        self.repository.push(&self.path("git"), commit, branch)
     }
 
     fn api(&self, method: &str, path: &str, body: Value) -> Value {
@@ -150,7 +150,7 @@ async fn publishing_can_be_repeated_and_overwrites_nothing() -> Result<()> {
     let (plan, files) = project.plan("work", "")?;
     write(&files, "new", "1");
     abandoned_attempts_give_one_pull_request(&project, &plan).await?;
-    only_own_commits_are_replaced(&project, plan.clone())?;
+    no_commit_is_replaced(&project, &plan)?;
     project.repository.token = "wrong".into();
     fails(project.commit(&plan), Refused, "rejected the token");
     fails(
@@ -201,7 +201,7 @@ fn modes_links_and_binaries_are_kept(project: &Project) -> Result<()> {
     symlink(project.path("home"), files.join("dir"))?;
     fs::set_permissions(files.join("run"), fs::Permissions::from_mode(0o755))?;
     plan.done.left_out = vec!["big/".into()];
-    project.push(&project.commit(&plan)?.unwrap(), "modes", &[])?;
+    project.push(&project.commit(&plan)?.unwrap(), "modes")?;
     project.git("fetch origin");
     project.git("fsck --strict --full");
     assert_eq!(
@@ -209,8 +209,8 @@ fn modes_links_and_binaries_are_kept(project: &Project) -> Result<()> {
         "A\tapp/-x y.bin\nD\tapp/a.ex\nA\tapp/a.ex/b\nA\tapp/dir\nD\tapp/dir/x\nM\tapp/run"
     );
     assert_eq!(
-        project.git("log -1 --format=%an,%ae,%ct,%s origin/modes"),
-        "ann,ann@example.test,1000,--modes"
+        project.git("log -1 --format=%an,%ae,%ce,%ct,%s origin/modes"),
+        "ann,ann@example.test,bot@example.test,1000,--modes"
     );
     let back = project.path("back");
     project
@@ -319,41 +319,45 @@ async fn abandoned_attempts_give_one_pull_request(
         fs::remove_dir_all(project.path("git"))?;
         write(&project.path("git"), "shallow.lock", "");
         assert_eq!(project.commit(plan)?.unwrap(), commit);
-        project.push(&commit, BRANCH, &[])?;
+        project.push(&commit, BRANCH)?;
         if opens {
-            assert_eq!(open().await?, url);
+            assert_eq!(open().await?.url, url);
         }
     }
     assert_eq!(project.git("ls-remote --heads origin").lines().count(), 2);
     project.api("PATCH", "pulls/1", json!({"state": "closed"}));
-    assert_eq!(open().await?, url);
     project.api("DELETE", &format!("branches/{BRANCH}"), Value::Null);
-    assert_eq!(open().await?, url);
+    assert_eq!(
+        project
+            .repository
+            .find_pull_request(BRANCH, None)
+            .await?
+            .unwrap()
+            .state,
+        aiex_forge::PullState::Closed
+    );
     assert!(project.api("GET", "pulls?state=all", Value::Null)[1].is_null());
     Ok(())
 }
 
-fn only_own_commits_are_replaced(project: &Project, mut plan: BranchPlan) -> Result<()> {
-    let first = project.commit(&plan)?.unwrap();
-    plan.at_unix_s += 1;
-    let own = [first, project.commit(&plan)?.unwrap()];
-    for commit in &own {
-        project.push(commit, "work", &own)?;
-        assert!(project.git("ls-remote origin work").starts_with(commit));
-    }
-    project.git("push --force origin HEAD:refs/heads/work");
-    let foreign = project.git("rev-parse HEAD");
-    fails(project.push(&own[0], "work", &own), Refused, &foreign);
-    assert!(project.git("ls-remote origin work").starts_with(&foreign));
-    project.api("POST", "branch_protections", json!({"rule_name": "locked"}));
+fn no_commit_is_replaced(project: &Project, plan: &BranchPlan) -> Result<()> {
+    let own = project.commit(plan)?.unwrap();
+    project.git("push origin HEAD:refs/heads/work");
     fails(
-        project.push(&own[0], "locked", &[]),
-        Refused,
-        "protected branch",
+        project.push(&own, "work"),
+        aiex_forge::ForgeFailure::Moved,
+        "work",
     );
+    assert!(
+        project
+            .git("ls-remote origin work")
+            .starts_with(&project.git("rev-parse HEAD"))
+    );
+    project.api("POST", "branch_protections", json!({"rule_name": "locked"}));
+    fails(project.push(&own, "locked"), Refused, "protected branch");
     for branch in ["--delete", "a:b", ""] {
         fails(
-            project.push(&own[0], branch, &[]),
+            project.push(&own, branch),
             Refused,
             "not a valid branch name",
         );

@@ -253,6 +253,7 @@ impl RandomCheckout {
             sent: state("sent"),
             done: state("done"),
             author: String::new(),
+            committer: String::new(),
             at_unix_s: 0,
             allows_ci_changes: false,
         };

@@ -20,6 +20,7 @@ const ACTIONS: &[Action] = {
         ProfileRead,
         SessionRead,
         SessionWrite,
+        SessionCreate,
         SessionList,
         SessionFork,
         SessionArchive,

@@ -28,6 +28,15 @@ impl TokenDirectory {
         Ok((!self.has_lost_access(parent).await?).then_some(token))
     }
 
+    /// The token that a console's token was made from: a task outlasts signing out, but not a revocation of that.
+    pub async fn origin_of(&self, token_id: &str) -> Result<String, Refusal> {
+        Ok(self
+            .look_up(token_id)
+            .await?
+            .parent
+            .unwrap_or_else(|| token_id.to_owned()))
+    }
+
     pub async fn remove_of_worker(&self, token_id: &str) -> Result<(), Refusal> {
         match self.find(token_id).await? {
             Some((token, _)) => self.remove(&token).await,

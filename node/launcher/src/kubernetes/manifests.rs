@@ -107,11 +107,12 @@ pub(crate) fn state_without_pod(job: &Value, warning: Option<&str>) -> LaunchSta
     {
         return LaunchState::Ended("its pod was deleted".to_owned());
     }
+    if job["spec"]["suspend"] == true {
+        return LaunchState::Queued;
+    }
     LaunchState::Pending(match warning {
         Some(warning) => format!("the pod cannot be created: {warning}"),
-        None if job["spec"]["suspend"] == true => {
-            "the Kubernetes Job is waiting in its queue".to_owned()
-        }
+
         None => "the pod is starting".to_owned(),
     })
 }

@@ -45,6 +45,7 @@ operations.read   - - - A A A
 
 fn principal(roles: &[AccessRole]) -> Principal {
     Principal {
+        teams: Vec::new(),
         user: "ann".into(),
         roles: roles.to_vec(),
         scopes: Vec::new(),

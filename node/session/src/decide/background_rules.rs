@@ -1,11 +1,12 @@
 //! Sending a session to a worker and taking it back. Only the worker of the newest epoch is heard.
 
+mod news;
+
 use super::{check_id, check_name, check_open, need_role, turn_rules};
 use crate::command::Rejection;
 use crate::state::State;
 use aiex_contract::background::{
-    BackgroundChange, BackgroundEvent as Step, BackgroundPrompt, SentWork, WorkerJob, WorkerNews,
-    WorkerRequest,
+    BackgroundChange, BackgroundEvent as Step, BackgroundPrompt, SentWork, WorkerJob, WorkerRequest,
 };
 use aiex_contract::{
     Content, ErrorCode, Event, Obstacle, Participant, Seq, SessionRole, Task, TurnEnd,
@@ -32,8 +33,9 @@ pub fn decide_background(
     if change == Change::Look {
         return Ok(Vec::new());
     }
+    let mut picked_up = Vec::new();
     if let Some(person) = by {
-        need_role(state, person, SessionRole::Drive)?;
+        picked_up = pick_up(state, person, &change)?;
         if person.is_worker() != matches!(change, Change::Claim { .. } | Change::News { .. }) {
             return Err(Rejection::new(
                 ErrorCode::PermissionDenied,
@@ -43,11 +45,57 @@ pub fn decide_background(
         }
         check_open(state)?;
     }
+    let mut events = decide_allowed(state, change, by)?;
+    if !events.is_empty() {
+        picked_up.retain(|it| !is_release(it) || !events.iter().any(is_release));
+        events.splice(..0, picked_up);
+    }
+    Ok(events)
+}
+
+const fn is_release(event: &Event) -> bool {
+    matches!(event, Event::Background(Step::ExecutorReleased { .. }))
+}
+
+/// A member of a task's team may cancel it, and becomes its driver by continuing, publishing or taking it.
+fn pick_up(state: &State, person: &Participant, change: &BackgroundChange) -> Decided {
+    use BackgroundChange::{Ask, Cancel, Publish, Take};
+    let Err(refusal) = need_role(state, person, SessionRole::Drive) else {
+        return Ok(Vec::new());
+    };
+    match change {
+        _ if !state.may_pick_up().iter().any(|it| person.is(it)) => Err(refusal),
+        Cancel => Ok(Vec::new()),
+        Ask { .. } | Publish { .. } | Take { .. }
+            if state.turn.is_none() && state.needed_job().is_none() =>
+        {
+            let shared = Event::SessionShared {
+                with: format!("user:{}", person.user),
+                role: Some(SessionRole::Drive),
+            };
+            Ok([
+                release(state, "another person has picked up the task"),
+                vec![shared],
+            ]
+            .concat())
+        }
+        _ => Err(Rejection::conflict(
+            "a task can be picked up only after it has ended",
+            "wait for it with: aiex show worker --wait",
+        )),
+    }
+}
+
+fn decide_allowed(state: &State, change: BackgroundChange, by: Option<&Participant>) -> Decided {
+    use BackgroundChange as Change;
     match change {
         Change::Look => Ok(Vec::new()),
         Change::Hold { .. } => check_not_sent(state).map(|()| Vec::new()),
         Change::StorePack { pack } => check_not_sent(state).and_then(|()| store(state, pack)),
         Change::Send { request, read_at } => send(state, request, read_at),
+        Change::Ask { prompt } if state.turn_requests.contains_key(&prompt.request_id) => {
+            start(state, prompt, "")
+        }
         Change::Ask { prompt } => start(state, prompt, &ready(state)?.request.workspace_id),
         Change::Publish { .. } if sent(state)?.is_publish_due => Ok(Vec::new()),
         Change::Publish { terms } => ready(state)
@@ -70,13 +118,27 @@ pub fn decide_background(
             one(Step::SessionTaken { tree }),
         ]
         .concat()),
-        Change::Claim { executor_id, job } => claim(state, executor_id, job),
+        Change::Claim {
+            gives_results: false,
+            ..
+        } if sent(state)?.request.terms.has_result => Ok(give_up(
+            state,
+            &Obstacle {
+                cause:
+                    "the worker's aiex is older than 0.4.0, and the cluster is at feature level 5"
+                        .to_owned(),
+                remedy: "an operator must upgrade the worker's image".to_owned(),
+            },
+        )),
+        Change::Claim {
+            executor_id, job, ..
+        } => claim(state, executor_id, job),
         Change::News { epoch, news } => {
             let work = sent(state)?;
             if epoch != state.background.epoch || by.is_some() && work.executor.is_none() {
                 return Err(replaced());
             }
-            hear(state, work, news)
+            news::hear(state, work, news)
         }
     }
 }
@@ -152,6 +214,18 @@ fn send(state: &State, mut request: Box<WorkerRequest>, read_at: Seq) -> Decided
     if !state.external_tools.is_empty() {
         events.push(Event::ToolsOffered { tools: Vec::new() });
     }
+    if let Some(turn) = &state.turn {
+        request.terms.is_in_turn = true;
+        request.terms.must_pass = turn
+            .task
+            .ask_options()
+            .map(|it| it.must_pass.clone())
+            .unwrap_or_default();
+    }
+    events.extend(request.terms.team.iter().map(|it| Event::SessionShared {
+        with: format!("team:{it}"),
+        role: Some(SessionRole::Approve),
+    }));
     events.push(Event::Background(Step::WorkerRequested { request }));
     events.extend(started.transpose()?.unwrap_or_default());
     Ok(events)
@@ -194,69 +268,8 @@ fn claim(state: &State, executor_id: String, job: WorkerJob) -> Decided {
     .concat())
 }
 
-fn hear(state: &State, work: &SentWork, news: WorkerNews) -> Decided {
-    let does = |job| {
-        work.executor.as_ref().is_some_and(|it| it.1 == job) && state.needed_job() == Some(job)
-    };
-    Ok(match news {
-        WorkerNews::Waiting { reason, is_queued } if cut(&reason) != work.waiting => {
-            one(Step::Waiting {
-                reason: cut(&reason),
-                is_queued,
-            })
-        }
-        WorkerNews::Pack { pack } => store(state, pack)?,
-        WorkerNews::Fetched {
-            tree,
-            commit,
-            branch,
-            project_file,
-            workspace_id,
-        } if does(WorkerJob::Fetch) => {
-            check_id("tree", &tree)?;
-            let started = work
-                .request
-                .prompt
-                .clone()
-                .map(|prompt| start(state, prompt, &workspace_id));
-            [
-                one(Step::SourceFetched {
-                    tree,
-                    commit,
-                    branch,
-                    project_file,
-                }),
-                one(Step::SourcesSynced { workspace_id }),
-                started.transpose()?.unwrap_or_default(),
-            ]
-            .concat()
-        }
-        WorkerNews::Synced { workspace_id } if workspace_id != work.request.workspace_id => {
-            check_name("workspace id", &workspace_id)?;
-            one(Step::SourcesSynced { workspace_id })
-        }
-        WorkerNews::Committed { .. } if !does(WorkerJob::Publish) => return Err(replaced()),
-        WorkerNews::Committed { commit } if !work.commits.contains(&commit) => {
-            one(Step::PublishIntended { commit })
-        }
-        WorkerNews::Published { publication } if does(WorkerJob::Publish) => {
-            one(Step::Published { publication })
-        }
-        WorkerNews::GaveUp { failure } => give_up(state, &failure),
-        WorkerNews::Ended { reason } => release(state, &reason),
-        WorkerNews::Notified { error } => one(Step::Notified { error }),
-        WorkerNews::Alive
-        | WorkerNews::Ready
-        | WorkerNews::Waiting { .. }
-        | WorkerNews::Fetched { .. }
-        | WorkerNews::Synced { .. }
-        | WorkerNews::Committed { .. }
-        | WorkerNews::Published { .. } => Vec::new(),
-    })
-}
-
 fn cancel(state: &State) -> Vec<Event> {
-    let reason = "the task was cancelled".to_owned();
+    let reason = aiex_contract::background::CANCELLED.to_owned();
     match &state.turn {
         Some(turn) => vec![Event::TurnFinished {
             turn: turn.number,
@@ -266,7 +279,9 @@ fn cancel(state: &State) -> Vec<Event> {
             state,
             &Obstacle {
                 cause: reason,
-                remedy: "create a new task".to_owned(),
+                remedy:
+                    "create a new task, or continue with: aiex ask --background --continue TEXT"
+                        .to_owned(),
             },
         ),
     }

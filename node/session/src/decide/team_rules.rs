@@ -302,7 +302,7 @@ fn offer_tools(state: &State, tools: Vec<ExternalTool>) -> Result<Vec<Event>, Re
 
 fn check_subject(subject: &str) -> Result<(), Rejection> {
     match subject.split_once(':') {
-        Some(("user" | "role", name)) if !name.is_empty() => check_name("name", name),
+        Some(("user" | "role" | "team", name)) if !name.is_empty() => check_name("name", name),
         _ => Err(Rejection::invalid(
             format!("{subject:?} is not a user or a role"),
             "write user:NAME or role:NAME",

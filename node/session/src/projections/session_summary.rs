@@ -3,6 +3,7 @@
 use super::{Projection, Spending};
 use crate::event_store::Append;
 use crate::state::State;
+use aiex_contract::background::TaskStanding;
 use aiex_contract::{Event, ForkPoint, Recorded, Seq, SessionAccess, TurnNumber};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -26,6 +27,8 @@ pub struct SessionSummary {
     /// Without what a fork took over from its parent.
     #[serde(default, skip_serializing_if = "Spending::is_empty")]
     pub spending: Spending,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub task: Option<TaskStanding>,
     archived: bool,
     running: bool,
     open_tool_calls: BTreeSet<String>,
@@ -50,6 +53,7 @@ impl SessionSummary {
             preview: state.for_forks.last_asked.clone(),
             access: state.access.clone(),
             spending: Spending::default(),
+            task: None,
             archived: false,
             running: state.turn.is_some(),
             open_tool_calls: open.map(|call| call.call_id.clone()).collect(),
@@ -84,6 +88,7 @@ impl SessionSummary {
     fn take(&mut self, seq: Seq, at_unix_ms: i64, event: &Event) {
         (self.head_seq, self.updated_unix_ms) = (seq, at_unix_ms);
         self.access.apply(&self.owner, event);
+        TaskStanding::apply(&mut self.task, event);
         match event {
             Event::SessionCreated {
                 title,

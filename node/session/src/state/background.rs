@@ -31,8 +31,10 @@ impl State {
         let work = self.background.work.as_ref().filter(|it| {
             !it.is_recalled && it.failure.is_none() && self.status != Status::Archived
         })?;
-        if work.tree.is_empty() {
+        if work.tree.is_empty() || work.is_follow_due {
             Some(WorkerJob::Fetch)
+        } else if work.is_check_due {
+            Some(WorkerJob::Tools)
         } else if work.is_publish_due {
             Some(WorkerJob::Publish)
         } else {
@@ -57,12 +59,29 @@ impl State {
             needs: self.needed_job(),
             state: self.background.clone(),
             head_seq: self.head,
+            turns: self.turns,
+            may_pick_up: self.may_pick_up(),
             project: self.project.clone(),
             title: self.title.clone(),
             driver: self.access.driver(&self.owner).to_owned(),
             is_turn_running: self.turn.is_some(),
             ..BackgroundStatus::default()
         }
+    }
+
+    /// The team of a task while it has access, and then also the owner.
+    pub(crate) fn may_pick_up(&self) -> Vec<String> {
+        let team = self
+            .background
+            .work
+            .as_ref()
+            .and_then(|it| it.request.terms.team.as_ref())
+            .map(|it| format!("team:{it}"));
+        let owner = team.as_ref().map(|_| format!("user:{}", self.owner));
+        team.filter(|it| self.access.members.get(it) >= Some(&aiex_contract::SessionRole::Approve))
+            .into_iter()
+            .chain(owner)
+            .collect()
     }
 
     /// What a worker needs of the running turn's events.
@@ -93,7 +112,16 @@ impl State {
         const GO_ON: &str = "continue with: aiex ask --background --continue TEXT; or get the files with: aiex take session";
         let told = |phase, reason: &str, hint: &str| (phase, reason.to_owned(), hint.to_owned());
         if let Some(failure) = &work.failure {
-            return told(Phase::Failed, &failure.cause, &failure.remedy);
+            let is_cancelled = failure.cause == aiex_contract::background::CANCELLED;
+            return told(
+                if is_cancelled {
+                    Phase::Cancelled
+                } else {
+                    Phase::Failed
+                },
+                &failure.cause,
+                &failure.remedy,
+            );
         }
         match (self.needed_job(), self.first_open_call(), &work.last_end) {
             _ if work.is_recalled => told(
@@ -103,6 +131,9 @@ impl State {
             ),
             (Some(_), ..) if work.is_queued => told(Phase::Queued, &work.waiting, ""),
             (Some(WorkerJob::Publish), ..) => told(Phase::Publishing, &work.waiting, ""),
+            (Some(_), ..) if work.is_check_due => {
+                told(Phase::Working, "checking the result with all tests", "")
+            }
             (Some(_), ..) if is_attached => told(Phase::Working, "", ""),
             (Some(_), ..) => told(Phase::Starting, &work.waiting, ""),
             (None, Some(call), _) => told(
@@ -117,11 +148,16 @@ impl State {
                 &format!("the turn reached its limit of {limit}"),
                 GO_ON,
             ),
-            (.., Some(TurnEnd::Completed) | None) => told(
-                Phase::Done,
-                work.unverified.as_deref().unwrap_or_default(),
-                GO_ON,
-            ),
+            (.., Some(TurnEnd::Completed) | None) => told(Phase::Done, why_no_pass(work), GO_ON),
         }
     }
+}
+
+fn why_no_pass(work: &SentWork) -> &str {
+    let doubt = work.publication.as_ref().and_then(|it| it.doubt.as_deref());
+    match work.present_report() {
+        Some((_, report)) => Some(report.why()).filter(|it| !it.is_empty()).or(doubt),
+        None => work.unverified.as_deref(),
+    }
+    .unwrap_or_default()
 }

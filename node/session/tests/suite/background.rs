@@ -36,6 +36,7 @@ impl Log {
 
     fn change(&mut self, role: &str, change: Change) -> bool {
         let by = Participant {
+            teams: Vec::new(),
             user: "ana".into(),
             roles: vec![role.into()],
         };
@@ -49,6 +50,7 @@ fn claim(worker: u64) -> Change {
     Change::Claim {
         executor_id: worker.to_string(),
         job: WorkerJob::Tools,
+        gives_results: true,
     }
 }
 

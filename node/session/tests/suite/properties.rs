@@ -172,6 +172,7 @@ fn run(commands: Vec<(Command, Option<u8>)>) -> Given {
     let mut given = Given::default();
     for (command, change) in std::iter::once((create(), None)).chain(commands) {
         let owner = Participant {
+            teams: Vec::new(),
             user: given.state.owner.clone(),
             roles: Vec::new(),
         };

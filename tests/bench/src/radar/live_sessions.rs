@@ -69,6 +69,7 @@ fn edited(module: &str, functions: usize, changed: usize, session: usize) -> Foo
         Vec::from_iter(body).join("\n")
     );
     FootprintEntry {
+        versions: Vec::new(),
         path: format!("lib/{module}.ex"),
         digest: changed.to_string(),
         after: Some(before.replace(

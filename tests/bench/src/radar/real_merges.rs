@@ -1,4 +1,4 @@
-//! Replays the merges of a repository: each parent is a session that started at the merge base. `git merge-tree` judges.
+//! Replays both sides of each merge commit by commit, as two checkouts. `git merge-tree` judges.
 
 use super::{AREA, add_share, announced};
 use crate::report::{Goal, Line, Report};
@@ -11,10 +11,14 @@ use std::process::Command;
 
 /// Elixir files that one side changes; more is a release branch, not a session.
 const FILES_MAX: usize = 30;
+const COMMITS_MAX: usize = 30;
 
 #[derive(Default)]
 struct MergeCounts {
     merges: usize,
+    states: usize,
+    /// From the first true warning to the merge, in seconds.
+    leads: Vec<i64>,
     conflicting_files: usize,
     announced_files: usize,
     interruptions: usize,
@@ -60,6 +64,24 @@ pub(super) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
         }
     }
     report.add(Line::new(AREA, "merges replayed", counts.merges as f64, ""));
+    report.add(Line::new(
+        AREA,
+        "pairs of commits compared",
+        counts.states as f64,
+        "",
+    ));
+    counts.leads.sort_unstable();
+    if let Some(lead) = counts.leads.get(counts.leads.len() / 2) {
+        report.add(
+            Line::new(
+                AREA,
+                "median lead time before the merge",
+                *lead as f64 / 3_600.0,
+                "h",
+            )
+            .note(format!("of {} merges with a conflict", counts.leads.len())),
+        );
+    }
     add_share(
         report,
         "conflicting files that are announced",
@@ -81,11 +103,60 @@ impl ReplayedRepository<'_> {
         let [base] = Vec::from_iter(bases.lines().filter(|it| !parents.contains(it)))[..] else {
             return Ok(());
         };
+        let mut steps = Vec::new();
+        for (side, parent) in parents.iter().enumerate() {
+            let listed = self.run(&[
+                "rev-list",
+                "--timestamp",
+                "--first-parent",
+                "--reverse",
+                &format!("{base}..{parent}"),
+            ])?;
+            if listed.lines().count() > COMMITS_MAX {
+                return Ok(());
+            }
+            let mut latest = 0_i64;
+            for (time, commit) in listed.lines().filter_map(|it| it.split_once(' ')) {
+                latest = latest.max(time.parse()?);
+                steps.push((latest, side, commit.to_owned()));
+            }
+        }
+        steps.sort_by_key(|it| it.0);
+        let (mut heads, mut warned, mut last) = ([base; 2], None, None);
+        for (time, side, commit) in &steps {
+            heads[*side] = commit;
+            last = if heads.contains(&base) {
+                None
+            } else {
+                self.compare(merge, heads, counts)?
+            };
+            warned = warned.or(Some(*time)).filter(|_| last == Some(true));
+        }
+        counts.merges += usize::from(last.is_some());
+        let merged: i64 = self
+            .run(&["log", "-1", "--format=%ct", merge])?
+            .trim()
+            .parse()?;
+        counts.leads.extend(warned.map(|it| merged - it));
+        Ok(())
+    }
+
+    /// Whether there is a conflict that is announced; `None` when the two are not compared.
+    fn compare(
+        &self,
+        merge: &str,
+        parents: [&str; 2],
+        counts: &mut MergeCounts,
+    ) -> Result<Option<bool>> {
+        let bases = self.run(&["merge-base", "--all", parents[0], parents[1]])?;
+        let [base] = Vec::from_iter(bases.lines())[..] else {
+            return Ok(None);
+        };
         let (Some(one), Some(other)) = (
             self.changes(base, parents[0])?,
             self.changes(base, parents[1])?,
         ) else {
-            return Ok(());
+            return Ok(None);
         };
         let told = announced([one, other], &CodeGraph::default());
         let merged = self.run(&[
@@ -98,7 +169,7 @@ impl ReplayedRepository<'_> {
             parents[1],
         ])?;
         let conflicting = Vec::from_iter(merged.split('\0').filter(|it| is_elixir(it)));
-        counts.merges += 1;
+        counts.states += 1;
         for path in &conflicting {
             let is_told = told.iter().all(|side| {
                 side.iter()
@@ -117,7 +188,9 @@ impl ReplayedRepository<'_> {
                 progress(&format!("clean in Git: {merge:.10} {first:?}"));
             }
         }
-        Ok(())
+        Ok(Some(
+            !conflicting.is_empty() && told.iter().all(|it| !it.is_empty()),
+        ))
     }
 
     /// `None` for a side with no or too many Elixir files.

@@ -395,6 +395,7 @@ impl Desk {
             },
         };
         let person = Participant {
+            teams: Vec::new(),
             user: "ana".into(),
             roles: Vec::new(),
         };

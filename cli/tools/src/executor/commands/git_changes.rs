@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{super::Executor, read_git::output_of};
 use crate::{
-    FileChange,
+    FileChange, UnmergedCommits,
     error::{Error, Result},
     git_query,
     path::WorkspacePath,
@@ -14,7 +14,48 @@ const SCRIPT: &str = include_str!("git_changes.sh");
 const STAGED: &str = r#"names() { git diff -z --name-only --no-renames --relative --ignore-submodules=all "$@"; }
 names --cached >"$1/staged" && names >"$1/unstaged""#;
 
+const VERSIONS_MAX: usize = 400;
+
 impl Executor {
+    /// # Errors
+    /// Without a repository or a sandbox.
+    pub fn unmerged_commits(&self) -> Result<UnmergedCommits> {
+        let (finished, exchange) = self.run_git_script(
+            self.git_job()?,
+            include_str!("git_branch.sh"),
+            vec![VERSIONS_MAX.to_string()],
+        )?;
+        output_of(finished)?;
+        let [base, open, versions, texts] =
+            ["base", "open", "versions", "texts"].map(|it| exchange.text(it).unwrap_or_default());
+        let (base, branch) = base
+            .split_once(' ')
+            .map(|it| (it.0.to_owned(), it.1.to_owned()))
+            .unzip();
+        let mut all = UnmergedCommits {
+            base,
+            branch: branch.unwrap_or_default(),
+            open_branches: open.lines().map(str::to_owned).collect(),
+            ..Default::default()
+        };
+        let mut rest = texts.as_str();
+        for (_, path) in versions.lines().filter_map(|it| it.split_once('\t')) {
+            let Some((text, more)) = rest
+                .trim_start()
+                .split_once('\n')
+                .and_then(|(size, it)| it.split_at_checked(size.parse().ok()?))
+            else {
+                break;
+            };
+            all.versions
+                .entry(path.to_owned())
+                .or_default()
+                .push(text.to_owned());
+            rest = more;
+        }
+        Ok(all)
+    }
+
     /// Gives the changes since `HEAD` parted from `base`, untracked files included, and the paths of those that are no text
     /// or have the same text. Reads only the paths that are wanted.
     ///

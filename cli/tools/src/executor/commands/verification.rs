@@ -167,6 +167,45 @@ impl Executor {
         }
     }
 
+    /// The verdict on a task's tree: all tests, the project's checks and `must_pass`. Every failure counts.
+    ///
+    /// # Errors
+    /// As [`Self::verify_changes`].
+    pub fn verify_delivery(
+        &self,
+        changes: &[FileChange],
+        projects: Vec<String>,
+        must_pass: &[String],
+        restrictions: &crate::Restrictions,
+    ) -> Result<Verdict> {
+        self.end_warm_vms();
+        let (executor, mut trail) = (self.under(restrictions), AccessLog::default());
+        let mut verdict = if changes.is_empty() && projects.is_empty() {
+            Verdict {
+                steps: executor.own_checks(&mut trail),
+                warm: false,
+            }
+        } else {
+            executor.verify_changes(
+                changes,
+                Requested {
+                    baseline: Baseline::None,
+                    all_tests: true,
+                    other_paths: projects,
+                    in_place: true,
+                },
+            )?
+        };
+        if verdict.passed() {
+            verdict.steps.extend(
+                must_pass
+                    .iter()
+                    .map(|it| executor.required_step(it, &mut trail)),
+            );
+        }
+        Ok(verdict)
+    }
+
     /// Takes the steps in order; after a failed parse or compile the later ones make no sense.
     pub(in crate::executor) fn climb(
         &self,

@@ -1,6 +1,6 @@
 //! Finds the files that were moved, as Git does: a deleted and a new one that share half of their bytes.
 
-use aiex_contract::FileChange;
+use crate::FileChange;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
@@ -9,7 +9,7 @@ const SHARED_PERCENT_MIN: usize = 50;
 const PAIRS_MAX: usize = 10_000;
 
 /// Joins the two changes of each move. The keys are the paths before.
-pub(crate) fn pair(changes: Vec<FileChange<String>>) -> BTreeMap<String, FileChange<String>> {
+pub fn pair_moves(changes: Vec<FileChange<String>>) -> BTreeMap<String, FileChange<String>> {
     let moves = likely_moves(&changes);
     let mut files = BTreeMap::from_iter(changes.into_iter().map(|it| (it.path.clone(), it)));
     for (_, from, to) in moves {

@@ -1,0 +1,196 @@
+//! Turns, others' commits, merges, closings and killed workers in a seeded order, at a real Gitea.
+
+use super::forge::WithForge;
+use super::pull_requests::each_turn;
+use super::{ask, at_gate, open_gate, signal, workers};
+use crate::security::harness::{Background, WITHIN, assert_has, text};
+use aiex_tests::{run_to_end, wait_until};
+use anyhow::Result;
+use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use serde_json::{Value, json};
+
+/// Resolves conflicts by keeping both sides, and adds one line.
+const TURN: &str = "sed -i '/^[<=>]\\{7\\}/d' shared.txt; echo \"turn $(grep -c turn shared.txt)\" >> shared.txt; sh gate.sh x";
+/// Fails, so that the result shows the files that it is about.
+const CHECK: &str = "grep '' *.txt; false";
+
+struct RandomHistory {
+    forge: WithForge,
+    random: StdRng,
+    /// The task, while its pull request is open.
+    open: Option<Value>,
+    /// The lines that others have pushed to a pull request, and their commits on the present one.
+    lines: Vec<String>,
+    commits: Vec<String>,
+}
+
+impl RandomHistory {
+    fn others_act(&mut self) -> Result<()> {
+        let (Some(task), forge) = (self.open.clone(), &self.forge) else {
+            return Ok(());
+        };
+        let (branch, pull) = (
+            text(&task["branch"])?,
+            format!(
+                "pulls/{}",
+                text(&task["pull_request"])?.rsplit('/').next().unwrap()
+            ),
+        );
+        let (deed, line) = (
+            self.random.random_range(0..8),
+            format!("other {}.", self.random.random::<u32>()),
+        );
+        let commit = |branch: &str, path: &str| {
+            forge
+                .git("fetch origin")
+                .and_then(|_| forge.git(&format!("checkout --detach origin/{branch}")))?;
+            forge.company.write(
+                path,
+                forge.company.read(path).unwrap_or_default() + &line + "\n",
+            )?;
+            forge.push(branch)
+        };
+        println!("others: {deed}");
+        match deed {
+            0..3 => {
+                self.commits.push(commit(
+                    &branch,
+                    if deed == 0 {
+                        "shared.txt"
+                    } else {
+                        "theirs.txt"
+                    },
+                )?);
+                self.lines.push(line);
+            }
+            3 | 4 => {
+                commit("main", "main.txt")?;
+                forge.api("PATCH", &pull, json!({"title": "Ready"}))?;
+                let merge = json!({"Do": if deed == 3 { "merge" } else { "squash" }, "delete_branch_after_merge": self.random.random::<bool>()});
+                wait_until("Gitea merges", WITHIN, || {
+                    Ok(forge
+                        .api("POST", &format!("{pull}/merge"), merge.clone())
+                        .is_ok())
+                })?;
+                (self.open, self.commits) = (None, Vec::new());
+            }
+            5 => {
+                self.open = forge
+                    .api("PATCH", &pull, json!({"state": "closed"}))
+                    .map(|_| None)?
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn turn(&mut self, words: &str) -> Result<Value> {
+        self.others_act()?;
+        ask(&self.forge.company.admin, words)?;
+        let tree = at_gate(&self.forge.company, "x")?.2;
+        self.others_act()?;
+        let company = &self.forge.company;
+        let watching =
+            Background::start(&mut company.admin.command(["attach", "session", "--json"])?)?;
+        watching.line_with("caught_up")?;
+        open_gate(&tree, "x")?;
+        let moments = [
+            "turn_finished",
+            r#""job":"publish""#,
+            "background",
+            "background",
+        ];
+        if let Some(events) = moments.get(..self.random.random_range(1..7)) {
+            events
+                .iter()
+                .try_for_each(|it| watching.line_with(it).map(drop))?;
+            workers(company)
+                .iter()
+                .try_for_each(|it| signal("KILL", &it.1))?;
+        }
+        Ok(serde_json::from_str(
+            &company
+                .admin
+                .run(["show", "worker", "--wait", "--json"])?
+                .stdout,
+        )?)
+    }
+
+    fn judge(&self, task: &Value, turns: u64) -> Result<()> {
+        let (forge, commit) = (&self.forge, text(&task["commit"])?);
+        let pull = forge.api(
+            "GET",
+            &format!(
+                "pulls/{}",
+                text(&task["pull_request"])?.rsplit('/').next().unwrap()
+            ),
+            Value::Null,
+        )?;
+        assert!(
+            pull["state"] == "open" && pull["draft"] == true && pull["head"]["sha"] == commit,
+            "{pull}"
+        );
+        assert_has(&text(&pull["body"])?, &commit[..12]);
+        assert_eq!(forge.count("pulls?state=open")?, 1);
+        forge
+            .git("fetch origin")
+            .and_then(|_| forge.git(&format!("checkout --detach {commit}")))?;
+        let shown = run_to_end(&mut forge.company.admin.program("sh", ["check"])?)?.stdout;
+        assert_eq!(
+            text(&task["verdict"]["steps"].as_array().unwrap().last().unwrap()["detail"])?.trim(),
+            shown.trim()
+        );
+        self.lines.iter().for_each(|it| assert_has(&shown, it));
+        assert_eq!(shown.matches("turn").count() as u64, turns, "{shown}");
+        self.commits.iter().try_for_each(|it| {
+            forge
+                .git(&format!("merge-base --is-ancestor {it} HEAD"))
+                .map(drop)
+        })
+    }
+}
+
+#[test]
+fn the_forge_shows_the_tree_of_the_result_or_the_task_says_why_not() -> Result<()> {
+    let forge = WithForge::of(1, each_turn(json!({"say": [{"text": "Done."}]}))?)?;
+    for (path, text) in [
+        ("turn.sh", TURN),
+        ("check", CHECK),
+        ("shared.txt", "first\n"),
+        (".aiex.toml", "checks = [\"sh check\"]"),
+    ] {
+        forge.company.write(path, text)?;
+    }
+    forge.push("main")?;
+    let mut history = RandomHistory {
+        forge,
+        random: StdRng::seed_from_u64(aiex_soak::seed(3)),
+        open: None,
+        lines: Vec::new(),
+        commits: Vec::new(),
+    };
+    // a step's output is cut after 4,000 characters
+    for turn in 1..=aiex_soak::rounds(6).min(50) {
+        let task = history.turn(if turn == 1 {
+            "--pull-request work"
+        } else {
+            "--continue more"
+        })?;
+        println!(
+            "turn {turn}: {} {} {}",
+            task["state"], task["pull_request"], task["reason"]
+        );
+        if task["state"] == "done" {
+            history.judge(&task, turn)?;
+            history.open = Some(task);
+        } else {
+            let reason = text(&task["reason"])?;
+            assert!(
+                reason.contains("conflict with this turn in shared.txt")
+                    || history.open.is_none() && reason.contains("was closed"),
+                "{task}"
+            );
+        }
+    }
+    Ok(())
+}
