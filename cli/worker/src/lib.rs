@@ -4,6 +4,7 @@
 
 mod archive;
 pub mod dependencies;
+pub mod elixir_version;
 mod fetching;
 mod file_times;
 mod following;

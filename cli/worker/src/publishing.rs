@@ -23,12 +23,9 @@ impl WorkerRun {
         self.check_markers(tree)?;
         let committed = repository.commit_on(&forge.git, &plan.base_commit, &plan)?;
         if !committed.ignored.is_empty() {
-            self.link
-                .doing(&format!(
-                    "not published, as Git ignores them: {}",
-                    named(&committed.ignored)
-                ))
-                .await?;
+            let ignored = named(&committed.ignored);
+            let note = format!("not published, as Git ignores them: {ignored}");
+            self.link.doing(&note).await?;
         }
         let is_empty = committed.head.is_none()
             && self.work.commits.is_empty()
@@ -37,11 +34,8 @@ impl WorkerRun {
                 |it| !site.exists && it.tree == self.work.base(),
             );
         if is_empty {
-            return Ok(self
-                .link
-                .tell(WorkerNews::Published { publication: None })
-                .await
-                .map(drop)?);
+            let nothing = WorkerNews::Published { publication: None };
+            return Ok(self.link.tell(nothing).await.map(drop)?);
         }
         let combined = repository.combine(&forge.git, &site, &plan, &committed.own)?;
         if let Some(commit) = combined.commit.as_ref().filter(|_| site.ended.is_none()) {

@@ -1,5 +1,6 @@
 //! A task's result: the whole suite, the project's checks and the required commands, on exactly the stored tree.
 
+use crate::elixir_version::note_difference;
 use crate::worker::WorkerRun;
 use aiex_checkpoints::ObjectId;
 use aiex_contract::Verdict;
@@ -119,6 +120,7 @@ impl WorkerRun {
             .executor
             .verify_delivery(&changes, projects, must_pass, &rules)
             .map_err(|it| Error::internal(it.to_string()))?;
+        note_difference(&mut verdict, &self.trees.root, &host.executor, &rules);
         self.leftovers.check_running()?;
         drop(host);
         // what the tests wrote is not the next turn's work

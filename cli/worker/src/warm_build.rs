@@ -213,6 +213,8 @@ impl WorkerRun {
         };
         let ended = if is_built {
             "compiled in"
+        } else if began.elapsed() >= aiex_tools::Policy::COMMAND_MAX {
+            "compiling paused after"
         } else {
             "compiling failed after"
         };

@@ -65,7 +65,7 @@ pub fn line(text: &str) -> String {
                 if safe.ends_with(['-', '!'])
                     && !safe.trim_end_matches('-').ends_with(char::is_numeric) =>
             {
-                safe.extend([JOINER, it])
+                safe.extend([JOINER, it]);
             }
             // with a backslash, Gitea would read a formula
             '[' | ']' => safe += &format!("&#x{:x};", u32::from(it)),

@@ -5,7 +5,7 @@ use super::{ask, command, until_state};
 use crate::security::console::in_browser;
 use crate::security::harness::{WITHIN, Words, assert_has, items, text};
 use aiex_scripted_provider::Script;
-use aiex_tests::{run_to_end, wait_until};
+use aiex_tests::{CommandLine, run_to_end, wait_until};
 use anyhow::Result;
 use serde_json::{Value, json};
 
@@ -43,10 +43,82 @@ fn from_request_to_merge_on_a_phone_while_a_node_dies() -> Result<()> {
     Ok(())
 }
 
+fn recipe(forge: &WithForge, token: &str, name: &str, words: &[&str]) -> Result<String> {
+    let (company, url) = (&forge.company, &forge.gitea.url);
+    let mut script = company
+        .admin
+        .program("sh", [std::path::absolute("../packaging/ci")?.join(name)])?;
+    script
+        .args(words)
+        .env("FORGE_API", format!("{url}/api/v1/repos/acme/shop"))
+        .env("FORGE_TOKEN", &forge.gitea.token)
+        .env("no_proxy", "*");
+    script
+        .env(
+            "AIEX_URL",
+            format!("http://{}", company.cluster.nodes[0].address),
+        )
+        .env("AIEX_TOKEN", token)
+        .env("AIEX_MODEL", "scripted");
+    Ok(run_to_end(&mut script)?.expect(0)?.to_owned())
+}
+
+fn five_pushes_leave_one_comment(forge: &WithForge, token: &str) -> Result<()> {
+    let company = &forge.company;
+    for push in 1..=5 {
+        company.write("theirs.txt", "1".repeat(push + 1))?;
+        let commit = forge.push("feature")?;
+        company.write(
+            "../review.md",
+            company
+                .admin
+                .run("review changes --since origin/main --no-model --markdown".split(' '))?
+                .expect(0)?,
+        )?;
+        recipe(forge, token, "comment", &["1", "../review.md"])?;
+        let comments = forge.api("GET", "issues/1/comments", Value::Null)?;
+        assert_eq!(items(&comments).len(), 1);
+        assert_has(&text(&comments[0]["body"])?, &commit[..12]);
+    }
+    Ok(())
+}
+
+fn on_the_radar_until_closed(
+    forge: &WithForge,
+    ana: &CommandLine,
+    token: &str,
+    id: &str,
+) -> Result<()> {
+    let company = &forge.company;
+    ana.ends(0, "explain code lib/shop.ex")?;
+    company.write("app.js", "mine\n")?;
+    forge
+        .git("switch -c mine")
+        .and_then(|_| forge.push("mine"))?;
+    assert_eq!(
+        ana.json("show conflicts")?["conflicts"][0]["path"],
+        "app.js"
+    );
+    forge.git("switch main")?;
+    ana.ends(0, "show conflicts")?;
+    let (_, page) = crate::security::console::fetch(
+        company,
+        token,
+        &format!("/console/sessions/{id}/conflicts"),
+        &[],
+    )?;
+    assert_has(&page, "ana on mine");
+    forge.git("switch mine")?;
+    forge.api("PATCH", "pulls/1", json!({"state": "closed"}))?;
+    wait_until("the closed task leaves the radar", WITHIN, || {
+        Ok(ana.json("show conflicts")?["compared_trees"] == 0)
+    })
+}
+
 #[test]
 fn ci_keeps_one_comment_and_a_team_picks_up_the_task_that_a_comment_started() -> Result<()> {
     let forge = WithForge::of(1, each_turn(json!({"say": [{"text": "Done."}]}))?)?;
-    let (company, url) = (&forge.company, &forge.gitea.url);
+    let company = &forge.company;
     let (token, ana) = (
         company.token("ci", "developer")?,
         company.person("ana", "developer")?,
@@ -69,39 +141,7 @@ fn ci_keeps_one_comment_and_a_team_picks_up_the_task_that_a_comment_started() ->
         "pulls",
         json!({"head": "feature", "base": "main", "title": "Theirs", "body": "Their words."}),
     )?;
-    let recipe = |name: &str, words: &[&str]| {
-        let mut script = company
-            .admin
-            .program("sh", [std::path::absolute("../packaging/ci")?.join(name)])?;
-        script
-            .args(words)
-            .env("FORGE_API", format!("{url}/api/v1/repos/acme/shop"))
-            .env("FORGE_TOKEN", &forge.gitea.token)
-            .env("no_proxy", "*");
-        script
-            .env(
-                "AIEX_URL",
-                format!("http://{}", company.cluster.nodes[0].address),
-            )
-            .env("AIEX_TOKEN", &token)
-            .env("AIEX_MODEL", "scripted");
-        anyhow::Ok(run_to_end(&mut script)?.expect(0)?.to_owned())
-    };
-    for push in 1..=5 {
-        company.write("theirs.txt", "1".repeat(push + 1))?;
-        let commit = forge.push("feature")?;
-        company.write(
-            "../review.md",
-            company
-                .admin
-                .run("review changes --since origin/main --no-model --markdown".split(' '))?
-                .expect(0)?,
-        )?;
-        recipe("comment", &["1", "../review.md"])?;
-        let comments = forge.api("GET", "issues/1/comments", Value::Null)?;
-        assert_eq!(items(&comments).len(), 1);
-        assert_has(&text(&comments[0]["body"])?, &commit[..12]);
-    }
+    five_pushes_leave_one_comment(&forge, &token)?;
 
     let comment = forge.api(
         "POST",
@@ -110,9 +150,9 @@ fn ci_keeps_one_comment_and_a_team_picks_up_the_task_that_a_comment_started() ->
     )?["id"]
         .to_string();
     let id = text(
-        &serde_json::from_str::<Value>(&recipe("follow-up", &["1", &comment])?)?["session_id"],
+        &serde_json::from_str::<Value>(&recipe(&forge, &token, "follow-up", &["1", &comment])?)?["session_id"],
     )?;
-    assert_has(&recipe("follow-up", &["1", &comment])?, &id);
+    assert_has(&recipe(&forge, &token, "follow-up", &["1", &comment])?, &id);
     until_state(&ana, &id, "done")?;
     company
         .person("ben", "developer")?
@@ -137,29 +177,7 @@ fn ci_keeps_one_comment_and_a_team_picks_up_the_task_that_a_comment_started() ->
                 .starts_with("Their words.")
     );
 
-    ana.ends(0, "explain code lib/shop.ex")?;
-    company.write("app.js", "mine\n")?;
-    forge
-        .git("switch -c mine")
-        .and_then(|_| forge.push("mine"))?;
-    assert_eq!(
-        ana.json("show conflicts")?["conflicts"][0]["path"],
-        "app.js"
-    );
-    forge.git("switch main")?;
-    ana.ends(0, "show conflicts")?;
-    let (_, page) = crate::security::console::fetch(
-        company,
-        &token,
-        &format!("/console/sessions/{id}/conflicts"),
-        &[],
-    )?;
-    assert_has(&page, "ana on mine");
-    forge.git("switch mine")?;
-    forge.api("PATCH", "pulls/1", json!({"state": "closed"}))?;
-    wait_until("the closed task leaves the radar", WITHIN, || {
-        Ok(ana.json("show conflicts")?["compared_trees"] == 0)
-    })
+    on_the_radar_until_closed(&forge, &ana, &token, &id)
 }
 
 #[test]

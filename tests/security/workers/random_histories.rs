@@ -3,7 +3,7 @@
 use super::forge::WithForge;
 use super::pull_requests::each_turn;
 use super::{ask, at_gate, open_gate, signal, workers};
-use crate::security::harness::{Background, WITHIN, assert_has, text};
+use crate::security::harness::{Background, WITHIN, assert_has, items, text};
 use aiex_tests::{run_to_end, wait_until};
 use anyhow::Result;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
@@ -13,6 +13,14 @@ use serde_json::{Value, json};
 const TURN: &str = "sed -i '/^[<=>]\\{7\\}/d' shared.txt; echo \"turn $(grep -c turn shared.txt)\" >> shared.txt; sh gate.sh x";
 /// Fails, so that the result shows the files that it is about.
 const CHECK: &str = "grep '' *.txt; false";
+
+fn pull_path(task: &Value) -> Result<String> {
+    let url = text(&task["pull_request"])?;
+    Ok(format!(
+        "pulls/{}",
+        url.rsplit('/').next().unwrap_or_default()
+    ))
+}
 
 struct RandomHistory {
     forge: WithForge,
@@ -29,13 +37,7 @@ impl RandomHistory {
         let (Some(task), forge) = (self.open.clone(), &self.forge) else {
             return Ok(());
         };
-        let (branch, pull) = (
-            text(&task["branch"])?,
-            format!(
-                "pulls/{}",
-                text(&task["pull_request"])?.rsplit('/').next().unwrap()
-            ),
-        );
+        let (branch, pull) = (text(&task["branch"])?, pull_path(&task)?);
         let (deed, line) = (
             self.random.random_range(0..8),
             format!("other {}.", self.random.random::<u32>()),
@@ -50,7 +52,7 @@ impl RandomHistory {
             )?;
             forge.push(branch)
         };
-        println!("others: {deed}");
+
         match deed {
             0..3 => {
                 self.commits.push(commit(
@@ -77,7 +79,7 @@ impl RandomHistory {
             5 => {
                 self.open = forge
                     .api("PATCH", &pull, json!({"state": "closed"}))
-                    .map(|_| None)?
+                    .map(|_| None)?;
             }
             _ => {}
         }
@@ -118,14 +120,7 @@ impl RandomHistory {
 
     fn judge(&self, task: &Value, turns: u64) -> Result<()> {
         let (forge, commit) = (&self.forge, text(&task["commit"])?);
-        let pull = forge.api(
-            "GET",
-            &format!(
-                "pulls/{}",
-                text(&task["pull_request"])?.rsplit('/').next().unwrap()
-            ),
-            Value::Null,
-        )?;
+        let pull = forge.api("GET", &pull_path(task)?, Value::Null)?;
         assert!(
             pull["state"] == "open" && pull["draft"] == true && pull["head"]["sha"] == commit,
             "{pull}"
@@ -136,8 +131,9 @@ impl RandomHistory {
             .git("fetch origin")
             .and_then(|_| forge.git(&format!("checkout --detach {commit}")))?;
         let shown = run_to_end(&mut forge.company.admin.program("sh", ["check"])?)?.stdout;
+        let steps = items(&task["verdict"]["steps"]);
         assert_eq!(
-            text(&task["verdict"]["steps"].as_array().unwrap().last().unwrap()["detail"])?.trim(),
+            text(&steps[steps.len() - 1]["detail"])?.trim(),
             shown.trim()
         );
         self.lines.iter().for_each(|it| assert_has(&shown, it));

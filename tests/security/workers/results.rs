@@ -7,6 +7,24 @@ use aiex_tests::run_to_end;
 use anyhow::Result;
 use serde_json::json;
 
+const PROJECT: [(&str, &str); 6] = [
+    (".tool-versions", "elixir 1.12.3\n"),
+    (".gitignore", "/tmp\n*.secret.exs\n"),
+    (
+        "ignored.sh",
+        "mkdir tmp; touch tmp/answer; git log --format=%s > seen",
+    ),
+    (
+        "config/config.exs",
+        "import Config\nimport_config \"test.secret.exs\"\n",
+    ),
+    ("config/test.secret.exs", "import Config\n"),
+    (
+        "test/answer_test.exs",
+        "defmodule AnswerTest do\n  use ExUnit.Case\n  test \"exists\", do: assert(Path.wildcard(\"**/answer\") != [])\nend\n",
+    ),
+];
+
 #[test]
 fn the_whole_suite_decides_and_a_project_that_does_not_load_costs_nothing() -> Result<()> {
     let script = Script::of_steps([
@@ -24,28 +42,13 @@ fn the_whole_suite_decides_and_a_project_that_does_not_load_costs_nothing() -> R
                 .to_owned(),
         )
     });
-    for (path, text) in [
-        (".gitignore", "/tmp\n*.secret.exs\n"),
-        (
-            "ignored.sh",
-            "mkdir tmp; touch tmp/answer; git log --format=%s > seen",
-        ),
-        (
-            "config/config.exs",
-            "import Config\nimport_config \"test.secret.exs\"\n",
-        ),
-        ("config/test.secret.exs", "import Config\n"),
-        (
-            "test/answer_test.exs",
-            "defmodule AnswerTest do\n  use ExUnit.Case\n  test \"exists\", do: assert(Path.wildcard(\"**/answer\") != [])\nend\n",
-        ),
-    ] {
+    for (path, text) in PROJECT {
         company.write(path, text)?;
     }
     sh(
         "git init -q; git remote add origin https://git.invalid/a/b; git add .; git -c user.name=A -c user.email=a@a.test commit -qm First; echo 1 > mine",
     )?;
-    ask(person, "work")?;
+    ask(person, "--pool default work")?;
     assert_has(
         &person.ends(1, "show worker --wait")?,
         "config/test.secret.exs",
@@ -54,7 +57,7 @@ fn the_whole_suite_decides_and_a_project_that_does_not_load_costs_nothing() -> R
 
     for (words, code, result, said) in [
         (
-            "--include-ignored config/test.secret.exs work",
+            "--pool default --include-ignored config/test.secret.exs work",
             9,
             "needs_answer",
             "Which one?",
@@ -73,6 +76,7 @@ fn the_whole_suite_decides_and_a_project_that_does_not_load_costs_nothing() -> R
         );
     }
 
+    assert_has(&person.ends(0, "show worker")?, "the project names 1.12.3");
     sh("rm mine")?;
     person.ends(0, "archive session")?;
     assert_has(&person.ends(1, "take session --yes")?, "nothing was merged");

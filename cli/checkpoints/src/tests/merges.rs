@@ -87,7 +87,11 @@ fn lost<'p>(base: &Picture, side: &'p Picture, merged: &Picture) -> Vec<&'p Path
     };
     side.keys()
         .filter(|path| {
-            let added = &lines(side, path) - &lines(base, path);
+            // a new file may be one that this side has moved
+            let sources = base.keys().filter(|it| {
+                it == path || lines(base, path).is_empty() && lines(side, it).is_empty()
+            });
+            let added = sources.fold(lines(side, path), |left, it| &left - &lines(base, it));
             // the other side may have moved the file
             let elsewhere = merged.keys().filter(|it| {
                 base.contains_key(*path)

@@ -55,7 +55,7 @@ pub(super) fn request(
     Ok(WorkerRequest {
         request_id: request_id(),
         pool: options.pool.clone().unwrap_or_default(),
-        elixir: elixir_version(
+        elixir: aiex_worker::elixir_version::named_in(
             root,
             aiex_executor::repository_top(root, invocation.environment.home.as_deref()),
         )
@@ -182,25 +182,4 @@ fn check_path_dependencies(workplace: &Workplace) -> Result<(), Error> {
         }
     }
     Ok(())
-}
-
-/// Of `elixir 1.19.5-otp-28` and of `elixir = "1.19"`.
-fn elixir_version(root: &Path, top: &Path) -> Option<String> {
-    let files = root
-        .ancestors()
-        .take_while(|it| it.starts_with(top))
-        .flat_map(|it| ["mise.toml", ".mise.toml", ".tool-versions"].map(|name| it.join(name)));
-    files.filter_map(|it| read_small(&it)).find_map(|text| {
-        text.lines().find_map(|line| {
-            let mut words = line
-                .split([' ', '\t', '=', '"', '\'', '\u{feff}'])
-                .filter(|it| !it.is_empty());
-            words
-                .next()
-                .filter(|it| *it == "elixir")
-                .and(words.next())
-                .filter(|it| it.starts_with(|it: char| it.is_ascii_digit()) && it.contains('.'))
-                .map(str::to_owned)
-        })
-    })
 }

@@ -87,7 +87,7 @@ fn warn_of_start(
     is_elsewhere: bool,
 ) {
     if work.new_base.is_some() {
-        output.note("the task has moved on to newer commits, so only its changes since then are taken; get the rest with: git pull");
+        output.note("the task has moved on to newer commits, so only its changes since then are taken; if this checkout lacks those commits, run: git pull");
     } else if let Some(start) = lacking {
         output.warn(&format!("the task started from commit {start:.12}, which this branch does not contain; only the task's own changes are taken"));
     }

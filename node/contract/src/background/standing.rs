@@ -99,7 +99,7 @@ impl TaskStanding {
                 }
             }
             Step::Failed { failure } if failure.cause == super::CANCELLED => {
-                self.break_off(Phase::Cancelled)
+                self.break_off(Phase::Cancelled);
             }
             Step::Failed { .. } if self.phase == Phase::Publishing => self.phase = Phase::Failed,
             Step::Failed { .. } => self.break_off(Phase::Failed),

@@ -97,7 +97,10 @@ async fn failures_are_classified_and_quoted_without_the_token() {
     fails(check_out(&silent), Refused, "HTTP or HTTPS");
 }
 
-/// Prints them, so that they can be held against a forge's API description.
+#[expect(
+    clippy::print_stdout,
+    reason = "to be compared with an API description"
+)]
 fn seen(requests: &Receiver<(String, Value)>) -> Vec<(String, Value)> {
     requests
         .try_iter()
