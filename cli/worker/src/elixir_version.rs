@@ -58,7 +58,11 @@ pub(crate) fn note_difference(
         .lines()
         .find(|it| it.starts_with(|it: char| it.is_ascii_digit()));
     if let Some(has) = version.filter(|it| !minor(it).eq(minor(&named))) {
-        step.detail += &format!(" (on Elixir {has:.32}; the project names {named:.32})");
+        let headline = step.detail.find('\n').unwrap_or(step.detail.len());
+        step.detail.insert_str(
+            headline,
+            &format!(" (on Elixir {has:.32}; the project names {named:.32})"),
+        );
     }
 }
 

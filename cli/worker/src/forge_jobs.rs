@@ -12,6 +12,7 @@ const STEPS_MAX: usize = 200;
 /// GitHub's limits are by the hour.
 const RATE_LIMIT_WAIT_MAX: Duration = Duration::from_secs(2 * 3_600);
 const UNREACHABLE_TRIES: u32 = 4;
+const NOT_FOUND_TRIES: u32 = 2;
 
 /// A repository with a token that is valid now.
 pub(crate) struct OpenForge {
@@ -41,6 +42,15 @@ impl From<Error> for StepError {
 impl From<aiex_checkpoints::Error> for StepError {
     fn from(error: aiex_checkpoints::Error) -> Self {
         Self::Other(error.into())
+    }
+}
+
+fn retries(error: &aiex_forge::Error) -> u32 {
+    match error.kind {
+        ForgeFailure::Unreachable => UNREACHABLE_TRIES,
+        // Gitea's API learns of a repository's first push a moment later
+        ForgeFailure::Refused if error.message.contains("HTTP 404") => NOT_FOUND_TRIES,
+        _ => 0,
     }
 }
 
@@ -84,7 +94,7 @@ impl WorkerRun {
                         tokio::time::sleep(wait).await;
                         waited += wait;
                     }
-                    ForgeFailure::Unreachable if failures < UNREACHABLE_TRIES => {
+                    _ if failures < retries(&error) => {
                         self.link.doing(&format!("trying again: {error}")).await?;
                         tokio::time::sleep(Duration::from_secs(3_u64.pow(failures))).await;
                         failures += 1;

@@ -59,7 +59,8 @@ impl WithForge {
                 .ends(1, "ask --background --branch work")?,
             "is not on the remote",
         );
-        all.git("push origin main").map(|_| all)
+        all.gitea.push(&all.company.project, "shop")?;
+        all.git("fetch origin").map(|_| all)
     }
 
     pub(super) fn git(&self, line: &str) -> Result<String> {

@@ -123,7 +123,10 @@ proptest! {
         let merged = play(&home, &Vec::new());
         prop_assert!(written.left.is_empty(), "{:?}", written.left);
         prop_assert_eq!(lost(&sent, &ours, &merged), Vec::<&PathBuf>::new());
-        prop_assert!(lost(&sent, &theirs, &merged).iter().all(|path| told.contains(path)));
+        // a conflict in a file that we have moved has its new path
+        let is_text = |side: &Picture, path: &PathBuf| side.get(path).is_some_and(|it| it.1.len() > 50);
+        let is_move = |from, to| is_text(&sent, from) && !is_text(&ours, from) && is_text(&ours, to) && !is_text(&sent, to);
+        prop_assert!(lost(&sent, &theirs, &merged).into_iter().all(|path| told.iter().any(|it| it == path || is_move(path, it))));
         prop_assert!(ours != sent || merged == theirs);
         if let Some(step) = written.checkpoint {
             store.restore(step.before, "").unwrap();
