@@ -93,13 +93,10 @@ impl Checkpoints<'_> {
                 .enumerate()
                 .map(|(at, it)| (it.path.clone(), at)),
         );
+        let mut sent = Draft::of(&self.objects, base)?;
         for (from, to) in &their_moves {
-            let (now, mut is_free) = (ours.get(&self.objects, from)?, true);
-            for above in to.ancestors() {
-                is_free &= ours
-                    .get(&self.objects, above)?
-                    .is_none_or(|it| above != to && it.entries().is_some());
-            }
+            let now = ours.get(&self.objects, from)?;
+            let is_free = self.is_free(to, &mut sent, &mut ours)?;
             if let (Some(&old), Some(&new), Some(TreeEntry::File { .. }), true) =
                 (place_of.get(from), place_of.get(to), &now, is_free)
             {
@@ -143,6 +140,18 @@ impl Checkpoints<'_> {
         }
         changes.sort_by(|one, other| one.path.cmp(&other.path));
         Ok(())
+    }
+
+    /// Whether a file can be created there without a conflict, in which our edit of it would be dropped.
+    fn is_free(&self, path: &Path, base: &mut Draft, ours: &mut Draft) -> Result<bool, Error> {
+        let mut is_free = true;
+        for above in path.ancestors().filter(|it| it.file_name().is_some()) {
+            is_free &= match ours.get(&self.objects, above)? {
+                Some(it) => above != path && it.entries().is_some(),
+                None => base.get(&self.objects, above)?.is_none(),
+            };
+        }
+        Ok(is_free)
     }
 
     /// The new path of each text file that was moved.

@@ -77,6 +77,14 @@ fn actions(side: &'static str) -> impl Strategy<Value = Actions> {
     prop::collection::vec((path, action), 0..8)
 }
 
+/// All texts are alike, so one that goes and one that comes can be a move.
+fn is_move(base: &Picture, side: &Picture, from: &Path, to: &Path) -> bool {
+    let is_text = |picture: &Picture, path: &Path| {
+        picture.get(path).is_some_and(|it| it.1.ends_with(b" 8\n"))
+    };
+    is_text(base, from) && !is_text(side, from) && is_text(side, to) && !is_text(base, to)
+}
+
 /// The paths whose content a side has changed, and whose change `merged` lacks.
 fn lost<'p>(base: &Picture, side: &'p Picture, merged: &Picture) -> Vec<&'p PathBuf> {
     let lines = |picture: &Picture, path: &Path| {
@@ -88,9 +96,9 @@ fn lost<'p>(base: &Picture, side: &'p Picture, merged: &Picture) -> Vec<&'p Path
     side.keys()
         .filter(|path| {
             // a new file may be one that this side has moved
-            let sources = base.keys().filter(|it| {
-                it == path || lines(base, path).is_empty() && lines(side, it).is_empty()
-            });
+            let sources = base
+                .keys()
+                .filter(|it| it == path || is_move(base, side, it, path));
             let added = sources.fold(lines(side, path), |left, it| &left - &lines(base, it));
             // the other side may have moved the file
             let elsewhere = merged.keys().filter(|it| {
@@ -124,9 +132,7 @@ proptest! {
         prop_assert!(written.left.is_empty(), "{:?}", written.left);
         prop_assert_eq!(lost(&sent, &ours, &merged), Vec::<&PathBuf>::new());
         // a conflict in a file that we have moved has its new path
-        let is_text = |side: &Picture, path: &PathBuf| side.get(path).is_some_and(|it| it.1.len() > 50);
-        let is_move = |from, to| is_text(&sent, from) && !is_text(&ours, from) && is_text(&ours, to) && !is_text(&sent, to);
-        prop_assert!(lost(&sent, &theirs, &merged).into_iter().all(|path| told.iter().any(|it| it == path || is_move(path, it))));
+        prop_assert!(lost(&sent, &theirs, &merged).into_iter().all(|path| told.iter().any(|it| it == path || is_move(&sent, &ours, path, it))));
         prop_assert!(ours != sent || merged == theirs);
         if let Some(step) = written.checkpoint {
             store.restore(step.before, "").unwrap();
@@ -246,5 +252,28 @@ fn an_edit_follows_a_move_of_either_side() {
         store.carry_out(&plan, "", "").unwrap();
         assert_eq!(home.read("new").unwrap(), "x\n2\n3\n4\n5\nx\n");
         assert!(!home.config.root.join("a").exists());
+    }
+}
+
+#[test]
+fn an_edit_stays_when_its_file_moves_to_a_place_that_we_removed() {
+    for to in ["a", "a/a"] {
+        let home = Project::new();
+        home.write("b", &text("line", 0));
+        play(&home, &vec![("a".into(), Action::MakeDirectory)]);
+        let (worker, base) = send(&home);
+        play(&home, &vec![("a".into(), Action::Remove)]);
+        home.write("b", &text("mine", 0));
+        play(
+            &worker,
+            &vec![
+                ("b".into(), Action::Remove),
+                (to.into(), Action::Write(text("line", 0).into())),
+            ],
+        );
+        let (trees, mut store) = (back(&worker, &home, base), home.at(0));
+        let plan = store.plan_merge(trees, &mut |_| MergeSide::Ours).unwrap();
+        store.carry_out(&plan, "", "").unwrap();
+        assert_eq!(home.read("b").unwrap(), text("mine", 0));
     }
 }
