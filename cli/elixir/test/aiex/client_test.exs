@@ -69,7 +69,9 @@ defmodule Aiex.ClientTest do
   test "an idle program leaves" do
     {:ok, client} = Client.start(idle_ms: 50)
     monitor = Process.monitor(client)
-    assert_receive {:DOWN, ^monitor, :process, _, :normal}, 5_000
+    assert_receive {:DOWN, ^monitor, :process, _, reason}, 5_000
+    # on a busy machine it has left before it is monitored
+    assert reason in [:normal, :noproc]
   end
 
   # Looks until the process is gone; between two looks it waits for nothing.
