@@ -2,7 +2,7 @@
 
 use crate::forge_jobs::OpenForge;
 use crate::{link::WorkerLink, seeds::seed_name, worker::WorkerRun};
-use aiex_contract::ErrorCode;
+use aiex_contract::{ErrorCode, ToolOutcome};
 use aiex_executor::Error;
 use aiex_forge::history;
 use std::path::Path;
@@ -33,6 +33,21 @@ async fn upload(
     pack(scratch.path()).map_err(|it| Error::refused(ErrorCode::Conflict, it.message, ""))?;
     link.put_seed(&[name], scratch.path(), &history::FILES.map(Into::into))
         .await
+}
+
+/// Git credits the oldest commit that it has with everything before it.
+pub(crate) fn note_cut(outcome: &mut ToolOutcome) {
+    let is_history = |line: &str| {
+        ["git blame", "git log", "git show"]
+            .iter()
+            .any(|it| line.starts_with(it))
+    };
+    let is_oldest = |line: &str| line.starts_with('^') || line.contains("(grafted");
+    if outcome.accesses.iter().any(|it| is_history(&it.path))
+        && outcome.output.lines().any(is_oldest)
+    {
+        outcome.output += "\n[A worker has only recent history. What is credited to a commit marked ^ or grafted may be older, and by another author.]\n";
+    }
 }
 
 fn name_of(commit: &str, has_contents: bool) -> String {

@@ -228,6 +228,7 @@ impl Frontend for WorkerFrontend<'_> {
                 *text = self.run.without_variables(text);
             }
         }
+        crate::history::note_cut(outcome);
         if !may_have_written {
             return Ok(None);
         }
