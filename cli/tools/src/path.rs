@@ -109,7 +109,7 @@ impl WorkspacePath {
     /// Says whether it is `directory` or lies in it.
     pub(crate) fn is_beneath(&self, directory: &Self) -> bool {
         let rest = self.0.strip_prefix(&directory.0);
-        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        rest.is_some_and(|rest| rest.is_empty() || directory.0.is_empty() || rest.starts_with('/'))
     }
 
     /// Says whether any name in the path is one that tools never write: `.git`, `.aiex…`.
