@@ -77,7 +77,7 @@ check: ## all formatters, linters and type checkers; changes no file
 		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
-	mix format --check-formatted packaging/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verification/src/project_vm/*.exs 'tests/session/database_project/**/*.{ex,exs}' \
+	mix format --check-formatted packaging/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verification/src/project_vm/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
 		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/suite/mix/stored/*.ex
 
 fix: ## apply formatting and the lints' own fixes; render k8s/

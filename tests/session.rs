@@ -21,6 +21,7 @@ mod local;
 mod long_sessions;
 mod long_turns;
 mod main_job;
+mod migrations;
 mod model_answer_checks;
 mod new_project;
 mod operating_a_node;

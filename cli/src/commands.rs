@@ -1,6 +1,7 @@
 //! One file for a command, or for the few about one thing; this one only routes.
 
 mod analyze_code;
+mod analyze_migrations;
 mod analyze_tests;
 mod approval_rules;
 mod approvals;
@@ -172,6 +173,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Ask(args) => ask::run(invocation, args),
         Command::Explain(ExplainWhat::Code(args)) => explain_code::run(invocation, args),
         Command::Analyze(AnalyzeWhat::Code(args)) => analyze_code::run(invocation, &args),
+        Command::Analyze(AnalyzeWhat::Migrations) => analyze_migrations::run(invocation),
         Command::Analyze(AnalyzeWhat::Tests(args)) => analyze_tests::run(invocation, &args),
         Command::Refactor(args) => match args.what {
             RefactorWhat::Code(code) => refactor_code::run(invocation, code.how, code.keep_failed),

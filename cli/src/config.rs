@@ -85,6 +85,8 @@ pub(crate) struct ProjectSettings {
     pub(crate) deny_tools: Vec<String>,
     /// Scripts to run after a change. Each only becomes a question to the person.
     pub(crate) checks: Vec<String>,
+    /// A warning about a migration fails the verdict.
+    pub(crate) strict_migrations: bool,
     /// The conflict radar may name this user and branch to colleagues.
     pub(crate) radar_names: bool,
 }

@@ -114,6 +114,7 @@ impl Invocation {
             allow_unchecked: settings.allow_unchecked,
             share_test_database: settings.share_test_database,
             tests_ms_max: settings.tests_ms_max.map(u64::from),
+            strict_migrations: workplace.settings.strict_migrations,
             proposed_checks: workplace.settings.checks.clone(),
             background: self.background.clone(),
             links: self.links.clone(),

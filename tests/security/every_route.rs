@@ -192,7 +192,7 @@ fn calling_every_tool() -> Script {
         "query_code": {"query": "outline", "target": "Shop"}, "read_docs": {"target": "Enum.map/2"},
         "refactor": {"operation": "rename_module", "target": "Absent", "name": "Present"},
         "fetch_page": {"url": "http://localhost:1/"}, "commit": {"message": "All"}, "read_output": {},
-        "update_steps": {"steps": []}, "run_subtask": {"prompt": "only answer"},
+        "update_steps": {"steps": []}, "evaluate": {"code": "1"}, "run_subtask": {"prompt": "only answer"},
     });
     let tools = aiex_tool_calls::specs();
     let steps = tools

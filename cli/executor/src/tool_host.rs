@@ -10,7 +10,7 @@ mod parallel_reads;
 mod workbench;
 
 use crate::error::Error;
-use aiex_tool_calls::{EditFiles, Effect, Refactor, effect_of, needs_approval};
+use aiex_tool_calls::{Effect, also_counts_as, effect_of, needs_approval};
 use aiex_tools::{
     CheckupLine, Executor, PreparedCall, Restrictions, ToolCall, ToolOutcome, ToolStatus,
 };
@@ -36,9 +36,7 @@ pub struct Limits {
 impl Limits {
     /// Why a tool may not run at all; `None` when it may.
     pub fn refusal(&self, tool: &str) -> Option<String> {
-        let covers = |denied: &String| {
-            denied == tool || (denied == EditFiles::NAME && tool == Refactor::NAME)
-        };
+        let covers = |denied: &String| denied == tool || also_counts_as(tool).contains(&&**denied);
         if self.denied_tools.iter().any(covers) {
             return Some(format!("{tool} is denied by deny_tools in .aiex.toml"));
         }
@@ -227,6 +225,14 @@ impl ToolHost {
         let (answer, answered) = oneshot::channel();
         self.ask(HostRequest::Verify(changes, requested, answer))
             .map(|()| answered)
+    }
+
+    /// Rehearses all migrations; offers come as for [`ToolHost::checkup`].
+    pub fn rehearse_history(
+        &self,
+    ) -> Result<oneshot::Receiver<Result<aiex_tools::Rehearsal, aiex_tools::Obstacle>>, Error> {
+        let (answer, answered) = oneshot::channel();
+        self.ask(HostRequest::Rehearse(answer)).map(|()| answered)
     }
 
     /// True while a call has no outcome.

@@ -34,6 +34,15 @@ pub(crate) struct ExplainCode {
 pub(crate) enum AnalyzeWhat {
     Code(AnalyzeCode),
     Tests(AnalyzeTests),
+    /// Run all Ecto migrations on a scratch database, and report locks, rewrites and scans
+    ///
+    /// Uses the PostgreSQL server of the test configuration, and none of your databases. Needs no cluster and sends nothing
+    /// anywhere. For new migrations alone, use: aiex verify changes
+    #[command(after_long_help = "\
+Examples:
+  aiex analyze migrations
+  aiex analyze migrations --json")]
+    Migrations,
 }
 
 /// Show structure, metrics and findings of Elixir sources

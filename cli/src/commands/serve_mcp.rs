@@ -20,14 +20,15 @@ use aiex_mcp::code_tools::{self, BUDGET, CREATE_TESTS, HITS_MAX, SEARCH, listed}
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
 use aiex_policy::{Deed, refusal_of_terms};
 use aiex_proto::v1::SearchRequest;
-use aiex_tool_calls::{EditFile, EditFiles, Verify, WriteFile};
+use aiex_tool_calls::{EditFile, EditFiles, Evaluate, Verify, WriteFile};
 use aiex_tools::ToolStatus;
 use serde::Deserialize as _;
 use serde_json::Value;
 use std::sync::{Arc, OnceLock};
 
 /// Our agent's own tools that others get as they are.
-const LENT: [&str; 4] = [
+const LENT: [&str; 5] = [
+    Evaluate::NAME,
     EditFile::NAME,
     EditFiles::NAME,
     WriteFile::NAME,

@@ -10,6 +10,7 @@ const DETAIL_LINES_SHOWN: usize = 15;
 /// `parse ✓  format ✓  compile ✗  tests skipped`, then the diagnostics of what failed, new warnings, and what was skipped and why.
 pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
     let step = |step: &aiex_contract::VerdictStep| match step.status.as_str() {
+        "passed" if step.passed_with_warnings() => theme.warning(&format!("{} !", step.name)),
         "passed" => format!("{} {}", step.name, theme.good("✓")),
         "failed" => format!("{} {}", step.name, theme.bad("✗")),
         _ if step.obstacle.is_some() => theme.warning(&format!("{} not checked", step.name)),
@@ -23,7 +24,12 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
         match step.status.as_str() {
             status if status != "skipped" || step.tests.is_some() => {
                 let names = step.tests.as_ref().map_or(0, |it| it.counted().count() + 1);
-                let shown = said.by_ref().take(DETAIL_LINES_SHOWN + names);
+                let limit = if step.name == aiex_contract::MIGRATIONS_STEP {
+                    usize::MAX
+                } else {
+                    DETAIL_LINES_SHOWN + names
+                };
+                let shown = said.by_ref().take(limit);
                 lines.extend(shown.map(|line| format!("    {line}")));
                 let more = said.count();
                 if more > 0 {

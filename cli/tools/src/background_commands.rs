@@ -24,7 +24,11 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// A handle; its clones share the commands.
 #[derive(Clone, Default)]
-pub struct BackgroundCommands(Arc<Mutex<KeptCommands>>);
+pub struct BackgroundCommands {
+    commands: Arc<Mutex<KeptCommands>>,
+    /// Here, so that it stays warm from one turn or MCP call to the next.
+    pub(crate) evaluation: Arc<Mutex<Option<crate::executor::EvaluationVm>>>,
+}
 
 #[derive(Default)]
 struct KeptCommands {
@@ -44,6 +48,7 @@ impl BackgroundCommands {
 
     /// Ends them all, and gives a line for each that ran.
     pub fn stop_all(&self) -> Vec<String> {
+        drop(self.evaluation.try_lock().map(|mut it| it.take()));
         let all = std::mem::take(&mut self.kept().by_id);
         let running = all.iter().filter(|(_, (_, it))| it.end().is_none());
         running
@@ -136,7 +141,7 @@ impl BackgroundCommands {
     }
 
     fn kept(&self) -> MutexGuard<'_, KeptCommands> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.commands.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -30,7 +30,7 @@ use std::{
     },
 };
 
-use aiex_tool_calls::{Tool, ToolSpec, specs};
+use aiex_tool_calls::{Effect, Evaluate, Tool, ToolSpec, effect_of, specs};
 
 use crate::{
     BackgroundCommands, Cancellation, CodeAnalysis, Grant, SyntaxCheck, ToolCall, ToolOutcome,
@@ -48,6 +48,7 @@ use crate::{
     toolchain::Toolchain,
 };
 use aiex_verification::{output_sanitizing::bounded, warnings::CompilerWarning};
+pub(crate) use commands::EvaluationVm;
 pub use commands::{Baseline, CheckupLine, Hook, HookEvent, HookReport, Requested, ServerLaunch};
 use commands::{Copy, ProjectVm, TrialVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
@@ -366,6 +367,10 @@ impl Executor {
             trail.refused("execute", &call.name, &error);
             return Ok(OutcomeBuilder::error(&error, trail));
         }
+        if call.name != Evaluate::NAME && effect_of(&call.name).is_some_and(|it| it != Effect::Read)
+        {
+            self.end_evaluation();
+        }
         let mut outcome = self.guarded_for(call).run_tool(call, key)?;
         outcome.accesses.extend(trail.into_records());
         self.hooks_after(call, &mut outcome);
@@ -408,6 +413,7 @@ impl Executor {
                 name: call.name.clone(),
             }),
             Ok(Tool::RunCommand(wanted)) => self.run_command(&wanted, key)?,
+            Ok(Tool::Evaluate(wanted)) => check(|trail| self.evaluate_code(&wanted, trail)),
             Ok(Tool::Verify(wanted)) => check(|trail| self.verify_paths(&wanted, trail)),
             Ok(Tool::RunTests(wanted)) if wanted.content.is_empty() => {
                 check(|trail| self.run_existing_tests(&wanted, trail))

@@ -43,7 +43,8 @@ pub use aiex_contract::{
     ToolStatus, UNCHANGED, Verdict, VerdictStep,
 };
 pub use aiex_verification::{
-    FileChange, Grant, SyntaxCheck, SyntaxProblem, output_sanitizing::OUTPUT_BYTES_MAX,
+    FileChange, Grant, SyntaxCheck, SyntaxProblem, migrations::Rehearsal,
+    output_sanitizing::OUTPUT_BYTES_MAX,
 };
 pub use background_commands::BackgroundCommands;
 pub use cancellation::Cancellation;

@@ -37,6 +37,8 @@ pub struct Policy {
     pub allow_unchecked: bool,
     /// It also stays when it fails.
     pub keep_failed: bool,
+    /// A warning about a migration fails the verdict.
+    pub strict_migrations: bool,
     /// Tests use the person's own test database, not one beside it.
     pub share_test_database: bool,
     /// Names a background worker. Its test databases start empty, whatever another one has left.

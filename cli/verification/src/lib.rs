@@ -6,6 +6,7 @@ pub mod beam;
 mod grant;
 pub mod inputs;
 pub mod layout;
+pub mod migrations;
 pub mod obstacles;
 pub mod output_sanitizing;
 pub mod project_vm;

@@ -13,6 +13,11 @@ pub const SCRIPT: &str = concat!(
     include_str!("project_vm/compile.exs"),
     include_str!("project_vm/format.exs"),
     include_str!("project_vm/manifest.exs"),
+    include_str!("project_vm/evaluation.exs"),
+    include_str!("project_vm/evaluation_text.exs"),
+    include_str!("project_vm/scratch_database.exs"),
+    include_str!("project_vm/migration_observer.exs"),
+    include_str!("project_vm/migrations.exs"),
     include_str!("project_vm/needs.exs"),
     include_str!("project_vm/layout.exs"),
     include_str!("project_vm/library_calls.exs"),
@@ -47,6 +52,11 @@ pub enum Verb {
     Test,
     /// Test files in a given order, with a record of what each one runs.
     Batches,
+    Migrations,
+    /// The columns that Ecto schemas select.
+    Schemas,
+    /// Without fields, starts the application for it.
+    Evaluate,
 }
 
 impl Verb {
@@ -59,6 +69,9 @@ impl Verb {
             Self::Layout => "layout",
             Self::Batches => "batches",
             Self::Test => "test",
+            Self::Migrations => "migrations",
+            Self::Schemas => "schemas",
+            Self::Evaluate => "evaluate",
         }
     }
 

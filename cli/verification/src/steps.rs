@@ -46,14 +46,14 @@ pub fn unchecked_step(name: &str, obstacle: Obstacle) -> VerdictStep {
 
 /// Ends the climb before its next step.
 pub fn stop_at(steps: &mut Vec<VerdictStep>, obstacle: Obstacle) {
-    for name in &STEPS[steps.len()..] {
+    for name in STEPS.iter().skip(steps.len()) {
         steps.push(unchecked_step(name, obstacle.clone()));
     }
 }
 
 /// Marks every step from `from` on as skipped for one reason.
 pub fn skip_rest(steps: &mut Vec<VerdictStep>, reason: &str) {
-    for name in &STEPS[steps.len()..] {
+    for name in STEPS.iter().skip(steps.len()) {
         steps.push(step(name, "skipped", reason, 0));
     }
 }

@@ -156,6 +156,7 @@ impl WorkerRun {
         Ok(ExecutorLocation {
             search_path: self.variables.0.get("PATH").map(Into::into),
             variables: self.variables.clone(),
+            strict_migrations: self.limits()?.strict_migrations,
             proposed_checks: self.limits()?.checks,
             tunnel: self.launch.is_pod.then(|| tasks::tunnel(self.link.clone())),
             warms_up: true,

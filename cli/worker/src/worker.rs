@@ -44,6 +44,7 @@ pub(crate) struct ProjectLimits {
     pub(crate) exclude: Vec<String>,
     pub(crate) read_only: bool,
     pub(crate) deny_tools: Vec<String>,
+    pub(crate) strict_migrations: bool,
     pub(crate) checks: Vec<String>,
     pub(crate) radar_names: bool,
 }

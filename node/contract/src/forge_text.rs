@@ -5,7 +5,7 @@ use crate::Verdict;
 /// Invisible, and ends a reference at every forge.
 const JOINER: char = '\u{2060}';
 const LISTED_MAX: usize = 30;
-const DETAIL_CHARS_MAX: usize = 3_000;
+const DETAIL_CHARS_MAX: usize = 4_000;
 
 /// GitLab finds issue references and quick actions also in code.
 fn inert(text: &str) -> String {
@@ -119,6 +119,7 @@ pub fn verdict(verdict: &Verdict) -> String {
     let (mut steps, mut more) = (String::new(), String::new());
     for step in &verdict.steps {
         let status = match &*step.status {
+            "passed" if step.passed_with_warnings() => "**passed with warnings**",
             "passed" => "passed",
             "failed" => "**failed**",
             _ if step.obstacle.is_some() => "**not checked**",
@@ -136,11 +137,8 @@ pub fn verdict(verdict: &Verdict) -> String {
                 .map(|it| format!(": {}", line(&format!("{it:.300}"))))
                 .unwrap_or_default()
         );
-        if step.status == "failed" && !step.detail.is_empty() {
-            more += &format!(
-                "\n{}",
-                block(&format!("{:.DETAIL_CHARS_MAX$}", step.detail))
-            );
+        if let Some(findings) = step.findings() {
+            more += &format!("\n{}", block(&format!("{findings:.DETAIL_CHARS_MAX$}")));
         }
         if let Some(tests) = &step.tests {
             more += &list("Failing tests", &Vec::from_iter(tests.counted().cloned()));

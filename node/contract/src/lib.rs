@@ -18,6 +18,7 @@ mod ids;
 mod known_models;
 mod mentions;
 mod message;
+mod migrations_step;
 mod moved_files;
 mod needs;
 mod own_calls;
@@ -53,6 +54,7 @@ pub use ids::{Seq, SessionId, TurnNumber};
 pub use known_models::{KNOWN_MODELS, KnownModel, ModelDescription};
 pub use mentions::{MENTIONS_MAX, mentioned};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
+pub use migrations_step::MIGRATIONS_STEP;
 pub use moved_files::pair_moves;
 pub use needs::{ExtraAccess, NEEDS_TERM, Need};
 pub use own_calls::{

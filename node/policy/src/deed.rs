@@ -2,7 +2,7 @@
 
 use crate::rules::AccessKind;
 use aiex_contract::{Need, PlannedEffect};
-use aiex_tool_calls::{Access, EditFiles, Effect, Tool};
+use aiex_tool_calls::{Access, Effect, Tool, also_counts_as};
 use serde::{Deserialize, Serialize};
 
 /// Mix tasks that change a database, or that are commonly aliases for such.
@@ -49,11 +49,11 @@ impl Deed {
         let Ok(tool) = Tool::parse(name, arguments) else {
             return deed;
         };
-        // rules that were written before this tool existed still hold
-        if let Tool::Refactor(_) = tool {
-            let edits = (AccessKind::Tool, EditFiles::NAME.to_owned());
-            deed.accesses.push(edits);
-        }
+        deed.accesses.extend(
+            also_counts_as(name)
+                .iter()
+                .map(|it| (AccessKind::Tool, (*it).to_owned())),
+        );
         deed.risks.extend(match tool.effect() {
             _ if matches!(tool, Tool::External(_)) => Some(Risk::Network),
             Effect::Execute => Some(Risk::Command),
@@ -62,6 +62,7 @@ impl Deed {
         });
         deed.risks.extend(match &tool {
             Tool::FetchPage(_) => Some(Risk::Network),
+            Tool::Evaluate(_) => Some(Risk::Command),
             Tool::Refactor(call) if call.may_move_files() => Some(Risk::Deletion),
             _ => None,
         });

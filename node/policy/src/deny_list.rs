@@ -115,7 +115,10 @@ impl DenyList {
             })
         };
         let denied = self.calls.iter().find(|it| {
-            wildcard_matches(&it.tool, claude_tool_name(tool))
+            aiex_tool_calls::also_counts_as(tool)
+                .iter()
+                .chain([&tool])
+                .any(|name| wildcard_matches(&it.tool, claude_tool_name(name)))
                 && it.command.as_ref().is_none_or(runs)
         });
         denied.map(|it| it.explanation.as_str())

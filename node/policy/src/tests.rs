@@ -159,3 +159,30 @@ fn an_address_is_restricted_in_any_case() {
     };
     assert_eq!(policy.decide(request).summary(), "denied");
 }
+
+#[test]
+fn rules_against_tests_or_commands_also_forbid_evaluation() {
+    for (action, on, expected) in [
+        ("tool", "run_tests", "denied"),
+        ("tool", "run_command", "denied"),
+        ("command", "mix test", "denied"),
+        ("command", "mix run", "denied"),
+        ("risk", "command", "denied"),
+        ("command", "curl", "allowed"),
+    ] {
+        let rule =
+            format!("[[rule]]\nname = 'r'\neffect = 'deny'\naction = '{action}'\non = ['{on}']");
+        let request = AccessRequest {
+            deed: crate::Deed::of_call("evaluate", r#"{"code": "1"}"#),
+            ..AccessRequest::default()
+        };
+        assert_eq!(
+            TeamPolicy::parse(&rule, &ROLES)
+                .unwrap()
+                .decide(request)
+                .summary(),
+            expected,
+            "{on}"
+        );
+    }
+}

@@ -3,6 +3,7 @@
 mod commit;
 mod edit_file;
 mod edit_files;
+mod evaluate;
 mod external;
 mod fetch_page;
 mod list_files;
@@ -28,6 +29,7 @@ pub use {
     commit::Commit,
     edit_file::EditFile,
     edit_files::EditFiles,
+    evaluate::Evaluate,
     external::ExternalCall,
     fetch_page::FetchPage,
     list_files::ListFiles,
@@ -170,7 +172,8 @@ tools!(
     Commit,
     ReadOutput,
     UpdateSteps,
-    RunSubtask
+    RunSubtask,
+    Evaluate
 );
 
 impl Tool {
@@ -186,6 +189,15 @@ impl Tool {
 /// True for the name of one of our tools, or of one that an MCP server may have.
 pub fn is_tool(name: &str) -> bool {
     effect_of(name).is_some() || name.starts_with(EXTERNAL_TOOL_PREFIX)
+}
+
+/// The older tools whose rules also hold for this one, as they were written before it existed.
+pub fn also_counts_as(name: &str) -> &'static [&'static str] {
+    match name {
+        Refactor::NAME => &[EditFiles::NAME],
+        Evaluate::NAME => &[RunTests::NAME, RunCommand::NAME],
+        _ => &[],
+    }
 }
 
 /// True when a person must agree to a call first; also for a tool that is not ours.

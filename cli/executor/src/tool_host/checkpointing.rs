@@ -4,7 +4,7 @@ use crate::now_unix_ms;
 use aiex_checkpoints::{Checkpoints, Config, Evidence, Overwritten, Retention, named};
 use aiex_contract::{FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Writers};
 use aiex_tool_calls::headline;
-use aiex_tool_calls::{Commit, FetchPage, RunTests};
+use aiex_tool_calls::{Commit, Evaluate, FetchPage, RunTests};
 use aiex_tool_calls::{Effect, effect_of};
 use aiex_tools::{Executor, PreparedCall, ToolCall, ToolOutcome};
 
@@ -25,7 +25,13 @@ pub(super) fn around(
     run: impl FnOnce() -> ToolOutcome,
 ) -> (ToolOutcome, Option<String>) {
     let stays_outside = effect_of(&call.name) == Some(Effect::Read)
-        || [RunTests::NAME, Commit::NAME, FetchPage::NAME].contains(&&*call.name)
+        || [
+            RunTests::NAME,
+            Evaluate::NAME,
+            Commit::NAME,
+            FetchPage::NAME,
+        ]
+        .contains(&&*call.name)
             && !prepared
                 .and_then(|it| it.effect.access())
                 .is_some_and(|it| it.is_outside());

@@ -31,6 +31,7 @@ pub struct ExecutorLocation {
     pub allow_unchecked: bool,
     pub share_test_database: bool,
     pub keep_failed: bool,
+    pub strict_migrations: bool,
     pub tests_ms_max: Option<u64>,
     /// See [`Policy::worker`].
     pub worker: Option<String>,
@@ -68,6 +69,7 @@ impl ExecutorLocation {
             allow_unchecked: false,
             share_test_database: false,
             keep_failed: false,
+            strict_migrations: false,
             tests_ms_max: None,
             worker: None,
             warms_up: false,
@@ -158,6 +160,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             guarded_settings: place.guarded_settings,
             hooks: place.hooks,
             keep_failed: place.keep_failed,
+            strict_migrations: place.strict_migrations,
             tests_ms_max: place.tests_ms_max,
             proposed_checks: place.proposed_checks,
             ..Policy::default()

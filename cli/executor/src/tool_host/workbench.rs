@@ -18,6 +18,7 @@ pub(crate) enum HostRequest {
     /// Files that an earlier run changed and did not come to verify.
     LeftUnverified(oneshot::Sender<Vec<String>>),
     Checkup(oneshot::Sender<Vec<CheckupLine>>),
+    Rehearse(oneshot::Sender<Result<aiex_tools::Rehearsal, aiex_tools::Obstacle>>),
     /// The verdict on changes that are in the tree already.
     Verify(
         Vec<FileChange>,
@@ -63,6 +64,7 @@ impl Workbench {
         match wanted {
             HostRequest::Recall(call, answer) => drop(answer.send(executor.recall(&call))),
             HostRequest::LeftUnverified(answer) => drop(answer.send(executor.left_unverified())),
+            HostRequest::Rehearse(answer) => drop(answer.send(executor.rehearse_history())),
             HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
             HostRequest::Verify(changes, requested, answer) => {
                 drop(answer.send(executor.verify_changes(&changes, requested)));

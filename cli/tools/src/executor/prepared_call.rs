@@ -250,6 +250,7 @@ impl Executor {
             | Tool::UpdateSteps(_)
             | Tool::RunSubtask(_)
             | Tool::Verify(_)
+            | Tool::Evaluate(_)
             | Tool::RunTests(_) => (as_it_came(ExtraAccess::default()), true),
         };
         Ok(PreparedCall {

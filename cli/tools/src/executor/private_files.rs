@@ -52,6 +52,7 @@ impl Executor {
             Ok(Tool::RunTests(it)) if !it.content.is_empty() && self.memory().is_free_request => {
                 self.with_deny_list(self.secret_files())
             }
+            Ok(Tool::Evaluate(_)) => self.with_deny_list(self.secret_files()),
             Ok(Tool::RunCommand(it)) if is_only_mix(&it) => self.clone(),
             Ok(Tool::RunCommand(_) | Tool::Commit(_)) => self.with_deny_list(Vec::new()),
             Ok(Tool::SearchText(_)) => self.with_deny_list(self.secrets_below(call)),
@@ -108,8 +109,10 @@ impl Executor {
         }
         let has_own_test = matches!(Tool::of(call), Ok(Tool::RunTests(it)) if !it.content.is_empty())
             && self.memory().is_free_request;
-        if has_own_test && !self.can_hide_private_files() {
-            return Err(Error::Blocked { said: "this sandbox cannot hide the project's private files from `content`; write the test to a file, and run that".to_owned() });
+        if (has_own_test || call.name == aiex_tool_calls::Evaluate::NAME)
+            && !self.can_hide_private_files()
+        {
+            return Err(Error::Blocked { said: "this sandbox cannot hide the project's private files from this code; write it to a test file, and run that".to_owned() });
         }
         for path in self.secrets_named_by(call) {
             self.with_deny_list(Vec::new())

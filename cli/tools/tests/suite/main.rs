@@ -11,6 +11,7 @@ mod claims;
 mod crash;
 mod dependencies;
 mod elsewhere;
+mod evaluation;
 mod mix;
 mod project;
 mod random_edits;

@@ -63,10 +63,10 @@ defmodule Aiex.ResultLines do
     IO.write(file, ["{", body, "}\n"])
   end
 
-  defp json(nil), do: "null"
-  defp json(value) when is_integer(value), do: Integer.to_string(value)
+  def json(nil), do: "null"
+  def json(value) when is_integer(value), do: Integer.to_string(value)
 
-  defp json(text) do
+  def json(text) do
     text = if String.valid?(text), do: text, else: inspect(text)
     [?", for(<<character::utf8 <- text>>, do: escaped(character)), ?"]
   end

@@ -41,7 +41,7 @@ defmodule Mix.Tasks.Aiex.Serve do
     say(state, status)
     unless status in [:ok, :tests_failed], do: System.halt(1)
     # while the next edit is thought of
-    if verb in ["test", "batches"], do: Aiex.VmState.restore()
+    if verb in ["test", "batches", "migrations"], do: Aiex.VmState.restore()
     serve(%{state | number: number + 1})
   end
 
@@ -63,6 +63,20 @@ defmodule Mix.Tasks.Aiex.Serve do
 
   defp answer("batches", fields, results),
     do: with(:ok <- compiled(results), do: Aiex.TestBatches.run(fields, results))
+
+  defp answer("migrations", fields, results),
+    do: with(:ok <- compiled(results), do: Aiex.Migrations.run(fields, results))
+
+  defp answer("schemas", [], results),
+    do: with(:ok <- compiled(results), do: Aiex.Migrations.schemas(results))
+
+  defp answer("evaluate", fields, results),
+    do:
+      with(
+        :ok <- dependencies(),
+        :ok <- compiled(results),
+        do: Aiex.Evaluation.run(fields, results)
+      )
 
   defp answer("layout", [], results),
     do: with(:ok <- compiled(results), do: Aiex.Layout.write(results))

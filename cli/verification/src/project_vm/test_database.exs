@@ -69,31 +69,34 @@ defmodule Aiex.TestDatabase do
     end
   end
 
-  defp managed?({app, repo}), do: repo in Application.get_env(app, :ecto_repos, [])
+  def managed?({app, repo}), do: repo in Application.get_env(app, :ecto_repos, [])
 
   defp rename(app, repo, own) do
     with name when is_binary(name) <- repo.config()[:database],
          false <- String.contains?(name, own) or name == ":memory:" do
-      new =
-        if @ports[repo.__adapter__()],
-          do: "#{String.slice(name, 0, @name_length_max)}_aiex#{own}",
-          else: Path.join(Mix.Project.build_path(), "aiex#{own}.#{Path.basename(name)}")
-
-      config = app |> Application.fetch_env!(repo) |> Keyword.put(:database, new)
-      url = is_binary(config[:url]) && to_string(%{URI.parse(config[:url]) | path: "/" <> new})
-
-      Application.put_env(app, repo, if(url, do: Keyword.put(config, :url, url), else: config),
-        persistent: true
-      )
-
-      if repo.config()[:database] != new do
-        Aiex.Needs.note(["own_database", inspect(repo)])
-        Mix.raise("#{inspect(repo)} sets its database in init/2")
-      end
+      if @ports[repo.__adapter__()],
+        do: point(app, repo, "#{String.slice(name, 0, @name_length_max)}_aiex#{own}"),
+        else: point(app, repo, "aiex#{own}.#{Path.basename(name)}")
     end
   end
 
-  defp answers?(repo) do
+  # Gives a repo another database; one that is a file lies in the build directory.
+  def point(app, repo, name) do
+    new = if @ports[repo.__adapter__()], do: name, else: Path.join(Mix.Project.build_path(), name)
+    config = app |> Application.fetch_env!(repo) |> Keyword.put(:database, new)
+    url = is_binary(config[:url]) && to_string(%{URI.parse(config[:url]) | path: "/" <> new})
+
+    Application.put_env(app, repo, if(url, do: Keyword.put(config, :url, url), else: config),
+      persistent: true
+    )
+
+    if repo.config()[:database] != new do
+      Aiex.Needs.note(["own_database", inspect(repo)])
+      Mix.raise("#{inspect(repo)} sets its database in init/2")
+    end
+  end
+
+  def answers?(repo) do
     with {host, port} <- address(repo.__adapter__(), repo.config()) do
       case :gen_tcp.connect(to_charlist(host), String.to_integer(port), [], @connect_ms) do
         {:ok, socket} ->
@@ -182,12 +185,14 @@ defmodule Aiex.TestDatabase do
     {repo.__adapter__(), repo.config()}
   end
 
-  defp migrations(repo) do
+  def priv(repo) do
     config = repo.config()
     priv = config[:priv] || "priv/#{repo |> Module.split() |> List.last() |> Macro.underscore()}"
-    root = Mix.Project.deps_paths()[config[:otp_app]] || "."
+    Path.join(Mix.Project.deps_paths()[config[:otp_app]] || ".", priv)
+  end
 
-    for file <- Path.wildcard(Path.join([root, priv, "migrations/**/*.exs"])),
+  defp migrations(repo) do
+    for file <- Path.wildcard(Path.join(priv(repo), "migrations/**/*.exs")),
         into: %{},
         do: {Path.basename(file), :erlang.md5(File.read!(file))}
   end

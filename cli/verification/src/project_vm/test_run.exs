@@ -12,12 +12,16 @@ defmodule Aiex.TestRun do
     System.put_env("AIEX_RESULTS", Path.join(results, "tests"))
     Enum.each(@tasks, &Mix.Task.reenable/1)
     prepare.()
+    in_process(fn -> test(files) end)
+  end
+
+  def in_process(work) do
     server = self()
 
     # what `test_helper.exs` starts is linked to this process, which lives until the state is restored
     {runner, monitor} =
       spawn_monitor(fn ->
-        send(server, {self(), Mix.Tasks.Aiex.Serve.attempt(fn -> test(files) end, :failed)})
+        send(server, {self(), Mix.Tasks.Aiex.Serve.attempt(work, :failed)})
         :timer.sleep(:infinity)
       end)
 

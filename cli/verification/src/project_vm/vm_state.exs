@@ -49,7 +49,7 @@ defmodule Aiex.VmState do
     Application.put_all_env([{app, settings}], persistent: true)
   end
 
-  defp now do
+  def now do
     %{
       processes: Process.list(),
       started: started(),
@@ -88,7 +88,7 @@ defmodule Aiex.VmState do
   defp loaded, do: for({app, _, _} <- Application.loaded_applications(), do: app)
 
   # Those of an application have another group leader, and end with it.
-  defp end_processes(known) do
+  def end_processes(known) do
     leader = Process.info(self(), :group_leader)
 
     for pid <- Process.list() -- known, Process.info(pid, :group_leader) == leader do

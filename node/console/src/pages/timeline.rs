@@ -266,6 +266,7 @@ pub(super) fn steps(verdict: &Verdict) -> Markup {
         }
         ul.row.verdict { @for step in &verdict.steps { li {
             @match step.status.as_str() {
+                "passed" if step.passed_with_warnings() => { span.warn { (icon(WARNING)) " " (step.name) } }
                 "passed" => { span.fine { (icon(CHECK)) } " " (step.name) span.sr { " passed" } }
                 "failed" => { b.bad { (icon(WARNING)) " " (step.name) " failed" } }
                 _ if step.obstacle.is_some() => { span.warn { (step.name) " not checked" } }
@@ -275,7 +276,7 @@ pub(super) fn steps(verdict: &Verdict) -> Markup {
                 " " small { (format!("{:.120}", one_line(step.detail.lines().next().unwrap_or_default()))) }
             }
         } } }
-        @for step in verdict.steps.iter().filter(|it| it.status == "failed") { (block(&format!("{:.2000}", step.detail), false)) }
+        @for findings in verdict.steps.iter().filter_map(|it| it.findings()) { (block(&format!("{findings:.4000}"), false)) }
     }
 }
 

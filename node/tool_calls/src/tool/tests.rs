@@ -14,7 +14,7 @@ fn the_announced_tools_stay_byte_for_byte() {
     assert_eq!(
         [hash(specs()), hash(few_specs())],
         [
-            "79214368754ce4faa33119919a6d9ef6a9bc2f450eaf0bf6c7f0f0e27d34ab1a",
+            "c7090bf5976ea68b9c426a6d164f740a27077b67b496d94ea5129f8221e20336",
             "293d47f149bda8e0575d33b3610a7b9022ea3731b25611ce726863d3284629ed"
         ]
     );

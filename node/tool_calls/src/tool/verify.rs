@@ -29,7 +29,8 @@ impl Verify {
 impl Definition for Verify {
     const TOOL: &str = "verify";
     const EFFECT: Effect = Effect::Check;
-    const DESCRIPTION: &str = "Verifies files as they are: parse, format, compile, affected tests.";
+    const DESCRIPTION: &str =
+        "Verifies files as they are: parse, format, compile, affected tests, migrations.";
     const HINT: &str = r#"send one JSON object, like {"paths": ["lib/app.ex"]}"#;
 
     fn schema() -> Value {

@@ -62,6 +62,10 @@ impl MixAnswer {
         self.exchange.text(&format!("{}/{name}", self.number))
     }
 
+    pub(super) const fn is_first(&self) -> bool {
+        self.number == 1
+    }
+
     /// What the VM has asked of the machine in its life.
     pub(super) fn needs(&self) -> String {
         self.exchange.needs()
@@ -79,6 +83,12 @@ pub(in crate::executor) struct ProjectVm {
     build: String,
     requests: usize,
     has_compiled: bool,
+}
+
+impl ProjectVm {
+    pub(super) const fn has_room(&self) -> bool {
+        self.requests < REQUESTS_MAX
+    }
 }
 
 impl Executor {
@@ -153,7 +163,10 @@ impl Executor {
         }
         let waiting = waiting.filter(|vm| vm.project == *request.project);
         // these follow the request to compile at once
-        let continues = matches!(request.verb, Verb::Layout | Verb::Test | Verb::Batches);
+        let continues = matches!(
+            request.verb,
+            Verb::Layout | Verb::Migrations | Verb::Schemas | Verb::Test | Verb::Batches
+        );
         let mut vm = match waiting {
             Some(vm) if continues => vm,
             waiting => self.current_vm(request, waiting)?,
@@ -204,9 +217,7 @@ impl Executor {
             &self.settings_signature(request.project)?,
         ]);
         let is_current = |vm: &ProjectVm| {
-            vm.inputs == inputs
-                && vm.requests < REQUESTS_MAX
-                && vm.build == self.build_signature(request)
+            vm.inputs == inputs && vm.has_room() && vm.build == self.build_signature(request)
         };
         match waiting.filter(|vm| !has_changed && is_current(vm)) {
             Some(vm) => Ok(vm),
@@ -254,7 +265,7 @@ impl Executor {
         request: &MixRequest<'_>,
         line: &str,
     ) -> Result<Option<MixAnswer>> {
-        let runs_tests = matches!(request.verb, Verb::Test | Verb::Batches);
+        let runs_tests = matches!(request.verb, Verb::Test | Verb::Migrations | Verb::Batches);
         let limit = if runs_tests {
             request.limit
         } else {
@@ -281,7 +292,12 @@ impl Executor {
         let is_warm = vm.has_compiled;
         vm.has_compiled |= matches!(
             request.verb,
-            Verb::Compile | Verb::Layout | Verb::Test | Verb::Batches
+            Verb::Compile
+                | Verb::Layout
+                | Verb::Migrations
+                | Verb::Schemas
+                | Verb::Test
+                | Verb::Batches
         );
         let status = if reply.finished.broke_rules {
             VmStatus::Failed
@@ -360,7 +376,7 @@ fn sandbox_signature(job: &Job) -> String {
     )
 }
 
-fn ended() -> Error {
+pub(super) fn ended() -> Error {
     Error::io("starting the project's VM", std::io::ErrorKind::BrokenPipe)
 }
 

@@ -20,7 +20,7 @@ use crate::{
 /// Files one copy may have.
 const COPY_FILES_MAX: usize = 50_000;
 /// Not copied: history, build output, and dependencies, which are lent read-only instead.
-const LEFT_OUT: &[&str] = &[
+pub(super) const LEFT_OUT: &[&str] = &[
     ".git",
     "_build",
     "deps",
@@ -34,6 +34,14 @@ const LEFT_OUT: &[&str] = &[
 /// What a program says that may not write to the lent dependencies.
 const NOT_WRITABLE: [&str; 2] = ["read-only file system", "permission denied"];
 
+/// One for each program that evaluates code in a project at the same time.
+pub(super) const EVALUATIONS: [&str; 4] = [
+    "evaluation-1",
+    "evaluation-2",
+    "evaluation-3",
+    "evaluation-4",
+];
+
 /// Each has a folder and a build of its own, at the same path each time, so that what was built there stays good.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum CopyPurpose {
@@ -44,6 +52,8 @@ pub(super) enum CopyPurpose {
     Elsewhere,
     /// A verdict that nobody was asked about; it may need a trial beside it.
     Check,
+    /// By its place in [`EVALUATIONS`].
+    Evaluation(usize),
 }
 
 impl CopyPurpose {
@@ -53,6 +63,7 @@ impl CopyPurpose {
             Self::Generated => "generated",
             Self::Elsewhere => "elsewhere",
             Self::Check => "check",
+            Self::Evaluation(number) => EVALUATIONS[number],
         }
     }
 }

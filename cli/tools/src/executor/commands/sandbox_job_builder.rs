@@ -23,6 +23,9 @@ use aiex_verification::obstacles::{GrantStanding, HostMachine};
 /// Not searched for protected entries: build output that commands own.
 const UNSEARCHED: &[&str] = &["_build", "node_modules", ".git"];
 
+/// Both have the number that sets a test database apart.
+pub(super) const DATABASE_VARIABLES: [&str; 2] = ["MIX_TEST_PARTITION", "AIEX_TEST_DATABASE"];
+
 /// What to start.
 pub(super) struct Start<'s> {
     /// The Mix project it is for, or the workspace itself; has a build directory of its own.
@@ -196,9 +199,7 @@ impl Executor {
             // a number, as some projects add it to a port; another one for each checkout
             let hash = parts_hash(&[&shown(&self.config.project_root)]);
             let number = 1_000 + u32::from_str_radix(&hash[..7], 16).unwrap_or(0) % 9_000;
-            set.extend(
-                ["MIX_TEST_PARTITION", "AIEX_TEST_DATABASE"].map(|name| (name, number.to_string())),
-            );
+            set.extend(DATABASE_VARIABLES.map(|name| (name, number.to_string())));
         }
         variables.extend(
             set.into_iter()

@@ -10,6 +10,7 @@ mod compile;
 mod existing_tests;
 mod failed_tests;
 mod format;
+mod migrations;
 mod own_checks;
 mod red_tests;
 mod reruns;
@@ -279,10 +280,10 @@ impl Executor {
             || climbed.as_ref().map_or_else(
                 |it| it.is_late,
                 |()| {
-                    first
-                        .steps
-                        .iter()
-                        .all(|it| it.status != "failed" || it.name == "format")
+                    first.steps.iter().all(|it| {
+                        it.status != "failed"
+                            || ["format", aiex_contract::MIGRATIONS_STEP].contains(&&*it.name)
+                    })
                 },
             )
         {
@@ -336,6 +337,9 @@ impl Executor {
         steps.push(compiled);
         if passed {
             steps.push(self.tests_step(&builds, pass, trail)?);
+            if !pass.is_warm() || steps.last().is_some_and(|it| it.status != "failed") {
+                steps.extend(self.migrations_step(pass, trail));
+            }
         } else {
             skip_rest(steps, "the project was not compiled");
         }

@@ -55,11 +55,15 @@ impl Executor {
         let modules = Vec::from_iter(modules.flat_map(|text| module_names(&text)));
         match steps.iter().position(|step| may_lack(step, &modules)) {
             Some(at) => {
-                let said = std::mem::take(&mut steps[at].detail);
+                let VerdictStep {
+                    name, detail: said, ..
+                } = steps.remove(at);
                 steps.truncate(at);
                 let cause = format!("the check needs files restricted by the policy. {remark}");
                 let remedy = REMEDY.to_owned();
-                stop_at(steps, Obstacle { cause, remedy });
+                let obstacle = Obstacle { cause, remedy };
+                steps.push(aiex_verification::unchecked_step(&name, obstacle.clone()));
+                stop_at(steps, obstacle);
                 steps[at].detail = said;
             }
             None => {

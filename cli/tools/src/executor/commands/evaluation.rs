@@ -1,0 +1,280 @@
+//! `evaluate`: code as the body of a test, in a VM with its own copy of the project, its own build and its own database.
+//!
+//! That VM never compiles twice: any change of the project, or of its copy, replaces it.
+
+use std::{
+    sync::{MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use aiex_tool_calls::Evaluate;
+use aiex_verification::{
+    inputs::FileHashes,
+    is_compiled, is_source_error, obstacles,
+    output_sanitizing::{clip, without_controls},
+    project_vm::{Verb, VmStatus},
+};
+
+use super::{
+    super::Executor,
+    mix::{MixAnswer, MixRequest, ProjectVm, ended},
+    project_copy::{Copy, CopyPurpose, EVALUATIONS, LEFT_OUT},
+    sandbox_job_builder::DATABASE_VARIABLES,
+    verification::COMPILE_LIMIT,
+};
+use crate::{
+    Root, ToolStatus, Verdict, WorkspacePath,
+    access_log::AccessLog,
+    build_seed::signature,
+    error::{Error, Result},
+    lock::Lock,
+    walk::{WalkFilter, walk},
+};
+
+const TIME_DEFAULT: Duration = Duration::from_secs(30);
+const TIME_MAX: Duration = Duration::from_secs(180);
+/// For compiling the code, and for the setup of its test.
+const TIME_AROUND: Duration = Duration::from_secs(20);
+const OUTPUT_BYTES_MAX: usize = 8_000;
+const LINE: &str = "evaluate";
+
+/// Its fields are dropped in this order.
+pub(crate) struct EvaluationVm {
+    vm: ProjectVm,
+    copy: Copy,
+    made_for: (FileHashes, String),
+    /// Of the copy, once the application had started.
+    files: String,
+    _only_user: Lock,
+}
+
+impl Executor {
+    pub(in crate::executor) fn evaluate_code(
+        &self,
+        wanted: &Evaluate,
+        trail: &mut AccessLog,
+    ) -> Result<(ToolStatus, String, Option<Verdict>)> {
+        let (evaluated, blocked) = self.with_offers(|| {
+            let evaluated = self.evaluate_once(wanted, trail);
+            let failed = evaluated
+                .as_ref()
+                .ok()
+                .filter(|(answer, text)| answer.status != VmStatus::Ok && !is_source_error(text));
+            // the model's code chooses where it connects, so only the start of the application leads to a question
+            let blocked = failed
+                .filter(|it| it.0.is_first())
+                .and_then(|(answer, text)| obstacles::explain(&answer.needs(), text, self));
+            (evaluated, blocked)
+        });
+        let (answer, mut text) =
+            evaluated.inspect_err(|error| trail.refused("execute", LINE, error))?;
+        trail.allowed_with("execute", LINE, self.tier_note(), text.len() as u64);
+        trail.extend(&answer.finished.accesses);
+        text.extend(blocked.map(|it| format!("\n{}; {}", it.obstacle.cause, it.obstacle.remedy)));
+        Ok((
+            if answer.status == VmStatus::Ok {
+                ToolStatus::Ok
+            } else {
+                ToolStatus::Failed
+            },
+            text,
+            None,
+        ))
+    }
+
+    /// Its application may hold ports and connections that others need.
+    pub(in crate::executor) fn end_evaluation(&self) {
+        *self.evaluation() = None;
+    }
+
+    fn evaluation(&self) -> MutexGuard<'_, Option<EvaluationVm>> {
+        self.background
+            .evaluation
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn evaluate_once(
+        &self,
+        wanted: &Evaluate,
+        trail: &mut AccessLog,
+    ) -> Result<(MixAnswer, String)> {
+        let place = WorkspacePath::parse(wanted.project.as_deref().unwrap_or("."))?;
+        self.workspace.project().kind(&place)?;
+        let project = &self.mix_project(&place).ok_or_else(|| {
+            Evaluate::unusable("there is no mix.exs here; name its directory as `project`")
+        })?;
+        let time = self
+            .config
+            .policy
+            .command_limit(wanted.timeout_ms, TIME_DEFAULT)
+            .min(TIME_MAX);
+        let request = |fields, limit| MixRequest {
+            project,
+            environment: "test",
+            verb: Verb::Evaluate,
+            fields,
+            limit,
+        };
+        let code = request(
+            vec![
+                wanted.code.clone(),
+                wanted.case.clone(),
+                time.as_millis().to_string(),
+            ],
+            time + TIME_AROUND,
+        );
+        let (mut slot, made_for) = (self.evaluation(), self.evaluation_inputs(project)?);
+        let kept = slot.take().filter(|it| {
+            it.made_for == made_for
+                && it.vm.has_room()
+                && self
+                    .follow(
+                        project,
+                        it.copy.build_name(),
+                        Some(self.build_directory(project, "test")),
+                        true,
+                    )
+                    .is_ok_and(|has_changed| !has_changed)
+        });
+        let asked = kept
+            .map(|mut warm| {
+                self.ask_vm(&mut warm.vm, &code, LINE)
+                    .map(|answer| Some((answer?, warm)))
+            })
+            .transpose()?;
+        let (answer, warm) = if let Some(asked) = asked
+            .flatten()
+            .filter(|it| it.0.status != VmStatus::Outdated)
+        {
+            asked
+        } else {
+            let (started, mut warm) =
+                self.start_evaluation(&request(Vec::new(), COMPILE_LIMIT), made_for, trail)?;
+            if started.status != VmStatus::Ok {
+                let text = format!(
+                    "the code did not run, as `mix test` does not start ({}):\n{}",
+                    started.finished.end(),
+                    clip(started.finished.combined(), OUTPUT_BYTES_MAX)
+                );
+                return Ok((started, text));
+            }
+            trail.extend(&started.finished.accesses);
+            (
+                self.ask_vm(&mut warm.vm, &code, LINE)?.ok_or_else(ended)?,
+                warm,
+            )
+        };
+        let mut text = told(&answer);
+        if files_of(&warm.copy) != warm.files {
+            text += "\n\n[the code changed files in a copy of the project; that was discarded]";
+        } else if answer.status.goes_on() && answer.text("spent").is_none() {
+            *slot = Some(warm);
+        }
+        Ok((answer, text))
+    }
+
+    /// With the sources and settings that Git ignores.
+    fn evaluation_inputs(&self, project: &WorkspacePath) -> Result<(FileHashes, String)> {
+        let root = self.workspace.project();
+        let files = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(LEFT_OUT))?.files;
+        let sources = signature(
+            files
+                .iter()
+                .filter(|it| is_compiled(it.as_str()))
+                .map(|it| root.location().join(it.as_str())),
+        );
+        let settings = format!(
+            "{project} {sources} {:?} {:?} {:?}",
+            self.rules.restrictions,
+            self.config.policy.outside,
+            self.grants().granted
+        );
+        Ok((self.file_hashes(), settings))
+    }
+
+    fn start_evaluation(
+        &self,
+        request: &MixRequest<'_>,
+        made_for: (FileHashes, String),
+        trail: &mut AccessLog,
+    ) -> Result<(MixAnswer, EvaluationVm)> {
+        let free = EVALUATIONS.iter().enumerate().find_map(|(number, name)| {
+            Some((number, Lock::attempt(&self.build_lock(name)).ok()??))
+        });
+        let (number, lock) = free.ok_or_else(|| Error::Blocked {
+            said: format!(
+                "{} other aiex programs evaluate code in this project; end one of them",
+                EVALUATIONS.len()
+            ),
+        })?;
+        (self.progress)("starting the application");
+        let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
+        if self.follow_build(request.project, "test")? {
+            self.end_vms();
+            // what dependencies write into their own folders while they compile has to last
+            self.prepare_vm(request.project, trail)?;
+        }
+        let copy = self.copy_beneath(CopyPurpose::Evaluation(number))?;
+        let start = || -> Result<_> {
+            let mut job = self.copied_job(&copy, &request.start())?;
+            for (_, value) in job.env.iter_mut().filter(|it| {
+                !self.config.policy.share_test_database && DATABASE_VARIABLES.contains(&&*it.0)
+            }) {
+                *value = format!("{}{value}", number + 1);
+            }
+            let mut vm = self.start_vm(request, self.masked(job)?, String::new())?;
+            Ok((self.ask_vm(&mut vm, request, LINE)?.ok_or_else(ended)?, vm))
+        };
+        let (answer, vm) = match start()? {
+            (answer, _)
+                if !answer.status.goes_on()
+                    && self.lend_own_dependencies(
+                        &copy,
+                        request.project,
+                        &answer.finished.stdout,
+                    ) =>
+            {
+                start()?
+            }
+            started => started,
+        };
+        Ok((
+            answer,
+            EvaluationVm {
+                vm,
+                files: files_of(&copy),
+                copy,
+                made_for,
+                _only_user: lock,
+            },
+        ))
+    }
+}
+
+fn files_of(copy: &Copy) -> String {
+    let found = Root::open(&copy.tree(), false)
+        .and_then(|it| walk(&it, &WorkspacePath::root(), WalkFilter::Sources));
+    signature(
+        found
+            .unwrap_or_default()
+            .files
+            .iter()
+            .map(|it| copy.tree().join(it.as_str())),
+    )
+}
+
+fn told(answer: &MixAnswer) -> String {
+    let text = match answer.text("answer").filter(|_| answer.status.goes_on()) {
+        Some(text) => without_controls(&clip(text, 4 * OUTPUT_BYTES_MAX)),
+        None if answer.finished.timed_out => answer.finished.end(),
+        None => "the VM ended before the code did".to_owned(),
+    };
+    match answer.finished.combined().trim() {
+        "" => text,
+        output => format!(
+            "{text}\n\noutput:\n{}",
+            clip(output.to_owned(), OUTPUT_BYTES_MAX)
+        ),
+    }
+}

@@ -1,0 +1,95 @@
+# The answer of an evaluation as text: values, pages, logs and SQL statements, each within a limit.
+defmodule Aiex.EvaluationText do
+  @moduledoc false
+  @compile {:no_warn_undefined, Phoenix.LiveViewTest}
+
+  @value_bytes 12_000
+  @list_bytes 6_000
+  @entities %{
+    "&lt;" => "<",
+    "&gt;" => ">",
+    "&quot;" => "\"",
+    "&#39;" => "'",
+    "&amp;" => "&",
+    "&nbsp;" => " "
+  }
+  # What follows the name of a tag; a quoted value may contain `>`.
+  @attributes ~S/(?:[^>"']++|"[^"]*+"|'[^']*+')*+>/
+
+  def value(value), do: value |> shown() |> cut(@value_bytes)
+
+  defp shown({:ok, %{__struct__: Phoenix.LiveViewTest.View} = view, _html}), do: shown(view)
+
+  defp shown(%{__struct__: Phoenix.LiveViewTest.View} = view),
+    do: "LiveView #{inspect(view.module)}, as text:\n#{page(Phoenix.LiveViewTest.render(view))}"
+
+  defp shown(%{__struct__: Plug.Conn, status: status} = conn) when status != nil do
+    headers = Map.new(conn.resp_headers)
+    {type, body} = {headers["content-type"] || "", IO.iodata_to_binary(conn.resp_body || "")}
+
+    flash =
+      for {kind, text} <- conn.assigns[:flash] || %{}, do: "\nflash #{kind}: #{inspect(text)}"
+
+    cond do
+      headers["location"] && status in 300..399 ->
+        "HTTP #{status} to #{headers["location"]}#{flash}"
+
+      not String.valid?(body) ->
+        "HTTP #{status} #{type}, #{byte_size(body)} bytes"
+
+      type =~ "html" ->
+        "HTTP #{status}, as text (the HTML is in .resp_body):\n#{page(body)}"
+
+      true ->
+        "HTTP #{status} #{type}\n#{body}"
+    end
+  end
+
+  defp shown(value),
+    do:
+      inspect(value,
+        pretty: true,
+        width: 110,
+        limit: 500,
+        printable_limit: @value_bytes,
+        charlists: :as_lists
+      )
+
+  defp page(html) do
+    html
+    |> String.replace(~r/<!--.*?-->|<(script|style|svg)\b.*?<\/\1>/si, "")
+    |> String.replace(~r/[ \t\r\n]+/, " ")
+    |> String.replace(~r/<(?:td|th)\b#{@attributes}/i, " | ")
+    |> String.replace(
+      ~r/<\/?(?:p|div|br|li|tr|h[1-6]|title|table|form|option|dt)\b#{@attributes}/i,
+      "\n"
+    )
+    |> String.replace(~r/<[!\/a-z]#{@attributes}/i, "")
+    |> String.replace(Map.keys(@entities), &@entities[&1])
+    |> String.replace(~r/ *\n[ \n]*/, "\n")
+    |> String.replace(~r/ +/, " ")
+    |> String.trim()
+  end
+
+  # Only the frames above the evaluated code.
+  def error(kind, reason, stack),
+    do: cut(Exception.format(kind, reason, frames(stack)), @value_bytes)
+
+  def frames(stack),
+    do: Enum.take_while(stack, &(elem(&1, 0) not in [Aiex.Evaluation, ExUnit.Runner]))
+
+  # A long list of columns hides the rest of a statement.
+  def statement(sql),
+    do: String.replace(sql, ~r/((?:\w+\."\w+", ){2})(?:\w+\."\w+", ){2,}/, "\\1…, ")
+
+  def list(_heading, []), do: []
+
+  def list(heading, counted) do
+    total = Enum.sum(for {_, count} <- counted, do: count)
+    lines = Enum.map_join(counted, "\n", fn {text, count} -> "#{count}× #{text}" end)
+    "\n\n#{heading} (#{total}):\n#{cut(lines, @list_bytes)}"
+  end
+
+  def cut(text, limit) when byte_size(text) <= limit, do: String.trim_trailing(text)
+  def cut(text, limit), do: binary_part(text, 0, limit) <> " [cut at #{limit} bytes]"
+end

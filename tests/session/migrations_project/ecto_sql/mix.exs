@@ -1,0 +1,5 @@
+defmodule EctoSQL.MixProject do
+  use Mix.Project
+
+  def project, do: [app: :ecto_sql, version: "0.1.0"]
+end

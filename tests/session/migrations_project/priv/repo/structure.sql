@@ -1,0 +1,1 @@
+create table items (amount integer, name varchar(10), note text);
