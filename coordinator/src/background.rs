@@ -22,6 +22,9 @@ pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>, config: &Config) ->
     tasks.spawn(quota::run_ledger_clock(Arc::clone(local)));
     tasks.spawn(disk_maintenance::scrub(Arc::clone(local)));
     if local.peers.is_some() {
+        tasks.spawn(crate::leadership_transfer::defer_elections_while_draining(
+            Arc::clone(local),
+        ));
         tasks.spawn(clone_watch::fail_if_cloned(Arc::clone(local)));
         tasks.spawn(disk_maintenance::publish_disk_space(Arc::clone(local)));
         tasks.spawn(placement_loop::run_placement_loop(Arc::clone(local)));

@@ -11,6 +11,27 @@ use crate::local_node::LocalNode;
 /// Longest that one group may take; after that the others elect a leader when this node is gone.
 const LIMIT: Duration = Duration::from_millis(1_500);
 
+/// How long a draining node leaves an election to the others.
+const LAST_RESORT: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Keeps this node from winning back what it has handed over. Runs until it is dropped.
+pub(crate) async fn defer_elections_while_draining(local: Arc<LocalNode>) {
+    loop {
+        let silence = local
+            .draining(&local.table())
+            .contains(&local.node)
+            .then_some(LAST_RESORT);
+        let groups = local
+            .shards()
+            .into_iter()
+            .map(|(_, group)| group)
+            .chain([Arc::clone(&local.metadata)]);
+        join_all(groups.map(|group| async move { group.defer_elections(silence).await })).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
+    }
+}
+
 /// Transfers every group that this node leads to the live voter that has caught up best.
 pub(crate) async fn transfer_all(local: &LocalNode) {
     let Some(peers) = &local.peers else { return };

@@ -180,6 +180,9 @@ impl<'a> Startup<'a> {
                     .await?
             }
         };
+        if let Some((link, _)) = &link {
+            crate::clone_watch::check_old_address(link, &table, &self.facts.peer_address).await?;
+        }
         if let Some(trouble) = self.config_warning(&table, is_new) {
             tracing::warn!("{trouble}");
         }

@@ -2,7 +2,7 @@
 //!
 //! | task | owner | ends |
 //! |---|---|---|
-//! | table watcher, limits watcher, lease refresh, ledger clock, placement loop, replica and membership reconcilers, blob repair, disk maintenance | [`crate::Coordinator`] | when the node stops; they end before the stores are closed |
+//! | table watcher, limits watcher, lease refresh, ledger clock, placement loop, replica and membership reconcilers, deferral of elections, blob repair, disk maintenance | [`crate::Coordinator`] | when the node stops; they end before the stores are closed |
 //! | remote read | the reading node | when it is done, silent or gone, or the group stops |
 //! | failure watch of a group | nobody waits | when the group has stopped |
 //! | remaining copies of a blob | nobody waits | when each replica has answered or timed out |

@@ -88,6 +88,11 @@ fn a_clone_ends_and_a_lost_disk_founds_no_second_cluster() -> Result<()> {
     let _third = team.start(2)?;
     team.wait_until_whole()?;
     team.check_refusal(3, "duplicate node id")?;
+    ensure!(
+        !team
+            .read("3.log")?
+            .contains("started this node's Raft groups")
+    );
     team.wait_until_whole()?;
 
     let token = team.read("token")?;

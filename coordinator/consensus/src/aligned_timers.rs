@@ -34,6 +34,11 @@ fn end_of_wait(now: Duration, deadline: Duration) -> Duration {
     BEAT * u32::try_from(beats).unwrap_or(u32::MAX)
 }
 
+fn on_the_beat(deadline: TokioInstant) -> TokioInstant {
+    let beginning = *BEGINNING;
+    beginning + end_of_wait(TokioInstant::now() - beginning, deadline - beginning)
+}
+
 impl AsyncRuntime for SharedClock {
     type JoinError = <TokioRuntime as AsyncRuntime>::JoinError;
     type JoinHandle<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::JoinHandle<T>;
@@ -49,9 +54,7 @@ impl AsyncRuntime for SharedClock {
     type Mutex<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::Mutex<T>;
 
     fn sleep_until(deadline: TokioInstant) -> Self::Sleep {
-        let beginning = *BEGINNING;
-        let end = end_of_wait(TokioInstant::now() - beginning, deadline - beginning);
-        TokioRuntime::sleep_until(beginning + end)
+        TokioRuntime::sleep_until(on_the_beat(deadline))
     }
 
     fn spawn<T>(future: T) -> Self::JoinHandle<T::Output>
@@ -77,7 +80,7 @@ impl AsyncRuntime for SharedClock {
         deadline: TokioInstant,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout_at(deadline, future)
+        TokioRuntime::timeout_at(on_the_beat(deadline), future)
     }
 
     fn is_panic(error: &Self::JoinError) -> bool {

@@ -233,7 +233,7 @@ mod tests {
         })
     }
 
-    fn round_trip(payload: EntryPayload<Proposals, u64, BasicNode>) {
+    fn round_trip(payload: EntryPayload<Proposals, Membership>) {
         let entry = Entry {
             log_id: id(5),
             payload,

@@ -1,7 +1,7 @@
 //! A Raft group on this node: propose, read, status, shut down.
 
 mod failure_watch;
-mod follower_lease;
+
 mod leadership;
 mod membership;
 mod ownership;
@@ -44,7 +44,6 @@ use crate::{
     types::{SnapshotContent, TypeConfig},
 };
 
-pub(crate) use follower_lease::empty_heartbeat;
 pub use leadership::Leadership;
 use leadership::LeadershipWatcher;
 pub use membership::{GroupMembership, MembershipVersion};
@@ -230,9 +229,11 @@ impl Group {
         };
         let raft = Raft::new(node.0, config, network, log, machine)
             .await
-            .map_err(|e| fatal_error(&e))?;
+            .map_err(|e| {
+                e.fatal()
+                    .map_or_else(|| Error::Stopped(e.to_string()), fatal_error)
+            })?;
         opened.note();
-        follower_lease::resume(&raft, node, stores.log.vote(group)).await?;
 
         let (watcher, leadership) = LeadershipWatcher::new(node, &raft);
         tasks::spawn_leadership_watcher(watcher.run());

@@ -73,8 +73,7 @@ impl RaftTiming {
             heartbeat_min_interval: Some(0),
             election_timeout_min: self.election_min_ms,
             election_timeout_max: self.election_max_ms,
-            // Until a follower has its lease back; see `follower_lease`.
-            enable_elect: false,
+
             enable_pre_vote: Some(true),
             // Without it a leader cut off from its quorum keeps the others from electing one.
             quorum_loss_probe_interval: Some((2 * self.election_max_ms).max(2_000)),

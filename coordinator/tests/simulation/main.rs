@@ -20,6 +20,7 @@ mod fault_schedule;
 mod network;
 mod node;
 mod notes;
+mod registry_counter;
 mod scenarios;
 mod seeded_clock_and_random;
 mod simulator;
@@ -83,6 +84,7 @@ fn simulate(seed: u64) {
     world.until(REST_MS, "the leaders are spread", World::is_balanced);
     let verdict = match name.as_str() {
         "restart_within_lease" => scenarios::restart_within_lease(&mut world),
+        "draining_candidate" => scenarios::draining_candidate(&mut world),
         "failover" => scenarios::failover(&mut world),
         other => panic!("there is no scenario {other}"),
     };
@@ -99,6 +101,7 @@ fn storm(mut world: World, seed: u64) {
         world.clients.are_done() && world.is_settled()
     });
     world.check_states();
+    assert!(world.counter.is_used(), "the metadata group took no write");
     assert!(world.claims.granted > 0, "no claim was ever granted");
     println!(
         "seed {seed}: trace {:016x}, {} notes, {} sent again, {} reads, {} claims, at rest after {rested} ms, {:?}",
@@ -151,6 +154,11 @@ fn a_follower_that_restarts_keeps_the_lease() {
 #[test]
 fn a_failover_takes_a_bounded_time() {
     play_seeds(scenario_seeds(), Some("failover"));
+}
+
+#[test]
+fn a_draining_node_leaves_an_election_to_the_others() {
+    play_seeds(scenario_seeds(), Some("draining_candidate"));
 }
 
 /// A scenario has few ways to go, so it gets one seed for each hundred of the storm.

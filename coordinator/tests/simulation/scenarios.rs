@@ -82,6 +82,40 @@ pub(crate) fn failover(world: &mut World) -> String {
     format!("a write {killed} ms after a kill, {silent} ms after a cut")
 }
 
+/// Each follower in turn is drained while the leader dies: the other one wins, unless only the drained one has the log.
+pub(crate) fn draining_candidate(world: &mut World) -> String {
+    for (note, (step, is_needed)) in (0..).zip([(1, false), (2, false), (1, true)]) {
+        let leader = leader_of(world, 0);
+        let (drained, other) = ((leader + step) % 3, (leader + 3 - step) % 3);
+        let id = world.nodes[drained].id.expect("a member");
+        ask(world, leader, |handle| async move {
+            handle.drain(id, true).await
+        });
+        world.pass(2_000);
+        if is_needed {
+            cut(world, leader, &[other]);
+            ask(world, leader, |handle| notes::put(handle, 0, 100));
+            world.pass(200);
+        }
+        world.nodes[leader].kill(0);
+        write_after_failover(world, leader, 0, note, 5_000);
+        assert_eq!(
+            leads(world, drained, 0),
+            is_needed,
+            "whether the drained node won"
+        );
+        world.start(leader);
+        world.network.set_weather(Weather::default());
+        world.until(REST_MS, "all are back", World::is_settled);
+        ask(world, other, |handle| async move {
+            handle.drain(id, false).await
+        });
+        world.pass(1_000);
+        heal(world);
+    }
+    "3 elections".to_owned()
+}
+
 /// Waits until a node other than `old` leads the shard of `book` and has acknowledged `note`; returns how long that took.
 fn write_after_failover(world: &mut World, old: usize, book: Book, note: u64, limit: u64) -> u64 {
     let begun = now_ms();

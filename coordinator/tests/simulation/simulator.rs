@@ -30,6 +30,7 @@ pub(crate) struct World {
     pub(crate) network: Network,
     pub(crate) clients: Clients,
     pub(crate) claims: Claims,
+    pub(crate) counter: crate::registry_counter::RegistryCounter,
     /// Whether clients have new wishes.
     pub(crate) busy: bool,
     pub(crate) trace: Trace,
@@ -47,6 +48,7 @@ impl World {
             network,
             clients: Clients::new(),
             claims: Claims::default(),
+            counter: Default::default(),
             busy: false,
             trace,
             carriers,
@@ -156,13 +158,15 @@ impl World {
         groups.collect()
     }
 
-    /// Checks that no group has stopped, and puts every leader of a shard to the proof.
+    /// Checks that no group has stopped, and puts every leader to the proof.
     fn look_at_leaders(&mut self) {
         for (id, shard, group) in self.reports() {
             assert_eq!(group.failure, None, "node {id} stopped shard {shard}");
             if shard != METADATA && group.leader == Some(id) {
                 let node = self.nodes.iter().find(|node| node.id == Some(id));
                 self.claims.begin(node.expect("it reports"), shard);
+            } else if self.busy && group.leader == Some(id) {
+                self.counter.raise(&self.nodes[self.index_of(id)]);
             }
         }
     }

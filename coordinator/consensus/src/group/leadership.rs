@@ -1,10 +1,12 @@
 //! Watches who leads a group, and reports only changes of the leader or of its readiness.
 
+use std::time::Duration;
+
 use aiex_placement::NodeId;
 use openraft::{
     Raft,
     alias::WatchReceiverOf,
-    async_runtime::watch::WatchReceiver as _,
+    async_runtime::{Instant as _, watch::WatchReceiver as _},
     metrics::{RaftDataMetrics, RaftServerMetrics},
 };
 use tokio::sync::watch;
@@ -27,6 +29,24 @@ impl Group {
     /// Follows who leads the group. Says that nobody does, and ends, when the group stops here.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.clone()
+    }
+
+    /// With `silence`, this node stands for election only when it has heard no leader for that long: it may be the only one
+    /// whose log can win. Holds until the next call.
+    pub async fn defer_elections(&self, silence: Option<Duration>) {
+        let may_stand = match silence {
+            None => true,
+            Some(silence) => self
+                .raft
+                .with_raft_state(|it| it.vote_last_modified())
+                .await
+                .ok()
+                .flatten()
+                .is_none_or(|heard| heard.elapsed() >= silence),
+        };
+        if self.raft.runtime_config().is_elect_enabled() != may_stand {
+            self.raft.runtime_config().elect(may_stand);
+        }
     }
 }
 

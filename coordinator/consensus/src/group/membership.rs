@@ -54,7 +54,7 @@ impl Group {
         GroupMembership {
             version: MembershipVersion(stored.log_id().as_ref().map(stored_id)),
             voters: membership.voter_ids().map(NodeId).collect(),
-            learners: membership.learner_ids().map(NodeId).collect(),
+            learners: membership.non_write_voter_ids().map(NodeId).collect(),
             joint: membership.get_joint_config().len() > 1,
             committed: metrics.committed_membership_config.log_id() == stored.log_id(),
         }

@@ -3,7 +3,7 @@
 use futures_util::{Stream, StreamExt, stream};
 use openraft::{
     errors::{RPCError, Unreachable},
-    raft::{AppendEntriesRequest, StreamAppendResult},
+    raft::{AppendEntriesRequest, AppendResult},
 };
 use prost::Message as _;
 use std::collections::VecDeque;
@@ -14,22 +14,16 @@ use super::{
     connection_handle::{AppendStream, RequestError},
     wire::{get_appended, put_append},
 };
-use crate::types::{LogId, TypeConfig};
+use crate::types::TypeConfig;
 
-type AppendResponse = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+type AppendResponse = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 /// The appends that have no answer yet.
 #[derive(Default)]
 struct InFlightWindow {
-    appends: VecDeque<InFlightAppend>,
+    /// Their sizes.
+    appends: VecDeque<usize>,
     bytes: usize,
-}
-
-struct InFlightAppend {
-    bytes: usize,
-    previous: Option<LogId>,
-    /// The same as `previous` for one without entries, which only tells of a commit.
-    last: Option<LogId>,
 }
 
 impl InFlightWindow {
@@ -37,21 +31,13 @@ impl InFlightWindow {
         self.appends.len() < PIPELINE_APPENDS && self.bytes < PIPELINE_BYTES
     }
 
-    fn sent(&mut self, append: InFlightAppend) {
-        self.bytes += append.bytes;
-        self.appends.push_back(append);
+    fn sent(&mut self, bytes: usize) {
+        self.bytes += bytes;
+        self.appends.push_back(bytes);
     }
 
-    /// Returns false when the answer must not be passed on; the next one says at least as much.
-    ///
-    /// Openraft matches answers to appends by log id, and renews the leader's lease from the time of the last append
-    /// that fits. An answer that was long on its way would count for one just sent, and a deposed leader would serve reads.
-    fn answered(&mut self, answer: &StreamAppendResult<TypeConfig>) -> bool {
-        self.bytes -= self.appends.pop_front().map_or(0, |append| append.bytes);
-        match (answer, self.appends.front()) {
-            (Ok(matching), Some(next)) => *matching < next.last && *matching <= next.previous,
-            _ => true,
-        }
+    fn answered(&mut self) {
+        self.bytes -= self.appends.pop_front().unwrap_or(0);
     }
 }
 
@@ -98,7 +84,7 @@ where
     }
 
     /// Sends as far as the window allows and returns the next answer; nothing when all is answered.
-    async fn step(&mut self) -> Result<Option<StreamAppendResult<TypeConfig>>, RequestError> {
+    async fn step(&mut self) -> Result<Option<AppendResult<TypeConfig>>, RequestError> {
         loop {
             if self.window.appends.is_empty() {
                 self.heard = Instant::now();
@@ -119,18 +105,13 @@ where
                 answer = self.stream.answer() => {
                     let answer = get_appended(answer?).map_err(|e| RequestError::Refused(e.to_string()))?;
                     self.heard = Instant::now();
-                    if self.window.answered(&answer) {
-                        return Ok(Some(answer));
-                    }
+                    self.window.answered();
+                    return Ok(Some(answer));
                 }
                 request = next => match request {
                     Some(request) => {
                         let append = put_append(&request);
-                        self.window.sent(InFlightAppend {
-                            bytes: append.encoded_len(),
-                            previous: request.prev_log_id,
-                            last: request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id),
-                        });
+                        self.window.sent(append.encoded_len());
                         self.stream.send(append).await?;
                     }
                     None => self.input = None,
@@ -143,36 +124,4 @@ where
 
 pub(super) fn unreachable(request_error: &RequestError) -> Unreachable<TypeConfig> {
     Unreachable::from_string(request_error)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::codec::openraft_id;
-
-    #[test]
-    fn an_answer_never_counts_for_an_append_that_was_sent_later() {
-        let id = |index| {
-            Some(openraft_id(aiex_storage::LogId {
-                term: 1,
-                leader: 1,
-                index,
-            }))
-        };
-        let (mut window, ranges) = (
-            InFlightWindow::default(),
-            [(6, 7), (7, 8), (8, 8), (8, 8), (8, 9)],
-        );
-        for (previous, last) in ranges {
-            let (previous, last) = (id(previous), id(last));
-            window.sent(InFlightAppend {
-                bytes: 1,
-                previous,
-                last,
-            });
-        }
-        let passed = ranges.map(|(_, last)| window.answered(&Ok(id(last))));
-        assert_eq!(passed, [true, false, false, true, true]);
-        assert_eq!(window.bytes, 0);
-    }
 }

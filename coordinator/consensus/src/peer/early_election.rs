@@ -86,7 +86,7 @@ impl Drop for PeerConnection {
 fn rank(id: GroupId, group: &LocalGroup, peer: NodeId) -> Option<u32> {
     let metrics = group.raft.metrics();
     let metrics = metrics.borrow_watched();
-    if metrics.current_leader != Some(peer.0) {
+    if metrics.current_leader != Some(peer.0) || !group.raft.runtime_config().is_elect_enabled() {
         return None;
     }
     let voters = metrics.membership_config.voter_ids();

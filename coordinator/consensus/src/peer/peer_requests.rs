@@ -122,6 +122,29 @@ impl PeerLink {
         }
     }
 
+    /// Returns true if a process at `address` answers `question` under this node's own id.
+    pub async fn is_also_at(&self, address: &str, question: Bytes, limit: Duration) -> bool {
+        let config = &self.inner.config;
+        let Ok(endpoint) = config.security.endpoint(address, Some(config.node)) else {
+            return false;
+        };
+        // a node refuses its own id as the sender
+        let hello = v1::Hello {
+            from: 0,
+            ..hello(config, config.node)
+        };
+        matches!(
+            ask(
+                config.security.connect_lazy(&endpoint),
+                Some(hello),
+                question,
+                limit
+            )
+            .await,
+            Ok(Ok(_))
+        )
+    }
+
     /// Returns the channel to the client services of `node`.
     ///
     /// # Errors

@@ -8,7 +8,7 @@ use futures_util::{
     future::BoxFuture,
     stream::{self, BoxStream, FuturesUnordered, SelectAll},
 };
-use openraft::raft::AppendEntriesRequest;
+use openraft::{async_runtime::watch::WatchReceiver as _, raft::AppendEntriesRequest};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
@@ -205,18 +205,17 @@ fn carry_out(raft: Group, question: Body) -> Result<BoxFuture<'static, Body>, Ma
     Ok(match question {
         Body::Heartbeat(append) => {
             let request = get_append(append)?;
-            let previous = request.prev_log_id;
-            let last = request.entries.last().map(|e| e.log_id).or(previous);
+
             async move {
                 match raft.append_entries(request).await {
-                    Ok(response) => put_appended(response.into_stream_result(previous, last)),
+                    Ok(response) => put_appended(response),
                     Err(error) => refused(error.to_string()),
                 }
             }
             .boxed()
         }
         Body::Vote(ballot) => {
-            let request = get_ballot(ballot)?;
+            let request = get_ballot(ballot, raft.server_metrics().borrow_watched().vote)?;
             async move {
                 match raft.vote(request).await {
                     Ok(response) => put_voted(&response),
@@ -226,7 +225,7 @@ fn carry_out(raft: Group, question: Body) -> Result<BoxFuture<'static, Body>, Ma
             .boxed()
         }
         Body::PreVote(ballot) => {
-            let request = get_ballot(ballot)?;
+            let request = get_ballot(ballot, raft.server_metrics().borrow_watched().vote)?;
             async move {
                 match raft.pre_vote(request).await {
                     Ok(response) => put_voted(&response),

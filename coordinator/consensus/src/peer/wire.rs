@@ -5,8 +5,8 @@
 use aiex_placement::NodeId;
 use aiex_storage::{EntryKind, GroupId, LogEntry, log};
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
 use crate::{
@@ -184,23 +184,24 @@ pub(crate) fn get_append(
     Ok(request)
 }
 
-pub(crate) fn put_appended(result: StreamAppendResult<TypeConfig>) -> Body {
+pub(crate) fn put_appended(result: AppendResult<TypeConfig>) -> Body {
     use v1::appended::Result as R;
     let result = match result {
         Ok(matched) => R::Matched(v1::Position {
             id: put_position(matched.as_ref()),
         }),
-        Err(StreamAppendError::Conflict(at)) => R::Conflict(put_id(&at)),
-        Err(StreamAppendError::HigherVote(vote)) => R::Higher(put_vote(&vote)),
+        Err(AppendError::Conflict {
+            log_id: at,
+            hint: _,
+        }) => R::Conflict(put_id(&at)),
+        Err(AppendError::HigherVote(vote)) => R::Higher(put_vote(&vote)),
     };
     Body::Appended(v1::Appended {
         result: Some(result),
     })
 }
 
-pub(crate) fn get_appended(
-    appended: v1::Appended,
-) -> Result<StreamAppendResult<TypeConfig>, Malformed> {
+pub(crate) fn get_appended(appended: v1::Appended) -> Result<AppendResult<TypeConfig>, Malformed> {
     use v1::appended::Result as R;
     Ok(
         match appended
@@ -208,8 +209,11 @@ pub(crate) fn get_appended(
             .ok_or(Malformed("response to a Raft append request"))?
         {
             R::Matched(position) => Ok(position.id.map(get_id)),
-            R::Conflict(at) => Err(StreamAppendError::Conflict(get_id(at))),
-            R::Higher(vote) => Err(StreamAppendError::HigherVote(get_vote(Some(vote))?)),
+            R::Conflict(at) => Err(AppendError::Conflict {
+                log_id: get_id(at),
+                hint: None,
+            }),
+            R::Higher(vote) => Err(AppendError::HigherVote(get_vote(Some(vote))?)),
         },
     )
 }
@@ -218,13 +222,20 @@ pub(crate) fn put_ballot(request: &VoteRequest<TypeConfig>) -> v1::Ballot {
     v1::Ballot {
         vote: Some(put_vote(&request.vote)),
         last: put_position(request.last_log_id.as_ref()),
-        transfer: request.leadership_transfer,
+        transfer: request.leadership_transfer_from.is_some(),
     }
 }
 
-pub(crate) fn get_ballot(ballot: v1::Ballot) -> Result<VoteRequest<TypeConfig>, Malformed> {
-    let mut request = VoteRequest::new(get_vote(ballot.vote)?, ballot.last.map(get_id));
-    request.leadership_transfer = ballot.transfer;
+/// The wire does not say who transferred leadership. It can only be the leader that the voter has `followed` if the
+/// candidate asks for the next term; a late ballot of an earlier transfer ends no lease.
+pub(crate) fn get_ballot(
+    ballot: v1::Ballot,
+    followed: Vote,
+) -> Result<VoteRequest<TypeConfig>, Malformed> {
+    let mut request =
+        VoteRequest::<TypeConfig>::new(get_vote(ballot.vote)?, ballot.last.map(get_id));
+    let is_next = followed.leader_id.term.checked_add(1) == Some(request.vote.leader_id.term);
+    request.leadership_transfer_from = (ballot.transfer && is_next).then_some(followed);
     Ok(request)
 }
 

@@ -110,7 +110,7 @@ async fn who_sees_a_leader_end_does_not_wait_for_its_silence() {
     let leader = cluster.leader(A, None).await;
     for node in cluster.nodes.values() {
         // No silence leads to an election now, however long it is.
-        node.group(A).raft.runtime_config().elect(false);
+        node.group(A).raft.runtime_config().tick(false);
     }
     cluster.nodes.remove(&leader).unwrap().kill().await;
     assert_eq!(cluster.add(A, "k").await, 2);

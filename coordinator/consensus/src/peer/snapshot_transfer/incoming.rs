@@ -4,7 +4,10 @@ use std::{pin::Pin, sync::Arc};
 
 use aiex_placement::NodeId;
 use aiex_storage::GroupId;
-use openraft::{async_runtime::watch::WatchReceiver as _, raft::AppendEntriesResponse};
+use openraft::{
+    async_runtime::watch::WatchReceiver as _,
+    raft::{AppendEntriesRequest, AppendError},
+};
 use tokio::sync::mpsc;
 use tokio_stream::{Stream, wrappers::ReceiverStream};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -18,7 +21,6 @@ use super::super::{
 };
 use crate::{
     codec::AppliedState,
-    group::empty_heartbeat,
     snapshot_receiver::{ReceiveError, SnapshotReceiver},
     tasks,
     types::{Snapshot, SnapshotContent, SnapshotMeta, Vote},
@@ -179,9 +181,17 @@ impl IncomingSnapshot {
 /// The leader renews its lease by the answer, so the group must hear of the offer, as of a heartbeat.
 async fn needless(offered: &Offered) -> Result<Option<Vote>, Problem> {
     let raft = &offered.group.raft;
-    let heard = raft.append_entries(empty_heartbeat(offered.vote)).await;
+    // it says nothing about the log, and only renews the lease
+    let heard = raft
+        .append_entries(AppendEntriesRequest {
+            vote: offered.vote,
+            prev_log_id: None,
+            entries: Vec::new(),
+            leader_commit: None,
+        })
+        .await;
     let heard = heard.map_err(|e| Problem::Failed(e.to_string()))?;
-    if let AppendEntriesResponse::HigherVote(vote) = heard {
+    if let Err(AppendError::HigherVote(vote)) = heard {
         return Ok(Some(vote));
     }
     let known = raft.metrics().borrow_watched().last_applied >= offered.meta.last_log_id;

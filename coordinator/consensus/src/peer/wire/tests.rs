@@ -25,7 +25,10 @@ fn vote() -> Vote {
     .unwrap()
 }
 
-fn entry(index: u64, payload: EntryPayload<Proposals, u64, openraft::BasicNode>) -> Entry {
+fn entry(
+    index: u64,
+    payload: EntryPayload<Proposals, openraft::Membership<u64, openraft::BasicNode>>,
+) -> Entry {
     Entry {
         log_id: id(index),
         payload,
@@ -72,8 +75,11 @@ fn answers_round_trip() {
     let results = [
         Ok(None),
         Ok(Some(id(8))),
-        Err(StreamAppendError::Conflict(id(1))),
-        Err(StreamAppendError::HigherVote(vote())),
+        Err(AppendError::Conflict {
+            log_id: id(1),
+            hint: None,
+        }),
+        Err(AppendError::HigherVote(vote())),
     ];
     for result in results {
         let Body::Appended(sent) = put_appended(result.clone()) else {
@@ -86,9 +92,11 @@ fn answers_round_trip() {
         panic!("another answer");
     };
     assert_eq!(get_voted(sent).unwrap(), voted);
-    let mut ballot = VoteRequest::new(vote(), None);
-    ballot.leadership_transfer = true;
-    assert_eq!(get_ballot(put_ballot(&ballot)).unwrap(), ballot);
+    let mut ballot = VoteRequest::new(Vote::new(4, 1), None);
+    ballot.leadership_transfer_from = Some(vote());
+    assert_eq!(get_ballot(put_ballot(&ballot), vote()).unwrap(), ballot);
+    let late = get_ballot(put_ballot(&ballot), Vote::new_committed(4, 0)).unwrap();
+    assert_eq!(late.leadership_transfer_from, None);
     let transfer = TransferLeaderRequest::new(vote(), 3, Some(id(2)));
     assert_eq!(get_transfer(put_transfer(&transfer)).unwrap(), transfer);
     let answers = [
@@ -113,9 +121,12 @@ fn answers_round_trip() {
 /// Released nodes send and expect these bytes.
 #[test]
 fn frames_are_golden() {
-    let conflict = StreamAppendError::Conflict(id(1));
+    let conflict = AppendError::Conflict {
+        log_id: id(1),
+        hint: None,
+    };
     let mut ballot = VoteRequest::new(Vote::new(4, 1), Some(id(9)));
-    ballot.leadership_transfer = true;
+    ballot.leadership_transfer_from = Some(vote());
     let transfer = TransferLeaderRequest::new(vote(), 3, Some(id(2)));
     let cases = [
         (
