@@ -38,7 +38,7 @@ fn migration(number: usize, sql: &str) -> (String, String) {
     )
     .join("\n");
     (
-        format!("priv/repo/migrations/{number}_m.exs"),
+        format!("priv/repo/migrations/{number}_m{number}.exs"),
         format!(
             "defmodule M{number} do\n  def __migration__, do: []\n  def down, do: :ok\n\n  def up do\n{up}\n  end\nend\n"
         ),
@@ -99,6 +99,12 @@ fn postgresql_says_what_each_migration_does_on_every_elixir() -> Result<()> {
         said.contains("`migrations` **failed**") && said.contains("it rewrites items"),
         "{said}"
     );
+    world.write(
+        "priv/repo/migrations/20_m2.exs",
+        migration(20, "select 1").1,
+    )?;
+    let said = world.run(&["analyze", "migrations"])?.stdout;
+    ensure!(said.contains("20_m2.exs has the same name"), "{said}");
     ensure!(postgres.query("postgres", SCRATCH)? == "0");
     Ok(())
 }

@@ -147,12 +147,14 @@ impl Rehearsal {
             }
             lines.extend(it.statement.iter().map(|sql| format!("  {sql}")));
             if let (Some(hazard), Some(table)) = (it.hazard, &it.table)
-                && !advised.contains(&hazard)
+                && !advised.contains(&(hazard, table))
             {
-                advised.push(hazard);
-                lines.push(format!("  instead: {}", hazard.advice()));
+                if advised.iter().all(|it| it.0 != hazard) {
+                    lines.push(format!("  instead: {}", hazard.advice()));
+                }
+                advised.push((hazard, table));
                 lines.push(format!(
-                    "  or, if the team accepts that, add the comment: # aiex:accept {} {table}",
+                    "  if the team accepts that, add the comment: # aiex:accept {} {table}",
                     hazard.name()
                 ));
             }

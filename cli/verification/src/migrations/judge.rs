@@ -105,11 +105,19 @@ impl MigrationJudge<'_> {
                 Level::Error,
                 &format!("it raises: {}", why.trim_start_matches("** ")),
             ),
+            RehearsalEvent::RaisedWithoutDump(why) => self.tell(
+                Level::Warning,
+                &format!("without the structure file, the history raises: {why}"),
+            ),
+            RehearsalEvent::Refused(why) => self.tell(
+                Level::Error,
+                &format!("Ecto refuses it on a new database: {why}"),
+            ),
             RehearsalEvent::Rollback(what) => {
-                self.tell(Level::Note, &format!("its rollback {what}"))
+                self.tell(Level::Note, &format!("its rollback {what}"));
             }
             RehearsalEvent::Skipped(why) | RehearsalEvent::NotObserved(why) => {
-                self.tell(Level::NotObserved, &why)
+                self.tell(Level::NotObserved, &why);
             }
         }
     }

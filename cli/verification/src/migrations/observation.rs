@@ -29,6 +29,8 @@ pub(super) enum RehearsalEvent {
     },
     Ran(serde::de::IgnoredAny),
     Raised(String),
+    RaisedWithoutDump(String),
+    Refused(String),
     Rollback(String),
     Skipped(String),
     NotObserved(String),

@@ -61,17 +61,25 @@ defmodule Aiex.Evaluation do
     quoted = Code.string_to_quoted!(code, file: "code")
 
     template =
-      template(template, Enum.any?(Macro.prewalker(quoted), &match?({:conn, _, nil}, &1)))
+      template(
+        template,
+        Enum.any?(
+          Macro.prewalker(quoted),
+          &match?({name, _, _} when name in [:conn, :build_conn], &1)
+        )
+      )
 
     put(:spent, true)
+    put(:template, "under #{inspect(template)}:\n")
+
     Code.compile_quoted(test_module(quoted, template, limit), "code")
     ExUnit.run()
     {status, text} = get(:outcome) || {:tests_failed, "the case template skipped the code"}
-    {status, "under #{inspect(template)}:\n#{text}"}
+    {status, get(:template) <> text}
   catch
     kind, reason ->
       put(:spent, false)
-      {:tests_failed, Text.error(kind, reason, [])}
+      {:tests_failed, "#{get(:template)}#{Text.error(kind, reason, [])}"}
   end
 
   defp template(name, uses_conn?) do
@@ -87,7 +95,8 @@ defmodule Aiex.Evaluation do
         (uses_conn? && ending.("ConnCase")) ||
           Enum.find_value(~w(DataCase RepoCase ModelCase ConnCase), ExUnit.Case, ending)
 
-      Code.ensure_loaded?(Module.concat([name])) ->
+      Code.ensure_loaded?(Module.concat([name])) and
+          macro_exported?(Module.concat([name]), :__using__, 1) ->
         Module.concat([name])
 
       true ->
@@ -107,7 +116,12 @@ defmodule Aiex.Evaluation do
         unquote(live? && quote(do: import(Phoenix.LiveViewTest, warn: false)))
 
         test "code", var!(context) do
-          var!(conn) = var!(context)[:conn]
+          var!(conn) =
+            var!(context)[:conn] ||
+              unquote(
+                Code.ensure_loaded?(Phoenix.ConnTest) && quote(do: Phoenix.ConnTest.build_conn())
+              )
+
           _ = var!(conn)
           Aiex.Evaluation.observe(unquote(limit), fn -> unquote(code) end)
         end
@@ -171,6 +185,13 @@ defmodule Aiex.Evaluation do
 
   defp own?(module),
     do: module == Evaluated or String.starts_with?("#{module}", "Elixir.Evaluated.")
+
+  def query(_event, _times, %{query: sql, result: {:error, _}} = query, _config),
+    do:
+      count(
+        :sql,
+        "failed with the parameters #{inspect(query[:params], limit: 20, printable_limit: 100)}: #{Text.statement(sql)}"
+      )
 
   def query(_event, _times, %{query: sql}, _config), do: count(:sql, Text.statement(sql))
 

@@ -91,5 +91,13 @@ defmodule Aiex.EvaluationText do
   end
 
   def cut(text, limit) when byte_size(text) <= limit, do: String.trim_trailing(text)
-  def cut(text, limit), do: binary_part(text, 0, limit) <> " [cut at #{limit} bytes]"
+
+  def cut(text, limit) do
+    whole =
+      with {:incomplete, whole, _} <- :unicode.characters_to_binary(binary_part(text, 0, limit)),
+           do: whole
+
+    if(is_binary(whole), do: whole, else: binary_part(text, 0, limit)) <>
+      " [cut at #{limit} bytes]"
+  end
 end

@@ -63,9 +63,19 @@ defmodule Aiex.Migrations do
       path = Path.expand(path)
       %{path: path, version: version, prefix: prefix, role: wanted[path] || wanted[:all]}
     end
+    |> with_twins()
     |> Enum.sort_by(&{&1.role == :new, &1.prefix, &1.version}, :desc)
     |> Enum.drop_while(&(&1.role == nil))
     |> Enum.reverse()
+  end
+
+  # Ecto refuses two pending migrations of one name, so no new database could be set up.
+  defp with_twins(files) do
+    name = &{&1.prefix, elem(Integer.parse(Path.basename(&1.path)), 1)}
+
+    for {_, alike} <- Enum.group_by(files, name),
+        file <- alike,
+        do: Map.put(file, :twin, Enum.find(alike, &(&1 != file)))
   end
 
   defp rehearse(_repo, [], _wanted, _results), do: []
@@ -79,8 +89,15 @@ defmodule Aiex.Migrations do
     count = &length(Keyword.get_values(&1, &2))
 
     if dump && count.(first, :skipped) > 0 && !first[:raised],
-      do: Enum.max_by([first, attempt(repo, files, nil)], &count.(&1, :ran)),
+      do: better(first, attempt(repo, files, nil), &count.(&1, :ran)),
       else: first
+  end
+
+  # What raises without the structure file may only lack its tables, so that is told and does not fail.
+  defp better(first, second, ran) do
+    if ran.(second) > ran.(first),
+      do: second,
+      else: first ++ for({:raised, why} <- second, do: {:raised_without_dump, why})
   end
 
   defp dump(repo, wanted, results) do
@@ -132,7 +149,13 @@ defmodule Aiex.Migrations do
       "the structure file has it already, and the history does not run without that file"
     )
 
-    in_order(repo, open)
+    in_order(
+      repo,
+      for(
+        it <- open,
+        do: Map.put(it, :twin_is_loaded, it.twin && {it.prefix, it.twin.version} in loaded)
+      )
+    )
   end
 
   defp in_order(_repo, []), do: :ok
@@ -140,6 +163,9 @@ defmodule Aiex.Migrations do
   defp in_order(repo, [file | later]) do
     if file.role, do: tell(:migration, file.path)
     name = Path.basename(file.path)
+
+    if file.role && file.twin && !file[:twin_is_loaded],
+      do: tell(:refused, "#{Path.basename(file.twin.path)} has the same name")
 
     case apply_file(repo, file) do
       :ok ->

@@ -65,8 +65,15 @@ defmodule Aiex.ScratchDatabase do
   defp drop_when_closed(config, key) do
     lock = "SET statement_timeout = 0; SELECT pg_advisory_lock(#{@lock}, #{key})"
     users = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
-    {transport, socket} = holder = send_queries(config, [lock])
-    {:ok, _} = transport.recv(socket, 0, @answer_ms)
+    {_, socket} = holder = send_queries(config, [lock])
+
+    # Postgrex leaves its socket active
+    receive do
+      {_, ^socket, _} -> :ok
+    after
+      @answer_ms -> throw(:no_lock)
+    end
+
     name = config[:database]
 
     [

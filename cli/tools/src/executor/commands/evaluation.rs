@@ -116,14 +116,9 @@ impl Executor {
             fields,
             limit,
         };
-        let code = request(
-            vec![
-                wanted.code.clone(),
-                wanted.case.clone(),
-                time.as_millis().to_string(),
-            ],
-            time + TIME_AROUND,
-        );
+        let limit = time.as_millis().to_string();
+        let fields = vec![wanted.code.clone(), wanted.case.clone(), limit];
+        let code = request(fields, time + TIME_AROUND);
         let (mut slot, made_for) = (self.evaluation(), self.evaluation_inputs(project)?);
         let kept = slot.take().filter(|it| {
             it.made_for == made_for
