@@ -162,7 +162,13 @@ impl Estate {
             let budgets = documents[BUDGETS]["budgets"].as_array();
             let admitted = budgets.and_then(|budgets| budgets.iter().find(of_requests));
             let admitted = admitted.context("no budget")?;
-            Ok(documents[USAGE]["total"]["calls"] == admitted["used"])
+            // the budget counts this month only, and stored files are older
+            let day =
+                aiex_tests::run_to_end(std::process::Command::new("date").args(["-u", "+%-d"]))?
+                    .stdout;
+            let (_, month) = look(&&["show", "usage", "--days", day.trim()][..])?;
+            Ok(month["total"]["calls"] == admitted["used"]
+                && look(&LOOKS[LOOKS.len() - 1])?.1 == documents[USAGE])
         })
         .with_context(|| format!("{documents:#?}"))?;
         forget(&mut documents, &["reserved"]);
