@@ -31,7 +31,7 @@ SOAK := AIEX_SEED=$(or $(SEED),1) tests/suite only --profile soak
 REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test test-slow demo bench bench-elixir chaos chaos-long real-model upgrade docs
-.PHONY: test-turns test-workers test-verdicts test-approvals bench-release kubernetes test-kubernetes image release screens advisories
+.PHONY: test-turns test-workers test-verdicts test-approvals test-kills bench-release kubernetes test-kubernetes image release screens advisories
 .PHONY: install shipped check-platforms console-pictures console-assets test-keycloak coverage
 
 help: ## list the targets
@@ -169,6 +169,9 @@ real-model: ## small tasks done by a language model on this machine, by Aiex and
 
 test-verdicts: ## 500 random edits: the VM that stays and a fresh mix test agree; SEED=N draws others
 	AIEX_ROUNDS=500 $(SOAK) random_edits::
+
+test-kills: ## a node is killed 200 times during turns; SEED=N draws other moments
+	AIEX_ROUNDS=200 $(SOAK) survival::kill_nine::
 
 test-approvals: ## 10,000 random histories of edits, commands, saves, branches, crashes, undo and rewind; SEED=N draws others
 	AIEX_ROUNDS=10000 $(SOAK) calls::tests::histories

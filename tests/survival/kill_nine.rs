@@ -16,7 +16,7 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 /// Kills over all sessions.
-const KILLS: u64 = 200;
+const KILLS: u64 = 60;
 /// A node lives between nothing and this long before it is killed.
 const LIFE_MS_MAX: u64 = 700;
 /// Longest that one turn may take while its node runs. Each start has a limit of its own.
@@ -26,7 +26,7 @@ const TURN_LIMIT: Duration = Duration::from_secs(420);
 pub(crate) type Shown = BTreeMap<u64, Value>;
 
 #[test]
-fn two_hundred_kills_lose_nothing_and_repeat_nothing() -> Result<()> {
+fn random_kills_lose_nothing_and_repeat_nothing() -> Result<()> {
     let wanted = aiex_soak::rounds(KILLS) as usize;
     let mut random = Random::seeded("kill_nine");
     let home = tempfile::tempdir()?;
